@@ -46,6 +46,7 @@ import { createCompareLoads } from './fuxi/publish/compare-loads.ts';
 import { createFindEmptied } from './fuxi/publish/find-emptied.ts';
 import { createFindLoadNotes } from './fuxi/publish/find-load-notes.ts';
 import { createLoadTaskTable } from './fuxi/publish/load-task-table.ts';
+import { createPrepareTable } from './fuxi/publish/prepare-table.ts';
 import { createPublishJob } from './fuxi/publish/publish-job.ts';
 import { createForecastJob } from './fuxi/reuse/forecast-job.ts';
 import { createIndexOutputs } from './fuxi/reuse/keep-outputs.ts';
@@ -112,6 +113,7 @@ export function createActivities(
     findEmptied: createFindEmptied(services),
     compareLoads: createCompareLoads(services),
     loadTaskTable: withMaskedFailures(services, createLoadTaskTable(services), ({ table }) => table.secrets),
+    prepareTable: withMaskedFailures(services, createPrepareTable(services), ({ load }) => load.table.secrets),
     publishJob: createPublishJob(services),
     // The same under a name that older workers don't know. They would ignore `tables` and `ending`.
     publishOutputs: createPublishJob(services),

@@ -1,13 +1,14 @@
 import { ApplicationFailure } from '@temporalio/activity';
 import { DatasetError } from '../../services/datasets/contract.ts';
 import { type FuxiCode, FuxiError } from '../../services/fuxi/contract.ts';
+import { isAboutKeptFile } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { PanguError } from '../../services/pangu/contract.ts';
 
 /** Creates a non-retryable failure for one of Fuxi's activities to throw. Temporal's Web UI and clients show its message. */
 export function refuse(code: FuxiCode, message: string, options: { cause?: unknown; details?: unknown[] } = {}): ApplicationFailure {
   return ApplicationFailure.create({
     nonRetryable: true,
-    type: code,
+    type: isAboutKeptFile(options.cause) ? 'KeptOutputLost' : code,
     message,
     details: options.details ?? [],
     ...(options.cause instanceof Error ? { cause: options.cause } : {}),

@@ -10,7 +10,7 @@ export type { KnownRanges } from './core/known-ranges.ts';
 export { inPartition } from './core/needed-parts.ts';
 export { pathValue } from './core/path-columns.ts';
 export { isSharedDirectoryPath, pathOnNode } from './core/shared-path.ts';
-export { type SuggestedTypes, withSuggestedTypes } from './core/type-mismatch.ts';
+export { type SuggestedTypes, suggestionIn, withSuggestedTypes } from './core/type-mismatch.ts';
 export { analyzeQuery, analyzeWithViews, type QueryAnalysis } from './duckdb/analyze-query.ts';
 export { bindQuery, createViews } from './duckdb/bind-query.ts';
 export { type Database, duckDbMessage, FIXED_LOCALE_SQL, openDatabase, withFewCandidates, withoutSql } from './duckdb/database.ts';

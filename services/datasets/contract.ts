@@ -158,3 +158,9 @@ export interface SplitsFile {
   table?: TableReading;
   instances: [number, number, number][][];
 }
+
+/** The types, by column, that an input table needs instead of those that were inferred from samples. */
+export interface TypeSuggestion {
+  table: string;
+  types: Record<string, string>;
+}

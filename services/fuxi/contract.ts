@@ -11,7 +11,7 @@
 
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
-import type { InputFormat, RecordFormat, Splits, TableFormat, TableReading, TextFormat } from '../datasets/contract.ts';
+import type { InputFormat, RecordFormat, Splits, TableFormat, TableReading, TextFormat, TypeSuggestion } from '../datasets/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import type { LibraryRequest } from '../libraries/contract.ts';
 import type { SortOrder } from './core/document/sort-options.ts';
@@ -321,7 +321,18 @@ export type AttemptResult =
       /** The outputs that must be produced again after `ShuffleLost`. */
       lost?: { task: string; instances: number[] };
       isOutOfMemory?: true;
+      /** Absent if a node of an older version ran the attempt. */
+      facts?: FailureFacts;
     };
+
+/** What the workflow needs to know of a failure besides its code. The message is only for people, and may hold any text of the program. */
+export interface FailureFacts {
+  /** A command was killed by a signal, or has exited without a message. That has many causes, so a repetition does not indicate a bug. */
+  hasNoErrorText?: boolean;
+  /** A file that an earlier run has kept could not be read. */
+  isKeptOutputLost?: boolean;
+  suggestion?: TypeSuggestion;
+}
 
 /** The files that a task has read, as ranges `[from, to)` of positions among the `count` files that came with its job (core/reuse/used-files.ts). */
 export interface UsedFiles {
@@ -478,6 +489,8 @@ export interface JobProgress {
   /** Set if the outputs are published, but the job is not done: it runs the tasks that come after that, or one of them has failed. */
   isPublished?: true;
   failure?: string;
+  /** The task that has failed first. */
+  failedTask?: string;
   startedAtMs: number;
   finishedAtMs?: number;
   /** Milliseconds spent planning and publishing. */

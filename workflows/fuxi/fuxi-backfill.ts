@@ -2,7 +2,8 @@
  * A backfill runs one job for many dates, a few at a time. A planner orders the runs, and adds those that keep shared outputs current. A failed job
  * stops only the runs that read its output, but fails the backfill at its end.
  */
-import { makeContinueAsNewFunc, patched, proxyActivities, setCurrentDetails, workflowInfo } from '@temporalio/workflow';
+
+import { makeContinueAsNewFunc, proxyActivities, setCurrentDetails, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { withCodeBlocks } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
@@ -23,6 +24,7 @@ import { rootFailureOf } from '../root-cause.ts';
 import { BackfillRun, isCancelled } from './backfill-run.ts';
 import type { fuxiRepair } from './fuxi-repair.ts';
 import { JOB_ACTIVITY_OPTIONS } from './job-run.ts';
+import { has } from './version.ts';
 
 const { planBackfill } = proxyActivities<Activities>({
   ...JOB_ACTIVITY_OPTIONS,
@@ -33,7 +35,7 @@ const { planBackfill } = proxyActivities<Activities>({
 export async function fuxiBackfill(document: unknown): Promise<BackfillProgress> {
   const request = parseBackfill(document);
   const backfill = new BackfillRun(request.dates?.length ?? 0);
-  if (!patched('backfill-is-planned')) return runUnplanned(backfill, request);
+  if (!has('backfill-is-planned')) return runUnplanned(backfill, request);
   backfill.showPlanning();
   const repair = repairOf(request, await plan(request), workflowInfo().memo);
   if (request.dates || repair.runs.length === 0) return backfill.runAll(repair);
@@ -53,7 +55,7 @@ function parseBackfill(document: unknown): Backfill {
   const wrongFields = data ? choiceProblems(data) : schemaProblems(error);
   if (!data || wrongFields.length > 0) throw invalidDocument('InvalidBackfill', wrongFields);
   const problems = backfillProblems(data.job, data.dates ?? [localTime(data.job.timezone, Date.now())], Date.now());
-  if (problems.length > 0 && patched('backfill-is-checked')) throw invalidDocument('InvalidBackfill', problems);
+  if (problems.length > 0 && has('backfill-is-checked')) throw invalidDocument('InvalidBackfill', problems);
   return data;
 }
 

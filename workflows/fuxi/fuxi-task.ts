@@ -24,8 +24,9 @@ import {
   taskProgressSignal,
 } from './messages.ts';
 import { beginCountingTask } from './metrics.ts';
-import { runStep, StepQueue } from './short-steps.ts';
+import { runStep } from './short-steps.ts';
 import { logAndIgnore, TaskMasterRunner, type TaskMasterRunnerInput, type TaskOwner, type TaskRunResult } from './task-master-runner.ts';
+import { has, type TaskVersion, useTaskVersion } from './version.ts';
 
 const READ_OPTIONS = {
   startToCloseTimeout: '1 minute',
@@ -33,7 +34,8 @@ const READ_OPTIONS = {
   retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
 } as const;
 
-export async function fuxiTask(given: TaskMasterRunnerInput): Promise<TaskRunResult> {
+export async function fuxiTask(given: TaskMasterRunnerInput & TaskVersion): Promise<TaskRunResult> {
+  useTaskVersion(given);
   beginCountingTask();
   const { facts: inputsPath } = given.instances;
   const input = inputsPath === undefined ? given : await withInstanceInputs(given, inputsPath);
@@ -58,16 +60,14 @@ async function withInstanceInputs(input: TaskMasterRunnerInput, path: string): P
 
 /** Signals the parent job. Temporal accepts 10,000 signals per workflow, so `report` throttles progress and returns when the next is due. */
 class ParentJob implements TaskOwner {
-  readonly stepQueue: StepQueue | undefined;
   readonly #input: TaskMasterRunnerInput;
   #reportedAtMs: number;
   #lastReportJson = '';
 
   constructor(input: TaskMasterRunnerInput) {
     this.#input = input;
-    this.stepQueue = input.stepsTakeTurns ? new StepQueue() : undefined;
-    // With `shortSteps` (local activities, set by all new jobs), a task that ends within the first interval sends only its result.
-    this.#reportedAtMs = input.shortSteps ? Date.now() : Number.NEGATIVE_INFINITY;
+    // A task that ends within the first interval sends only its result.
+    this.#reportedAtMs = has('short-steps') ? Date.now() : Number.NEGATIVE_INFINITY;
   }
 
   report(master: TaskMaster, ended: boolean): number {

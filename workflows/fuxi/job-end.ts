@@ -1,21 +1,20 @@
-/** How the workflow `fuxiJob` ends: its failure, its restart if column types of its input were inferred wrongly, and the clean-up. */
+/** How the workflow `fuxiJob` ends: its failure, and the clean-up. */
 
 import { ChildWorkflowFailure, isCancellation, ParentClosePolicy, workflowInfo } from '@temporalio/workflow';
-import { type SuggestedTypes, withSuggestedTypes, withTypesOf } from '../../services/datasets/core/type-mismatch.ts';
 import { sharedCopyDestinations } from '../../services/fuxi/core/document/copy-task.ts';
 import { usageOf } from '../../services/fuxi/core/job-master/usage.ts';
 import type { FinishedTasks } from '../../services/fuxi/core/plan/planned-job.ts';
-import { DEFINITION } from '../../services/fuxi/core/reuse/task-definition.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
-import { isConflict } from './job-conflict.ts';
 import { noteNotKept, outputsToKeep, withKeptFiles } from './job-kept.ts';
 import { endedStep } from './job-lineage.ts';
+import { isConflict } from './job-restart.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { jobRecordOf, startReport } from './job-times.ts';
 import { countMetric } from './metrics.ts';
 import { runStep } from './short-steps.ts';
 import { failedTaskOf } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
+import { has } from './version.ts';
 
 /** The failure with which the job ends. It shows the root cause, which tells a person what to do, and keeps the chain of causes. */
 export function jobFailureOf(run: JobRun, error: unknown): unknown {
@@ -26,26 +25,6 @@ export function jobFailureOf(run: JobRun, error: unknown): unknown {
     prefix: run.state.isPublished ? 'the outputs are published, but then a task failed: ' : run.inheritsPlan ? reset : '',
     cause,
   });
-}
-
-/** Returns the document with corrected column types, if sampling inferred wrong ones. Signed jobs are not corrected: their signature would break. */
-export function correctedDocument(run: JobRun, error: unknown): unknown {
-  if (isCancellation(error) || run.job.submitter) return undefined;
-  const task = failedTaskOf(error)?.task;
-  if (task === undefined || run.state.isPublished) return undefined;
-  const { message } = rootCauseOf(error);
-  const declared = task.split('.')[0]!;
-  const corrected = withTypesOf(run.document, task, message) ?? withTaskTypes(run.document, declared, message);
-  const definition = run.planned?.tasks[declared]?.programs?.[DEFINITION];
-  if (corrected && definition) run.state.definitions = { ...run.state.definitions, [declared]: definition };
-  return corrected;
-}
-
-/** Corrects the column types in the task's own `types`, for an input table that no pipe names. */
-function withTaskTypes(document: unknown, task: string, failure: string): unknown {
-  const { tasks } = document as { tasks: Record<string, { types?: SuggestedTypes }> };
-  const types = withSuggestedTypes(tasks[task]?.types ?? {}, failure);
-  return types && { ...(document as object), tasks: { ...tasks, [task]: { ...tasks[task], types } } };
 }
 
 /**
@@ -61,6 +40,7 @@ export async function cleanUp(
   const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
   if (!willRestart) countMetric('jobs', 1, { outcome });
   if (failure !== undefined) {
+    run.state.failedTask ??= failedTaskOf(failure)?.task;
     run.state.markFailed(isCancellation(failure) ? undefined : rootCauseOf(failure).message, Date.now());
     if (!willRestart) run.enter(outcome);
     masters.releaseContainers();
@@ -82,8 +62,7 @@ export async function cleanUp(
   };
   const summary = `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
   const cleaned = await runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {
-    isLocal: run.usesLocalActivities,
-    stepQueue: run.stepQueue,
+    isLocal: has('short-steps'),
   });
   if (cleaned?.notKept !== undefined) noteNotKept(run, cleaned.notKept);
   await Promise.all(masters.pendingReleases);

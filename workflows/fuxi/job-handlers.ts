@@ -19,6 +19,7 @@ import {
   taskProgressSignal,
   whyQuery,
 } from './messages.ts';
+import { refuseTaskControls } from './run-pipeline.ts';
 import type { TaskMasters } from './task-masters.ts';
 
 /**
@@ -70,4 +71,5 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
     validator: (priority) => run.state.assertPriority(priority),
     description: DESCRIPTIONS.setPriority,
   });
+  if (run.job.pipeline) refuseTaskControls();
 }

@@ -1,24 +1,30 @@
 /** Keeps the outputs of a job's finished tasks, however the job ends, so that later runs can skip them (core/reuse/kept-outputs.ts). */
-import { ApplicationFailure, isCancellation, workflowInfo } from '@temporalio/workflow';
+
+import { workflowInfo } from '@temporalio/workflow';
 import { outputsOf } from '../../services/fuxi/contract.ts';
 import { type OneDestination, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../services/fuxi/core/plan/planned-job.ts';
-import { KEPT_DIRECTORY, type TaskToKeep } from '../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { IndexedOutputs, IndexRequest, TaskToKeep } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { hasShuffle } from '../../services/fuxi/core/reuse/skipping.ts';
-import { rootCauseOf } from '../root-cause.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { runStep } from './short-steps.ts';
 
 /** Records the finished tasks' files in the job's indexes of kept outputs. Call it before publishing. Failures: StorageFailed, KeptOutputLost. */
 export async function indexOutputs(run: JobRun): Promise<void> {
-  const tasks = run.planned?.kept && !run.indexed ? tasksToKeep(run) : [];
-  if (tasks.length === 0) return;
-  const request = { runId: workflowInfo().runId, scope: run.planned!.kept!, tasks, shared: run.sharedFiles };
+  const request = outputsToIndex(run);
+  if (!request) return;
   const summary = 'list the outputs that later runs can reuse';
-  run.indexed = await runStep(PLAN_OPTIONS, (steps) => steps.indexOutputs.executeWithOptions({ summary }, [request]), {
-    stepQueue: run.stepQueue,
-  });
-  if (run.indexed.problem !== undefined) noteNotKept(run, run.indexed.problem);
+  recordIndexed(run, await runStep(PLAN_OPTIONS, (steps) => steps.indexOutputs.executeWithOptions({ summary }, [request])));
+}
+
+export function outputsToIndex(run: JobRun): IndexRequest | undefined {
+  const tasks = run.planned?.kept && !run.indexed ? tasksToKeep(run) : [];
+  return tasks.length > 0 ? { runId: workflowInfo().runId, scope: run.planned!.kept!, tasks, shared: run.sharedFiles } : undefined;
+}
+
+export function recordIndexed(run: JobRun, indexed: IndexedOutputs): void {
+  run.indexed = indexed;
+  if (indexed.problem !== undefined) noteNotKept(run, indexed.problem);
 }
 
 function tasksToKeep({ planned, state, linkedJob }: JobRun): TaskToKeep[] {
@@ -70,14 +76,4 @@ export function withKeptFiles(run: JobRun, planned: Record<string, PlannedTask>)
 
 export function noteNotKept(run: JobRun, reason: string): void {
   run.state.endNotes.push(`the outputs of its tasks could not be kept, so the next run won't skip them: ${reason}`);
-}
-
-/** If a kept output was lost while the job used it, returns the document with which the job starts again. That run skips nothing. */
-export function documentAfterKeptOutputLoss(run: JobRun, error: unknown): unknown {
-  if (!run.maySkipTasks) return undefined;
-  const cause = rootCauseOf(error);
-  const isLost = cause instanceof ApplicationFailure && (cause.type === 'KeptOutputLost' || cause.message.includes(`${KEPT_DIRECTORY}/`));
-  if (!isLost || isCancellation(error) || run.state.isPublished || run.state.skipsNothing) return undefined;
-  run.state.skipsNothing = true;
-  return run.document;
 }

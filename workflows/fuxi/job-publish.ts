@@ -1,61 +1,85 @@
 /** Publishes a job's outputs. The files of SQL tables are written first, and then one commit makes all directories, objects and tables visible. */
 
-import { ActivityFailure, ApplicationFailure, CancellationScope, patched, proxyActivities, workflowInfo } from '@temporalio/workflow';
+import { ActivityFailure, ApplicationFailure, CancellationScope, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
 import { describeDestination } from '../../services/fuxi/core/job-master/describe-job.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { needsCurrentWorker } from '../../services/fuxi/core/plan/task-settings.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
+import { indexOutputs, outputsToIndex, recordIndexed } from './job-kept.ts';
 import { lineageOf } from './job-lineage.ts';
-import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
-import { hasPatch } from './patches.ts';
-import { tableOf } from './run-task.ts';
-import { runStep } from './short-steps.ts';
+import { JOB_ACTIVITY_OPTIONS, type JobRun, tableOf } from './job-run.ts';
+import { compareLoads, publishesLocally, publishLocally } from './old-histories.ts';
+import type { TaskMasters } from './task-masters.ts';
+import { has } from './version.ts';
 
 /** Publishing writes a table's files again if the table has changed meanwhile, so it can take as long as loading. */
-const { findEmptied, loadTaskTable, publishOutputs } = proxyActivities<Activities>({
+const { findEmptied, loadTaskTable, prepareTable, publishOutputs } = proxyActivities<Activities>({
   ...JOB_ACTIVITY_OPTIONS,
   startToCloseTimeout: '1 day',
 });
+const { publishJob } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
 
 type ComparedLoads = Awaited<ReturnType<Activities['compareLoads']>>;
 
-export async function publish(run: JobRun): Promise<void> {
-  const compared = await compareLoads(run);
+export async function publish(run: JobRun, masters: TaskMasters): Promise<void> {
+  // A small job publishes within milliseconds, so skip the search attribute update, which costs Temporal one more write.
+  run.enter('publishing', { updatesSearchAttribute: !(has('fewer-reports') && run.hasInlineTaskMasters) });
+  if (preparesTables(run)) await checkAndCommit(run, ...(await prepareTables(run, masters)));
+  else if (!run.planned!.finished?.isPublished) {
+    await indexOutputs(run);
+    if (run.state.publications().length + run.state.loads().length > 0) await checkAndCommit(run, await compareLoads(run));
+  }
+  run.state.markPublished(Date.now());
+}
+
+/** The retry of a run that has failed after publishing has nothing to prepare. */
+export const preparesTables = ({ state, planned }: JobRun): boolean =>
+  has('job-version-7') && state.loads().length > 0 && !planned!.finished?.isPublished;
+
+/** Writes the files of each SQL table, unless it has these rows already. The first activity also returns the containers and indexes the outputs. */
+async function prepareTables(run: JobRun, masters: TaskMasters): Promise<[ComparedLoads, LoadedTable[]]> {
+  const [compared, tables]: [ComparedLoads, LoadedTable[]] = [[], []];
+  for (const { summary, ...load } of loadsOf(run)) {
+    const request = { load, release: masters.takeRelease(), index: outputsToIndex(run) };
+    const prepared = await prepareTable.executeWithOptions({ summary }, [request]);
+    if (prepared.isUnreleased) masters.releaseContainers();
+    if (prepared.indexed) recordIndexed(run, prepared.indexed);
+    if (prepared.loaded) tables.push(prepared.loaded);
+    compared.push(prepared.compared);
+    run.state.endNotes.push(...prepared.notes);
+  }
+  return [compared, tables];
+}
+
+const loadsOf = (run: JobRun): (Parameters<Activities['loadTaskTable']>[0] & { summary: string })[] =>
+  run.state.loads().map(({ task, destination }) => ({
+    summary: `write the rows of ${task} for the table ${describeDestination(destination)}`,
+    runId: workflowInfo().runId,
+    table: tableOf(run, task),
+    destination,
+    owner: run.job.user,
+  }));
+
+async function checkAndCommit(run: JobRun, compared: ComparedLoads, tables?: LoadedTable[]): Promise<void> {
   await assertRowsAreKept(run, compared);
   try {
-    await loadAndCommit(run, compared);
+    await commit(run, compared, tables ?? (await loadTables(run, compared)));
   } catch (error) {
     if (!(error instanceof ActivityFailure && error.cause instanceof ApplicationFailure && error.cause.type === 'OutputChanged'))
       throw error;
     // An output that needed no write has changed since the comparison, so load all tables after all.
-    await loadAndCommit(
-      run,
-      compared.map(({ unchanged: _, ...load }) => load),
-    );
+    const all = compared.map(({ unchanged: _, ...load }) => load);
+    await commit(run, all, await loadTables(run, all));
   }
-}
-
-/** Marks a load as `unchanged` if its SQL table already has the task's rows. */
-async function compareLoads(run: JobRun): Promise<ComparedLoads> {
-  const loads = run.state.loads();
-  if (loads.length === 0 || !hasPatch('compares-loads')) return loads.map(({ task }) => ({ task }));
-  const request = {
-    runId: workflowInfo().runId,
-    loads: loads.map(({ task, destination }) => ({ table: tableOf(run, task), destination })),
-  };
-  const summary = 'find the tables that have their rows already';
-  return runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.compareLoads.executeWithOptions({ summary }, [request]), {
-    stepQueue: run.stepQueue,
-  });
 }
 
 /** A repair can't always tell deleted input from corrected input in advance. The result tells. */
 async function assertRowsAreKept(run: JobRun, compared: ComparedLoads): Promise<void> {
   const { runId, memo } = workflowInfo();
   const change = memo?.[KEEPS_ROWS_MEMO];
-  if (change === undefined || !patched('repair-keeps-rows')) return;
+  if (change === undefined || !has('repair-keeps-rows')) return;
   const { tasks } = run.state.progress();
   const directories = run.state
     .publications()
@@ -74,26 +98,22 @@ async function assertRowsAreKept(run: JobRun, compared: ComparedLoads): Promise<
     );
 }
 
-async function loadAndCommit(run: JobRun, compared: ComparedLoads): Promise<void> {
-  const { runId } = workflowInfo();
-  const [publications, loads] = [run.state.publications(), run.state.loads()];
+async function loadTables(run: JobRun, compared: ComparedLoads): Promise<LoadedTable[]> {
   const tables: LoadedTable[] = [];
-  for (const { task, destination } of loads.filter((_, i) => !compared[i]!.unchanged)) {
-    const summary = `write the rows of ${task} for the table ${describeDestination(destination)}`;
-    tables.push(
-      await loadTaskTable.executeWithOptions({ summary }, [{ runId, table: tableOf(run, task), destination, owner: run.job.user }]),
-    );
-  }
+  for (const { summary, ...load } of loadsOf(run).filter((_, i) => !compared[i]!.unchanged))
+    tables.push(await loadTaskTable.executeWithOptions({ summary }, [load]));
+  return tables;
+}
+
+/** This is an activity of its own that can't be cancelled, because the output may already be visible. */
+function commit(run: JobRun, compared: ComparedLoads, tables: LoadedTable[]): Promise<void> {
+  const [publications, loads] = [run.state.publications(), run.state.loads()];
   const summary = `publish ${[...publications.map(({ directory }) => directory), ...loads.map(({ destination }) => destination.table)].join(', ')}`;
   const lineage = { ...lineageOf(run), loads: compared };
-  const request = { runId, publications, lineage, ...(tables.length > 0 ? { tables } : {}) };
-  // Publishing can't be cancelled, because the output may already be visible.
-  if (needsCurrentWorker(run.parsedJob) || publications.some(({ reused }) => reused))
-    return CancellationScope.nonCancellable(() => publishOutputs.executeWithOptions({ summary }, [request]));
-  // New runs never use a local activity: if the job is cancelled meanwhile, Temporal may drop the result, and a published job would end as cancelled.
-  // Runs with `omitsPublishingPhase` are newer than this patch, so they need no marker for it.
-  const isLocal = run.usesLocalActivities && !run.omitsPublishingPhase && !patched('publishing-is-recorded');
-  await CancellationScope.nonCancellable(() =>
-    runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.publishJob.executeWithOptions({ summary }, [request]), { isLocal }),
-  );
+  const request = { runId: workflowInfo().runId, publications, lineage, ...(tables.length > 0 ? { tables } : {}) };
+  return CancellationScope.nonCancellable(() => {
+    if (needsCurrentWorker(run.parsedJob) || publications.some(({ reused }) => reused))
+      return publishOutputs.executeWithOptions({ summary }, [request]);
+    return publishesLocally() ? publishLocally(request) : publishJob.executeWithOptions({ summary }, [request]);
+  });
 }

@@ -1,10 +1,11 @@
 import { setCurrentDetails, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
 import type { JobPhase, WrittenTable } from '../../services/fuxi/contract.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
+import { tablePositionOf } from '../../services/fuxi/core/document/job.ts';
 import { linkTables } from '../../services/fuxi/core/document/link-tables.ts';
 import { jobDetails } from '../../services/fuxi/core/job-master/details.ts';
 import { JobState } from '../../services/fuxi/core/job-master/job-state.ts';
-import type { PlannedJob, TaskPlan } from '../../services/fuxi/core/plan/planned-job.ts';
+import type { PlannedJob, TaskPlan, TaskTable } from '../../services/fuxi/core/plan/planned-job.ts';
 import { historyWeightOf, INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/plan/shards.ts';
 import { type SharedFiles, sharedFilesOf } from '../../services/fuxi/core/plan/task-settings.ts';
 import { withStages } from '../../services/fuxi/core/plan/task-stages.ts';
@@ -14,7 +15,7 @@ import { invalidDocument } from '../invalid-document.ts';
 import { pageUrlOf } from '../page-links.ts';
 import type { ShuffleLostSignal } from './messages.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
-import type { StepQueue } from './short-steps.ts';
+import { has } from './version.ts';
 
 /** Activity options for planning, publishing and clean-up. */
 export const JOB_ACTIVITY_OPTIONS = {
@@ -61,16 +62,6 @@ export class JobRun {
   /** Deferred tasks that turned out to have too many instances to run inline. */
   readonly #childTasks = new Set<string>();
   #hasSearchAttributes = false;
-
-  // Patch flags. A run that an older version started must replay as recorded, so it has only the flags that existed then.
-  /** Quick activities run as local activities (short-steps.ts). */
-  usesLocalActivities = false;
-  /** Runs the local activities one at a time. */
-  stepQueue: StepQueue | undefined;
-  /** TaskMasters start no timer while a local activity runs. The same patch introduced inline TaskMasters. */
-  defersTimers = false;
-  /** A small job does not write the phase `publishing` to its search attribute. */
-  omitsPublishingPhase = false;
   /** The job has tasks that are skipped if their programs and inputs are unchanged. */
   maySkipTasks = false;
 
@@ -90,7 +81,7 @@ export class JobRun {
     if (!linked.ok) throw invalidDocument('InvalidJob', linked.problems);
     this.linkedJob = withoutUnaskedBackups(linked.job, this.document);
     this.#recordPlan(planned);
-    this.hasInlineTaskMasters = this.defersTimers && this.#inlineInstances() <= INSTANCES_IN_JOB_MAX;
+    this.hasInlineTaskMasters = has('tasks-in-job') && this.#inlineInstances() <= INSTANCES_IN_JOB_MAX;
   }
 
   /** Adds the plan of a deferred task. */
@@ -141,4 +132,20 @@ export class JobRun {
     upsertSearchAttributes([...(isFirst ? fixed : []), { key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
     this.#hasSearchAttributes = true;
   }
+}
+
+export const tableOf = (run: JobRun, task: string, winners = run.state.winners(task)): TaskTable => ({
+  task,
+  position: tablePositionOf(run.linkedJob.tasks[task]!),
+  winners,
+  ...run.state.reusedBy(task),
+  secrets: secretsOf(run),
+});
+
+/** All secrets of the job, whose values are masked in the rows that get into its history. */
+export function secretsOf({ linkedJob, planned }: JobRun): { group: string; names: string[] } {
+  const names = linkedJob.order.flatMap((name) =>
+    Object.values({ ...planned!.tasks[name]!.bound?.secrets, ...linkedJob.tasks[name]!.secrets }),
+  );
+  return { group: linkedJob.quotaGroup, names: [...new Set(names)] };
 }

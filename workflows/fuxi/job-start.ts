@@ -1,8 +1,13 @@
-/** Determines a job's date (the local time that it runs for) before its document is parsed, and checks how it was started: by hand or on a schedule. */
+/** Determines a job's date (the local time that it runs for), checks how it was started (by hand or on a schedule), and validates its document. */
+
 import { defineSearchAttributeKey } from '@temporalio/common';
-import { upsertMemo, workflowInfo } from '@temporalio/workflow';
+import { upsertMemo, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
 import type { Problem } from '../../services/base/problems.ts';
 import { timetableOf } from '../../services/base/timetable.ts';
+import type { JobResult } from '../../services/fuxi/contract.ts';
+import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import type { ParsedJob } from '../../services/fuxi/core/document/job.ts';
+import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
 import { type JsonObject, withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { identityOf, SCHEDULE_MEMO, withScheduleFields } from '../../services/fuxi/core/schedule/run-identity.ts';
 import {
@@ -12,9 +17,13 @@ import {
   scheduleNotes,
   unscheduledNotes,
 } from '../../services/fuxi/core/schedule/start-checks.ts';
+import { invalidDocument } from '../invalid-document.ts';
+import { JobRun } from './job-run.ts';
 import { plannedStartMs, runStart } from './job-times.ts';
-import { hasPatch } from './patches.ts';
+import { countMetric } from './metrics.ts';
+import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
 import { runStep } from './short-steps.ts';
+import { has } from './version.ts';
 
 const SCHEDULED_BY = defineSearchAttributeKey('TemporalScheduledById', 'KEYWORD');
 
@@ -36,6 +45,27 @@ export async function resolveJobStart(given: unknown, { isRestart }: { isRestart
   return { problems: [], notes: [], ...found, document: withDate(withScheduleFields(given, workflowInfo().memo), plannedStartMs()) };
 }
 
+/** Failures: InvalidJob. */
+export function validate({ document, problems, notes }: JobStart, controls: JobControls | undefined): JobRun {
+  const parsed: ParsedJob = problems.length > 0 ? { ok: false, problems } : readDocument(document);
+  if (!parsed.ok) {
+    upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'failed' }]);
+    countMetric('jobs', 1, { outcome: 'failed' });
+    throw invalidDocument('InvalidJob', parsed.problems);
+  }
+  const run = new JobRun(parsed.job, document);
+  run.state.startNotes = run.job.partOf === undefined ? notes : [];
+  if (controls?.pausedTasks) run.state.restoreControls(controls);
+  return run;
+}
+
+/** Ends without work, and without a record in Shennong. */
+export function endAsDuplicate(run: JobRun, duplicateOf: string): JobResult {
+  run.state.startNotes = [`the clocks have gone back, and ${duplicateOf} is the run for this time, so this run does nothing`];
+  run.enter('done');
+  return { outputs: [], tasks: {} };
+}
+
 async function checkStart(document: JsonObject): Promise<Partial<JobStart>> {
   const { typedSearchAttributes, cronSchedule, memo } = workflowInfo();
   const scheduleId = typedSearchAttributes.get(SCHEDULED_BY);
@@ -43,10 +73,10 @@ async function checkStart(document: JsonObject): Promise<Partial<JobStart>> {
   const isFromPlainClient = memo?.source === undefined;
   if (scheduleId === undefined) {
     const problems = cronSchedule ? cronWorkflowProblems(document) : [];
-    if (problems.length > 0 && hasPatch('reads-its-schedule')) return { problems };
+    if (problems.length > 0 && has('reads-its-schedule')) return { problems };
     return isFromPlainClient ? { notes: unscheduledNotes(document) } : {};
   }
-  if (!hasPatch('reads-its-schedule')) return {};
+  if (!has('reads-its-schedule')) return {};
   const { problems = [], notes = [] } =
     isFromPlainClient || document.schedule === undefined ? await readSchedule(scheduleId, document) : {};
   const duplicateOf = problems.length === 0 ? await findEarlierDuplicate(document) : undefined;
@@ -82,4 +112,13 @@ async function findEarlierDuplicate(document: JsonObject): Promise<string | unde
   const earlierId = workflowId.slice(0, -suffix.length) + suffixOf(firstMs);
   const summary = 'look for a run for the same local time';
   return (await runStep(READ_OPTIONS, (steps) => steps.hasStarted.executeWithOptions({ summary }, [earlierId]))) ? earlierId : undefined;
+}
+
+/** If the parser throws, the document is invalid. Without this, Temporal would retry the workflow task forever. */
+function readDocument(document: unknown): ParsedJob {
+  try {
+    return parseJob(document);
+  } catch (error) {
+    return { ok: false, problems: [{ path: '', message: `can't be read: ${error instanceof Error ? error.message : String(error)}` }] };
+  }
 }

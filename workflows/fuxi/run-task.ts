@@ -2,35 +2,37 @@
  * Runs one task of a job. A deferred task is planned first, which can divide its query into stages. A large task is divided into shards, each with its
  * own TaskMaster. When all instances are done, the rows of checks and of `result` are read.
  */
-import { ApplicationFailure, condition, proxyActivities, workflowInfo } from '@temporalio/workflow';
+
+import { ApplicationFailure, condition, isCancellation, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { attemptPath, type InstanceValues, outputDirectory, type Winners } from '../../services/fuxi/contract.ts';
-import { type Task, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { predecessorsOf, tableSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { numbersIn } from '../../services/fuxi/core/plan/instance-ranges.ts';
 import { planStep } from '../../services/fuxi/core/plan/plan-step.ts';
-import type { TaskOutcome, TaskPlan, TaskTable } from '../../services/fuxi/core/plan/planned-job.ts';
+import type { TaskOutcome, TaskPlan } from '../../services/fuxi/core/plan/planned-job.ts';
 import { shardSizeOf, shardsOf } from '../../services/fuxi/core/plan/shards.ts';
 import { isSkipped, lastRunOf, winnersOfReuse } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
 import { concurrencyOf, failuresAllowed, joinFailures, tooManyFailures } from '../../services/fuxi/core/task-master/task-limits.ts';
 import { joinWinners, replaceWinners, winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
-import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
-import { hasPatch, usesQuickSteps } from './patches.ts';
+import { preparesTables } from './job-publish.ts';
+import { type JobRun, PLAN_OPTIONS, secretsOf, tableOf } from './job-run.ts';
+import { addLoadNotes, findsLoadNotesEarly } from './old-histories.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
+import { has } from './version.ts';
 
-const { findLoadNotes, planDeferredTask, readRows } = proxyActivities<Activities>(PLAN_OPTIONS);
+const { planDeferredTask, readRows } = proxyActivities<Activities>(PLAN_OPTIONS);
 
 /** Starts each of the tasks, which are in topological order, when its predecessors among them are done. */
 export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Task[]): Promise<void>[] {
   const started = new Map<string, Promise<void>>();
   for (const task of tasks) {
     const predecessors = predecessorsOf(task).map((earlier) => started.get(earlier));
-    started.set(
-      task.name,
-      Promise.all(predecessors).then(() => runTask(run, masters, task)),
-    );
+    const running = Promise.all(predecessors).then(() => runTask(run, masters, task));
+    started.set(task.name, running);
+    running.catch((error) => isCancellation(error) || (run.state.failedTask ??= task.name));
   }
   return [...started.values()];
 }
@@ -53,14 +55,17 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   if (table) run.smallTables.set(task.name, table);
   // The last stage of a query has the name of its task, but not its other fields.
   const declared = run.linkedJob.tasks[task.name];
-  // A skipped check has passed before, because the output of a failed one is never kept.
-  if (declared?.checksOf !== undefined && !isSkipped(skipping)) await assertChecksPass(run, declared, outcome.winners);
+  // Each row of checks is a problem. A skipped check has passed before, because the output of a failed one is never kept.
+  const hasPassed = isSkipped(skipping) || (has('job-version-7') && table && table.reading.isEmpty);
+  if (declared?.checksOf !== undefined && !hasPassed) await assertChecksPass(run, declared, outcome.winners);
   if (declared?.isResult) outcome.values = await rowsOf(run, declared, outcome.winners);
-  if (declared?.load && hasPatch('loads-have-notes')) await addLoadNotes(run, declared, outcome.winners);
+  if (declared?.load && findsLoadNotesEarly()) await addLoadNotes(run, declared, outcome.winners);
   run.state.finishTask(task.name, outcome, Date.now());
   const reusesContainers = (name: string): boolean =>
     (masters.hasOnlySpare || !run.planned!.tasks[name]!.isDeferred) && run.runsInline(name) === run.runsInline(task.name);
-  if (usesQuickSteps() && !masters.holdsIdleContainers) return;
+  if (has('quick-steps') && !masters.holdsIdleContainers) return;
+  // The activity that prepares the first SQL table returns the last containers.
+  if (!task.when && preparesTables(run) && run.job.order.every((name) => run.job.tasks[name]!.when || run.state.isFinished(name))) return;
   if (!run.state.unblockedBy(task.name).some(reusesContainers)) masters.releaseContainers();
 }
 
@@ -72,7 +77,7 @@ async function runDeferred(run: JobRun, masters: TaskMasters, task: Task): Promi
 
 function planFromSmallTable(run: JobRun, task: Task): TaskPlan | undefined {
   const deferred = run.planned!.tasks[task.name]!;
-  const table = usesQuickSteps() && deferred.stepAfter !== undefined && run.smallTables.get(deferred.stepAfter);
+  const table = has('quick-steps') && deferred.stepAfter !== undefined && run.smallTables.get(deferred.stepAfter);
   if (!table) return undefined;
   // The path never comes from the runner, because the next attempt gets the right to read it.
   const { task: source, position, winners } = tableOf(run, deferred.stepAfter!);
@@ -135,22 +140,6 @@ function startShards(run: JobRun, masters: TaskMasters, task: Task, toRun: numbe
   );
 }
 
-export const tableOf = (run: JobRun, task: string, winners = run.state.winners(task)): TaskTable => ({
-  task,
-  position: tablePositionOf(run.linkedJob.tasks[task]!),
-  winners,
-  ...run.state.reusedBy(task),
-  secrets: secretsOf(run),
-});
-
-/** All secrets of the job, whose values are masked in the rows that get into its history. */
-export function secretsOf({ linkedJob, planned }: JobRun): { group: string; names: string[] } {
-  const names = linkedJob.order.flatMap((name) =>
-    Object.values({ ...planned!.tasks[name]!.bound?.secrets, ...linkedJob.tasks[name]!.secrets }),
-  );
-  return { group: linkedJob.quotaGroup, names: [...new Set(names)] };
-}
-
 function rowsOf(run: JobRun, { name, checksOf }: Task, winners: Winners): Promise<InstanceValues[]> {
   const summary = checksOf === undefined ? `read the result of ${name}` : `see whether the checks of ${checksOf} have passed`;
   const request = {
@@ -162,16 +151,11 @@ function rowsOf(run: JobRun, { name, checksOf }: Task, winners: Winners): Promis
   return readRows.executeWithOptions({ summary }, [request]);
 }
 
-async function addLoadNotes(run: JobRun, { name, load }: Task, winners: Winners): Promise<void> {
-  const request = { runId: workflowInfo().runId, table: tableOf(run, name, winners), destination: load! };
-  const notes = await findLoadNotes.executeWithOptions({ summary: `compare the columns of ${name} with its SQL table` }, [request]);
-  run.state.endNotes.push(...notes);
-}
-
 async function assertChecksPass(run: JobRun, task: Task, winners: Winners): Promise<void> {
   const problems = (await rowsOf(run, task, winners)).map(({ problem }) => problem).sort();
   if (problems.length > 0)
     throw ApplicationFailure.nonRetryable(`${task.checksOf} has failed its checks: ${problems.join('\n')}`, 'CheckFailed', {
       task: task.checksOf,
+      facts: {},
     });
 }

@@ -1,17 +1,17 @@
 import { ApplicationFailure, CancellationScope, condition, sleep } from '@temporalio/workflow';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import type { JobRun } from './job-run.ts';
-import { hasPatch } from './patches.ts';
 import { repairLoop } from './repair-shuffles.ts';
 import { startTasks } from './run-task.ts';
 import type { TaskMasters } from './task-masters.ts';
+import { has } from './version.ts';
 
 /**
  * Runs the DAG of a planned job: each task starts when its predecessors are done. The first failure, or the job's timeout, cancels the rest. The
  * repair loop reruns instances whose output was lost.
  * @param when selects the tasks that run after publishing or after a failure, instead of the ordinary ones
  */
-export async function runTasks(run: JobRun, masters: TaskMasters, when?: Task['when']): Promise<void> {
+export async function runTasks(run: JobRun, masters: TaskMasters, when?: Task['when']): Promise<undefined> {
   // The ordinary tasks have ended, so the shuffle outputs that they reported as lost need no repair.
   if (when) run.lostOutputs.length = 0;
   const scope = new CancellationScope();
@@ -28,7 +28,7 @@ export async function runTasks(run: JobRun, masters: TaskMasters, when?: Task['w
       await CancellationScope.nonCancellable(async () => {
         await Promise.allSettled([...started, repairs, ...repairing.values()]);
         // A task fails as soon as one of its TaskMasters does. Wait for the others, because a retry reuses their workflow ids.
-        if (masters.count > 0 && hasPatch('all-task-masters-end')) await condition(() => masters.count === 0);
+        if (masters.count > 0 && has('all-task-masters-end')) await condition(() => masters.count === 0);
       });
     }
   });

@@ -4,11 +4,12 @@
  * as a normal activity, which adds no events while it waits. Three rules follow:
  * - A short step must be idempotent, and its effects must never need undoing. Its result is recorded when its workflow task completes. If a signal or
  *   cancellation arrives before that, and the workflow ends in this task, Temporal rejects the task, and the step runs again.
- * - The short steps of one workflow are serialized (`StepQueue`). Concurrent local activities can end in any order, but on replay they end in the
+ * - The short steps of one workflow are serialized. Concurrent local activities can end in any order, but on replay they end in the
  *   order in which they started, so the containers and results of one task could go to another.
  * - While a local activity runs, start no timer that its completion would cancel. On replay the activity can complete earlier, and the timer is then
  *   never started, although the history has it.
  */
+
 import {
   ActivityFailure,
   type ActivityInterfaceFor,
@@ -19,7 +20,9 @@ import {
   TimeoutFailure,
 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { hasPatchBundle } from './patches.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
+import { needsCurrentWorker } from '../../services/fuxi/core/plan/task-settings.ts';
+import { has } from './version.ts';
 
 type Steps = ActivityInterfaceFor<
   Pick<
@@ -39,32 +42,27 @@ type Steps = ActivityInterfaceFor<
   >
 >;
 
-/** Serializes the short steps of one workflow. Workflows that an older version started do not use it. */
-export class StepQueue {
-  #last: Promise<unknown> = Promise.resolve();
+/** The end of the workflow's last local activity. Each workflow has its own instance of this module. */
+let lastStep: Promise<unknown> = Promise.resolve();
 
-  enqueue<T>(step: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(step);
-    this.#last = result.catch(() => {});
-    return result;
-  }
+function inTurn<T>(step: () => Promise<T>): Promise<T> {
+  const result = lastStep.then(step);
+  lastStep = result.catch(() => {});
+  return result;
 }
 
 /** Proxy for local activities, typed like normal ones. The only option that a single call may pass is its summary. */
 const local = proxyLocalActivities({ startToCloseTimeout: '3 seconds', retry: { maximumAttempts: 1 } }) as unknown as Steps;
 
-/**
- * Runs a step as a local activity, queued in `stepQueue`. After a timeout or retryable failure, calls `onFallback` and runs it as a normal
- * activity with `options`. `isLocal` is false for workflows of an older version, whose histories have normal activities only.
- */
+/** Runs a step as a local activity. After a timeout or retryable failure, calls `onFallback` and runs it as a normal activity with `options`. */
 export async function runStep<T>(
   options: ActivityOptions,
   step: (steps: Steps) => Promise<T>,
-  { isLocal = true, onFallback, stepQueue }: { isLocal?: boolean; onFallback?: () => void; stepQueue?: StepQueue | undefined } = {},
+  { isLocal = true, takesTurn = has('steps-take-turns'), onFallback = (): unknown => undefined } = {},
 ): Promise<T> {
   if (isLocal) {
     try {
-      return await (stepQueue ? stepQueue.enqueue(() => step(local)) : step(local));
+      return await (takesTurn ? inTurn(() => step(local)) : step(local));
     } catch (error) {
       // When a history is replayed, a timeout is not wrapped in an ActivityFailure.
       const cause = error instanceof ActivityFailure ? error.cause : error;
@@ -72,10 +70,14 @@ export async function runStep<T>(
       if (!isRetryable) throw error;
     }
   }
-  onFallback?.();
+  onFallback();
   return step(proxyActivities<Activities>(options));
 }
 
 /** The Web UI's timeline shows only the name of a local activity, and not its summary. */
 export const exchangeOf = (steps: Steps, { want, holding }: { want: number; holding: readonly unknown[] }): Steps['exchange'] =>
-  steps !== local || !hasPatchBundle() ? steps.exchange : want > holding.length ? steps.requestContainers : steps.returnContainers;
+  steps !== local || !has('one-marker') ? steps.exchange : want > holding.length ? steps.requestContainers : steps.returnContainers;
+
+/** `planTableJob` is `planJob` under a name that the oldest workers lack. A local activity can't reach those. */
+export const plannerOf = (steps: Steps, job: Job): Steps['planJob'] =>
+  !needsCurrentWorker(job) || (steps === local && has('job-version-7')) ? steps.planJob : steps.planTableJob;

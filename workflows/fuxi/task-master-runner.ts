@@ -12,7 +12,6 @@ import {
   condition,
   isCancellation,
   log,
-  patched,
   proxyActivities,
   TimeoutFailure,
   workflowInfo,
@@ -24,6 +23,7 @@ import {
   type BatchResult,
   type Decision,
   type FailedInstance,
+  type FailureFacts,
   type PartialSignal,
   type Resources,
   type SideInputs,
@@ -41,15 +41,16 @@ import type { InstanceInputs } from '../../services/fuxi/core/plan/planned-job.t
 import type { TaskSettings } from '../../services/fuxi/core/plan/task-settings.ts';
 import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
 import { BATCH_BUDGET_MS } from '../../services/fuxi/core/task-master/batching.ts';
+import type { TaskFailure } from '../../services/fuxi/core/task-master/decisions.ts';
 import { joinFailures } from '../../services/fuxi/core/task-master/task-limits.ts';
 import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master/task-master.ts';
 import type { ContainersLostSignal, Exchange, GiveBackSignal, GrantSignal } from '../../services/fuxi/master-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import type { Control, InputsRepaired, ShuffleLostSignal } from './messages.ts';
 import { countMetric } from './metrics.ts';
-import { hasPatch } from './patches.ts';
 import { resumeAfter } from './resume-batch.ts';
-import { exchangeOf, runStep, type StepQueue } from './short-steps.ts';
+import { exchangeOf, runStep } from './short-steps.ts';
+import { has } from './version.ts';
 
 export interface TaskMasterRunnerInput {
   job: { workflowId: string; runId: string; name: string; user: string; quotaGroup: string; priority: number; startedAtMs?: number };
@@ -70,12 +71,6 @@ export interface TaskMasterRunnerInput {
   sideInputs?: SideInputs;
   output: TaskOutput;
   paused: boolean;
-  /** Run exchanges as local activities ("short steps", see short-steps.ts). This flag and the next two are unset in jobs of older versions. */
-  shortSteps?: boolean;
-  /** Start no timer while an exchange runs as a local activity: see short-steps.ts. */
-  timersWait?: boolean;
-  /** Run the local activities one at a time. */
-  stepsTakeTurns?: boolean;
 }
 
 export interface TaskRunResult {
@@ -93,6 +88,8 @@ interface FailedTask {
   task: string;
   progress: TaskProgress;
   decisions: Decision[];
+  /** Absent if a child workflow of an older version has failed. */
+  facts?: FailureFacts;
 }
 
 export function failedTaskOf(error: unknown): FailedTask | undefined {
@@ -116,8 +113,6 @@ export const EXCHANGE_OPTIONS = {
 export interface TaskOwner {
   /** Set only if the TaskMaster runs inside the job's workflow; the job then releases its containers. Returns the task names for an exchange. */
   names?: (() => Pick<Exchange, 'task' | 'siblings' | 'ended'>) | undefined;
-  /** The queue that runs the workflow's local activities one at a time. */
-  readonly stepQueue?: StepQueue | undefined;
   /** Reports progress after each change. @returns when to call again if the report was deferred, or else Infinity */
   report(master: TaskMaster, ended: boolean): number;
   /** Asks the job to reproduce lost outputs of an earlier task. Rejects if the job can't be signalled. */
@@ -149,7 +144,6 @@ export class TaskMasterRunner {
   #grantedMiB: number;
   /** Grants that arrived out of order and wait for their predecessors. */
   #earlyGrants: GrantSignal[] = [];
-  readonly #usesLocalActivities: boolean;
   /** Number of exchanges that are currently running as local activities. */
   #localExchanges = 0;
   /** Number of finished instances that the metric `instances` already includes. */
@@ -162,7 +156,6 @@ export class TaskMasterRunner {
     this.#taskInput = input.input;
     this.#priority = input.job.priority;
     this.#grantedMiB = task.resources.memoryMiB;
-    this.#usesLocalActivities = input.shortSteps ?? false;
     this.master = new TaskMaster(
       {
         task: task.name,
@@ -173,19 +166,15 @@ export class TaskMasterRunner {
         })),
         maxAttempts: task.maxAttempts,
         backup: task.backup,
-        hasUnaskedBackups: () => !patched('no-unasked-backups'),
         ...(task.gang ? { gang: true } : {}),
         restartsAsOne: input.restartsAsOne === true,
         atOnce: input.atOnce,
         failuresAllowed: input.failuresAllowed,
         retryDelayMs: task.retryDelayMs,
-        memory: { initialMiB: task.resources.memoryMiB, maxMiB: task.memoryMiBMax, mayGrow: () => hasPatch('memory-grows') },
+        memory: { initialMiB: task.resources.memoryMiB, maxMiB: task.memoryMiBMax },
         firstAttempt: input.firstAttempt,
-        missingProgramIsFatal: () => hasPatch('missing-program-fails-once'),
-        queryMayFail: () => 'sql' in task.program && task.mayFail !== undefined && patched('query-may-fail'),
-        sameFailureIsFatal: () => hasPatch('same-failure-is-fatal'),
-        waitsForRepair: () => hasPatch('tasks-wait-for-repair'),
-        hasCurrentBatches: () => hasPatch('batches-may-grow'),
+        queryMayFail: 'sql' in task.program && task.mayFail !== undefined,
+        has,
       },
       Date.now(),
     );
@@ -240,7 +229,7 @@ export class TaskMasterRunner {
     if (this.#isOutdated(grant.epoch)) return;
     this.#enterEpoch(grant.epoch);
     if (grant.number <= this.#grantSeen) return;
-    if (this.#usesLocalActivities && grant.number > this.#grantSeen + 1) {
+    if (has('short-steps') && grant.number > this.#grantSeen + 1) {
       this.#earlyGrants.push(grant);
       return;
     }
@@ -253,7 +242,7 @@ export class TaskMasterRunner {
 
   /** Fencing: a deposed FuxiMaster that has not noticed yet can still send messages with its old epoch. */
   #isOutdated(epoch: string): boolean {
-    return Number(epoch) < Number(this.#epoch) && hasPatch('old-epochs-are-refused');
+    return Number(epoch) < Number(this.#epoch) && has('old-epochs-are-refused');
   }
 
   #enterEpoch(epoch: string): void {
@@ -287,6 +276,7 @@ export class TaskMasterRunner {
     });
   }
 
+  /** After each event or timer, asks the TaskMaster what to start and cancel. Retries and backup attempts are among the batches that it starts. */
   async main(): Promise<TaskRunResult> {
     try {
       for (;;) {
@@ -301,7 +291,7 @@ export class TaskMasterRunner {
         const wakeAtMs = Math.min(reportAtMs, decisions.wakeAtMs ?? Number.POSITIVE_INFINITY);
         const waitMs = wakeAtMs === Number.POSITIVE_INFINITY ? undefined : Math.max(1, wakeAtMs - Date.now());
         // Start no timer while an exchange runs as a local activity (see short-steps.ts), which ends within seconds.
-        if (waitMs === undefined || (this.#input.timersWait && this.#localExchanges > 0)) await condition(() => this.#dirty);
+        if (waitMs === undefined || (has('tasks-in-job') && this.#localExchanges > 0)) await condition(() => this.#dirty);
         else
           await condition(() => this.#dirty, waitMs, {
             summary: `${this.#input.task.name}: ${this.#waitSummary()}`,
@@ -334,7 +324,7 @@ export class TaskMasterRunner {
   /** Fails the task if the job could not be told about lost inputs. Only the job can reproduce them, so the task would wait forever. */
   #failOnLostSignal(task: string, error: unknown): void {
     logAndIgnore(error);
-    if (!this.#usesLocalActivities || isCancellation(error)) return;
+    if (!has('short-steps') || isCancellation(error)) return;
     const reason = error instanceof Error ? error.message : String(error);
     this.#applyEvent(() => this.master.giveUp('ShuffleLost', `outputs of ${task} are lost, and the job could not be told: ${reason}`));
   }
@@ -453,10 +443,10 @@ export class TaskMasterRunner {
       resources: this.#resources,
       ...(task.labels ? { labels: task.labels } : {}),
       ...(task.gang ? { gang: true } : {}),
-      ...(this.#usesLocalActivities ? { grantInReply: true } : {}),
+      ...(has('short-steps') ? { grantInReply: true } : {}),
       ...exchanged,
     };
-    let isLocal = this.#usesLocalActivities;
+    let isLocal = has('short-steps');
     if (isLocal) this.#localExchanges++;
     const endLocal = (): void => {
       if (!isLocal) return;
@@ -469,10 +459,10 @@ export class TaskMasterRunner {
       const answer: { never?: string; grant?: GrantSignal } | undefined = await runStep(
         EXCHANGE_OPTIONS,
         (steps) => exchangeOf(steps, request).executeWithOptions({ summary }, toRevoke.length > 0 ? [request, toRevoke] : [request]),
-        { isLocal: this.#usesLocalActivities, onFallback: endLocal, stepQueue: this.#owner.stepQueue },
+        { isLocal: has('short-steps'), onFallback: endLocal },
       );
       this.#grantedMiB = request.resources.memoryMiB;
-      if (this.#usesLocalActivities) this.#applyEvent(() => this.master.acknowledge());
+      if (has('short-steps')) this.#applyEvent(() => this.master.acknowledge());
       if (answer?.grant) this.onGrant(answer.grant);
       const unsatisfiableReason = this.#grantedMiB === this.master.memoryMiB ? answer?.never : undefined;
       if (unsatisfiableReason !== undefined) this.#applyEvent(() => this.master.waitsFor(unsatisfiableReason, Date.now()));
@@ -508,14 +498,19 @@ export class TaskMasterRunner {
     return running > 0 ? 'watch the running attempts' : failedAttempts > 0 ? 'wait before the next attempt' : 'wait for a container';
   }
 
-  #failure({ code, message }: { code: string; message: string }): ApplicationFailure {
+  #failure({ code, message, facts = {} }: TaskFailure): ApplicationFailure {
     log.warn('task.failed', { task: this.#input.task.name, code, message });
     return ApplicationFailure.create({
       nonRetryable: true,
       type: code,
       message: `${this.#input.task.name}: ${message}`,
       details: [
-        { task: this.#input.task.name, progress: this.master.progress, decisions: this.master.takeNewDecisions() } satisfies FailedTask,
+        {
+          task: this.#input.task.name,
+          progress: this.master.progress,
+          decisions: this.master.takeNewDecisions(),
+          facts,
+        } satisfies FailedTask,
       ],
     });
   }

@@ -4,12 +4,12 @@ import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/plan/task-io.ts';
 import { taskSettingsOf, taskToRun } from '../../services/fuxi/core/plan/task-settings.ts';
 import { failuresAllowed } from '../../services/fuxi/core/task-master/task-limits.ts';
+import type { Exchange } from '../../services/fuxi/master-contract.ts';
 import { fuxiTask } from './fuxi-task.ts';
 import type { JobRun } from './job-run.ts';
+import { secretsOf } from './job-run.ts';
 import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal } from './messages.ts';
 import { beginCountingTask } from './metrics.ts';
-import { hasPatch, usesQuickSteps } from './patches.ts';
-import { secretsOf } from './run-task.ts';
 import { exchangeOf, runStep } from './short-steps.ts';
 import { canInherit, type SpareContainer, shapeOf } from './spare-container.ts';
 import {
@@ -20,6 +20,7 @@ import {
   type TaskOwner,
   type TaskRunResult,
 } from './task-master-runner.ts';
+import { has, taskVersion } from './version.ts';
 
 interface ShardOptions {
   /** The number of this part of the task, and how many parts there are. */
@@ -32,7 +33,7 @@ interface ShardOptions {
   atOnce?: number | undefined;
 }
 
-export const restartsAsOne = ({ gang }: Task): boolean => gang === true && hasPatch('gang-restarts-as-one');
+export const restartsAsOne = ({ gang }: Task): boolean => gang === true && has('gang-restarts-as-one');
 
 /** Handle on a running TaskMaster. `onInputRepaired` tells it that lost shuffle input has been produced again. */
 interface TaskMasterHandle {
@@ -41,10 +42,7 @@ interface TaskMasterHandle {
   onInputRepaired(repaired: InputsRepaired): Promise<void> | void;
 }
 
-/**
- * Starts the TaskMasters of a job, inline (in its workflow) or as child workflows, and passes on messages from users and FuxiMaster. Replay must be
- * deterministic, so each inherits the job's patch flags for local activities, which depend on the version that started it (short-steps.ts).
- */
+/** Starts the TaskMasters of a job, inline (in its workflow) or as child workflows, and passes on messages from users and FuxiMaster. */
 export class TaskMasters {
   readonly #run: JobRun;
   readonly running = new Set<TaskMasterHandle>();
@@ -108,9 +106,6 @@ export class TaskMasters {
       ...(sideInputs ? { sideInputs } : {}),
       output: taskOutputOf(this.#plannedRun, task),
       paused: this.#run.state.isPaused(task.name),
-      ...(this.#run.usesLocalActivities ? { shortSteps: true } : {}),
-      ...(this.#run.defersTimers ? { timersWait: true } : {}),
-      ...(this.#run.stepQueue ? { stepsTakeTurns: true } : {}),
     };
     this.count++;
     try {
@@ -146,7 +141,6 @@ export class TaskMasters {
         return Number.POSITIVE_INFINITY;
       },
       shuffleLost: async (lost) => void this.#run.lostOutputs.push(lost),
-      stepQueue: this.#run.stepQueue,
     };
     beginCountingTask();
     const runner = new TaskMasterRunner(input, owner);
@@ -165,7 +159,7 @@ export class TaskMasters {
       this.running.delete(running);
       this.#dropSpare();
       if (inherited && holder === name) this.#ended.push(inherited.holder);
-      const container = usesQuickSteps() && runner.master.spare;
+      const container = has('quick-steps') && runner.master.spare;
       if (container) this.#spare = { container, holder, shape: shapeOf(input), grantedAtMs: runner.grantedAtMs ?? inherited!.grantedAtMs };
       else this.#ended.push(holder);
     }
@@ -202,7 +196,7 @@ export class TaskMasters {
     const handle = await startChild(fuxiTask, {
       workflowId: `${workflowInfo().workflowId}/${name}${this.#run.childSuffix}`,
       taskQueue: FEITIAN_QUEUE,
-      args: [input],
+      args: [{ ...input, ...taskVersion() }],
       parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,
       staticSummary: `${task.name}: ${count} ${count === 1 ? 'instance' : 'instances'}${part}${firstAttempt > 1 ? ', run again' : ''}`,
     });
@@ -215,7 +209,7 @@ export class TaskMasters {
     try {
       // A user may have changed these while the child was starting. The signal fails if the child has ended already.
       const [paused, { priority }] = [this.#run.state.isPaused(task.name), this.#run.state];
-      if ((paused !== input.paused || priority !== input.job.priority) && hasPatch('controls-reach-starting-child'))
+      if ((paused !== input.paused || priority !== input.job.priority) && has('controls-reach-starting-child'))
         await running.control({ paused, priority }).catch(() => {});
       return await handle.result();
     } finally {
@@ -280,17 +274,22 @@ export class TaskMasters {
     if (this.inline.size === 0) await this.#sendEmptyExchange({ epoch });
   }
 
-  async #sendEmptyExchange(more: { epoch?: string; ended?: string[] }): Promise<void> {
+  /** The exchange of `releaseContainers`, for an activity that sends it along with other work. */
+  takeRelease(): Exchange | undefined {
+    return this.holdsIdleContainers ? this.#emptyExchange({ ended: this.#listEnded() }) : undefined;
+  }
+
+  #emptyExchange(more: Pick<Exchange, 'epoch' | 'ended'>): Exchange {
     const { workflowId: taskWorkflowId, runId: taskRunId } = workflowInfo();
     const { user, quotaGroup, priority } = this.#run.job;
     const nothing = { grantSeen: 0, resources: { cpu: 1, memoryMiB: 1 }, want: 0, holding: [], avoid: [], prefer: {} };
-    const request = { taskWorkflowId, taskRunId, sequence: ++this.#exchanges, user, quotaGroup, priority, ...nothing, ...more };
-    await runStep(
-      EXCHANGE_OPTIONS,
-      (steps) => exchangeOf(steps, request).executeWithOptions({ summary: 'return all containers' }, [request]),
-      {
-        stepQueue: this.#run.stepQueue,
-      },
+    return { taskWorkflowId, taskRunId, sequence: ++this.#exchanges, user, quotaGroup, priority, ...nothing, ...more };
+  }
+
+  async #sendEmptyExchange(more: Pick<Exchange, 'epoch' | 'ended'>): Promise<void> {
+    const request = this.#emptyExchange(more);
+    await runStep(EXCHANGE_OPTIONS, (steps) =>
+      exchangeOf(steps, request).executeWithOptions({ summary: 'return all containers' }, [request]),
     );
   }
 }

@@ -16,7 +16,7 @@ import {
 import type { Activities } from '../../activities/index.ts';
 import { withCodeBlocks } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
-import { withSuggestedTypes } from '../../services/datasets/core/type-mismatch.ts';
+import { suggestionIn, withSuggestedTypes } from '../../services/datasets/core/type-mismatch.ts';
 import type { JobResult } from '../../services/fuxi/contract.ts';
 import {
   type PlanRequest,
@@ -83,7 +83,7 @@ async function run(query: QueryDocument, progress: QueryProgress, enter: EnterPh
     return (await handle.result()) as JobResult;
   } catch (error) {
     // If ODPS planned the query before starting this workflow, it also does the replanning.
-    const correctedTypes = query.planned ? undefined : withSuggestedTypes(types ?? {}, rootCauseOf(error).message);
+    const correctedTypes = query.planned ? undefined : withSuggestedTypes(types ?? {}, suggestionIn(rootCauseOf(error).message));
     if (!correctedTypes || !patched('plan-with-asked-types')) throw error;
     enter('planning');
     return run(query, progress, enter, correctedTypes);

@@ -77,8 +77,7 @@ export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServic
           `${reasonOf(error)}, so this step has published nothing. A new run of the pipeline reads it again, and repeats all steps`,
         );
       // Temporal retries this until the upgrade has reached the masters.
-      if (hasCode(error, 'EINVAL') && error.reason.startsWith("this master can't publish"))
-        throw new Error(`${error.reason}; upgrade Pangu's masters`);
+      if (hasCode(error, 'EINVAL') && error.details.unknownParticipant) throw new Error(`${error.reason}; upgrade Pangu's masters`);
       if (participantCode(error) !== undefined) throw refuse('StorageFailed', `publishing: ${reasonOf(error)}`, { cause: error });
       throw asLoadFailure(error, 'publishing');
     });

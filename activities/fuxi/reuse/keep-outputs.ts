@@ -6,6 +6,7 @@ import { jobDirectory, taskDirectory } from '../../../services/fuxi/contract.ts'
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import {
   type IndexedOutputs,
+  type IndexRequest,
   isSkipped,
   type KeptFiles,
   type KeptScope,
@@ -30,17 +31,7 @@ const CONCURRENCY = 8;
  * replaced the files. Idempotent. Failures: StorageFailed, KeptOutputLost.
  */
 export function createIndexOutputs({ pangu }: Pick<FuxiServices, 'pangu'>) {
-  return ({
-    runId,
-    scope,
-    tasks,
-    shared,
-  }: {
-    runId: string;
-    scope: KeptScope;
-    tasks: TaskToKeep[];
-    shared?: SharedFiles;
-  }): Promise<IndexedOutputs> =>
+  return ({ runId, scope, tasks, shared }: IndexRequest): Promise<IndexedOutputs> =>
     withHeartbeats(async () => {
       const entries: Record<string, KeptTask> = {};
       const files: IndexedOutputs['files'] = {};

@@ -1,7 +1,10 @@
 /** Converts any error of an attempt into the FuxiError that its result contains. */
+
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import { DatasetError } from '../../datasets/contract.ts';
-import { type FuxiCode, FuxiError } from '../contract.ts';
+import { suggestionIn } from '../../datasets/core/type-mismatch.ts';
+import { type FailureFacts, type FuxiCode, FuxiError } from '../contract.ts';
+import { isAboutKeptFile } from '../core/reuse/kept-outputs.ts';
 
 /** Bytes of standard error that a failure message includes. */
 export const STDERR_TAIL_BYTES = 4096;
@@ -25,6 +28,13 @@ export function attemptFailure(error: unknown): FuxiError {
   if (error instanceof FeitianError) return storageFailure(error, 'continue');
   return new FuxiError('ProgramFailed', `${messageOf(error)}${sourceLocationOf(error)}`, { cause: error });
 }
+
+export const failureFacts = (failure: FuxiError): FailureFacts => ({
+  hasNoErrorText: failure.details.hasNoErrorText === true,
+  isKeptOutputLost: isAboutKeptFile(failure),
+  // A ProgramFailed without a cause holds the text of the program, and not of DuckDB.
+  suggestion: failure.code === 'ProgramFailed' && !failure.cause ? undefined : suggestionIn(failure.reason),
+});
 
 /** The innermost file and line of a module in the stack, such as ` (map.ts:3)`. */
 function sourceLocationOf(error: unknown): string {

@@ -11,6 +11,7 @@
  * those uploaded with the job (`sent`). It tells Tubo whether the reset worked (`isTidy`), and whether it must not run another task (`isSpent`). If
  * an attempt needs a fresh runner, this one answers `unfit` instead of a result, and Tubo starts the attempt in a new process.
  */
+
 import { join } from 'node:path';
 import { setProcessTrace } from '../../base/trace.ts';
 import type { InputFormat } from '../../datasets/contract.ts';
@@ -21,7 +22,7 @@ import { SHARED_MEMORY } from '../../sandbox/contract.ts';
 import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
 import { assertNoLateEmit } from './emit.ts';
-import { attemptFailure, storageFailure } from './failures.ts';
+import { attemptFailure, failureFacts, storageFailure } from './failures.ts';
 import { ForkServer } from './fork-server.ts';
 import { guardGroup, killOwnGroup } from './guard.ts';
 import { NeedsNewRunner, RunnerHistory } from './history.ts';
@@ -155,7 +156,8 @@ function failureResult(error: unknown): (RunnerMessage & { kind: 'result' })['re
   const { task, instances } = failure.details as { task?: string; instances?: number[] };
   const lost = failure.code === 'ShuffleLost' && task && instances ? { lost: { task, instances } } : {};
   const memory = failure.details.isOutOfMemory ? ({ isOutOfMemory: true } as const) : {};
-  return { instance, attempt, ok: false, ms: elapsedMs(), code: failure.code, message: failure.reason, ...lost, ...memory };
+  const facts = failureFacts(failure);
+  return { instance, attempt, ok: false, ms: elapsedMs(), code: failure.code, message: failure.reason, facts, ...lost, ...memory };
 }
 
 function sendToTubo(message: RunnerMessage, then?: () => void): void {

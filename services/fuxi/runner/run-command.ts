@@ -76,7 +76,8 @@ export async function runCommand({ command, directory, env, input, onOutput, log
   const notFoundReason = exitCode === 126 || exitCode === 127 ? await whyCommandNotFound(file!, directory) : undefined;
   if (notFoundReason) throw new FuxiError('ProgramNotFound', notFoundReason);
   const how = signal ? `killed by ${signal}` : `exit code ${exitCode}`;
-  throw withStandardError('ProgramFailed', how, log.tail, signal ? { signal } : { exitCode });
+  const details = signal ? { signal, hasNoErrorText: true } : { exitCode, hasNoErrorText: log.tail.trim() === '' };
+  throw withStandardError('ProgramFailed', how, log.tail, details);
 }
 
 /** Reads the command's output to its end. Gives up if a background process keeps it open after the command has exited. */

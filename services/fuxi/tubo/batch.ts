@@ -204,7 +204,10 @@ class Batch {
     const mask = createMask(assignment.masked ?? []);
     // The values are masked before they are cut, because a part of a secret would not be recognized.
     const suffix = values ? ` (with ${mask.text(describeValues(values)).slice(0, VALUES_TEXT_MAX)})` : '';
-    return { ...result, code, message: mask.text(message).replace(/$/m, () => suffix) };
+    // Suggested types name columns, which come from the data.
+    const json = JSON.stringify(result.facts?.suggestion ?? '');
+    const facts = { ...result.facts, ...(mask.text(json) !== json && { suggestion: undefined }) };
+    return { ...result, code, facts, message: mask.text(message).replace(/$/m, () => suffix) };
   }
 
   #whyAborted(): { code: FuxiCode; message: string } {

@@ -271,8 +271,8 @@ export class Container {
       pid: this.#idleTimer ? undefined : this.#runner?.pid,
       uid: this.uid,
       memoryMiB: this.#lastRequest?.resources.memoryMiB ?? Number.POSITIVE_INFINITY,
-      stopFor: (reason) => {
-        void this.#runner?.kill(reason);
+      stopFor: (reason, isOutOfMemory) => {
+        void this.#runner?.kill({ reason, isOutOfMemory });
         return this.end();
       },
     };

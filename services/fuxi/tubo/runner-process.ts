@@ -59,7 +59,7 @@ export class RunnerProcess {
   isTidy = false;
   /** Whether the runner must not be reused for another task. */
   isSpent = false;
-  /** Explains why the kernel killed the runner, if that is known. */
+  /** Gives a message if the kernel has killed the runner for using too much memory. */
   whyKilled: () => string | undefined = () => undefined;
   readonly #child: ChildProcess;
   #ended = false;
@@ -70,7 +70,7 @@ export class RunnerProcess {
   #copying: Promise<void> | undefined;
   /** The tail of the output that Tubo has read from the pipe, for failure messages. */
   #outputTail: Buffer = Buffer.alloc(0);
-  #killReason: string | undefined;
+  #exceeded: ExceededLimit | undefined;
   /** Masks the secrets of the last attempt in what Tubo reads from the pipe. */
   #mask = createMask([]).stream();
 
@@ -200,9 +200,9 @@ export class RunnerProcess {
     this.#child.send(message, () => {});
   }
 
-  /** Kills the process group; resolves when the runner has exited. `reason` becomes the failure message of a running attempt. */
-  async kill(reason?: string): Promise<void> {
-    this.#killReason ??= reason;
+  /** Kills the process group; resolves when the runner has exited. `exceeded` becomes the failure of a running attempt. */
+  async kill(exceeded?: ExceededLimit): Promise<void> {
+    this.#exceeded ??= exceeded;
     if (!this.#ended) sendSignal(-this.pid, 'SIGKILL');
     await this.exited;
   }
@@ -231,24 +231,31 @@ export class RunnerProcess {
     if (!this.#pending) return;
     const { order: assignment, startedAtMs, resolve } = this.#pending;
     this.#pending = undefined;
+    const { code, reason: message, details } = this.#whyEnded(assignment);
+    const ms = Math.round(performance.now() - startedAtMs);
+    const { instance, attempt } = assignment;
+    resolve({ instance, attempt, ok: false, ms, code, message, ...(details.isOutOfMemory ? { isOutOfMemory: true } : {}) });
+  }
+
+  #whyEnded({ resources }: AttemptAssignment): FuxiError {
     const { exitCode, signalCode } = this.#child;
+    const { reason, isOutOfMemory } = this.#exceeded ?? { reason: signalCode && this.whyKilled(), isOutOfMemory: true };
+    if (reason) return new FuxiError('ProgramFailed', `the program was killed: ${reason}`, { details: { isOutOfMemory } });
+    // V8 reports a full heap only by this text and an abort. A sandbox's launcher may turn the signal into an exit code.
+    if ((signalCode || exitCode! > 128) && this.#outputTail.includes('JavaScript heap out of memory')) {
+      const message = `the module needs more memory than half of "resources.memoryMiB", which is ${resources.memoryMiB}; give the task more`;
+      return new FuxiError('ProgramFailed', message, { details: { isOutOfMemory: true } });
+    }
     const how = signalCode
       ? `the container's process was killed by ${signalCode}`
       : `the program ended its process with exit code ${exitCode}`;
-    const killedFor = this.#killReason ?? (signalCode ? this.whyKilled() : undefined);
-    const failure = killedFor
-      ? new FuxiError('ProgramFailed', `the program was killed: ${killedFor}`)
-      : this.#outputTail.includes('JavaScript heap out of memory')
-        ? new FuxiError(
-            'ProgramFailed',
-            `the module needs more memory than half of "resources.memoryMiB", which is ${assignment.resources.memoryMiB}; give the task more`,
-          )
-        : withStandardError('ProgramFailed', how, this.#outputTail.toString());
-    const ms = Math.round(performance.now() - startedAtMs);
-    const { instance, attempt } = assignment;
-    const memory = failure.reason.includes('"resources.memoryMiB"') ? ({ isOutOfMemory: true } as const) : {};
-    resolve({ instance, attempt, ok: false, ms, code: failure.code, message: failure.reason, ...memory });
+    return withStandardError('ProgramFailed', how, this.#outputTail.toString());
   }
+}
+
+interface ExceededLimit {
+  reason: string;
+  isOutOfMemory: boolean | undefined;
 }
 
 /** Node's arguments for the runner, with absolute paths. The compiled runner of a build starts twice as fast as the source through tsx. */

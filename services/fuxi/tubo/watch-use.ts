@@ -18,7 +18,7 @@ export interface MonitoredContainer {
   readonly uid: number | undefined;
   readonly memoryMiB: number;
   /** Kills the container's processes, fails the attempt with this reason, and removes its files. */
-  stopFor(reason: string): Promise<void>;
+  stopFor(reason: string, isOutOfMemory?: boolean): Promise<void>;
 }
 
 /** Periodically checks the containers that have processes. The loop sleeps while there are no containers: wake it when one is added. */
@@ -41,11 +41,9 @@ export function enforceLimits(containers: () => Iterable<MonitoredContainer>, lo
     const ended: Promise<void>[] = [];
     for (const { pid, uid, memoryMiB, stopFor } of running) {
       const containerProcesses = processes.filter((process) => process.group === pid || process.uid === uid);
-      const reason =
-        containerProcesses.length > processesMax
-          ? `it started more than ${processesMax} processes`
-          : await memoryProblem(containerProcesses, memoryMiB);
-      if (reason !== undefined) ended.push(stopFor(reason));
+      const hasTooMany = containerProcesses.length > processesMax;
+      const reason = hasTooMany ? `it started more than ${processesMax} processes` : await memoryProblem(containerProcesses, memoryMiB);
+      if (reason !== undefined) ended.push(stopFor(reason, !hasTooMany));
     }
     await Promise.all(ended);
   };

@@ -80,6 +80,7 @@ export class JobState {
   #publishingAtMs: number | undefined;
   #publishedAtMs: number | undefined;
   #finishedAtMs: number | undefined;
+  failedTask: string | undefined;
   #failure: string | undefined;
 
   constructor(job: Job, nowMs: number) {
@@ -310,6 +311,7 @@ export class JobState {
     const notes = [...this.startNotes, ...restarts, ...this.#notes, ...failures, ...this.endNotes];
     if (notes.length > 0) progress.notes = notes;
     if (this.#failure !== undefined) progress.failure = this.#failure;
+    if (this.failedTask !== undefined) progress.failedTask = this.failedTask;
     if (this.#finishedAtMs !== undefined) progress.finishedAtMs = this.#finishedAtMs;
     if (this.#plannedAtMs !== undefined) progress.planMs = this.#plannedAtMs - this.#planningAtMs;
     if (this.#publishingAtMs !== undefined && this.#finishedAtMs !== undefined)

@@ -3,11 +3,13 @@
  * job ends, its published files stay where they are, and an *index* lists the versions of all these files. A version is a digest of the bytes, so a
  * later run finds each file by its version, and notices if it is gone or was changed. An index can therefore be out of date, but never wrong.
  */
+import { FeitianError } from '../../../base/errors.ts';
 import { escapeSegment } from '../../../base/escape-segment.ts';
 import { type EarlierRun, JOBS_DIRECTORY, NO_WINNER, type TaskProgress, type Winners } from '../../contract.ts';
 import type { Job } from '../document/job.ts';
 import { numbersIn } from '../plan/instance-ranges.ts';
 import type { Fingerprints, PlannedTask, TaskOutcome } from '../plan/planned-job.ts';
+import type { SharedFiles } from '../plan/task-settings.ts';
 
 export const KEPT_DIRECTORY = `${JOBS_DIRECTORY}/kept`;
 /** Days after its last use until a kept output expires. Long enough for a weekly job to miss one run. */
@@ -22,6 +24,12 @@ export const keptDirectoryOf = ({ quotaGroup, name }: Pick<Job, 'quotaGroup' | '
 
 /** Where the private directory of a task goes. */
 export const keptTaskDirectory = (keptDirectory: string, runId: string, task: string): string => `${keptDirectory}/${runId}.${task}`;
+
+/** Whether an error, or one of its causes, is the failure to read a kept file. */
+export function isAboutKeptFile(error: unknown): boolean {
+  if (!(error instanceof FeitianError)) return false;
+  return String(error.details.path).includes(`${KEPT_DIRECTORY}/`) || isAboutKeptFile(error.cause);
+}
 
 /** The version of an instance's file. Null if the instance gave no file, and false if it has to run. */
 export type KeptVersion = string | null | false;
@@ -102,6 +110,13 @@ export interface TaskToKeep extends Pick<KeptTask, 'counts' | 'failed' | 'notes'
   key: TaskKey;
   winners: Winners;
   outputs: ({ destination?: string } | null)[];
+}
+
+export interface IndexRequest {
+  runId: string;
+  scope: KeptScope;
+  tasks: TaskToKeep[];
+  shared?: SharedFiles;
 }
 
 export interface IndexedOutputs {

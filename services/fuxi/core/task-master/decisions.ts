@@ -1,4 +1,4 @@
-import type { Container, FuxiCode } from '../../contract.ts';
+import type { Container, FailureFacts, FuxiCode } from '../../contract.ts';
 import type { Batch } from './batch.ts';
 
 /** The result of a TaskMaster's `decide`: what its workflow should do next. A batch is a list of attempts that run in turn in one container. */
@@ -12,5 +12,11 @@ export interface Decisions {
   wakeAtMs?: number;
   /** Outputs of earlier tasks that must be produced again. Each is listed once. */
   lost: { task: string; instances: number[] }[];
-  outcome?: { kind: 'done' } | { kind: 'failed'; code: FuxiCode; message: string };
+  outcome?: { kind: 'done' } | ({ kind: 'failed' } & TaskFailure);
+}
+
+export interface TaskFailure {
+  code: FuxiCode;
+  message: string;
+  facts?: FailureFacts;
 }

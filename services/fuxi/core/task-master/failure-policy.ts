@@ -1,6 +1,4 @@
-/** The rules by which a TaskMaster retries failed attempts: which failures count, how long to wait, and which nodes to avoid. */
-import { withSuggestedTypes } from '../../../datasets/core/type-mismatch.ts';
-import type { FuxiCode } from '../../contract.ts';
+import type { FailureFacts, FuxiCode } from '../../contract.ts';
 
 /**
  * How a failed attempt affects its instance. A *counted* failure is probably caused by the program or its input, and uses up one of `maxAttempts`.
@@ -37,13 +35,9 @@ const KINDS: Record<FuxiCode, FailureKind> = {
 
 export const ATTEMPTS_DEFAULT = 4;
 
-/** Whether the program exited with an error message. Only a repeated message indicates a bug: a signal or bare exit code has many causes. */
-export const hasErrorMessage = (code: FuxiCode, message: string): boolean =>
-  code === 'ProgramFailed' && !/^(killed by|exit code \d+( \(with .*\))?$)/.test(message);
-
 /** Whether a query has failed on its rows or values. If only an inferred type was too narrow, the job starts again instead. */
-export const isQueryError = (code: FuxiCode, message: string): boolean =>
-  (code === 'InvalidJob' || code === 'InputCorrupt') && withSuggestedTypes({}, message) === undefined;
+export const isQueryError = (code: FuxiCode, { suggestion }: FailureFacts): boolean =>
+  (code === 'InvalidJob' || code === 'InputCorrupt') && !suggestion;
 
 /** Normalizes an error message by removing what differs between attempts: container directories and memory addresses. */
 export const normalizeMessage = (message: string): string => message.replace(/\/[^\s"']*\/|\b0x[0-9a-f]{6,}/g, '/');

@@ -1,7 +1,9 @@
 /** Decides what a failed attempt means for its instance: another attempt, or the end. The limits and delays are in failure-policy.ts. */
+
 import type { AttemptResult } from '../../contract.ts';
 import type { RunningBatch } from './batch.ts';
-import { ATTEMPTS_DEFAULT, type FailureKind, hasErrorMessage, normalizeMessage, retryDelayMs, UNCOUNTED_MAX } from './failure-policy.ts';
+import { factsOf } from './failure-facts.ts';
+import { ATTEMPTS_DEFAULT, type FailureKind, normalizeMessage, retryDelayMs, UNCOUNTED_MAX } from './failure-policy.ts';
 import type { Instance } from './instance.ts';
 
 export interface FailedAttempt {
@@ -11,12 +13,21 @@ export interface FailedAttempt {
   kind: FailureKind;
 }
 
+type PatchedRule =
+  | 'batches-may-grow'
+  | 'memory-grows'
+  | 'missing-program-fails-once'
+  | 'no-unasked-backups'
+  | 'query-may-fail'
+  | 'same-failure-is-fatal'
+  | 'tasks-wait-for-repair';
+
 export interface RetryRules {
   maxAttempts: number;
   /** The wait after a failure. If it is set, the user expects transient failures. @default a short, growing delay */
   retryDelayMs?: number | undefined;
-  /** Whether the same error message twice fails the task. Called only when that happens. @default all attempts are used */
-  sameFailureIsFatal?: () => boolean;
+  /** Whether the run has a rule that older versions lack (workflows/fuxi/version.ts). Call it only when the rule applies. */
+  has(rule: PatchedRule): boolean;
 }
 
 /** `what` completes a sentence that begins with the instance. */
@@ -35,8 +46,10 @@ export function countFailure({ instance, batch, result, kind }: FailedAttempt, r
   if (++instance.counted >= rules.maxAttempts) return exhausted(`failed ${times(instance.counted)}`);
   // The same message twice indicates a bug, unless the user expects transient failures, and has set a delay or raised `maxAttempts`.
   const expectsFailures = rules.maxAttempts > ATTEMPTS_DEFAULT || rules.retryDelayMs !== undefined;
-  const isRepeated = hasErrorMessage(result.code, result.message) && normalizeMessage(result.message) === instance.lastFailure;
-  if (isRepeated && !expectsFailures && !hasMoreMemory && rules.sameFailureIsFatal?.()) return exhausted('failed twice in the same way');
+  const hasErrorText = result.code === 'ProgramFailed' && !factsOf(result).hasNoErrorText;
+  const isRepeated = hasErrorText && normalizeMessage(result.message) === instance.lastFailure;
+  if (isRepeated && !expectsFailures && !hasMoreMemory && rules.has('same-failure-is-fatal'))
+    return exhausted('failed twice in the same way');
   instance.lastFailure = normalizeMessage(result.message);
   return { kind: 'retry', delayMs: rules.retryDelayMs ?? retryDelayMs(instance.counted) };
 }

@@ -30,7 +30,8 @@ import { type BackupRule, stragglerAgeMs } from './backup.ts';
 import type { Batch, RunningBatch } from './batch.ts';
 import { ContainerWants } from './container-wants.ts';
 import { DecisionLog } from './decision-log.ts';
-import type { Decisions } from './decisions.ts';
+import type { Decisions, TaskFailure } from './decisions.ts';
+import { factsOf } from './failure-facts.ts';
 import { AVOID_NODE_MS, failureKind, isQueryError } from './failure-policy.ts';
 import { Gang } from './gang.ts';
 import { type Instance, mayRunOn, newInstance, wakeTimesOf } from './instance.ts';
@@ -49,8 +50,6 @@ export interface TaskMasterOptions extends RetryRules {
   task: string;
   instances: { index: number; bytes: number; preferred: string[] }[];
   backup: BackupRule;
-  /** Whether a rule with `wasDefault` gives backups, as in older versions. Called only when an attempt could become a straggler. */
-  hasUnaskedBackups?: () => boolean;
   /** The first attempt's number. @default 1 */
   firstAttempt?: number;
   /** Gang scheduling: all instances start at once, each in its own container. */
@@ -61,19 +60,10 @@ export interface TaskMasterOptions extends RetryRules {
   atOnce?: number | undefined;
   /** How many instances may fail without failing the task. @default 0 */
   failuresAllowed?: number | undefined;
-  /** The memory of a container, and whether it may grow. `mayGrow` is called only when an attempt has run out of it. @default it never grows */
-  memory?: { initialMiB: number; maxMiB?: number | undefined; mayGrow: () => boolean };
-  /** Whether a missing program fails the task at once. Called only when one is missing. @default it is retried like any failure */
-  missingProgramIsFatal?: () => boolean;
+  /** The memory of a container, and how far it may grow. @default it never grows */
+  memory?: { initialMiB: number; maxMiB?: number | undefined };
   /** Whether the program is a query, and `mayFail` covers its errors. */
-  queryMayFail?: () => boolean;
-  /**
-   * Whether new attempts wait during a repair, since most instances read the lost input too, and the repair needs the containers. Called only while
-   * an instance awaits a repair. @default instances that have not hit the lost input still start
-   */
-  waitsForRepair?: () => boolean;
-  /** False when replaying a task that an older version started, which sized its batches differently (see `batchSize`). */
-  hasCurrentBatches?: () => boolean;
+  queryMayFail?: boolean;
 }
 
 export type { Attempt, Batch } from './batch.ts';
@@ -98,7 +88,7 @@ export class TaskMaster {
   readonly #wants = new ContainerWants();
   #batchesToCancel: number[] = [];
   #lostInputs = new Map<string, Set<number>>();
-  #failure: { code: FuxiCode; message: string } | undefined;
+  #failure: TaskFailure | undefined;
   #paused = false;
   #backup: BackupRule;
   #doneCount = 0;
@@ -310,9 +300,10 @@ export class TaskMaster {
     return decided;
   }
 
+  /** New attempts wait during a repair, since most instances read the lost input too, and the repair needs the containers. */
   #waitsForRepair(): boolean {
     const waits = [...this.#instances.values()].some(({ state }) => state === 'awaiting-repair');
-    return waits && (this.#options.waitsForRepair?.() ?? false);
+    return waits && this.#options.has('tasks-wait-for-repair');
   }
 
   #startWaiting(nowMs: number, start: Batch[], wakeTimes: number[]): void {
@@ -327,7 +318,7 @@ export class TaskMaster {
       if (waiting.length === 0 || this.#isAtLimit()) return;
       const { node } = held.container;
       if (held.batch !== undefined || held.isLeaving || badNodes.includes(node)) continue;
-      const next = chooseInstances(waiting, node, nowMs, this.#containers.size, this.#timings, this.#options.hasCurrentBatches);
+      const next = chooseInstances(waiting, node, nowMs, this.#containers.size, this.#timings, () => this.#options.has('batches-may-grow'));
       const chosen = this.#options.gang ? next.slice(0, 1) : next;
       if (chosen.length === 0) continue;
       start.push(this.#begin(held, chosen, false, nowMs));
@@ -407,7 +398,7 @@ export class TaskMaster {
       const limitMs = stragglerAgeMs(view, instance.bytes);
       return limitMs === undefined ? [] : [{ batch, instance, limitMs, overdue: nowMs - batch.openSinceMs >= limitMs }];
     });
-    return candidates.length === 0 || enabled || this.#options.hasUnaskedBackups?.() ? candidates : [];
+    return candidates.length === 0 || enabled || !this.#options.has('no-unasked-backups') ? candidates : [];
   }
 
   #begin(held: HeldContainer, instances: Instance[], backup: boolean, nowMs: number): Batch {
@@ -481,7 +472,7 @@ export class TaskMaster {
     if (!result.ok) {
       // The attempt started before a repair, and the input that it missed may exist by now. So start it again.
       const outdated = result.code === 'ShuffleLost' && generation !== this.#generation;
-      const missing = result.code === 'ProgramNotFound' && this.#options.missingProgramIsFatal?.();
+      const missing = result.code === 'ProgramNotFound' && this.#options.has('missing-program-fails-once');
       const kind = outdated ? 'uncounted' : missing ? 'fatal' : failureKind(result.code);
       const failure: FailedAttempt = { instance, batch, result, kind };
       this.progress.failedAttempts++;
@@ -549,7 +540,7 @@ export class TaskMaster {
 
   /** Gives later attempts more memory than the one of `batch` had, if possible. @returns whether they have more */
   #growMemory(instance: Instance, batch: RunningBatch, nowMs: number): boolean {
-    if (this.#options.memory?.mayGrow() && this.#memory.grow(batch.memoryMiB)) {
+    if (this.#options.memory && this.#options.has('memory-grows') && this.#memory.grow(batch.memoryMiB)) {
       for (const held of this.#containers.values()) held.isLeaving = true;
       this.#wants.forget();
       this.#note(
@@ -562,13 +553,14 @@ export class TaskMaster {
   }
 
   /** An instance has no attempts left. That fails the task, unless its program was the cause and `mayFail` allows it. */
-  #failInstance({ instance, result: { code, message } }: FailedAttempt, what: string, nowMs: number): void {
-    const { failuresAllowed = 0 } = this.#options;
+  #failInstance({ instance, result }: FailedAttempt, what: string, nowMs: number): void {
+    const { failuresAllowed = 0, queryMayFail, has } = this.#options;
+    const [{ code, message }, facts] = [result, factsOf(result)];
     const isProgramsFault =
-      code === 'ProgramFailed' || code === 'TimedOut' || (isQueryError(code, message) && this.#options.queryMayFail?.());
-    if (!isProgramsFault || failuresAllowed === 0) return this.giveUp(code, `instance ${instance.index} ${what}`);
+      code === 'ProgramFailed' || code === 'TimedOut' || (isQueryError(code, facts) && queryMayFail && has('query-may-fail'));
+    if (!isProgramsFault || failuresAllowed === 0) return this.giveUp(code, `instance ${instance.index} ${what}`, facts);
     if (this.failedInstances.length >= failuresAllowed)
-      return this.giveUp(code, `${tooManyFailures(failuresAllowed)}; instance ${instance.index} ${what}`);
+      return this.giveUp(code, `${tooManyFailures(failuresAllowed)}; instance ${instance.index} ${what}`, facts);
     this.#markDone(instance, NO_WINNER);
     this.progress.failed = this.failedInstances.push({
       instance: instance.index,
@@ -610,8 +602,8 @@ export class TaskMaster {
   }
 
   /** Fails the task, unless it has already failed for another reason. */
-  giveUp(code: FuxiCode, message: string): void {
-    this.#failure ??= { code, message };
+  giveUp(code: FuxiCode, message: string, facts?: TaskFailure['facts']): void {
+    this.#failure ??= { code, message, facts };
   }
 
   #note(atMs: number, rule: string, because: string): void {

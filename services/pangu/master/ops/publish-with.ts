@@ -33,7 +33,8 @@ function parseChanges({ participants = {} }: MasterContext, attachment: Uint8Arr
   return changes
     .sort(([a], [b]) => order.indexOf(a) - order.indexOf(b))
     .map(([name, change]) => {
-      if (!Object.hasOwn(participants, name)) throw new PanguError('EINVAL', `this master can't publish ${name}`);
+      if (!Object.hasOwn(participants, name))
+        throw new PanguError('EINVAL', `this master can't publish ${name}`, { details: { unknownParticipant: name } });
       return { participant: participants[name]!, change };
     });
 }

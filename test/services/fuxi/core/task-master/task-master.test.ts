@@ -7,7 +7,10 @@ const container = (n: number, node = `node-${n}`) => ({ id: `c${n}`, node });
 function master(options: Partial<TaskMasterOptions> & { count?: number; bytes?: number } = {}): TaskMaster {
   const { count = 4, bytes = 20_000_000, ...rest } = options;
   const instances = Array.from({ length: count }, (_, index) => ({ index, bytes, preferred: [] }));
-  return new TaskMaster({ task: 'map', instances, maxAttempts: 4, backup: { enabled: true, slowdown: 2, afterFraction: 0.5 }, ...rest }, 0);
+  return new TaskMaster(
+    { task: 'map', instances, maxAttempts: 4, backup: { enabled: true, slowdown: 2, afterFraction: 0.5 }, has: () => true, ...rest },
+    0,
+  );
 }
 
 const ok = ({ instance, attempt }: Attempt, ms = 1_000): AttemptResult => ({
@@ -159,7 +162,7 @@ describe('TaskMaster', () => {
 
   it.each([false, true])('starts a backup that nobody asked for only when it replays an older version: %s', (isOlder) => {
     const backup = { enabled: false, wasDefault: true, slowdown: 2, afterFraction: 0.5 } as const;
-    const task = master({ count: 2, backup, hasUnaskedBackups: () => isOlder });
+    const task = master({ count: 2, backup, has: () => !isOlder });
     task.grant([container(1), container(2)]);
     const [first] = task.decide(0).start;
     task.finish(first!.id, [ok(first!.attempts[0]!)], 500);
@@ -178,7 +181,7 @@ describe('TaskMaster', () => {
   });
 
   it('takes back what a long batch has not begun, with the same attempt numbers', () => {
-    const task = master({ count: 8, bytes: 0, hasCurrentBatches: () => false });
+    const task = master({ count: 8, bytes: 0, has: () => false });
     task.grant([container(1), container(2)]);
     const [batch] = task.decide(0).start;
     expect(batch!.attempts.map((a) => a.instance)).toEqual([0, 1]);
@@ -204,7 +207,7 @@ describe('TaskMaster', () => {
   });
 
   it('starts nothing and releases idle containers while a lost input is being produced again', () => {
-    const task = master({ count: 4, waitsForRepair: () => true });
+    const task = master({ count: 4 });
     task.decide(0);
     task.grant([container(1), container(2)]);
     const [a, b] = task.decide(1).start;

@@ -1,0 +1,31 @@
+import type { IndexedOutputs, IndexRequest } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { Exchange } from '../../../services/fuxi/master-contract.ts';
+import type { LoadedTable } from '../../../services/fuxi/tables-contract.ts';
+import { createIndexOutputs } from '../reuse/keep-outputs.ts';
+import { createExchange } from '../run/exchange.ts';
+import type { FuxiServices } from '../services.ts';
+import { type ComparedLoad, createCompareLoads } from './compare-loads.ts';
+import { createFindLoadNotes } from './find-load-notes.ts';
+import { createLoadTaskTable, type TaskLoad } from './load-task-table.ts';
+
+interface PreparedTable {
+  compared: ComparedLoad;
+  /** Absent if the table has these rows already. */
+  loaded: LoadedTable | undefined;
+  notes: string[];
+  indexed: IndexedOutputs | undefined;
+  /** FuxiMaster did not take the containers back. That must not hold up publishing, so the workflow tries again. */
+  isUnreleased: boolean;
+}
+
+/** All steps between a job's last task and its commit, for one SQL table. None makes anything visible. Idempotent. Failures: those of the steps. */
+export function createPrepareTable(services: FuxiServices) {
+  return async ({ load, release, index }: { load: TaskLoad; release?: Exchange; index?: IndexRequest }): Promise<PreparedTable> => {
+    const releasing = release && createExchange(services)(release).catch(() => 'failed');
+    const indexed = index && (await createIndexOutputs(services)(index));
+    const notes = await createFindLoadNotes(services)(load);
+    const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [load] }))[0]!;
+    const loaded = compared.unchanged ? undefined : await createLoadTaskTable(services)(load);
+    return { compared, loaded, notes, indexed, isUnreleased: (await releasing) === 'failed' };
+  };
+}

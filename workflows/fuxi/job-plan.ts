@@ -1,0 +1,59 @@
+/** Plans a job: its inputs, the instances of its tasks, and which tasks it takes from an earlier run. */
+
+import { workflowInfo } from '@temporalio/workflow';
+import type { PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
+import { maySkip } from '../../services/fuxi/core/reuse/skipping.ts';
+import { conflictedRunOf } from './job-restart.ts';
+import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
+import { waitForPrerequisites, watchDeadline } from './job-times.ts';
+import { plannerOf, runStep } from './short-steps.ts';
+import { has, plansAgainAfter, readEarlyVersion } from './version.ts';
+
+/** Waits for the job's `after` first. In a retry, the tasks that the plan takes over from the failed run count as finished. */
+export async function plan(run: JobRun): Promise<void> {
+  // Nobody can see the phase `planning` if the plan is made within this workflow task.
+  run.enter('planning', { updatesSearchAttribute: !has('quick-steps') || run.job.due !== undefined });
+  readEarlyVersion();
+  run.maySkipTasks = maySkip(run.job) && has('skips-unchanged');
+  if (run.job.due) await watchDeadline(run.job, run.document);
+  if (run.job.after) {
+    run.enter('waiting');
+    run.state.recordDependencies(await waitForPrerequisites(run.job), Date.now());
+    run.timeoutStartMs = Date.now();
+    run.enter('planning');
+  }
+  const planned = await planForThisRun(run);
+  run.usePlan(planned);
+  const retryOf = conflictedRunOf(run) ?? run.job.retryOf;
+  if (retryOf !== undefined) run.state.recordRetryOf(retryOf, planned.finished?.done ?? {}, Date.now());
+  run.repairs = planned.finished?.repairs ?? 0;
+}
+
+/** If a user has reset the workflow in Temporal, its history has the plans of one or more earlier runs, so it plans again. */
+async function planForThisRun(run: JobRun): Promise<PlannedJob> {
+  const { runId } = workflowInfo();
+  for (let resets = 0; ; resets++) {
+    const planned = await requestPlan(run);
+    run.plannedAtEvent = workflowInfo().historyLength + 1;
+    run.inheritsPlan = planned.runId !== undefined && planned.runId !== runId;
+    // Use the id of the run that made the plan, so that a further reset replays the same child workflow ids.
+    if (resets > 0) run.childSuffix = `.${(planned.runId ?? runId).slice(-8)}`;
+    if (!run.inheritsPlan || !plansAgainAfter(resets + 1)) return planned;
+  }
+}
+
+function requestPlan(run: JobRun): Promise<PlannedJob> {
+  const skips = run.maySkipTasks && { skips: run.state.skipsNothing ? ('nothing' as const) : ('unchanged' as const) };
+  const input = {
+    runId: workflowInfo().runId,
+    job: run.parsedJob,
+    ...skips,
+    continues: conflictedRunOf(run),
+    definitions: run.state.definitions,
+  };
+  const summary = `plan ${run.job.name}: inputs, splits, destinations`;
+  return runStep(PLAN_OPTIONS, (steps) => plannerOf(steps, run.parsedJob).executeWithOptions({ summary }, [input]), {
+    isLocal: has('short-steps'),
+    onFallback: () => has('quick-steps') && run.enter('planning'),
+  });
+}

@@ -1,0 +1,87 @@
+/**
+ * The version of a run. A run must replay with the commands that it has recorded, so it keeps the behaviour of the release that started it. A job
+ * decides its version once, and records it as one patch marker. All other files ask `has`, and what only old runs do is in old-histories.ts.
+ */
+import { patched } from '@temporalio/workflow';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+
+/** The markers of the versions, from the oldest. Each includes those before it. To change a job's commands, add one. */
+const VERSIONS = [
+  'short-steps', // Quick activities are local ones.
+  'tasks-in-job', // Small tasks run in the job's own workflow, and start no timer during a local activity.
+  'steps-take-turns', // Local activities run one at a time.
+  'fewer-reports', // A small job does not write the phase `publishing` to its search attribute.
+  'one-marker', // Exchanges have names that say what they do.
+  'quick-steps', // Tasks inherit containers, the workflow plans simple tasks itself, and search attributes are written together.
+  'job-version-7', // One activity prepares each SQL table, and the empty result of checks is not read.
+] as const;
+type Version = (typeof VERSIONS)[number];
+
+/** Changes that any run can take up halfway, with a marker of their own. From the version given here, they need none. */
+const PATCHES = {
+  'publishing-is-recorded': 'fewer-reports',
+  'all-task-masters-end': 'one-marker',
+  'batches-may-grow': 'one-marker',
+  'batches-resume': 'one-marker',
+  'compares-loads': 'one-marker',
+  'controls-reach-starting-child': 'one-marker',
+  'gang-restarts-as-one': 'one-marker',
+  'loads-have-notes': 'one-marker',
+  'memory-grows': 'one-marker',
+  'missing-program-fails-once': 'one-marker',
+  'old-epochs-are-refused': 'one-marker',
+  'reads-its-schedule': 'one-marker',
+  'same-failure-is-fatal': 'one-marker',
+  'skips-unchanged': 'one-marker',
+  'tasks-wait-for-repair': 'one-marker',
+  'no-unasked-backups': 'job-version-7',
+  'query-may-fail': 'job-version-7',
+  'repair-keeps-rows': 'job-version-7',
+  'typed-failures': 'job-version-7',
+  'backfill-is-checked': undefined,
+  'backfill-is-planned': undefined,
+} as const satisfies Record<string, Version | undefined>;
+type Patch = keyof typeof PATCHES;
+
+/** Undefined in the oldest runs. Each workflow has its own instance of this module. */
+let version: Version | undefined;
+
+const isPatch = (change: string): change is Patch => change in PATCHES;
+const isAtLeast = (wanted?: Version): boolean => !!wanted && !!version && VERSIONS.indexOf(version) >= VERSIONS.indexOf(wanted);
+const firstPatched = (...markers: Version[]): Version | undefined => markers.find((marker) => patched(marker));
+
+/** Whether this run has a change. That can record a marker, so ask for a patch only when the answer matters. */
+export const has = (change: Version | Patch): boolean =>
+  isPatch(change) ? isAtLeast(PATCHES[change]) || patched(change) : isAtLeast(change);
+
+/** Call this first. An older release can't continue a run with a newer marker, which delays a rollback. So only the jobs that it changes get one. */
+export function decideVersion(document: unknown): void {
+  version = (hasChecksOrTable(document) && firstPatched('job-version-7')) || firstPatched('quick-steps', 'one-marker');
+}
+
+/** The document is not validated yet. */
+const hasChecksOrTable = (document: unknown): boolean =>
+  Object.values<JsonObject | null>(Object((document as JsonObject | null)?.tasks)).some(
+    (task) => task?.checks || (task?.output as JsonObject | null)?.table,
+  );
+
+/** The first four versions recorded their marker later, when planning began. */
+export function readEarlyVersion(): void {
+  version ??= firstPatched('fewer-reports', 'steps-take-turns', 'tasks-in-job', 'short-steps');
+}
+
+/** Each reset has a marker of its own, because a run may replay resets from before this change. */
+export const plansAgainAfter = (resets: number): boolean => patched(`plan-again-after-reset${resets > 1 ? `-${resets}` : ''}`);
+
+/** A `fuxiTask` gets the first three versions in its input, and records patches by itself. */
+export type TaskVersion = Partial<Record<'shortSteps' | 'timersWait' | 'stepsTakeTurns', boolean>>;
+
+export const taskVersion = (): TaskVersion => ({
+  shortSteps: has('short-steps'),
+  timersWait: has('tasks-in-job'),
+  stepsTakeTurns: has('steps-take-turns'),
+});
+
+export function useTaskVersion({ shortSteps, timersWait, stepsTakeTurns }: TaskVersion): void {
+  version = VERSIONS[[shortSteps, timersWait, stepsTakeTurns].lastIndexOf(true)];
+}
