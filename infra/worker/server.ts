@@ -49,7 +49,6 @@ import { readScheduleFields } from '../temporal/schedule-fields.ts';
 import { traceActivities } from '../temporal/trace.ts';
 import { withPagesUrl, workflowBundle } from '../temporal/workflow-bundle.ts';
 import { startCleaningEndedJobs } from './background/clean-ended-jobs.ts';
-import { startCleaningFailedJobs } from './background/clean-failed-jobs.ts';
 import { startCleaningKeptOutputs } from './background/clean-kept-outputs.ts';
 import { startCleaningLibraries } from './background/clean-libraries.ts';
 import { startCleaningSentPrograms } from './background/clean-sent-programs.ts';
@@ -167,7 +166,6 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     startWatchingInputs({ services, lineage, client, log }),
     startCleaningEndedJobs({ pangu, client, log }),
     startCleaningLibraries({ pangu, log }),
-    startCleaningFailedJobs({ pangu, log }),
     startCleaningKeptOutputs({ pangu, log }),
     startCleaningStepTables({ pangu, client, log }),
     startCleaningSentPrograms({ pangu, client, log }),

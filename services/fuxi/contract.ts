@@ -59,10 +59,6 @@ export const tuboQueue = (node: string): string => `tubo:${node}`;
 export const JOBS_DIRECTORY = '/.fuxi';
 /** What `feitian job submit` uploads, named for its SHA-256: archives, images, and the files of projects (project-contract.ts). */
 export const SENT_PROGRAMS_DIRECTORY = `${JOBS_DIRECTORY}/programs`;
-/** Finished tasks of failed runs, for a retry: each run has a directory, which is removed after `FAILED_KEPT_MS`. */
-export const FAILED_JOBS_DIRECTORY = `${JOBS_DIRECTORY}/failed`;
-export const FAILED_KEPT_MS = 24 * 3_600_000;
-export const failedJobDirectory = (runId: string): string => `${FAILED_JOBS_DIRECTORY}/${runId}`;
 export const jobDirectory = (runId: string): string => `${JOBS_DIRECTORY}/${runId}`;
 export const taskDirectory = (runId: string, task: string): string => `${jobDirectory(runId)}/${task}`;
 /** The archive of a document's `files`. Its name can't be that of a task. */

@@ -120,12 +120,20 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
             services: z.object({ cpu: z.number(), memoryMiB: z.number() }).optional(),
             /** Why the node currently gets no new containers. */
             problem: z.string().optional(),
+            isDrained: z.boolean().optional(),
             /** Quota groups for which the node is reserved. Absent if all jobs can use it. */
             reservedFor: z.array(z.string()).optional(),
           }),
         ),
         waiting: z.array(
-          z.object({ taskWorkflowId: z.string(), want: z.number(), held: z.number(), priority: z.number(), why: z.string() }),
+          z.object({
+            taskWorkflowId: z.string(),
+            want: z.number(),
+            held: z.number(),
+            priority: z.number(),
+            why: z.string(),
+            neverFits: z.boolean().optional(),
+          }),
         ),
       }),
       access: { operation: 'read', on: rootResourceOf('fuxi') },

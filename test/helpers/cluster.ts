@@ -12,7 +12,7 @@ import { clusterLayoutOf } from '../../infra/directory/layout.ts';
 import { connectClient } from '../../infra/temporal/connect.ts';
 import { newId } from '../../services/base/ids.ts';
 import { DAYU_MASTER_SERVICE, dayuMasterService } from '../../services/dayu/contract.ts';
-import { FAILED_JOBS_DIRECTORY, FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../services/fuxi/contract.ts';
+import { FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../services/fuxi/contract.ts';
 import { KEPT_DIRECTORY } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { KuafuClient, ServiceClient } from '../../services/kuafu/contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
@@ -161,8 +161,7 @@ export async function processesOf(workflowId: string): Promise<string[]> {
 export async function leftovers(pangu: PanguClient): Promise<string[]> {
   const left: string[] = [];
   try {
-    for await (const { path } of pangu.readdir('/.fuxi'))
-      if (![FAILED_JOBS_DIRECTORY, KEPT_DIRECTORY].some((kept) => path.endsWith(kept))) left.push(path);
+    for await (const { path } of pangu.readdir('/.fuxi')) if (!path.endsWith(KEPT_DIRECTORY)) left.push(path);
   } catch (error) {
     if ((error as { code?: string }).code !== 'ENOENT') throw error;
   }

@@ -51,12 +51,12 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   const failed = joinFailures(results.map((result) => result.failed ?? []));
   const used = joinUsedFiles([...results, ...(skipping?.reuse ? [skipping.reuse] : [])].map((each) => each.used));
   const outcome: TaskOutcome = { winners, used, ...(failed.length > 0 ? { failed } : {}) };
-  const table = planned.instances === 1 && results[0]?.table;
+  const table = planned.instances === 1 ? results[0]?.table : undefined;
   if (table) run.smallTables.set(task.name, table);
   // The last stage of a query has the name of its task, but not its other fields.
   const declared = run.linkedJob.tasks[task.name];
   // Each row of checks is a problem. A skipped check has passed before, because the output of a failed one is never kept.
-  const hasPassed = isSkipped(skipping) || (has('job-version-7') && table && table.reading.isEmpty);
+  const hasPassed = isSkipped(skipping) || (has('job-version-7') && table?.reading.isEmpty);
   if (declared?.checksOf !== undefined && !hasPassed) await assertChecksPass(run, declared, outcome.winners);
   if (declared?.isResult) outcome.values = await rowsOf(run, declared, outcome.winners);
   if (declared?.load && findsLoadNotesEarly()) await addLoadNotes(run, declared, outcome.winners);

@@ -1,22 +1,21 @@
 /**
  * When a job fails, its finished tasks are kept for a retry: their directories, and a file that describes them. They move from the private directory of the failed
- * run to `/.fuxi/failed`, and from there to the private directory of the retry. Each move is atomic, so only one run can have them.
+ * run to the kept outputs, and from there to the private directory of the retry. Each move is atomic, so only one run can have them.
  */
+
 import { createHash, type Hash } from 'node:crypto';
 import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
-import { FAILED_JOBS_DIRECTORY, failedJobDirectory, jobDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
+import { jobDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
-import type { Fingerprints, FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
-import { VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { FAILED_JOBS_DIRECTORY, OLD_FAILED_DIRECTORY, VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { outdatedTasks } from '../../../services/fuxi/core/reuse/outdated-tasks.ts';
 import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
-import { isManifest } from '../../../services/fuxi/project-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import type { InputServices } from '../inputs/find-input.ts';
-import { findTaskInputs } from '../inputs/task-inputs.ts';
 import { type TaskPrograms, withUsedFiles } from './program-hashes.ts';
-import { compareRecorded } from './recorded-programs.ts';
+import { changesSincePlan, examineTask } from './task-key.ts';
 
 /** File that describes the finished tasks. Its name is not a valid task name, so it can't collide with a task directory. */
 const DESCRIPTION = 'finished.json';
@@ -46,7 +45,7 @@ export async function keepFinished(pangu: PanguClient, runId: string, finished?:
     // The retention period of the directory starts at the failure.
     await pangu.utimes(directory, { modifiedAtMs: Date.now() });
     await pangu.mkdir(FAILED_JOBS_DIRECTORY, { recursive: true });
-    await pangu.rename(directory, failedJobDirectory(runId));
+    await pangu.rename(directory, `${FAILED_JOBS_DIRECTORY}/${runId}`);
   } catch (error) {
     if (!hasCode(error, 'ENOENT')) throw error;
   }
@@ -91,9 +90,10 @@ export async function takeOverFinished(
   pangu: PanguClient,
   { runId, from, digests }: { runId: string; from: string; digests: string[] },
 ): Promise<FinishedTasks | undefined> {
-  const kept = await readDescription(pangu, failedJobDirectory(from));
-  if (kept && digests.includes(kept.digest)) {
-    await pangu.rename(failedJobDirectory(from), jobDirectory(runId)).catch(ignoreCodes('ENOENT')); // a concurrent call may have moved it
+  for (const directory of [`${FAILED_JOBS_DIRECTORY}/${from}`, `${OLD_FAILED_DIRECTORY}/${from}`]) {
+    const kept = await readDescription(pangu, directory);
+    // A concurrent call may have moved it.
+    if (kept && digests.includes(kept.digest)) await pangu.rename(directory, jobDirectory(runId)).catch(ignoreCodes('ENOENT'));
   }
   const taken = await readDescription(pangu, jobDirectory(runId));
   return taken && JSON.parse(JSON.stringify(taken).replaceAll(jobDirectory(taken.runId), jobDirectory(runId)));
@@ -107,15 +107,12 @@ async function dropOutdated(
   finished: FinishedTasks,
   programs: Retry['programs'],
 ): Promise<FinishedTasks> {
-  const present = new Map<string, Fingerprints>();
-  for (const name of Object.keys(finished.done)) present.set(name, (await findTaskInputs(services, job.tasks[name]!)).fingerprints);
-  const outdated = outdatedTasks(job, finished, present, (name) => {
-    // A plan of an older version has no hashes, and is taken over only with the same programs.
-    const recorded = finished.planned[name]!.programs;
-    if (!recorded || !programs[name]) return [];
-    const { changed, unrecorded } = compareRecorded(recorded, programs[name]);
-    return isManifest(job.tasks[name]!.programs) ? [...changed, ...unrecorded] : changed;
-  });
+  const changes = new Map<string, string[] | undefined>();
+  for (const name of Object.keys(finished.done)) {
+    const task = job.tasks[name]!;
+    changes.set(name, changesSincePlan(task, finished.planned[name]!, await examineTask(services, runId, task, programs[name]!)));
+  }
+  const outdated = outdatedTasks(job, changes);
   if (outdated.size === 0) return finished;
   const valid: FinishedTasks = {
     ...finished,

@@ -1,11 +1,14 @@
 /** Computes what identifies a task's work (`TaskKey`): the hashes of its programs, and the versions of all that it reads. */
+
 import { readSplits } from '../../../services/datasets/client.ts';
 import type { InstanceValues } from '../../../services/fuxi/contract.ts';
 import { type FilesInput, programFiles, type TableSource, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { tableSourcesOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { Fingerprints, PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { changedNames } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { EACH_VALUES } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import { isManifest } from '../../../services/fuxi/project-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
 import type { InputServices } from '../inputs/find-input.ts';
@@ -13,6 +16,7 @@ import { contentHashOf, type OutputFile, outputFiles } from '../inputs/output-fi
 import { findTaskInputs, type TaskInputs } from '../inputs/task-inputs.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { changesSince, type TaskPrograms, unhashedScripts, withoutFiles } from './program-hashes.ts';
+import { compareRecorded } from './recorded-programs.ts';
 
 /** What a task needs to know of its finished predecessors. */
 export interface Predecessors {
@@ -33,6 +37,14 @@ export interface ExaminedTask {
 
 const outputName = (task: string): string => `the output of ${task}`;
 
+/** Program files are no data, because the task's programs have more precise hashes of them. */
+const isData = (task: Task, name: string): boolean => !programFiles(task).includes(name);
+
+const versionsOf = (task: Task, programs: Fingerprints, inputs: Fingerprints): Fingerprints => ({
+  ...programs,
+  ...Object.fromEntries(Object.entries(inputs).filter(([name]) => isData(task, name))),
+});
+
 /**
  * Finds a task's inputs and their versions. Without `predecessors`, inputs from other tasks are left out.
  * Failures: InputNotFound, StorageFailed, KeptOutputLost.
@@ -45,10 +57,8 @@ export async function examineTask(
   predecessors?: Predecessors,
 ): Promise<ExaminedTask> {
   const found = await findTaskInputs(services, task);
-  // Leave out program files, because `programs` has more precise hashes of them.
-  const isData = (name: string): boolean => !programFiles(task).includes(name);
-  const versions = { ...programs.hashes, ...Object.fromEntries(Object.entries(found.fingerprints).filter(([name]) => isData(name))) };
-  const unversioned = [...found.unversioned.filter(isData), ...unhashedScripts(task, programs)];
+  const versions = versionsOf(task, programs.hashes, found.fingerprints);
+  const unversioned = [...found.unversioned.filter((name) => isData(task, name)), ...unhashedScripts(task, programs)];
   const sources: ExaminedTask['sources'] = {};
   if (!predecessors) return { found, sources, versions, programs, unversioned };
   const { tables, ranIn } = predecessors;
@@ -64,6 +74,18 @@ export async function examineTask(
 /** The names of the programs and inputs that have changed since an earlier run of the task. */
 export const changesOf = ({ versions, programs }: Pick<ExaminedTask, 'versions' | 'programs'>, { key }: KeptTask): string[] =>
   changesSince(key.versions, { ...programs, hashes: versions });
+
+/** The same for a task of a failed run, whose plan has its versions. Undefined if the changes are not known. */
+export function changesSincePlan(task: Task, planned: PlannedTask, { found, versions, programs }: ExaminedTask): string[] | undefined {
+  // A SQL stage has no fingerprints: its files are in the query's plan, and are checked only when they are opened.
+  const isStage = 'operator' in task.program && task.program.operator === 'query';
+  if (isStage || (!planned.fingerprints && Object.keys(found.fingerprints).length > 0)) return undefined;
+  const { fingerprints = {} } = planned;
+  // A plan of an older version has no hashes of programs, and is taken over only with the same programs.
+  if (!planned.programs) return changedNames(fingerprints, found.fingerprints);
+  const { changed, unrecorded } = compareRecorded(versionsOf(task, planned.programs, fingerprints), { ...programs, hashes: versions });
+  return isManifest(task.programs) ? [...changed, ...unrecorded] : changed;
+}
 
 /**
  * A hash for each instance: of its own part of the input or its own values, and of all that the instances share, except for the task's files.

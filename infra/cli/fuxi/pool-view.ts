@@ -44,13 +44,12 @@ export function groupTable(groups: readonly GroupState[]): string {
 /** Says why each request waits. `takenBackMs`: the time until preemption frees a container. `expectedMs`: the estimated wait in the queue. */
 export function describeRequests(requests: readonly (Explanation & { expectedMs?: number })[]): string {
   return requests
-    .map(({ taskWorkflowId, task, want, held, why, holders = [], expectedMs, takenBackMs }) => {
+    .map(({ taskWorkflowId, task, want, why, holders = [], expectedMs, takenBackMs }) => {
       const name = task ?? taskWorkflowId;
       // FuxiMaster is not told when a later task inherits a single container.
       const user = want === 1 && task !== undefined ? `${task} or a later task` : name;
       if (why === undefined) return `${user}: has all ${want} containers that it wants`;
       const lines = [`${name}: ${why}`];
-      if (held > 0 && !why.startsWith('holds')) lines.push(`  holds ${held} of ${want}`);
       if (holders.length > 0)
         lines.push(`  held by ${holders.map((holder) => `${holder.taskWorkflowId} (${holder.containers})`).join(', ')}`);
       if (takenBackMs !== undefined) lines.push(`  next container in about ${formatMs(takenBackMs)} or less`);

@@ -1,9 +1,9 @@
 /** Builds the document that reruns a job, for `job retry` and `job run-again`. `present` compares the job's local programs with the uploaded ones. */
 import type { WorkflowExecutionDescription } from '@temporalio/client';
 import { shellWord } from '../../../services/base/shell-words.ts';
-import { FAILED_KEPT_MS } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import { whyNotRerun } from '../../../services/fuxi/core/job-master/pipelines.ts';
+import { FAILED_KEPT_MS } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { withScheduleFields } from '../../../services/fuxi/core/schedule/run-identity.ts';
 import type { Temporal } from '../../connect/temporal.ts';

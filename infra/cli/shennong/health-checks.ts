@@ -178,7 +178,7 @@ async function checkNodes(connection: ClusterConnection): Promise<HealthProblem[
   return [
     ...nodes.flatMap(({ id, problem }) => (problem ? [problemWithCommand(`${id} gets no new work: ${problem}`, 'fuxi nodes')] : [])),
     ...waiting
-      .filter(({ why }) => why.includes('can never start'))
+      .filter(({ neverFits }) => neverFits)
       .map(({ taskWorkflowId, why }) => problemWithCommand(`${taskWorkflowId} ${why}`, 'fuxi nodes')),
   ];
 }

@@ -5,8 +5,8 @@ import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { inBatches } from '../../../services/base/in-batches.ts';
 import type { Logger } from '../../../services/base/log.ts';
 import { type Loop, startLoop } from '../../../services/base/loop.ts';
-import { FAILED_JOBS_DIRECTORY, JOBS_DIRECTORY, jobDirectory, SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
-import { KEPT_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { JOBS_DIRECTORY, jobDirectory, SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
+import { KEPT_DIRECTORY, OLD_FAILED_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { WATCHED_DIRECTORY } from '../../../services/fuxi/trigger-contract.ts';
 import { LIBRARIES_DIRECTORY } from '../../../services/libraries/contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
@@ -15,7 +15,7 @@ const POLL_MS = 15_000;
 /** Number of runs per query to Temporal. */
 const RUNS_AT_ONCE = 50;
 /** Directories in the same parent that do not belong to a run. */
-const NON_RUN_DIRECTORIES = [LIBRARIES_DIRECTORY, KEPT_DIRECTORY, FAILED_JOBS_DIRECTORY, SENT_PROGRAMS_DIRECTORY, WATCHED_DIRECTORY];
+const NON_RUN_DIRECTORIES = [LIBRARIES_DIRECTORY, KEPT_DIRECTORY, OLD_FAILED_DIRECTORY, SENT_PROGRAMS_DIRECTORY, WATCHED_DIRECTORY];
 
 export function startCleaningEndedJobs({ pangu, client, log }: { pangu: PanguClient; client: Client; log: Logger }): Loop {
   const round = async (): Promise<void> => {

@@ -1,25 +1,38 @@
-/** A loop of each worker: removes the outputs that jobs have kept for skipping, once they have expired or take too much space. */
+/** A loop of each worker: removes the outputs that jobs have kept for skipping and retries, once they have expired or take too much space. */
+
 import { systemClock } from '../../../services/base/clock.ts';
-import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
+import { ignoreCodes } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';
 import { type Loop, startLoop } from '../../../services/base/loop.ts';
 import { DAY_MS } from '../../../services/base/units.ts';
-import { KEPT_DAYS, KEPT_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import {
+  FAILED_JOBS_DIRECTORY,
+  FAILED_KEPT_MS,
+  KEPT_DAYS,
+  KEPT_DIRECTORY,
+  OLD_FAILED_DIRECTORY,
+} from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
+import { entriesOf, oldEntries } from './old-entries.ts';
 
 const POLL_MS = 600_000;
 /** Kept outputs may take this share of the space that would be free without them, so they shrink as the disks fill. */
 const SHARE_OF_FREE_SPACE = 0.2;
 
 export function startCleaningKeptOutputs({ pangu, log }: { pangu: PanguClient; log: Logger }): Loop {
-  const round = (): Promise<void> => cleanKeptOutputs({ pangu, log, before: Date.now() - KEPT_DAYS * DAY_MS });
+  const round = (): Promise<void> => cleanKeptOutputs({ pangu, log, nowMs: Date.now() });
   return startLoop({ name: 'job.clean-kept', intervalMs: POLL_MS, clock: systemClock, log, round });
 }
 
-/** Removes what was last used `before`, and then the least recently used outputs as far as needed. */
-export async function cleanKeptOutputs({ pangu, log, before }: { pangu: PanguClient; log: Logger; before: number }): Promise<void> {
+/** Removes what has expired, and then the least recently used outputs as far as needed. */
+export async function cleanKeptOutputs({ pangu, log, nowMs }: { pangu: PanguClient; log: Logger; nowMs: number }): Promise<void> {
+  for (const directory of [FAILED_JOBS_DIRECTORY, OLD_FAILED_DIRECTORY]) {
+    const expired = await oldEntries(pangu, directory, nowMs - FAILED_KEPT_MS);
+    for (const path of expired) await pangu.rm(path, { recursive: true, force: true, skipTrash: true });
+    if (expired.length > 0) log.info({ jobs: expired.length }, 'job.failed-removed');
+  }
   const kept: FileStat[] = [];
-  for (const group of await entriesOf(pangu, KEPT_DIRECTORY))
+  for (const group of (await entriesOf(pangu, KEPT_DIRECTORY)).filter(({ path }) => !path.endsWith(FAILED_JOBS_DIRECTORY)))
     for (const job of await entriesOf(pangu, group.path)) {
       const entries = await entriesOf(pangu, job.path);
       for (const entry of entries) kept.push(entry);
@@ -29,8 +42,8 @@ export async function cleanKeptOutputs({ pangu, log, before }: { pangu: PanguCli
   let excess = await excessBytes(pangu);
   let removed = 0;
   for (const { path, modifiedAtMs } of kept.sort((a, b) => a.modifiedAtMs - b.modifiedAtMs)) {
-    if (modifiedAtMs >= before && excess <= 0) break;
-    if (excess > 0) excess -= (await pangu.usage(path).catch(ignoreCodes('ENOENT')))?.storedBytes ?? 0;
+    if (modifiedAtMs >= nowMs - KEPT_DAYS * DAY_MS && excess <= 0) break;
+    if (excess > 0) excess -= await bytesOf(pangu, path);
     await pangu.rm(path, { recursive: true, force: true, skipTrash: true });
     removed++;
   }
@@ -40,16 +53,9 @@ export async function cleanKeptOutputs({ pangu, log, before }: { pangu: PanguCli
 async function excessBytes(pangu: PanguClient): Promise<number> {
   const nodes = (await pangu.space()).filter(({ up }) => up);
   if (nodes.length === 0) return 0;
-  const { storedBytes } = await pangu.usage(KEPT_DIRECTORY);
+  const storedBytes = (await bytesOf(pangu, KEPT_DIRECTORY)) - (await bytesOf(pangu, FAILED_JOBS_DIRECTORY));
   return storedBytes - SHARE_OF_FREE_SPACE * nodes.reduce((sum, { freeBytes }) => sum + freeBytes, storedBytes);
 }
 
-async function entriesOf(pangu: PanguClient, directory: string): Promise<FileStat[]> {
-  const entries: FileStat[] = [];
-  try {
-    for await (const entry of pangu.readdir(directory)) entries.push(entry);
-  } catch (error) {
-    if (!hasCode(error, 'ENOENT', 'ENOTDIR')) throw error;
-  }
-  return entries;
-}
+const bytesOf = async (pangu: PanguClient, path: string): Promise<number> =>
+  (await pangu.usage(path).catch(ignoreCodes('ENOENT')))?.storedBytes ?? 0;

@@ -6,7 +6,7 @@ import type { RemedyPlan, RemedyTarget } from '../remedy-contract.ts';
 
 export interface ClusterHealth {
   /** Nodes that are up. `problem`: why the node gets no new work. */
-  nodes: readonly { id: string; problem?: string | undefined }[];
+  nodes: readonly { id: string; problem?: string | undefined; isDrained?: boolean }[];
   /** Disks of the affected node. */
   disks: readonly { path: string; state: string; freeBytes: number; totalBytes: number }[];
   /** Whether a launcher supervises the affected process, and would restart it. */
@@ -43,7 +43,7 @@ const noRemedy = (text: string): RemedyPlan => ({ action: { kind: 'none' }, text
 function remedyForSickNode(node: string, { nodes, firing }: ClusterHealth): RemedyPlan {
   const affected = nodes.find(({ id }) => id === node);
   if (!affected) return noRemedy(`${node} is not up`);
-  if (affected.problem?.startsWith('drained:')) return noRemedy(`${node} is drained already`);
+  if (affected.isDrained) return noRemedy(`${node} is drained already`);
   const isSick = (id: string): boolean => firing.some((each) => each.alert === 'NodeSick' && each.node === id);
   const working = nodes.filter(({ id, problem }) => id !== node && problem === undefined && !isSick(id)).length;
   const risk = working < WORKING_SHARE_MIN * nodes.length ? { risk: `only ${working} of ${nodes.length} nodes would take work` } : {};

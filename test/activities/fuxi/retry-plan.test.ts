@@ -128,7 +128,7 @@ test('the plan says why a task runs again, also if the activity is repeated', as
   await plan(document, retry, runId);
   const { tasks } = await plan(document, retry, runId);
   const why = 'its result from the failed run is not reused, because';
-  expect(tasks.logs).toMatchObject({ inputBytes: 18, notes: [`${why} pangu://test${root}/logs/* has changed`] });
+  expect(tasks.logs).toMatchObject({ inputBytes: 18, notes: [`${why} pangu://test${root}/logs/* changed`] });
   expect(tasks.join!.notes).toEqual([`${why} it reads from logs`]);
   expect(tasks.other!.notes).toBeUndefined();
 });

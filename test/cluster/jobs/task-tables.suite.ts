@@ -189,7 +189,7 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
       expect(values!.fetched).toHaveLength(1);
       expect(progress.fetched!.finishedAtMs).toBe((await progressOf(failed)).tasks.fetched!.finishedAtMs);
       expect((await progressOf(retry)).notes).toContain(
-        'copied: its result from the failed run is not reused, because the table retried has changed',
+        'copied: its result from the failed run is not reused, because the table retried changed',
       );
     });
 

@@ -20,6 +20,7 @@ export interface WaitingRequest {
   held: number;
   priority: number;
   why: string;
+  neverFits?: true;
 }
 
 /** Lists each requester (a TaskMaster) that waits for containers, in scheduling order, with the reason as text for users. */
@@ -30,6 +31,7 @@ export function listWaitingRequests(pool: Pool): WaitingRequest[] {
     held: requester.containers.size,
     priority: requester.priority,
     why: whyWaiting(pool, requester, index + 1),
+    ...(whyNeverFits(pool, requester) !== undefined && { neverFits: true }),
   }));
 }
 

@@ -1,5 +1,5 @@
 /**
- * What a job keeps of its tasks, so that a later run can skip them. Nothing is copied. A task's private directory moves below `KEPT_DIRECTORY` when its
+ * What a job keeps of its tasks, for skipping and for retries. Nothing is copied. A task's private directory moves below `KEPT_DIRECTORY` when its
  * job ends, its published files stay where they are, and an *index* lists the versions of all these files. A version is a digest of the bytes, so a
  * later run finds each file by its version, and notices if it is gone or was changed. An index can therefore be out of date, but never wrong.
  */
@@ -14,6 +14,15 @@ import type { SharedFiles } from '../plan/task-settings.ts';
 export const KEPT_DIRECTORY = `${JOBS_DIRECTORY}/kept`;
 /** Days after its last use until a kept output expires. Long enough for a weekly job to miss one run. */
 export const KEPT_DAYS = 15;
+
+/**
+ * What only a retry may reuse, by the id of the failed run: the output of tasks that are never skipped, and shuffle data. Repeating such a task may
+ * repeat its effects, so no group's quota covers this directory, and nothing is evicted from it early.
+ */
+export const FAILED_JOBS_DIRECTORY = `${KEPT_DIRECTORY}/.failed`;
+/** Releases before 0.3 keep failed runs here. */
+export const OLD_FAILED_DIRECTORY = `${JOBS_DIRECTORY}/failed`;
+export const FAILED_KEPT_MS = 24 * 3_600_000;
 
 /** The subdirectory of a run's private directory for long lists of versions. A retry needs them after the directory of their task has moved. */
 export const VERSION_LISTS_DIRECTORY = '.versions';

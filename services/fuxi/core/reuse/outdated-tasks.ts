@@ -1,42 +1,22 @@
-/** Decides which finished tasks of a failed run a retry must not reuse, because a fresh run could give a different result. */
-import type { Job, Task } from '../document/job.ts';
+/**
+ * The rule of reuse for a retry. It compares the same versions as skipping does (skipping.ts), but takes any finished task of the failed run, also one
+ * that is never skipped.
+ */
+import type { Job } from '../document/job.ts';
 import { predecessorsOf, sourcesOf } from '../document/task-graph.ts';
-import type { Fingerprints, FinishedTasks } from '../plan/planned-job.ts';
 import { describeChanges, isFresh } from './skipping.ts';
 
-/** Returns the reason for each outdated task, by name. `present` has the current fingerprints (hashes of input file versions) of each task, and `changedPrograms` what has changed of its programs. */
-export function outdatedTasks(
-  job: Job,
-  { planned, done }: FinishedTasks,
-  present: ReadonlyMap<string, Fingerprints>,
-  changedPrograms: (task: string) => string[],
-): Map<string, string> {
+/** @param changes for each finished task, what has changed since, or undefined if that is not known @returns the tasks that run again, and why */
+export function outdatedTasks(job: Job, changes: ReadonlyMap<string, string[] | undefined>): Map<string, string> {
   const outdated = new Map<string, string>();
-  for (const name of job.order) {
-    if (!Object.hasOwn(done, name)) continue;
-    const task = job.tasks[name]!;
+  for (const name of job.order.filter((each) => changes.has(each))) {
+    const [task, changed] = [job.tasks[name]!, changes.get(name)];
     const source = predecessorsOf(task).find((each) => outdated.has(each));
-    const reason =
-      source === undefined
-        ? (whyAskedFor(job, name) ??
-          whyProgramChanged(changedPrograms(name)) ??
-          whyChanged(task, planned[name]!.fingerprints, present.get(name)!))
-        : `it ${sourcesOf(task).includes(source) ? 'reads from' : 'comes after'} ${source}`;
-    if (reason !== undefined) outdated.set(name, reason);
+    if (source !== undefined) outdated.set(name, `it ${sourcesOf(task).includes(source) ? 'reads from' : 'comes after'} ${source}`);
+    // With `fresh: true`, the failed run was already a fresh one.
+    else if (Array.isArray(job.fresh) && isFresh(job, name)) outdated.set(name, 'a fresh run was asked for');
+    else if (!changed) outdated.set(name, 'it is not known whether its input has changed');
+    else if (changed.length > 0) outdated.set(name, describeChanges(changed));
   }
   return outdated;
-}
-
-/** With `fresh: true`, the failed run was already a fresh one. */
-const whyAskedFor = (job: Job, name: string): string | undefined =>
-  Array.isArray(job.fresh) && isFresh(job, name) ? 'a fresh run was asked for' : undefined;
-
-const whyProgramChanged = (changed: string[]): string | undefined => (changed.length > 0 ? describeChanges(changed) : undefined);
-
-function whyChanged({ program }: Task, before: Fingerprints | undefined, present: Fingerprints): string | undefined {
-  // A SQL stage has no fingerprints: its files are in the query's plan, and are checked only when they are opened.
-  const isStage = 'operator' in program && program.operator === 'query';
-  const changed = Object.keys(present).filter((source) => before?.[source] !== present[source]);
-  if (isStage || (!before && changed.length > 0)) return 'it is not known whether its input has changed';
-  return changed.length > 0 ? `${changed.join(', ')} ${changed.length === 1 ? 'has' : 'have'} changed` : undefined;
 }

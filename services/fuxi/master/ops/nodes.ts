@@ -21,6 +21,7 @@ export function createListNodes({ pool }: FuxiMaster) {
         containers: containers.size,
         ...(services ? { services: { cpu: services.cpu, memoryMiB: services.memoryMiB } } : {}),
         ...(problem ? { problem } : {}),
+        ...(pool.drained.has(id) ? { isDrained: true } : {}),
         ...(reservedFor.length > 0 ? { reservedFor: [...reservedFor] } : {}),
       };
     });

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createCleanupJob } from '../../../../activities/fuxi/clean-up/cleanup-job.ts';
 import { takeOverFinished } from '../../../../activities/fuxi/reuse/finished-tasks.ts';
-import { cleanFailedJobs } from '../../../../infra/worker/background/clean-failed-jobs.ts';
+import { cleanKeptOutputs } from '../../../../infra/worker/background/clean-kept-outputs.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import type { FinishedTasks } from '../../../../services/fuxi/core/plan/planned-job.ts';
 import { noProgress } from '../../../../services/fuxi/core/task-master/progress.ts';
@@ -23,8 +23,13 @@ const finished: FinishedTasks = {
 };
 
 /** Files below `/.fuxi`. */
-const left = async (): Promise<string[]> =>
-  (await cluster.pangu.glob('/.fuxi/**')).map(({ path }) => path.slice(path.indexOf('/.fuxi/') + 7));
+const left = async (): Promise<string[]> => [
+  ...new Set(
+    [...(await cluster.pangu.glob('/.fuxi/**')), ...(await cluster.pangu.glob('/.fuxi/kept/.failed/**'))].map(({ path }) =>
+      path.slice(path.indexOf('/.fuxi/') + 7),
+    ),
+  ),
+];
 const cleanupJob = (input: Parameters<ReturnType<typeof createCleanupJob>>[0]) =>
   createCleanupJob({ pangu: cluster.pangu } as Parameters<typeof createCleanupJob>[0])(input);
 
@@ -36,7 +41,7 @@ async function failedRun(runId: string): Promise<void> {
 it('a failed run keeps just its finished tasks, and one other run gets them', async () => {
   await failedRun('one');
   await cleanupJob({ runId: 'one', failed: true, finished }); // an activity can run twice
-  expect(await left()).toEqual(['failed/one/finished.json', 'failed/one/map/00000.1']);
+  expect(await left()).toEqual(['kept/.failed/one/finished.json', 'kept/.failed/one/map/00000.1']);
 
   expect(await takeOverFinished(cluster.pangu, { runId: 'other-tasks', from: 'one', digests: ['e'] })).toBeUndefined();
   for (const _call of ['first', 'second'])
@@ -57,7 +62,7 @@ it('a failed run keeps just its finished tasks, and one other run gets them', as
 });
 
 it('nothing is kept for ever, or of a run without finished tasks', async () => {
-  const clean = (before: number) => cleanFailedJobs({ pangu: cluster.pangu, log: silentLogger, before });
+  const clean = (before: number) => cleanKeptOutputs({ pangu: cluster.pangu, log: silentLogger, nowMs: before + 86_400_000 });
   await failedRun('old');
   await clean(Date.now() - 60_000);
   expect(await left()).toHaveLength(2);
@@ -66,4 +71,15 @@ it('nothing is kept for ever, or of a run without finished tasks', async () => {
   await cluster.pangu.writeFile('/.fuxi/none/map/00000.1', 'x', { parents: true });
   await cleanupJob({ runId: 'none', failed: true });
   expect(await left()).toEqual([]);
+});
+
+it('the failed runs of an earlier release are taken over, and expire', async () => {
+  await cluster.pangu.mkdir('/.fuxi/failed');
+  for (const run of ['retried', 'forgotten']) {
+    await failedRun(run);
+    await cluster.pangu.rename(`/.fuxi/kept/.failed/${run}`, `/.fuxi/failed/${run}`);
+  }
+  expect(await takeOverFinished(cluster.pangu, { runId: 'new', from: 'retried', digests: ['d'] })).toMatchObject({ done: finished.done });
+  await cleanKeptOutputs({ pangu: cluster.pangu, log: silentLogger, nowMs: Date.now() + 2 * 86_400_000 });
+  expect(await left()).toEqual(['new/finished.json', 'new/map/00000.1']);
 });

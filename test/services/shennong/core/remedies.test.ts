@@ -22,7 +22,7 @@ describe('a sick node', () => {
   });
 
   test('keeps the reason of a person who has drained it', () => {
-    expect(plan([{ id: 'a', problem: 'drained: new disk' }]).action.kind).toBe('none');
+    expect(plan([{ id: 'a', problem: 'drained: new disk', isDrained: true }]).action.kind).toBe('none');
   });
 });
 
