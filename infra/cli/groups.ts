@@ -29,7 +29,7 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
   },
   Services: {
     app: { summary: 'deploy a directory as a web app', load: () => import('./ace/app.ts') },
-    dayu: { summary: 'deploy services, and add, remove or upgrade nodes', load: () => import('./dayu/dayu.ts') },
+    dayu: { summary: 'deploy services, and add or remove nodes', load: () => import('./dayu/dayu.ts') },
     rds: { summary: 'managed Postgres databases', load: () => import('./rds/rds.ts') },
     ecs: { summary: 'virtual machines and system containers', load: () => import('./ecs/ecs.ts') },
     nuwa: { summary: 'coordination: values, watches and locks', load: () => import('./nuwa/nuwa.ts') },

@@ -25,12 +25,12 @@ interface UpgradeOptions extends VerbOptions {
   check?: true;
 }
 
-/** `feitian dayu upgrade`: checks that this version can replay the running workflows, then restarts a local cluster's processes with it. */
+/** `feitian dayu upgrade`: a released name of `feitian upgrade`. */
 export function registerUpgrade(dayu: Command): void {
   verb(
     dayu,
     'upgrade',
-    'upgrade the running local cluster to the version of Feitian that runs this command, one process after the other',
+    'upgrade a local cluster; use "feitian upgrade", which does the same and also upgrades hosts',
     'feitian dayu upgrade --dir ../feitian-old/.feitian',
     'feitian dayu upgrade --check',
   )
@@ -39,6 +39,7 @@ export function registerUpgrade(dayu: Command): void {
     .answer(upgradeLocalCluster);
 }
 
+/** Checks that this version can replay the running workflows, then restarts a local cluster's processes with it. */
 export const upgradeLocalCluster = (options: UpgradeOptions): Promise<void> => untilInterrupted((signal) => upgrade(options, signal));
 
 async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal): Promise<void> {
@@ -86,7 +87,7 @@ async function attachedStatus(dir: string): Promise<ClusterStatus> {
   if ((await readClusterFile(dir)).hosts) throw new UsageError('to upgrade a cluster of hosts, run on a control host: feitian upgrade');
   const cluster = await attachCluster(dir);
   if (cluster.info.processes.length === 0)
-    throw new UsageError('nothing here supervises the processes of this cluster; docs/roles-by-hand.md says how to upgrade many hosts');
+    throw new UsageError('nothing here supervises the processes of this cluster; docs/roles-by-hand.md says how to upgrade it');
   return await cluster.status();
 }
 

@@ -1,4 +1,4 @@
-/** For `feitian dayu upgrade`: waits until the service instances that were healthy before the upgrade are healthy again. */
+/** For a local `feitian upgrade`: waits until the service instances that were healthy before the upgrade are healthy again. */
 import { messageOf } from '../../../services/base/errors.ts';
 import { pause } from '../../../services/base/pause.ts';
 import type { Application, Instance } from '../../../services/dayu/contract.ts';

@@ -28,17 +28,18 @@ export function register(program: Command): void {
   verb(
     program,
     'upgrade',
-    'upgrade the running cluster to the version of Feitian that runs this command, one host at a time',
+    'upgrade a running local cluster or cluster of hosts to the version of Feitian that runs this command',
     'feitian upgrade --check',
     'feitian upgrade',
     'feitian upgrade --rollback',
+    'feitian upgrade --dir ../feitian-old/.feitian',
   )
-    .option('--check', 'restart nothing: only make the checks, and print the plan')
-    .option('--rollback', 'go back to the previous version; an upgrade that is running turns back')
-    .addOption(new Option('--irreversible', 'accept that the previous version cannot read the data afterwards').conflicts('rollback'))
-    .option('--force', 'also if hosts are unhealthy, or the cluster cannot spare them; it may then stop answering')
-    .addOption(durationOption('--timeout <time>', `how long each host may take to become healthy (default: ${TRIAL_MS_DEFAULT / 60_000}m)`))
-    .addHelpText('after', '\nIf a host does not become healthy, all go back to the version that they ran before.')
+    .option('--check', 'restart nothing: only make the checks; on hosts, also print the plan')
+    .option('--rollback', 'on hosts: go back to the previous version; an upgrade that is running turns back')
+    .addOption(new Option('--irreversible', 'on hosts: accept that the previous version cannot read the data afterwards').conflicts('rollback'))
+    .option('--force', 'on hosts: also if some are unhealthy, or the cluster cannot spare them; it may then stop answering')
+    .addOption(durationOption('--timeout <time>', `on hosts: how long each may take to become healthy (default: ${TRIAL_MS_DEFAULT / 60_000}m)`))
+    .addHelpText('after', '\nIf a host or process does not become healthy, the cluster goes back to the version that it ran before.')
     .answer(upgrade);
 }
 

@@ -11,6 +11,7 @@ import type { KeyPair } from '../../../services/oss/contract.ts';
 import { type AnotherVersion, anotherVersion } from '../../helpers/another-version.ts';
 import { openCluster, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { eventually } from '../../helpers/eventually.ts';
+import { feitian } from '../../helpers/feitian.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
 import { SteadyRequests } from '../../helpers/steady-requests.ts';
 
@@ -42,10 +43,10 @@ afterAll(async () => {
   for (const version of versions) await version.remove();
 });
 
-async function upgradeTo(...version: Parameters<typeof anotherVersion>) {
+async function upgradeTo(verb: 'upgrade' | 'dayu upgrade', ...version: Parameters<typeof anotherVersion>) {
   const other = await anotherVersion(...version);
   versions.push(other);
-  return await other.feitian('dayu', 'upgrade', '--dir', cluster.dir);
+  return await other.feitian(...verb.split(' '), '--dir', cluster.dir);
 }
 
 async function pids(): Promise<Record<string, number | undefined>> {
@@ -58,12 +59,22 @@ function waitingJob(gate: string) {
   return { name: 'waits', tasks: { wait: { run: { command: ['sh', '-c', `until [ -e "${gate}" ]; do sleep 0.2; done`] } } } };
 }
 
+test.each([
+  ['--rollback', 'keeps no copy of its previous version'],
+  ['--irreversible', 'need a cluster that'],
+  ['--force', 'need a cluster that'],
+  ['--timeout=10m', 'need a cluster that'],
+])('a local cluster refuses upgrade %s', async (flag, reason) => {
+  const { code, stderr } = await feitian(['upgrade', flag, '--dir', cluster.dir]);
+  expect([code, stderr]).toEqual([2, expect.stringContaining(reason)]);
+});
+
 test('an upgrade changes nothing if its workflows cannot continue those that run', UPGRADE, async () => {
   const gate = join(cluster.dir, 'gate');
   const job = await cluster.submit(waitingJob(gate));
   await eventually(async () => expect((await job.describe()).raw.pendingActivities).not.toEqual([]));
   const before = await pids();
-  const { code, stderr } = await upgradeTo('98.0.0', {
+  const { code, stderr } = await upgradeTo('upgrade', '98.0.0', {
     'workflows/fuxi/fuxi-job.ts': [
       'import { beginCountingJob',
       "import { sleep } from '@temporalio/workflow';\nimport { beginCountingJob",
@@ -83,7 +94,7 @@ test('an upgrade changes nothing if its workflows cannot continue those that run
 test('an upgrade goes back if a process of the new version does not start', UPGRADE, async () => {
   const before = await pids();
   const { version } = await cluster.cluster.status();
-  const { code, stderr } = await upgradeTo('99.0.0', {
+  const { code, stderr } = await upgradeTo('dayu upgrade', '99.0.0', {
     // Not in a service: then the workflows would be compiled again.
     'infra/cli/cluster/load-role.ts': [
       '  const start = await loadRole(name);',
@@ -139,7 +150,7 @@ test('an upgrade is noticed neither by jobs and pipelines, nor by clients of Pan
   // The waiting run could not replay with this library.
   const library = ['  job.isOpen = false;', '  job.isOpen = false; await sleep(1);'];
   const changes = { 'infra/roles/all.ts': roles, 'services/fuxi/pipeline/jobs.cjs': library };
-  const { code, stdout, stderr } = await upgradeTo('100.0.0', changes, await shownFiles());
+  const { code, stdout, stderr } = await upgradeTo('upgrade', '100.0.0', changes, await shownFiles());
   working.on = false;
   expect([code, stderr]).toEqual([0, '']);
   expect(stdout).toMatch(/upgraded from \S+ to 100\.0\.0/);
