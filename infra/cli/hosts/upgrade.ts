@@ -36,9 +36,13 @@ export function register(program: Command): void {
   )
     .option('--check', 'restart nothing: only make the checks; on hosts, also print the plan')
     .option('--rollback', 'on hosts: go back to the previous version; an upgrade that is running turns back')
-    .addOption(new Option('--irreversible', 'on hosts: accept that the previous version cannot read the data afterwards').conflicts('rollback'))
+    .addOption(
+      new Option('--irreversible', 'on hosts: accept that the previous version cannot read the data afterwards').conflicts('rollback'),
+    )
     .option('--force', 'on hosts: also if some are unhealthy, or the cluster cannot spare them; it may then stop answering')
-    .addOption(durationOption('--timeout <time>', `on hosts: how long each may take to become healthy (default: ${TRIAL_MS_DEFAULT / 60_000}m)`))
+    .addOption(
+      durationOption('--timeout <time>', `on hosts: how long each may take to become healthy (default: ${TRIAL_MS_DEFAULT / 60_000}m)`),
+    )
     .addHelpText('after', '\nIf a host or process does not become healthy, the cluster goes back to the version that it ran before.')
     .answer(upgrade);
 }

@@ -11,9 +11,9 @@ import type { KeyPair } from '../../../services/oss/contract.ts';
 import { type AnotherVersion, anotherVersion } from '../../helpers/another-version.ts';
 import { openCluster, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { eventually } from '../../helpers/eventually.ts';
-import { feitian } from '../../helpers/feitian.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
 import { SteadyRequests } from '../../helpers/steady-requests.ts';
+import { feitian } from '../../infra/feitian.ts';
 
 const PAGE = fileURLToPath(new URL('../../../docs/design/new-service.md', import.meta.url));
 
