@@ -1,4 +1,4 @@
-import type { dayuAgentService } from '../../services/dayu/contract.ts';
+import type { dayuAgentService } from '../../services/dayu/agent-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { Identity } from '../../services/kuafu/guard-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';

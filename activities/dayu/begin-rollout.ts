@@ -1,5 +1,6 @@
-import type { Placement, PlannerInput, Rollout } from '../../services/dayu/contract.ts';
+import type { Placement, Rollout } from '../../services/dayu/contract.ts';
 import { presentInstances, runningShareOf } from '../../services/dayu/core/instances.ts';
+import type { PlannerInput } from '../../services/dayu/master-contract.ts';
 import type { FuxiServices } from '../fuxi/services.ts';
 import { explainDayu } from './failures.ts';
 import type { DayuServices } from './services.ts';

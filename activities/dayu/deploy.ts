@@ -1,4 +1,5 @@
-import type { DayuAgent, Deployment, DeployOptions, Instance } from '../../services/dayu/contract.ts';
+import type { DayuAgent, DeployOptions, Instance } from '../../services/dayu/agent-contract.ts';
+import type { Deployment } from '../../services/dayu/contract.ts';
 import { runAgentRequest } from './run-agent-request.ts';
 
 /**

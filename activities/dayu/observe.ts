@@ -1,4 +1,4 @@
-import type { DayuAgent, Instance, ObserveOptions } from '../../services/dayu/contract.ts';
+import type { DayuAgent, Instance, ObserveOptions } from '../../services/dayu/agent-contract.ts';
 import { runAgentRequest } from './run-agent-request.ts';
 
 /** Watches an application's instances on this node for `ms`. A retry starts from the beginning. Task queue `tubo:<node>`. Failures: Unhealthy. */

@@ -1,4 +1,4 @@
-import type { PlannerInput } from '../../services/dayu/contract.ts';
+import type { PlannerInput } from '../../services/dayu/master-contract.ts';
 import type { FuxiServices } from '../fuxi/services.ts';
 import { withAssignment } from './begin-rollout.ts';
 

@@ -1,4 +1,4 @@
-import type { DayuAgent } from '../../services/dayu/contract.ts';
+import type { DayuAgent } from '../../services/dayu/agent-contract.ts';
 import { runAgentRequest } from './run-agent-request.ts';
 
 /** Stops all instances of an application on this node. Idempotent. Task queue `tubo:<node>`. Failures: StorageFailed, Superseded. */

@@ -1,5 +1,5 @@
 import { ApplicationFailure, CancelledFailure, Context } from '@temporalio/activity';
-import type { DayuControl } from '../../services/dayu/contract.ts';
+import type { DayuControl } from '../../services/dayu/agent-contract.ts';
 import { explainDayu } from './failures.ts';
 
 const HEARTBEAT_MS = 1_000;

@@ -1,4 +1,5 @@
-import type { dayuAgentService, dayuMasterService } from '../../services/dayu/contract.ts';
+import type { dayuAgentService } from '../../services/dayu/agent-contract.ts';
+import type { dayuMasterService } from '../../services/dayu/master-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 
 /** Dependencies of Dayu's activities on the task queue `feitian`. */

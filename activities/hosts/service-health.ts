@@ -1,6 +1,6 @@
 /** Checks that users' services on a host are as healthy after its switch as before. */
 import { messageOf } from '../../services/base/errors.ts';
-import type { Instance } from '../../services/dayu/contract.ts';
+import type { Instance } from '../../services/dayu/agent-contract.ts';
 import type { UpgradeServices } from './services.ts';
 
 const nameOf = ({ application, version, role, number = 1 }: Instance): string => `${application} ${version} (${role} ${number})`;

@@ -1,6 +1,6 @@
 import { messageOf } from '../../services/base/errors.ts';
 import { inParallel } from '../../services/base/in-parallel.ts';
-import type { dayuAgentService } from '../../services/dayu/contract.ts';
+import type { dayuAgentService } from '../../services/dayu/agent-contract.ts';
 import { agentAddress } from '../../services/hosts/client.ts';
 import type { Member } from '../../services/hosts/contract.ts';
 import { type HostVersion, hostUpgradeService } from '../../services/hosts/upgrade-contract.ts';

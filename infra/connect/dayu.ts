@@ -1,14 +1,10 @@
 /** Gives `feitian` commands clients of Dayu's master and of its agents, one on each node. */
 import { hasCode, ignoreCodes, messageOf } from '../../services/base/errors.ts';
+import { dayuAgentService, type Instance } from '../../services/dayu/agent-contract.ts';
 import { childrenOf } from '../../services/dayu/client.ts';
-import {
-  DAYU_AGENT_SERVICE,
-  DAYU_MASTER_SERVICE,
-  dayuAgentService,
-  dayuMasterService,
-  type Instance,
-} from '../../services/dayu/contract.ts';
+import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE } from '../../services/dayu/contract.ts';
 import { compareNames } from '../../services/dayu/core/planner.ts';
+import { dayuMasterService } from '../../services/dayu/master-contract.ts';
 import { NODES_PATH } from '../../services/fuxi/contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { SERVICES_PATH } from '../../services/nuwa/contract.ts';

@@ -1,5 +1,5 @@
 import { WorkflowExecutionAlreadyStartedError, WorkflowNotFoundError } from '@temporalio/client';
-import type { RolloutPort } from '../../services/dayu/contract.ts';
+import type { RolloutPort } from '../../services/dayu/master-contract.ts';
 import { FEITIAN_QUEUE, type WorkflowPort } from '../../services/fuxi/contract.ts';
 import { type CompactionPort, compactionId, ODPS_COMPACT } from '../../services/odps/compaction-contract.ts';
 import type { QueryPort } from '../../services/odps/query-contract.ts';

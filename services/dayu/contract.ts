@@ -1,16 +1,12 @@
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
-import { defineService, idempotentMethod, method, streamMethod } from '../kuafu/contract.ts';
-import { resourceOf, rootResourceOf } from '../kuafu/resource-contract.ts';
+import { resourceOf } from '../kuafu/resource-contract.ts';
 import { internalsOf, isKeeperName, PIPELINE_PREFIX } from '../zhongkui/owners-contract.ts';
 import { sealedSecretsSchema, variable, volumesSchema } from './data-contract.ts';
-import { INSTANCES_MAX, scalingRuleSchema, scalingSchema } from './scaling-contract.ts';
-
-// The agent's interface has its own file, to keep this one shorter. Import it from here.
-export type * from './agent-contract.ts';
+import { INSTANCES_MAX, scalingSchema } from './scaling-contract.ts';
 
 /**
- * The types, names and RPC services that Dayu's workflows, activities, master, agents (one per node) and commands share.
+ * The types, names and documents that Dayu's workflows, activities, master, agents (one per node) and commands share.
  *
  * - A *package* is an archive with a descriptor at its root. A registered package is a *release*: one version of an *application*.
  * - An application has one or several *roles*, each of which is a program. A node that runs the application runs one *instance* of each role.
@@ -396,30 +392,7 @@ export const removalSchema = z.strictObject({ application: applicationName, user
 export type RemovalDocument = z.input<typeof removalSchema>;
 export type Removal = z.output<typeof removalSchema>;
 
-// ---- the master ----
-
-export const plannerInputSchema = z.object({
-  /** All nodes that are up, and the placements of this application. */
-  nodes: z.array(z.object({ id: z.string(), rack: z.string() })),
-  placements: z.array(placementSchema),
-  /** The deployment of the new version. */
-  deployment: deploymentSchema,
-  /** The deployments of all versions in `placements`, for a rollback. */
-  earlier: z.array(deploymentSchema),
-  /** All instances were stopped on request. A rollout that fails stops them again. */
-  stopped: z.boolean().optional(),
-  /** How many instances of each role the cluster should run. Absent if each target node runs one. */
-  wanted: instancesSchema.optional(),
-  /** For an automatic rollout: recent failed starts, by node. */
-  failedStarts: z.record(z.string(), z.int()).optional(),
-  /** Fuxi's choice of nodes: instance counts by node and role. */
-  assignment: z.record(z.string(), instancesSchema).optional(),
-  /** Number of instances that fit on no node, by role. */
-  missing: instancesSchema.optional(),
-});
-export type PlannerInput = z.output<typeof plannerInputSchema>;
-
-const rolloutKey = { workflowId: z.string(), runId: z.string() };
+// ---- the resources that calls need access to ----
 
 export const ofApplication = ({ application }: { application: string }, cluster: string): string =>
   resourceOf('dayu', cluster, application);
@@ -428,193 +401,4 @@ export const ofApplication = ({ application }: { application: string }, cluster:
 export function ofProgram({ application }: { application: string }, cluster: string): string {
   const isBuiltIn = isKeeperName(application) || application.startsWith(PIPELINE_PREFIX);
   return isBuiltIn ? internalsOf(application, cluster) : ofApplication({ application }, cluster);
-}
-
-export const dayuMasterService = defineService(DAYU_MASTER_SERVICE, {
-  errors: DayuError,
-  methods: {
-    /**
-     * Idempotent: registering the same content again does nothing (`created: false`). Errors: InvalidDescriptor, VersionExists, BadPackage (not in Pangu).
-     * It needs `write` on all of Dayu, or else `from`: the package's path in Pangu, from which the master copies it for a team.
-     */
-    registerRelease: idempotentMethod({
-      request: z.object({ descriptor: z.unknown(), digest: digestSchema, bytes: z.int().min(1), from: z.string().optional() }),
-      response: z.object({ release: releaseSchema, created: z.boolean(), team: z.string().optional() }),
-      access: 'identified',
-    }),
-    /** Those that the caller may read. */
-    applications: idempotentMethod({
-      response: z.object({ applications: z.array(applicationSchema) }),
-      access: 'identified',
-    }),
-    /** Needs `read` on it. A member also learns that a name is free. Errors: UnknownApplication. */
-    application: idempotentMethod({
-      request: z.object({ application: applicationName }),
-      response: applicationSchema,
-      access: 'identified',
-    }),
-    /** Creates a new version of the configuration by changing the given values; null deletes a value. Errors: UnknownApplication. */
-    configure: method({
-      request: z.object({
-        application: applicationName,
-        values: z.record(variable, z.string().nullable()),
-        /** Secrets in plain text. The master encrypts them. */
-        secrets: z.record(variable, z.string().nullable()).optional(),
-        user: z.string(),
-      }),
-      response: configurationSchema,
-      access: { operation: 'write', on: ofProgram },
-    }),
-    /** The configuration version for a rollback to `version`, and a readable list of other changes. Errors: UnknownApplication, UnknownVersion. */
-    prepareRollback: method({
-      request: z.object({ application: applicationName, version: versionName, user: z.string() }),
-      response: z.object({ configuration: z.int(), changes: z.array(z.string()) }),
-      access: { operation: 'run', on: ofProgram },
-    }),
-    /** Sets the autoscaling rules of these roles; null removes one. Errors: UnknownApplication, InvalidRollout. */
-    setScaling: idempotentMethod({
-      request: z.object({ application: applicationName, rules: z.record(z.string(), scalingRuleSchema.nullable()) }),
-      response: z.object({ scaling: scalingSchema }),
-      access: { operation: 'run', on: ofProgram },
-    }),
-    /** Newest first. Errors: UnknownApplication. */
-    history: idempotentMethod({
-      request: z.object({ application: applicationName, limit: z.int().min(1).max(1_000).default(100) }),
-      response: z.object({ entries: z.array(historyEntrySchema) }),
-      access: { operation: 'read', on: ofApplication },
-    }),
-    /**
-     * Locks the application for this workflow run until `endRollout`. Idempotent for the same run. If the holder of the lock is no longer running in
-     * Temporal, it loses the lock. Errors: UnknownApplication, UnknownVersion, UnknownNode, RolloutInProgress.
-     */
-    beginRollout: idempotentMethod({
-      request: z.object({ ...rolloutKey, rollout: rolloutSchema, isRemoval: z.boolean().optional() }),
-      response: plannerInputSchema,
-      access: { operation: 'run', on: ({ rollout }, cluster) => internalsOf(rollout.application, cluster) },
-    }),
-    /** Records which version the node should run from now on. Without a version: it should no longer run this application. */
-    place: idempotentMethod({
-      request: z.object({
-        ...rolloutKey,
-        application: applicationName,
-        node: z.string(),
-        version: versionName.optional(),
-        configuration: z.int(),
-        /** Whether its instances are already healthy; false if they are about to be started. */
-        settled: z.boolean().default(true),
-        instances: instancesSchema.optional(),
-        why: z.string().max(1_000),
-      }),
-      access: { operation: 'run', on: ({ application }, cluster) => internalsOf(application, cluster) },
-    }),
-    /**
-     * Splits the requests between versions, regardless of their instance counts. Empty `shares` spreads requests evenly over all instances. A rollout
-     * that changes the version ends the split. Errors: UnknownApplication, UnknownVersion.
-     */
-    split: idempotentMethod({
-      request: z.object({ application: applicationName, shares: sharesSchema }),
-      access: { operation: 'run', on: ofProgram },
-    }),
-    /**
-     * Removes old releases, except the `keep` newest, those that nodes run, and those of the last two successful rollouts. Errors:
-     * UnknownApplication, RolloutInProgress.
-     */
-    removeReleases: method({
-      request: z.object({ application: applicationName, keep: z.int().min(1) }),
-      /** `digests`: the packages that no release needs any more. */
-      response: z.object({ versions: z.array(versionName), digests: z.array(digestSchema) }),
-      access: { operation: 'write', on: ofApplication },
-    }),
-    /** Sets an application's custom host names. Errors: UnknownApplication, DomainTaken. */
-    setDomains: idempotentMethod({
-      request: z.object({ application: applicationName, domains: z.array(domainSchema).max(100) }),
-      access: { operation: 'write', on: ofProgram },
-    }),
-    endRollout: idempotentMethod({
-      request: z.object({ ...rolloutKey, state: z.enum(ROLLOUT_STATES).exclude(['running']), reason: z.string().max(4_000) }),
-      access: { operation: 'run', on: rootResourceOf('dayu') },
-    }),
-  },
-});
-
-// ---- the agent of one node ----
-
-export const INSTANCE_STATES = ['starting', 'healthy', 'unhealthy', 'stopping', 'failed'] as const;
-export type InstanceState = (typeof INSTANCE_STATES)[number];
-
-export const instanceSchema = z.object({
-  application: applicationName,
-  role: z.string(),
-  /** If the node runs several instances of the role: 2 for the second one, and so on. */
-  number: z.int().optional(),
-  node: z.string(),
-  version: versionName,
-  state: z.enum(INSTANCE_STATES),
-  pid: z.int().optional(),
-  ports: z.record(z.string(), z.int()),
-  startedAtMs: z.number(),
-  /** Number of automatic restarts. */
-  restarts: z.int(),
-  /** CPU time that the instance's processes have used. */
-  processorSeconds: z.number().optional(),
-  /** The instance's problem, if any, with the last lines of its log. */
-  message: z.string().optional(),
-  /** Set after a gate: a summary of the instance's responses to the routers. */
-  answers: z.string().optional(),
-});
-export type Instance = z.output<typeof instanceSchema>;
-
-/** A mark in a log: the bytes from the previous mark up to `end` were written by `versions`, the last at `atMs`. Without `atMs`, both are unknown. */
-export const logMarkSchema = z.object({ end: z.int(), atMs: z.number().optional(), versions: z.array(z.string()) });
-export type LogMark = z.output<typeof logMarkSchema>;
-
-/** Requests from users to an agent, over Kuafu. Workflows use activities on the task queue of the node instead (`DayuAgent`). */
-export const dayuAgentService = defineService(DAYU_AGENT_SERVICE, {
-  errors: DayuError,
-  methods: {
-    /** Those that the caller may read. */
-    instances: idempotentMethod({
-      /** `applications`: the applications that the agent is set to run. */
-      response: z.object({ instances: z.array(instanceSchema), applications: z.array(z.string()).optional() }),
-      access: 'identified',
-    }),
-    /** Runs a command in the directory and with the environment of an instance. Errors: UnknownApplication, StartFailed. */
-    exec: streamMethod({
-      /** `instance`: the role, such as `web`, or `web.2` for its second instance. */
-      request: z.object({ application: applicationName, instance: z.string(), command: z.array(z.string().min(1)).min(1) }),
-      /** Standard input, as attachments. */
-      up: z.object({}),
-      /** Output, as attachments. */
-      down: z.object({ isError: z.boolean() }),
-      response: z.object({ code: z.int() }),
-      access: { operation: 'run', on: ofProgram },
-    }),
-    /** Names of the instances of an application that have written a log on this node, whether they still run or not. */
-    logs: idempotentMethod({
-      request: z.object({ application: applicationName }),
-      response: z.object({ instances: z.array(z.string()) }),
-      access: { operation: 'read', on: ofApplication },
-    }),
-    /** The standard output and error of one instance: at most `length` bytes from `offset`. */
-    log: idempotentMethod({
-      request: z.object({
-        application: applicationName,
-        role: z.string(),
-        offset: z.int().min(0),
-        length: z.int().min(1).max(4_194_304),
-        withMarks: z.boolean().optional(),
-      }),
-      response: z.object({ totalBytes: z.int(), marks: z.array(logMarkSchema).optional() }),
-      replyAttachment: true,
-      access: { operation: 'read', on: ofApplication },
-    }),
-  },
-});
-
-/** The functions of the workflow engine that the master needs. `infra` implements them with a Temporal client. */
-export interface RolloutPort {
-  /** Whether exactly this run is still running. */
-  isRunning(workflowId: string, runId: string): Promise<boolean>;
-  /** Does nothing if a workflow with this id is running. */
-  startRollout(workflowId: string, document: RolloutDocument): Promise<void>;
 }

@@ -14,8 +14,9 @@ import {
   uniqueIndex,
 } from 'drizzle-orm/pg-core';
 import { count, time } from '../base/sql-columns.ts';
-import { type Descriptor, type Instances, type PlannerInput, ROLLOUT_STATES, type Rollout } from './contract.ts';
+import { type Descriptor, type Instances, ROLLOUT_STATES, type Rollout } from './contract.ts';
 import type { SealedSecrets } from './data-contract.ts';
+import type { PlannerInput } from './master-contract.ts';
 
 /**
  * The database tables of Dayu's master. A placement says which version of an application a node should run. Invariants:

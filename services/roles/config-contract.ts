@@ -1,7 +1,7 @@
 import type { AuditLog } from '../audit/contract.ts';
 import type { EndpointAddress } from '../base/serve-endpoint.ts';
 import type { CertificateFiles } from '../base/server-certificate.ts';
-import type { RolloutPort } from '../dayu/contract.ts';
+import type { RolloutPort } from '../dayu/master-contract.ts';
 import type { WorkflowPort } from '../fuxi/contract.ts';
 import type { Guard } from '../kuafu/guard-contract.ts';
 import type { CompactionPort } from '../odps/compaction-contract.ts';

@@ -7,7 +7,8 @@ import { createPlace, type PlaceRequest } from '../../activities/dayu/place.ts';
 import type { DayuServices } from '../../activities/dayu/services.ts';
 import { createSplitRequests } from '../../activities/dayu/split-requests.ts';
 import type { Activities, NodeActivities } from '../../activities/index.ts';
-import type { DayuCode, Deployment, PlannerInput, RolloutState, Shares } from '../../services/dayu/contract.ts';
+import type { DayuCode, Deployment, RolloutState, Shares } from '../../services/dayu/contract.ts';
+import type { PlannerInput } from '../../services/dayu/master-contract.ts';
 import { FEITIAN_QUEUE, tuboQueue } from '../../services/fuxi/contract.ts';
 import type { Stage } from './fuxi-workflows.ts';
 

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { appStatus, appTable } from '../../infra/cli/ace/app-view.ts';
 import { appDescriptor } from '../../services/ace/core/app-descriptor.ts';
-import type { Application, Instance } from '../../services/dayu/contract.ts';
+import type { Instance } from '../../services/dayu/agent-contract.ts';
+import type { Application } from '../../services/dayu/contract.ts';
 
 test('an app is shown with each of its processes, so that a missing worker is seen', () => {
   const plan = { runtime: 'node', start: 'node server.js', others: { worker: 'node worker.js' } } as const;

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { type AgentReport, differenceOf } from '../../infra/cli/dayu/missing-services.ts';
 import { worseThanBefore } from '../../infra/cli/dayu/service-recovery.ts';
-import type { Application, Instance } from '../../services/dayu/contract.ts';
+import type { Instance } from '../../services/dayu/agent-contract.ts';
+import type { Application } from '../../services/dayu/contract.ts';
 
 const on = (node: string, version = 'v1') => ({ node, version, configuration: 0, instances: { web: 1 } });
 const releases = (web: object) => ['v1', 'v2'].map((version) => ({ version, descriptor: { roles: { web } } }));

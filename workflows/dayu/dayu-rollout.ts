@@ -29,7 +29,6 @@ import {
   isKeeperRole,
   NO_VERSION,
   type Placement,
-  type PlannerInput,
   type Rollout,
   type RolloutState as RolloutOutcome,
   type RolloutPhase,
@@ -40,6 +39,7 @@ import { withoutInstances } from '../../services/dayu/core/instances.ts';
 import { plan } from '../../services/dayu/core/planner.ts';
 import { gateChecksResponses, parseRollout } from '../../services/dayu/core/rollout.ts';
 import { type Interruption, RolloutState } from '../../services/dayu/core/rollout-state.ts';
+import type { PlannerInput } from '../../services/dayu/master-contract.ts';
 import { ROLLOUT_METRICS } from '../../services/dayu/metrics.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootCauseOf } from '../root-cause.ts';

@@ -1,6 +1,7 @@
 /** The table of `feitian app ls`: each web app with its version, instance counts and address. */
 import { currentVersion } from '../../../services/ace/core/current-version.ts';
-import type { Application, Instance } from '../../../services/dayu/contract.ts';
+import type { Instance } from '../../../services/dayu/agent-contract.ts';
+import type { Application } from '../../../services/dayu/contract.ts';
 import { countInstances } from '../../../services/dayu/core/instances.ts';
 import { colors as pc } from '../../terminal/colors.ts';
 import { renderTable } from '../../terminal/table.ts';

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { withPackages } from '../../../services/ace/core/app-descriptor.ts';
-import { DAYU_AGENT_SERVICE, dayuAgentService, type Instance } from '../../../services/dayu/contract.ts';
+import { dayuAgentService, type Instance } from '../../../services/dayu/agent-contract.ts';
+import { DAYU_AGENT_SERVICE } from '../../../services/dayu/contract.ts';
 import { type ClusterConnection, onCluster, withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf, downNodes, instancesOf, warnUnreachable } from '../../connect/dayu.ts';
 import { print, UsageError } from '../../terminal/action.ts';

@@ -1,6 +1,6 @@
 /** Reads and follows the logs of a service's instances through the nodes' agents, for `feitian dayu logs` and similar commands. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Instance, LogMark } from '../../../services/dayu/contract.ts';
+import type { Instance, LogMark } from '../../../services/dayu/agent-contract.ts';
 import { instanceName, roleIn } from '../../../services/dayu/core/instances.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { dayuAgentOf, instancesOf, listInstanceLogs } from '../../connect/dayu.ts';

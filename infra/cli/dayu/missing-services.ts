@@ -2,7 +2,8 @@
 
 import { resolve } from 'node:path';
 import { shellWords } from '../../../services/base/shell-words.ts';
-import { type Application, type Instance, isKeeperRole } from '../../../services/dayu/contract.ts';
+import type { Instance } from '../../../services/dayu/agent-contract.ts';
+import { type Application, isKeeperRole } from '../../../services/dayu/contract.ts';
 import { isAutomatic } from '../../../services/dayu/core/automatic-rollouts.ts';
 import { oneLine } from '../../../services/dayu/core/details.ts';
 import { countInstances, isRemovalUnfinished } from '../../../services/dayu/core/instances.ts';

@@ -1,5 +1,7 @@
 /** Formats services, rollouts and history for `feitian dayu`. A placement is the version and configuration that is assigned to one node. */
-import type { Application, HistoryEntry, Instance, Placement, RolloutProgress, RolloutRecord } from '../../../services/dayu/contract.ts';
+
+import type { Instance } from '../../../services/dayu/agent-contract.ts';
+import type { Application, HistoryEntry, Placement, RolloutProgress, RolloutRecord } from '../../../services/dayu/contract.ts';
 import { byUser, describeChange, oneLine } from '../../../services/dayu/core/details.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
 import { colors as pc } from '../../terminal/colors.ts';

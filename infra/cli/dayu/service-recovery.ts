@@ -1,7 +1,8 @@
 /** For `feitian dayu upgrade`: waits until the service instances that were healthy before the upgrade are healthy again. */
 import { messageOf } from '../../../services/base/errors.ts';
 import { pause } from '../../../services/base/pause.ts';
-import type { Application, Instance } from '../../../services/dayu/contract.ts';
+import type { Instance } from '../../../services/dayu/agent-contract.ts';
+import type { Application } from '../../../services/dayu/contract.ts';
 import { countInstances } from '../../../services/dayu/core/instances.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf, instancesOf } from '../../connect/dayu.ts';

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { packDirectory, uploadPackage } from '../../../services/dayu/client.ts';
-import type { Descriptor, dayuMasterService, Release, RoleDescriptor } from '../../../services/dayu/contract.ts';
+import type { Descriptor, Release, RoleDescriptor } from '../../../services/dayu/contract.ts';
+import type { dayuMasterService } from '../../../services/dayu/master-contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 

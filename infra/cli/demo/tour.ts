@@ -3,13 +3,8 @@
  * automatically. Each rollout is a workflow that any Temporal client could start.
  */
 import type { Client } from '@temporalio/client';
-import {
-  DAYU_MASTER_SERVICE,
-  dayuMasterService,
-  type RolloutDocument,
-  rolloutWorkflowId,
-  serviceName,
-} from '../../../services/dayu/contract.ts';
+import { DAYU_MASTER_SERVICE, type RolloutDocument, rolloutWorkflowId, serviceName } from '../../../services/dayu/contract.ts';
+import { dayuMasterService } from '../../../services/dayu/master-contract.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import { nuwaResolver } from '../../../services/nuwa/client.ts';

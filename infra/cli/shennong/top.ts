@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { pause } from '../../../services/base/pause.ts';
-import type { Instance } from '../../../services/dayu/contract.ts';
+import type { Instance } from '../../../services/dayu/agent-contract.ts';
 import { type ClusterConnection, withClusterConnection } from '../../connect/cluster.ts';
 import { downNodes, instancesOf } from '../../connect/dayu.ts';
 import { fuxiMasterOf } from '../../connect/fuxi.ts';

@@ -1,4 +1,5 @@
-import { type Application, DAYU_MASTER_SERVICE, dayuMasterService, isKeeperRole } from '../../../services/dayu/contract.ts';
+import { type Application, DAYU_MASTER_SERVICE, isKeeperRole } from '../../../services/dayu/contract.ts';
+import { dayuMasterService } from '../../../services/dayu/master-contract.ts';
 import type { Workload } from '../../../services/hosts/core/requirements.ts';
 import { PROBE_MS } from '../../../services/hosts/status-contract.ts';
 import { DatabaseRecords, Keepers } from '../../../services/rds/client.ts';

@@ -3,7 +3,7 @@ import { ignoreCodes } from '../../../services/base/errors.ts';
 import { type Loop, startLoop } from '../../../services/base/loop.ts';
 import { createMetrics } from '../../../services/base/metrics.ts';
 import { isUpgrading } from '../../../services/dayu/client.ts';
-import type { dayuMasterService } from '../../../services/dayu/contract.ts';
+import type { dayuMasterService } from '../../../services/dayu/master-contract.ts';
 import { Guests, readMaintenanceFacts } from '../../../services/ecs/client.ts';
 import { applicationOf, type Guest, kindOf, type Quotas } from '../../../services/ecs/contract.ts';
 import { MAINTENANCE, type Maintenance, maintenanceFor } from '../../../services/ecs/core/maintenance.ts';

@@ -6,19 +6,8 @@ import { createMetrics } from '../../base/metrics.ts';
 import { describeProblems, schemaProblems } from '../../base/problems.ts';
 import { type NuwaClient, SERVICES_PATH } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import {
-  applicationName,
-  type DayuAgent,
-  type DayuControl,
-  DayuError,
-  type Deployment,
-  type DeployOptions,
-  deploymentSchema,
-  type Instance,
-  type LogMark,
-  type ObserveOptions,
-  serviceName,
-} from '../contract.ts';
+import type { DayuAgent, DayuControl, DeployOptions, Instance, LogMark, ObserveOptions } from '../agent-contract.ts';
+import { applicationName, DayuError, type Deployment, deploymentSchema, serviceName } from '../contract.ts';
 import { numberIn, roleIn } from '../core/instances.ts';
 import { DAYU_AGENT_METRICS } from '../metrics.ts';
 import { Application } from './application.ts';

@@ -9,16 +9,8 @@ import { killProcessGroup } from '../../base/process.ts';
 import { removeUntrusted } from '../../base/untrusted-files.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import {
-  type DayuControl,
-  DayuError,
-  type Deployment,
-  type DeployOptions,
-  type Instance,
-  type LogMark,
-  type ObserveOptions,
-  type RoleDescriptor,
-} from '../contract.ts';
+import type { DayuControl, DeployOptions, Instance, LogMark, ObserveOptions } from '../agent-contract.ts';
+import { DayuError, type Deployment, type RoleDescriptor } from '../contract.ts';
 import { builtInProblem } from '../core/built-in-roles.ts';
 import { instanceNames, roleIn } from '../core/instances.ts';
 import { storageFailure } from '../storage-failure.ts';

@@ -10,8 +10,9 @@ import { ignoreCodes } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
-import type { Deployment, dayuMasterService } from '../contract.ts';
+import type { Deployment } from '../contract.ts';
 import { withoutInstances } from '../core/instances.ts';
+import type { dayuMasterService } from '../master-contract.ts';
 import type { Agent } from './agent.ts';
 
 const POLL_MS = 5_000;

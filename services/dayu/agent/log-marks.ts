@@ -4,7 +4,7 @@
  */
 import { appendFile, readFile, stat, writeFile } from 'node:fs/promises';
 import { tryOr } from '../../base/errors.ts';
-import { type LogMark, logMarkSchema } from '../contract.ts';
+import { type LogMark, logMarkSchema } from '../agent-contract.ts';
 
 /** Five hours of a log that grows every second. At twice as many marks, the older half is dropped. */
 const MARKS_KEPT = 18_000;

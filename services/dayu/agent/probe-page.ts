@@ -1,6 +1,6 @@
 /** Smoke test during a rollout: Dayu's agent sends an HTTP GET to each new instance, and the deployment fails on a bad response. */
 import { pause } from '../../base/pause.ts';
-import type { Instance } from '../contract.ts';
+import type { Instance } from '../agent-contract.ts';
 import { rolesWithHealthPath } from '../core/rollout.ts';
 import { httpStatusOf } from './health.ts';
 import type { RoleInstance } from './instance.ts';

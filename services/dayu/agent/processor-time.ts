@@ -1,5 +1,5 @@
 import { runningProcesses } from '../../base/running-processes.ts';
-import type { Instance } from '../contract.ts';
+import type { Instance } from '../agent-contract.ts';
 
 /** Adds to each local instance the CPU time that its processes have used. */
 export async function withProcessorTime(instances: readonly Instance[]): Promise<Instance[]> {

@@ -1,5 +1,5 @@
 import { collectOnScrape, createMetrics } from '../../base/metrics.ts';
-import type { Instance } from '../contract.ts';
+import type { Instance } from '../agent-contract.ts';
 import { DAYU_AGENT_METRICS } from '../metrics.ts';
 import { memoryOfGroups } from './memory-use.ts';
 import { withProcessorTime } from './processor-time.ts';

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { NuwaClient, Presence } from '../../nuwa/contract.ts';
+import type { Instance } from '../agent-contract.ts';
 import {
   ANSWERS_EVERY_MS,
   ANSWERS_PATH,
@@ -15,7 +16,6 @@ import {
   instanceAnswersSchema,
   ROUTERS_PATH,
 } from '../answers-contract.ts';
-import type { Instance } from '../contract.ts';
 import { compareResponses } from '../core/judge-answers.ts';
 import type { RoleInstance } from './instance.ts';
 import { childrenOf } from './volume-sets.ts';

@@ -1,5 +1,5 @@
 import { assertInvariant } from '../../base/assert.ts';
-import type { InstanceState } from '../contract.ts';
+import type { InstanceState } from '../agent-contract.ts';
 
 /**
  * The states of an instance and all transitions between them.

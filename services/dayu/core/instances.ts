@@ -1,15 +1,15 @@
+import type { Instance } from '../agent-contract.ts';
 import {
   type Application,
   DayuError,
   type Deployment,
   type Descriptor,
-  type Instance,
   type Instances,
   NOT_REMOVED,
   type Placement,
-  type PlannerInput,
   type RolloutRecord,
 } from '../contract.ts';
+import type { PlannerInput } from '../master-contract.ts';
 
 /** Instances of each role that the cluster should run; `scale` overrides the descriptor (`dayu.json`). Undefined: one of each role on each node. */
 export function wantedInstances({ roles }: Descriptor, scale: Instances = {}): Instances | undefined {

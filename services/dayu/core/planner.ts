@@ -12,7 +12,8 @@
  * 4. 1 ≤ maxUnavailable ≤ targets.
  * 5. If the application has volumes, nodes that lose instances change first, so that the others can take over the volumes.
  */
-import { DayuError, type Instances, NO_VERSION, type Placement, type PlannerInput, type Rollout, type RolloutPlan } from '../contract.ts';
+import { DayuError, type Instances, NO_VERSION, type Placement, type Rollout, type RolloutPlan } from '../contract.ts';
+import type { PlannerInput } from '../master-contract.ts';
 import { resolveCount } from './rollout.ts';
 
 type Node = PlannerInput['nodes'][number];

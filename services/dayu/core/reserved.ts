@@ -1,5 +1,6 @@
 /** The resources that the instances of an application reserve. */
-import type { Deployment, Instances, PlannerInput, Rollout } from '../contract.ts';
+import type { Deployment, Instances, Rollout } from '../contract.ts';
+import type { PlannerInput } from '../master-contract.ts';
 import { plan } from './planner.ts';
 
 export type Resource = 'cpu' | 'memoryMiB';

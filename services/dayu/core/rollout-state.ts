@@ -7,9 +7,9 @@
  * 3. After `stop`, nothing goes forward any more.
  */
 import { assertInvariant } from '../../base/assert.ts';
+import type { Instance } from '../agent-contract.ts';
 import {
   DayuError,
-  type Instance,
   NO_VERSION,
   type Rollout,
   type RolloutPhase,

@@ -4,16 +4,8 @@
  */
 import { z } from 'zod';
 import { schemaProblems } from '../../base/problems.ts';
-import {
-  type Descriptor,
-  type Placement,
-  type PlannerInput,
-  type Problem,
-  type Removal,
-  type Rollout,
-  removalSchema,
-  rolloutSchema,
-} from '../contract.ts';
+import { type Descriptor, type Placement, type Problem, type Removal, type Rollout, removalSchema, rolloutSchema } from '../contract.ts';
+import type { PlannerInput } from '../master-contract.ts';
 
 // Workflows may not compile code at run time. Zod's interpreter gives the same results.
 z.config({ jitless: true });

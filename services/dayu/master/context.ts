@@ -2,7 +2,9 @@ import type { z } from 'zod';
 import type { Database, Queryable } from '../../base/database.ts';
 import type { Logger } from '../../base/log.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import type { dayuMasterService, Instance, PlannerInput, Rollout, RolloutPort } from '../contract.ts';
+import type { Instance } from '../agent-contract.ts';
+import type { Rollout } from '../contract.ts';
+import type { dayuMasterService, PlannerInput, RolloutPort } from '../master-contract.ts';
 import type { Routes } from './routes.ts';
 
 /** Dependencies of the operations of Dayu's master. */

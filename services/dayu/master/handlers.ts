@@ -1,7 +1,7 @@
 import { isDatabaseUnavailable } from '../../base/database.ts';
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { unavailableWhile } from '../../kuafu/server.ts';
-import type { dayuMasterService } from '../contract.ts';
+import type { dayuMasterService } from '../master-contract.ts';
 import type { MasterContext } from './context.ts';
 import { application } from './ops/application.ts';
 import { applications } from './ops/applications.ts';

@@ -1,4 +1,5 @@
-import type { Application, Instance } from '../contract.ts';
+import type { Instance } from '../agent-contract.ts';
+import type { Application } from '../contract.ts';
 
 /** Over shorter intervals, the granularity of CPU clock ticks would distort the load. */
 const MEASURE_MS_MIN = 1_500;

@@ -10,14 +10,9 @@ import { runRole } from '../../roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { ensureSecretKey, implementSecrets, openSecretStore, type SecretsContext } from '../../secrets/client.ts';
 import type { Endpoints } from '../../secrets/contract.ts';
-import {
-  DAYU_AGENT_SERVICE,
-  DAYU_MASTER_SERVICE,
-  dayuAgentService,
-  dayuMasterService,
-  type PlannerInput,
-  type RolloutPort,
-} from '../contract.ts';
+import { dayuAgentService } from '../agent-contract.ts';
+import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE } from '../contract.ts';
+import { dayuMasterService, type PlannerInput, type RolloutPort } from '../master-contract.ts';
 import { isUpgrading } from '../upgrade-mark.ts';
 import { applicationSecrets } from './application-secrets.ts';
 import { RouterLoads } from './background/follow-load.ts';

@@ -5,7 +5,8 @@ import { describe, expect, test } from 'vitest';
 import { createDeploy } from '../../../activities/dayu/deploy.ts';
 import { createObserve } from '../../../activities/dayu/observe.ts';
 import { createRemoveApplication } from '../../../activities/dayu/remove-application.ts';
-import { type DayuAgent, type DayuControl, DayuError, type Deployment, type Instance } from '../../../services/dayu/contract.ts';
+import type { DayuAgent, DayuControl, Instance } from '../../../services/dayu/agent-contract.ts';
+import { DayuError, type Deployment } from '../../../services/dayu/contract.ts';
 
 const deployment = { release: { application: 'hello' } } as Deployment;
 const instance = { application: 'hello', state: 'healthy' } as Instance;

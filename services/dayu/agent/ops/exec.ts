@@ -4,7 +4,8 @@ import { constants } from 'node:os';
 import type { Readable } from 'node:stream';
 import { sendSignal } from '../../../base/process.ts';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
-import { DayuError, type dayuAgentService } from '../../contract.ts';
+import type { dayuAgentService } from '../../agent-contract.ts';
+import { DayuError } from '../../contract.ts';
 import type { ExecContext } from '../process-run.ts';
 
 /** A command killed by a signal reports 128 plus the signal number, as in shells. */

@@ -1,5 +1,5 @@
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
-import type { dayuAgentService } from '../../contract.ts';
+import type { dayuAgentService } from '../../agent-contract.ts';
 import { readable } from '../../readable.ts';
 import type { Agent } from '../agent.ts';
 import { withProcessorTime } from '../processor-time.ts';

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
-import type { dayuAgentService } from '../../contract.ts';
+import type { dayuAgentService } from '../../agent-contract.ts';
 import type { Agent } from '../agent.ts';
 import { fileBytes, readMasked } from '../log-file.ts';
 import { logMask } from '../log-secrets.ts';

@@ -1,7 +1,8 @@
 import { systemClock } from '../../../base/clock.ts';
 import { isDatabaseUnavailable } from '../../../base/database.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
-import type { Application, Instance } from '../../contract.ts';
+import type { Instance } from '../../agent-contract.ts';
+import type { Application } from '../../contract.ts';
 import { automaticRolloutId } from '../../core/automatic-rollouts.ts';
 import { type Attempt, isAttemptDue, LOST_MS, releaseToStart, replacementRollout } from '../../core/lost-instances.ts';
 import type { MasterContext } from '../context.ts';

@@ -7,15 +7,10 @@ import { register } from '../../../../infra/cli/dayu/dayu.ts';
 import { register as registerFs } from '../../../../infra/cli/pangu/fs.ts';
 import { createWorkflowPort } from '../../../../infra/temporal/workflow-port.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
-import {
-  type Application,
-  DAYU_AGENT_SERVICE,
-  DAYU_MASTER_SERVICE,
-  dayuAgentService,
-  dayuMasterService,
-  type Instance,
-} from '../../../../services/dayu/contract.ts';
+import { dayuAgentService, type Instance } from '../../../../services/dayu/agent-contract.ts';
+import { type Application, DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE } from '../../../../services/dayu/contract.ts';
 import { startDayuMaster } from '../../../../services/dayu/master/server.ts';
+import { dayuMasterService } from '../../../../services/dayu/master-contract.ts';
 import { TUBO_SERVICE } from '../../../../services/fuxi/contract.ts';
 import { implement, serve } from '../../../../services/kuafu/server.ts';
 import { joinCluster } from '../../../../services/nuwa/client.ts';

@@ -6,8 +6,9 @@ import { fileURLToPath } from 'node:url';
 import { clusterLayoutOf } from '../../../../infra/directory/layout.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { type RunningAgent, startDayuAgent } from '../../../../services/dayu/agent/server.ts';
+import type { Instance } from '../../../../services/dayu/agent-contract.ts';
 import { packDirectory, uploadPackage } from '../../../../services/dayu/client.ts';
-import { type Deployment, type Instance, packagePath } from '../../../../services/dayu/contract.ts';
+import { type Deployment, packagePath } from '../../../../services/dayu/contract.ts';
 import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 import { type PanguCluster, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { processRegistry } from '../../../../services/base/metrics.ts';
 import { processStartTime } from '../../../../services/base/process.ts';
-import { dayuAgentService } from '../../../../services/dayu/contract.ts';
+import { dayuAgentService } from '../../../../services/dayu/agent-contract.ts';
 import { eventually } from '../../../helpers/eventually.ts';
 import { type AgentUnderTest, ask, control, packageOf, startAgentUnderTest } from './agent-under-test.ts';
 

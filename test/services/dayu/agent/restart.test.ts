@@ -11,7 +11,8 @@ import { silentLogger } from '../../../../services/base/log.ts';
 import { killProcessGroup, processStartTime } from '../../../../services/base/process.ts';
 import { findInstanceProcesses } from '../../../../services/dayu/agent/leftovers.ts';
 import { startDayuAgent } from '../../../../services/dayu/agent/server.ts';
-import { type Deployment, dayuAgentService, type Instance } from '../../../../services/dayu/contract.ts';
+import { dayuAgentService, type Instance } from '../../../../services/dayu/agent-contract.ts';
+import type { Deployment } from '../../../../services/dayu/contract.ts';
 import { type AgentUnderTest, ask, control, startAgentUnderTest } from './agent-under-test.ts';
 
 let node: AgentUnderTest;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { INSTANCE_STATES } from '../../../../services/dayu/contract.ts';
+import { INSTANCE_STATES } from '../../../../services/dayu/agent-contract.ts';
 import { type InstanceEvent, type InstanceHealth, STARTING, stepInstance } from '../../../../services/dayu/core/instance-state.ts';
 
 const well: InstanceEvent = { kind: 'well' };

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Descriptor, Instance, Placement } from '../../../../services/dayu/contract.ts';
+import type { Instance } from '../../../../services/dayu/agent-contract.ts';
+import type { Descriptor, Placement } from '../../../../services/dayu/contract.ts';
 import { presentInstances, runningShareOf, withoutInstances } from '../../../../services/dayu/core/instances.ts';
 import { deploymentOf, factsOf } from '../../../helpers/dayu-workflows.ts';
 

@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { withProcessorTime } from '../../../../services/dayu/agent/processor-time.ts';
-import type { Application, Instance } from '../../../../services/dayu/contract.ts';
+import type { Instance } from '../../../../services/dayu/agent-contract.ts';
+import type { Application } from '../../../../services/dayu/contract.ts';
 import { ProcessorLoad } from '../../../../services/dayu/master/processor-load.ts';
 
 const instance = (node: string, pid: number | undefined, processorSeconds?: number): Instance => ({

@@ -2,13 +2,14 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { createBeginRemoval } from '../../../../activities/dayu/begin-removal.ts';
 import type { Clock } from '../../../../services/base/clock.ts';
 import type { Loop } from '../../../../services/base/loop.ts';
-import { NOT_REMOVED, type PlannerInput, type RolloutDocument } from '../../../../services/dayu/contract.ts';
+import { NOT_REMOVED, type RolloutDocument } from '../../../../services/dayu/contract.ts';
 import { replaceLost } from '../../../../services/dayu/master/background/replace-lost.ts';
 import type { MasterContext } from '../../../../services/dayu/master/context.ts';
 import { masterHandlers } from '../../../../services/dayu/master/handlers.ts';
 import { beginRollout } from '../../../../services/dayu/master/ops/begin-rollout.ts';
 import { endRollout } from '../../../../services/dayu/master/ops/end-rollout.ts';
 import { place } from '../../../../services/dayu/master/ops/place.ts';
+import type { PlannerInput } from '../../../../services/dayu/master-contract.ts';
 import { rolloutOf, type TestMaster, withMaster } from './master-under-test.ts';
 
 const NODES = ['node-1', 'node-2'].map((id) => ({ id, rack: 'rack-a' }));
