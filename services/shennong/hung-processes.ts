@@ -2,8 +2,10 @@
  * Detects hung processes. A hung process loses its registration like a dead one, but the kernel still accepts connections to its port, and then
  * nothing responds. So each deregistered process gets one probe request, which stays open until it responds or its port closes.
  */
+
 import { connect, type Socket } from 'node:net';
 import { hostname } from 'node:os';
+import { isLoopback } from '../base/is-loopback.ts';
 import type { Sample } from '../base/metrics.ts';
 import { serviceInfoSchema } from '../nuwa/contract.ts';
 
@@ -22,7 +24,7 @@ export class HungProcesses {
     const { hostname: address, port } = new URL(data.address);
     const { role = '', host = '' } = data.attributes;
     // Another host's loopback address would reach an unrelated process here.
-    if (/^(127\.|\[::1\]|localhost$)/.test(address) && host !== hostname()) return;
+    if (isLoopback(address) && host !== hostname()) return;
     const probed = { labels: { role: String(role), node: data.node ?? '', host: String(host), pid: String(data.pid ?? '') } };
     const socket = connect({
       host: address.replace(/^\[|\]$/g, ''),

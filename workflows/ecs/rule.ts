@@ -4,7 +4,7 @@
  * the hosts cannot reach the guest through their bridge (`unbridged`) or routers cannot open its port (`closedPorts`).
  */
 import { EcsError, NODES, OUTSIDE } from '../../services/ecs/contract.ts';
-import { isLoopback, SLIRP } from '../../services/ecs/core/addresses.ts';
+import { SLIRP, startsInLoopback } from '../../services/ecs/core/addresses.ts';
 import { hasRule } from '../../services/ecs/core/rules.ts';
 import { routeOf, routesOf } from '../../services/ecs/core/service.ts';
 import { type GuestResult, ruleSchema } from '../../services/ecs/work-contract.ts';
@@ -31,7 +31,7 @@ export function ecsRule(document: unknown): Promise<GuestResult> {
       return `${ended}${unconfirmedNote}`;
     }
     if (from !== OUTSIDE) {
-      const address = to === undefined ? guest.address : isLoopback(to) && SLIRP.node;
+      const address = to === undefined ? guest.address : startsInLoopback(to) && SLIRP.node;
       const unbridged = from === NODES && (await steps.inspect()).status?.unbridged;
       return `${source} may reach ${target}${address ? `, at ${address}:${port}` : ''}${unbridged ? `, but ${unbridged}` : ''}${unconfirmedNote}`;
     }

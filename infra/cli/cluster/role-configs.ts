@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { isLoopback } from '../../../services/base/is-loopback.ts';
 import type { CertificatePair, ServerTls } from '../../../services/base/server-certificate.ts';
 import type { RoleConfig } from '../../../services/roles/config-contract.ts';
 import type { Endpoint, RoleNeeds, Setting, SettingsOf } from '../../../services/roles/contract.ts';
@@ -200,12 +201,8 @@ function schemeProblems({
       : [`${tlsAddress} needs ${nameOf(tlsCertificate)} and ${nameOf(tlsKey)}: this host's certificate (\`feitian key join\`)`];
   if (insecure) return [];
   return listenAddresses
-    .filter((address) => address.startsWith('tcp://') && !isLoopback(address))
+    .filter((address) => address.startsWith('tcp://') && !isLoopback(address.replace(/^tcp:\/\/|:\d+\/?$/g, '')))
     .map((address) => `${address} would be unencrypted although there is a certificate; use ${address.replace('tcp:', 'tls:')}`);
-}
-
-function isLoopback(address: string): boolean {
-  return /^tcp:\/\/(127\.\d+\.\d+\.\d+|\[::1\]|localhost):/.test(address);
 }
 
 /** The settings of this process's Nuwa server; undefined for a lone server that needs none. Errors: BadConfig. */

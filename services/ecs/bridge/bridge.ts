@@ -4,10 +4,12 @@
  * The bridge lives in a sandbox's network namespace. The host only gets the device `feitian` (a veth, whose other end is `computer`), with an address
  * and a route, which the kernel removes with the sandbox.
  */
+
 import { readFile } from 'node:fs/promises';
+import { isLoopback } from '../../base/is-loopback.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { EcsError } from '../contract.ts';
-import { BRIDGE_MTU, contains, GUEST_NETWORK, isLoopback, macOf } from '../core/addresses.ts';
+import { BRIDGE_MTU, contains, GUEST_NETWORK, macOf } from '../core/addresses.ts';
 import { isRoot, Sandbox, TOOLS_PATH } from '../keeper/sandbox.ts';
 
 /** Name of the Linux bridge device in the sandbox. */

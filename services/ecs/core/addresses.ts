@@ -1,4 +1,5 @@
 /** Each guest has a /30 subnet of 10.99.0.0/16, where .1 is its gateway and .2 the guest. BRIDGE_NETWORK, at the end, is for the hosts' bridges. */
+import { isLoopback } from '../../base/is-loopback.ts';
 import { EcsError } from '../contract.ts';
 
 export const GUEST_NETWORK = '10.99.0.0/16';
@@ -55,4 +56,4 @@ export function contains(outer: string, inner: string): boolean {
   return a!.length <= b!.length && b!.bits.startsWith(a!.bits.slice(0, a!.length));
 }
 
-export const isLoopback = (network: string): boolean => network.startsWith('127.');
+export const startsInLoopback = (network: string): boolean => isLoopback(network.split('/')[0]!);

@@ -5,7 +5,7 @@
  * host's bridge. Its rules are stateless, so that connections through the bridge survive a migration.
  */
 import type { Guest } from '../contract.ts';
-import { BRIDGE_NETWORK, GUEST_NETWORK, isLoopback, SLIRP } from './addresses.ts';
+import { BRIDGE_NETWORK, GUEST_NETWORK, SLIRP, startsInLoopback } from './addresses.ts';
 import { bridgedPorts } from './rules.ts';
 
 /** Private, shared, link-local (with the metadata services of clouds), multicast and reserved addresses. */
@@ -47,7 +47,7 @@ table inet machine {
     ct direction reply accept
     ip daddr ${SLIRP.dns} meta l4proto { tcp, udp } th dport 53 accept
     ${lines(links.map(({ keeperPort }) => `ct status dnat ip daddr ${SLIRP.node} tcp dport ${keeperPort} accept`))}
-    ${lines(reaches.filter(({ network }) => isLoopback(network)).map(({ port }) => `ip daddr ${SLIRP.node} tcp dport ${port} accept`))}
+    ${lines(reaches.filter(({ network }) => startsInLoopback(network)).map(({ port }) => `ip daddr ${SLIRP.node} tcp dport ${port} accept`))}
     ip daddr { ${GUEST_NETWORK}, 10.0.2.0/24, 127.0.0.0/8, 0.0.0.0/8 } jump refuse
     ${lines(reaches.map(({ network, port }) => `ip daddr ${network} tcp dport ${port} accept`))}
     ${lines([...BLOCKED_NETWORKS, ...hosts].map((network) => `ip daddr ${network} jump refuse`))}

@@ -1,4 +1,5 @@
 /** The router treats the OTS frontends as one service without an application, which gets DynamoDB requests unless their `Host` is another's. */
+import { isLoopback } from '../../base/is-loopback.ts';
 import type { ServiceName } from './host.ts';
 import type { InstanceRegistration } from './services.ts';
 
@@ -7,8 +8,6 @@ export const TABLE_FRONTENDS = { application: '', role: 'ots' } as const satisfi
 
 /** @param target the header `X-Amz-Target` */
 export const isForTables = (target: unknown): boolean => typeof target === 'string' && /^DynamoDB(Streams)?_20120810\./.test(target);
-
-export const isLoopback = (host: string): boolean => /^(127\.|localhost$|::1$)/.test(host);
 
 /**
  * Finds the OTS frontend of a process. Each process registers in Nuwa for metrics scraping, and that entry's attribute `at.ots` has the address of

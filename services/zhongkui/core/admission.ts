@@ -7,7 +7,8 @@
  *   - An address belongs to the host that has a valid certificate for it, unless the token lists it. Any host may have loopback addresses.
  *   - A renewal may not ask for more than the current certificate contains.
  */
-import { addressProblem, fullHostName, isDnsLabel, isLoopback } from './host-names.ts';
+import { isLoopback } from '../../base/is-loopback.ts';
+import { addressProblem, fullHostName, isDnsLabel } from './host-names.ts';
 
 /** The certificate authority's record of a join token, the one-time secret with which a new host gets its first certificate. */
 export interface TokenRecord {
@@ -85,6 +86,7 @@ export function hostProblem(token: TokenRecord, requested: CsrContents, hosts: I
       if (token.machine === undefined && known.token !== token.id)
         return `there is already a host ${machine}, and the token was not created for it`;
     } else if (token.addresses === undefined && nowMs < known.notAfterMs) {
+      // Loopback addresses exist on every host, so they do not identify one.
       const taken = known.addresses.find((address) => addresses.includes(address) && !isLoopback(address));
       if (taken !== undefined) return `${taken} belongs to ${known.machine}`;
     }

@@ -24,11 +24,6 @@ export function certifiedNameOf(host: string, cluster: string): string {
   return isDnsLabel(host) && !/^\d+$/.test(host) ? fullHostName(host, cluster) : host;
 }
 
-/** Loopback addresses exist on every host, so they do not identify one. The address must be in canonical form, as `node:net` writes it. */
-export function isLoopback(address: string): boolean {
-  return address === '::1' || /^127\.\d+\.\d+\.\d+$/.test(address);
-}
-
 /** Rejects unspecified and multicast addresses, and IPv4 addresses in IPv6 notation, which would give one address two names. */
 export function addressProblem(address: string): string | undefined {
   if (address === '0.0.0.0' || address === '::') return 'is not the address of a host';
