@@ -1,29 +1,45 @@
 import { execFile } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { expect, it } from 'vitest';
-import { compiledMain, compiledTestProgram } from '../../infra/bin/compile.mjs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, it, onTestFinished } from 'vitest';
+import { compiledTestProgram, copyBuild } from '../../infra/bin/compile.mjs';
 
 /** @returns what it printed and said at its end. */
-const run = (program: string) =>
+const run = (...args: string[]) =>
   new Promise<{ stdout: string; stderr: string }>((resolve) => {
-    execFile(process.execPath, [program], (_, stdout, stderr) => resolve({ stdout, stderr }));
+    execFile(process.execPath, args, (_, stdout, stderr) => resolve({ stdout, stderr }));
   });
 
 it('a compiled program names the lines of its sources, whether V8 compiled it now or took it from the process before', async () => {
   const program = await compiledTestProgram(new URL('throwing-program.ts', import.meta.url));
   const first = await run(program);
   expect(first.stdout).toMatch(
-    /EINVAL: .*\n +at parsePath \(\S+\/services\/pangu\/core\/path\.ts:\d+\)\n +at \S+\/throwing-program\.ts:6\n/,
+    /EINVAL: .*\n +at parsePath \(\S+\/services\/pangu\/core\/path\.ts:\d+\)\n +at \S+\/throwing-program\.ts:7\n/,
   );
-  expect(first.stderr).toMatch(/Error: nobody catches it\n +at \S+\/throwing-program\.ts:10\n/);
+  expect(first.stderr).toMatch(/Error: nobody catches it\n +at \S+\/throwing-program\.ts:12\n/);
   expect(readdirSync(dirname(program)).filter((name) => name.endsWith('.v8'))).toHaveLength(1);
   const second = await run(program);
   expect(second.stdout).toBe(first.stdout);
 });
 
-it('the compiled command restores the names of classes, and leaves closures alone', async () => {
-  const code = readFileSync(`${dirname(await compiledMain())}/main.code.js`, 'latin1');
-  const name = new Function('__defProp', `return ${/var __name = (.*)/.exec(code)![1]}`)(Object.defineProperty);
-  expect([name(class Renamed {}, 'Original').name, name(() => {}, 'closure').name]).toEqual(['Original', '']);
+it('a compiled program restores the names of classes, leaves closures alone, and knows where its sources are', async () => {
+  const source = new URL('throwing-program.ts', import.meta.url);
+  const { stdout } = await run(await compiledTestProgram(source));
+  expect(stdout).toMatch(/class PanguError, closure parsePath\d+,/);
+  expect(stdout).toContain(`, at ${source}\n`);
+});
+
+it('a copy of the build reads the files of the copied installation', async () => {
+  const root = resolve(fileURLToPath(new URL('../..', import.meta.url)));
+  const copy = mkdtempSync(join(tmpdir(), 'feitian copy #é-'));
+  onTestFinished(() => rmSync(copy, { recursive: true }));
+  cpSync(join(root, 'infra/bin'), join(copy, 'infra/bin'), { recursive: true });
+  writeFileSync(join(copy, 'package.json'), '{ "version": "7.8.9" }');
+  await copyBuild(copy, new Map([[root, copy]]));
+  const cache = join(copy, 'node_modules/.cache/feitian');
+  const build = join(cache, readdirSync(cache)[0]!);
+  expect(readdirSync(build).filter((name) => readFileSync(join(build, name)).includes(`${root}/infra/`))).toEqual([]);
+  expect((await run(join(build, 'main.js'), '--version')).stdout).toContain('7.8.9');
 });

@@ -1,3 +1,4 @@
+import { FeitianError } from '../../services/base/errors.ts';
 import { parsePath } from '../../services/pangu/core/path.ts';
 
 /** Says where an error came from, and ends by one that nobody catches. */
@@ -7,4 +8,12 @@ try {
 } catch (error) {
   console.log((error as Error).stack);
 }
+printNames();
 throw new Error('nobody catches it');
+
+function printNames(): void {
+  // esbuild renames this class, because parsePath's has the same name.
+  class PanguError extends FeitianError {}
+  const parsePath = () => {};
+  console.log(`class ${new PanguError('Code', 'text').name}, closure ${parsePath.name}, at ${import.meta.url}`);
+}
