@@ -1,10 +1,12 @@
 /** Finds the Python or Node.js that a node's programs get. Libraries with native code work only on the platform that they were installed for. */
+
 import { execFile } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { tryOr } from '../base/errors.ts';
 import { type Language, LibraryError } from './contract.ts';
 import type { PythonBuild } from './core/python-version.ts';
+import { runtimeText } from './runtime-text.ts';
 
 export interface Platform extends PythonBuild {
   /** The interpreter's version, and the operating system, CPU and C library. */
@@ -22,25 +24,14 @@ export interface ProbeUser {
   uid: number | undefined;
 }
 
-const PYTHON_PROBE = `import json, os, platform, site, sys, sysconfig
-libc = ''.join(platform.libc_ver()) or platform.mac_ver()[0].split('.')[0]
-own = [site.getusersitepackages()] * bool(site.ENABLE_USER_SITE) + site.getsitepackages()
-is_free_threaded = bool(sysconfig.get_config_var('Py_GIL_DISABLED'))
-library = ('pypy' if sys.implementation.name == 'pypy' else 'python') + '%d.%d' % sys.version_info[:2] + 't' * is_free_threaded
-print(json.dumps({
-    'name': ' '.join([sysconfig.get_config_var('SOABI') or sys.implementation.cache_tag, sys.platform, platform.machine(), libc]),
-    'executable': os.path.realpath(getattr(sys, '_base_executable', sys.executable)),
-    'release': '%d.%d.%d' % sys.version_info[:3],
-    'implementation': sys.implementation.name,
-    'isFreeThreaded': is_free_threaded,
-    'sites': {'own': own, 'relative': 'lib/%s/site-packages' % library},
-}))`;
-
 const NODE_PROBE = `const release = process.versions.node;
 const libc = process.report.getReport().header.glibcVersionRuntime;
 JSON.stringify({ name: [release.split('.')[0], process.platform, process.arch, libc].join(' '), executable: process.execPath, release })`;
 
-const PROBES = { python: ['python3', '-E', '-c', PYTHON_PROBE], node: ['node', '-p', NODE_PROBE] } as const;
+const PROBES = {
+  python: () => ['python3', '-E', '-c', runtimeText('probe-python.py')] as const,
+  node: () => ['node', '-p', NODE_PROBE] as const,
+};
 const PROBE_MS_MAX = 60_000;
 /** An older answer is renewed in the background, because a probe takes a tenth of a second or more. */
 const FRESH_MS = 60_000;
@@ -58,7 +49,7 @@ export class Platforms {
 
   /** The node's `python3` or `node`. Errors: InstallFailed. */
   async ofNode(language: Language, user: ProbeUser): Promise<Platform> {
-    const [program] = PROBES[language];
+    const [program] = PROBES[language]();
     const result = await this.#resultOf(language, program, user);
     if (!(result instanceof LibraryError)) return result;
     this.#answers.delete(program);
@@ -92,7 +83,7 @@ const stampOf = (result: Answer['result']): number | undefined =>
   result instanceof LibraryError ? undefined : tryOr(() => statSync(result.executable).ctimeMs, undefined);
 
 async function probe(language: Language, program: string, { env, uid }: ProbeUser): Promise<Platform | LibraryError> {
-  const [usual, ...args] = PROBES[language];
+  const [usual, ...args] = PROBES[language]();
   try {
     const { stdout } = await promisify(execFile)(program, args, { env, cwd: '/', uid, gid: uid, timeout: PROBE_MS_MAX });
     return { ...JSON.parse(stdout), isDefault: program === usual };

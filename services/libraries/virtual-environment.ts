@@ -7,6 +7,7 @@
  *     editables/    their metadata and .pth files
  *     lib/…/site-packages/    the module that sets the search path
  */
+
 import { chmodSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { digestOf } from '../base/digest.ts';
@@ -14,6 +15,7 @@ import { insidePath } from '../base/inside-path.ts';
 import { PROJECT_MARK } from './core/fallback-editable.ts';
 import type { EditableFiles } from './core/project.ts';
 import type { Platform } from './platform.ts';
+import { runtimeText } from './runtime-text.ts';
 
 const PATH_MODULE = '_feitian_libraries';
 
@@ -59,10 +61,5 @@ export async function createVirtualEnvironment(parent: string, environment: Envi
   return root;
 }
 
-/** PYTHONPATH ignores the packages' own .pth files, and lets an old backport such as `pathlib` hide the standard module. This corrects both. */
-const pathModule = (directories: readonly string[]): string => `import os, site, sys
-directories = ${JSON.stringify(directories)}
-sys.path[:] = [each for each in sys.path if each not in directories]
-for each in filter(os.path.isdir, directories):
-    site.addsitedir(each)
-`;
+const pathModule = (directories: readonly string[]): string =>
+  `${runtimeText('search-path.py')}\nadd_libraries(${JSON.stringify(directories)})\n`;

@@ -6,7 +6,7 @@
  * Each command gets new pipes. Perl creates them, and this process opens its ends through /proc. Without Perl or /proc, Node spawns the commands.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
-import { closeSync, constants, openSync } from 'node:fs';
+import { closeSync, constants, openSync, readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { constants as system } from 'node:os';
 import { createInterface } from 'node:readline';
@@ -15,36 +15,6 @@ import { getSystemErrorName } from 'node:util';
 import { sendSignal } from '../../base/process.ts';
 import { type CommandProcess, type CommandStart, type Exit, spawnCommand } from './command-process.ts';
 import { ownPids } from './guard.ts';
-
-/**
- * For each command the script prints three lines: the pipes' descriptors, the pid, and the wait status with the errno of a failed start. Before the
- * second line it reads the request's length, and then its NUL-separated words. 1031 is F_SETPIPE_SZ. `feed`, `drain` and `listen` are the runner's
- * ends of stdin, stdout and stderr; the child reports a failed start through the pipe from `tell` to `why`.
- */
-const PERL_SCRIPT = String.raw`$| = 1;
-for (my $ended = "";;) {
-  pipe(my $in, my $feed) and pipe(my $drain, my $out) and pipe(my $listen, my $err) and pipe(my $why, my $tell) or exit 1;
-  print $ended . join(" ", map { fileno $_ } $feed, $drain, $listen) . "\n";
-  defined(my $length = <STDIN>) or exit;
-  read(STDIN, my $request, $length) == $length or exit;
-  my ($hasInput, $directory, $count, @words) = split /\0/, $request, -1;
-  fcntl $_, 1031, 262144 for $hasInput ? ($in, $out) : $out;
-  my $pid = fork;
-  my $errno = defined $pid ? 0 : 0 + $!;
-  if (defined $pid and not $pid) {
-    my @command = splice @words, 0, $count;
-    %ENV = @words;
-    ($hasInput ? open STDIN, "<&", $in : open STDIN, "<", "/dev/null") and open STDOUT, ">&", $out and open STDERR, ">&", $err
-      and chdir $directory and exec { $command[0] } @command;
-    syswrite $tell, 0 + $!;
-    exit 127;
-  }
-  close $_ for $in, $feed, $drain, $out, $listen, $err, $tell;
-  print 0 + $pid . "\n";
-  waitpid $pid, 0 if $pid;
-  $errno ||= 0 + <$why>;
-  $ended = "$? $errno\n";
-}`;
 
 export class ForkServer {
   readonly #onLost: () => void;
@@ -97,7 +67,8 @@ export class ForkServer {
   }
 
   #spawn(): ChildProcessByStdio<Writable, Readable, null> {
-    const perl = spawn('perl', ['-e', PERL_SCRIPT], { cwd: '/', env: { PATH: process.env.PATH }, stdio: ['pipe', 'pipe', 'ignore'] });
+    const script = readFileSync(new URL('fork-server.pl', import.meta.url), 'utf8');
+    const perl = spawn('perl', ['-e', script], { cwd: '/', env: { PATH: process.env.PATH }, stdio: ['pipe', 'pipe', 'ignore'] });
     perl.stdin.on('error', () => {});
     perl.on('error', () => {}).once('exit', () => this.#isAvailable && this.#hasStarted && this.#onLost());
     if (perl.pid !== undefined) ownPids.add(perl.pid);
