@@ -5,7 +5,8 @@
  * disk is nearly full, it lets Postgres drop WAL that was never stored, because a gap in the archive is better than a stopped database. It then
  * starts a new series (a gapless run of WAL with its base backups).
  */
-import { readdir, readFile, statfs } from 'node:fs/promises';
+
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type postgres from 'postgres';
@@ -13,6 +14,7 @@ import { readJson, writeJson } from '../backup/client.ts';
 import type { BackupStore } from '../backup/contract.ts';
 import { reasonOf } from '../base/errors.ts';
 import type { Logger } from '../base/log.ts';
+import { measureDisk } from '../base/measure-disk.ts';
 import type { UserIds } from '../base/run-program.ts';
 import { FILES, MANIFEST, takeBaseBackup } from './base-backup.ts';
 import { connectForBackup } from './connect.ts';
@@ -144,8 +146,8 @@ export class Archiver {
       return 'ok';
     } catch (error) {
       await this.#reportFailure('log', error);
-      const { bavail, bsize } = await statfs(this.#options.dataDir);
-      if (bavail * bsize >= this.#options.freeBytesMin) throw error;
+      const { freeBytes } = await measureDisk(this.#options.dataDir);
+      if (freeBytes >= this.#options.freeBytesMin) throw error;
       this.#hasGap = true;
       this.#options.log.error({ file }, 'archive.log_dropped');
       return 'ok';

@@ -2,7 +2,8 @@
  * Opens a temporary copy of a database as it was at `targetTime`, so that OTS can restore a table while the original keeps running. Unpacks the base
  * backup of `span` and replays its WAL. The copy's Postgres listens only on a private socket, and exits with this process.
  */
-import { mkdir, statfs } from 'node:fs/promises';
+
+import { mkdir } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { readManifest, replayLog, unpackBase } from '../../../services/archive/client.ts';
@@ -10,6 +11,7 @@ import { ArchiveError } from '../../../services/archive/contract.ts';
 import type { BackupStore } from '../../../services/backup/contract.ts';
 import { Closers } from '../../../services/base/closers.ts';
 import type { OpenDatabase } from '../../../services/base/database.ts';
+import { measureDisk } from '../../../services/base/measure-disk.ts';
 import { formatBytes } from '../../../services/base/units.ts';
 import type { OpenReplayRequest } from '../../../services/ots/host.ts';
 import { databasePrograms } from '../../setup/database-programs.ts';
@@ -75,9 +77,9 @@ async function binDirectoryOf(version: number): Promise<string> {
 }
 
 async function assertFreeSpace(path: string, bytes: number): Promise<void> {
-  const { bavail, bsize } = await statfs(path);
-  if (bavail * bsize >= bytes + FREE_BYTES_MIN) return;
-  const shortage = `${dirname(path)} on ${hostname()} has only ${formatBytes(bavail * bsize)} free`;
+  const { freeBytes } = await measureDisk(path);
+  if (freeBytes >= bytes + FREE_BYTES_MIN) return;
+  const shortage = `${dirname(path)} on ${hostname()} has only ${formatBytes(freeBytes)} free`;
   throw new ArchiveError(
     'NotPossible',
     `a restore needs space for a copy of the database and ${formatBytes(FREE_BYTES_MIN)} more, but ${shortage}`,

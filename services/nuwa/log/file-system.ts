@@ -1,4 +1,5 @@
-import { mkdir, open, readdir, readFile, rename, rm, stat, statfs } from 'node:fs/promises';
+import { mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { measureDisk } from '../../base/measure-disk.ts';
 
 /**
  * The file operations that the log uses. Tests pass in an in-memory version that is full, fails a sync or loses power at any step. The log relies
@@ -44,7 +45,6 @@ export const nodeFiles: FileSystem = {
   rename,
   remove: (path) => rm(path, { force: true }),
   async freeBytes(dir) {
-    const { bavail, bsize } = await statfs(dir);
-    return bavail * bsize;
+    return (await measureDisk(dir)).freeBytes;
   },
 };

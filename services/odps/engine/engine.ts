@@ -1,5 +1,6 @@
-import { mkdir, rm, statfs } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { measureDisk } from '../../base/measure-disk.ts';
 import { LocalFiles, openDatabase, openPlanner, type Storage } from '../../datasets/client.ts';
 import type { Identity } from '../../kuafu/guard-contract.ts';
 import { compactTable } from '../compaction/compact-table.ts';
@@ -63,8 +64,8 @@ export async function createSqlEngine(options: EngineOptions): Promise<Engine> {
   );
   const planner = lazyDatabase(() => openPlanner(directory('plans')));
   const stages = createStageRunner({ cluster: options.cluster, pangu: options.storage.pangu, workflows, identity });
-  const { bavail: freeBlocks, bsize: blockBytes } = await statfs(options.scratchDirectory);
-  const local = new LocalFiles(directory('files'), FILE_CACHE_SHARE * freeBlocks * blockBytes);
+  const { freeBytes } = await measureDisk(options.scratchDirectory);
+  const local = new LocalFiles(directory('files'), FILE_CACHE_SHARE * freeBytes);
   const results = new ResultCache(directory('results'));
   const services = async (): Promise<QueryServices> => ({
     ...others,

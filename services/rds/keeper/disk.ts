@@ -1,5 +1,7 @@
 /** Measures a Postgres instance's disk usage, and probes the disk. `Home` is its directory, at the path `real`; `at(version)` holds its data. */
-import { constants, lstat, open, readdir, statfs } from 'node:fs/promises';
+
+import { constants, lstat, open, readdir } from 'node:fs/promises';
+import { measureDisk } from '../../base/measure-disk.ts';
 import { formatBytes } from '../../base/units.ts';
 import { RdsError } from '../contract.ts';
 import { COPY_HEADROOM_BYTES, diskLevel } from '../core/disk-level.ts';
@@ -22,8 +24,7 @@ async function bytesOf(path: string): Promise<number> {
 }
 
 async function freeBytesOf({ real }: Home): Promise<number> {
-  const { bavail, bsize } = await statfs(real);
-  return bavail * bsize;
+  return (await measureDisk(real)).freeBytes;
 }
 
 /** Checks that there is space to copy the data directory, for a test restore or an upgrade. Errors: NoRoom. */
