@@ -19,7 +19,7 @@ import { openSecurity } from '../security/process-security.ts';
 import { endProcesses, killContainers, LAUNCH_ID_VARIABLE, removeFirewallTables } from '../supervisor/end-processes.ts';
 import type { AgentContext } from './agent-context.ts';
 import { type AgentRecord, agentLockOf, REMOVED_EXIT_CODE, readAgentRecord, writeAgentRecord } from './agent-record.ts';
-import { useHostVariables } from './environment.ts';
+import { assignVariables, hostVariablesIn } from './environment.ts';
 import { openOnlyTo } from './firewall.ts';
 import { followMembers } from './follow-members.ts';
 import { HostProcesses, STOP_MS_MAX } from './host-processes.ts';
@@ -37,7 +37,8 @@ const EXIT_DELAY_MS = 200;
 export async function runAgent(host: Host): Promise<void> {
   const lock = await acquireLock(agentLockOf(host.layout.dir));
   if (!lock.acquired) throw new Error(`another agent runs in ${host.layout.dir}, as process ${lock.holder.pid}`);
-  useHostVariables(host.variables);
+  // They may be newer than those that the parent process has passed on.
+  assignVariables(process.env, hostVariablesIn(host.variables));
   clearPostgresVariables();
   Object.assign(process.env, ROLE_PORTS_ENV);
   bypassProxyFor(host.control.map(nuwaAddress));

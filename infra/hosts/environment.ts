@@ -1,7 +1,9 @@
 /** The variables that `init` and `join` keep for a host's processes. They reach the unit and the manual from this table. */
+
 import { INSTALLER_VARIABLES } from '../../services/libraries/client.ts';
 import { OIDC_VARIABLES } from '../directory/secure-file.ts';
 import { BUILDS_VARIABLE } from '../setup/postgres-builds.ts';
+import { fitsInUnit } from '../systemd/units.ts';
 
 export interface HostVariables {
   /** `…` stands for any ending. */
@@ -49,14 +51,14 @@ export const hostVariablesIn = (env: Variables): Record<string, string> => pick(
 
 export const sessionVariablesIn = (env: Variables): Record<string, string> => pick(env, (name) => SESSION_VARIABLES.includes(name));
 
-/** `env` with the host's variables. */
-export function withVariables(env: Variables, variables: Readonly<Record<string, string>>): Record<string, string> {
-  return pick({ ...env, ...variables }, (name) => variables[name] !== '');
-}
+/** A unit cannot hold a line break, as in `npm_config_ca`. Such a variable is unset there, and the agent takes it from host.json. */
+export const unitVariablesIn = (env: Variables): Record<string, string> =>
+  Object.fromEntries(Object.entries(hostVariablesIn(env)).map(([name, value]) => [name, fitsInUnit(value) ? value : '']));
 
-/** Gives this process the host's variables, which may be newer than those that its parent has passed on. */
-export function useHostVariables(variables: Readonly<Record<string, string>>): void {
-  for (const [name, value] of Object.entries(hostVariablesIn(variables)))
-    if (value === '') delete process.env[name];
-    else process.env[name] = value;
+/** Sets the host's variables in `env`, and removes the empty ones. @returns `env` */
+export function assignVariables<Value>(env: Record<string, Value | string>, variables: Readonly<Record<string, string>>): typeof env {
+  for (const [name, value] of Object.entries(variables))
+    if (value === '') delete env[name];
+    else env[name] = value;
+  return env;
 }

@@ -9,7 +9,7 @@ import { anyRoleNeeds, certificatesEnv, commonSpec, SQL_THREADS, usesDatabase } 
 import type { ProcessSpec } from '../supervisor/process-run.ts';
 import { STOP_TIERS } from '../supervisor/process-run.ts';
 import { temporalClientEnv, temporalEnv } from '../temporal-server/on-host.ts';
-import { withVariables } from './environment.ts';
+import { assignVariables } from './environment.ts';
 import { CLOSED_TO_PROGRAMS } from './firewall.ts';
 import { securityOf } from './keys/host-keys.ts';
 import { shennongEnv } from './monitoring.ts';
@@ -51,7 +51,7 @@ export function specOf(host: Host, planned: HostProcess, env: Environment): Proc
     ...(name === 'postgres' && { readyMsMax: 86_400_000 }),
     log: layout.logOf(name),
     env: {
-      ...withVariables(env, host.variables),
+      ...assignVariables({ ...env }, host.variables),
       ...listenEnv(host, 0),
       FEITIAN_DIR: layout.dir,
       FEITIAN_DATA: layout.dataOf(name),

@@ -100,11 +100,13 @@ export function hostUnit(dir: string, unitOptions: UnitOptions): Unit {
   });
 }
 
+export const fitsInUnit = (text: string): boolean => !/\p{Cc}/u.test(text);
+
 function unitOf(name: string, unitOptions: UnitOptions, lines: { unit: string[]; service: string[] }): Unit {
   const { user, workingDirectory, directories, settings } = unitOptions;
-  const texts = [user, workingDirectory, ...directories, ...unitOptions.feitian, ...Object.values(settings)];
-  if (texts.some((text) => /\p{Cc}/u.test(text)))
-    throw new Error('a setting or a path has a line break or another control character, which a unit cannot hold');
+  const texts = [user, workingDirectory, ...directories, ...unitOptions.feitian];
+  const unfit = texts.find((text) => !fitsInUnit(text)) ?? Object.keys(settings).find((variable) => !fitsInUnit(settings[variable]!));
+  if (unfit) throw new Error(`${JSON.stringify(unfit)} has a line break or another control character, which a unit cannot hold`);
   const settingsFile = `/etc/feitian/${name}.env`;
   const unit = [
     '[Unit]',

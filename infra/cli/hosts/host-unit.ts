@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { replaceFile } from '../../../services/base/replace-file.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { type Host, hasUnit, unitEntryOf } from '../../directory/host-file.ts';
-import { hostVariablesIn, sessionVariablesIn } from '../../hosts/environment.ts';
+import { sessionVariablesIn, unitVariablesIn } from '../../hosts/environment.ts';
 import { excludeFromNeedrestart } from '../../systemd/needrestart.ts';
 import { hostUnit, type Unit } from '../../systemd/units.ts';
 import { say } from '../../terminal/action.ts';
@@ -37,7 +37,7 @@ async function writeUnit(host: Host, session: Record<string, string>): Promise<s
     user: 'root',
     workingDirectory: '/',
     directories: [dir, join(dir, 'postgres'), join(dir, 'nuwa'), ...(variables.FEITIAN_SHARED_DIRECTORIES?.split(',') ?? [])],
-    settings: { ...session, ...hostVariablesIn(variables) },
+    settings: { ...session, ...unitVariablesIn(variables) },
   });
   await writeUnitFiles(await Promise.all(files.map((file) => (file.path.endsWith('.env') ? withEarlierSettings(file) : file))));
   await excludeFromNeedrestart();
