@@ -11,10 +11,8 @@ import {
   VizTooltipOptionsBuilder,
 } from '@grafana/grafana-foundation-sdk/common';
 import {
-  type Dashboard,
   type DashboardLink,
   DashboardLinkBuilder,
-  type Panel,
   type Threshold,
   ThresholdsConfigBuilder,
   ThresholdsMode,
@@ -101,14 +99,6 @@ export function table({ title, description, unit, limits, link, expression, colu
     options: { indexByName: Object.fromEntries(order.map((name, index) => [name, index])), renameByName: { ...columns, Value: value } },
   });
   return panel.withTarget(query(0, expression).instant().format(PromQueryFormat.Table));
-}
-
-/** All queries of a finished dashboard, with the titles of their panels. */
-export function queriesOf({ panels = [] }: Dashboard): { panel: string; expression: string }[] {
-  return panels.flatMap((panel) => {
-    const { title = '', targets = [] } = panel as Panel;
-    return targets.map((target) => ({ panel: title, expression: (target as unknown as { expr: string }).expr }));
-  });
 }
 
 function query(index: number, expression: string): DataqueryBuilder {

@@ -40,14 +40,8 @@ export interface FindOptions {
   fetchers?: readonly Fetcher[];
 }
 
-/** The Temporal server of the environment, or else the CLI, which can run one. Errors: NoTemporal. */
-export async function findTemporal(options: FindOptions = {}): Promise<{ address: string } | FoundProgram> {
-  const address = (options.env ?? process.env).TEMPORAL_ADDRESS;
-  return address ? { address } : await ensureTemporalCli(options, ', or set TEMPORAL_ADDRESS');
-}
-
 /** Errors: NoTemporal. */
-export async function ensureTemporalCli(options: FindOptions = {}, alternative = ''): Promise<FoundProgram> {
+export async function ensureTemporalCli(options: FindOptions = {}): Promise<FoundProgram> {
   const env = options.env ?? process.env;
   const rejected: { title: string; reason: string }[] = [];
   for (const path of await onPath(CLI.name, env)) {
@@ -67,6 +61,6 @@ export async function ensureTemporalCli(options: FindOptions = {}, alternative =
   const list = tried.map(({ title, reason }) => `  - ${title}: ${reason.replaceAll('\n', '\n    ')}`).join('\n');
   throw new ClusterError(
     'NoTemporal',
-    `${CLI.name} was not found and could not be downloaded. Tried:\n${list}\nInstall the Temporal CLI, so that \`temporal\` is on PATH${alternative}.`,
+    `${CLI.name} was not found and could not be downloaded. Tried:\n${list}\nInstall the Temporal CLI, so that \`temporal\` is on PATH.`,
   );
 }

@@ -19,8 +19,6 @@ const targetSchema = z.object({ address: z.ipv4(), ports: z.array(z.int().min(1)
 
 /** The ports to which a member could not connect, and the firewalls that are active on that member. */
 const probeResultSchema = z.object({ blocked: z.array(z.int()), firewalls: z.array(firewallSchema) });
-export type ProbeResult = z.infer<typeof probeResultSchema>;
-
 const invitation = z.string().max(64);
 
 export const hostNetworkService = defineService('host-network', {

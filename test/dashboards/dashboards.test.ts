@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DEFAULT_DASHBOARD_SETTINGS } from '../../dashboards/board.ts';
 import { DASHBOARDS } from '../../dashboards/index.ts';
-import { DATASOURCE, queriesOf } from '../../dashboards/panels.ts';
+import { DATASOURCE } from '../../dashboards/panels.ts';
 import { writeDashboards } from '../../dashboards/write.ts';
 import { declaredNames, feitianNames } from './names.ts';
+import { queriesOf } from './queries-of.ts';
 
 /** A dashboard as Grafana reads it. */
 interface Drawn {

@@ -12,13 +12,13 @@ import { resolveClusterOptions } from '../../infra/cluster/options.ts';
 import { resolveSecurity } from '../../infra/cluster/tls.ts';
 import { clusterLayoutOf } from '../../infra/directory/layout.ts';
 import { ServerCertificates } from '../../infra/security/server-certificates.ts';
-import { ManualClock } from '../../services/base/clock.ts';
 import { serveEndpoint } from '../../services/base/serve-endpoint.ts';
 import { ServerCertificate } from '../../services/base/server-certificate.ts';
 import { HOUR_MS } from '../../services/base/units.ts';
 import { openAuthority } from '../../services/zhongkui/certificates/authority.ts';
 import { authorityFiles } from '../../services/zhongkui/client.ts';
 import { eventually } from '../helpers/eventually.ts';
+import { ManualClock } from '../helpers/manual-clock.ts';
 import { lacks } from '../helpers/requirements.ts';
 import { RUN_SEED } from '../helpers/seeds.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Fetcher } from '../../infra/setup/fetch.ts';
-import { ensureTemporalCli, findTemporal } from '../../infra/setup/temporal.ts';
+import { ensureTemporalCli } from '../../infra/setup/temporal.ts';
 
 /** Finding the Temporal CLI, with programs that only say what they are. */
 const saying = (text: string) => `#!/bin/sh\necho "${text}"\n`;
@@ -41,20 +41,15 @@ function way(title: string, content: string | Error, version = '7.0.0'): Fetcher
 }
 
 describe('the order in which Temporal is found', () => {
-  test('a server that TEMPORAL_ADDRESS names comes before every program', async () => {
-    await put('first/temporal');
-    expect(await findTemporal({ env: { ...env, TEMPORAL_ADDRESS: 'there:7233' } })).toEqual({ address: 'there:7233' });
-  });
-
   test('PATH comes before the cache, and its first entry before its second', async () => {
     const [first] = [await put('first/temporal'), await put('second/temporal'), await put(cached('9.0.0'))];
-    expect(await findTemporal({ env })).toEqual({ path: first, source: 'PATH' });
+    expect(await ensureTemporalCli({ env })).toEqual({ path: first, source: 'PATH' });
   });
 
   test('a program on PATH that can not run, or is something else, is passed over', async () => {
     await put('first/temporal', saying('a clock'));
     const second = await put('second/temporal');
-    expect(await findTemporal({ env })).toEqual({ path: second, source: 'PATH' });
+    expect(await ensureTemporalCli({ env })).toEqual({ path: second, source: 'PATH' });
   });
 
   test('the cache comes before fetching, and the newest version in it first', async () => {
@@ -85,8 +80,8 @@ test('two that fetch at once both end with a whole program', async () => {
 test('when nothing works the message tells all that was tried, why each failed, and what to do', async () => {
   const failing = await put('first/temporal', saying('a clock'));
   const ways = [way('the shop', new Error('closed today')), way('the neighbour', new Error('not at home'))];
-  const failure = await findTemporal({ env, fetchers: ways }).catch((error: Error) => error.message);
+  const failure = await ensureTemporalCli({ env, fetchers: ways }).catch((error: Error) => error.message);
   expect(failure).toMatch(/^NoTemporal: temporal was not found and could not be downloaded/);
-  for (const part of [failing, 'the shop: closed today', 'the neighbour: not at home', 'set TEMPORAL_ADDRESS'])
+  for (const part of [failing, 'the shop: closed today', 'the neighbour: not at home', 'Install the Temporal CLI'])
     expect(failure).toContain(part);
 });

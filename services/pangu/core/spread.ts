@@ -66,13 +66,6 @@ export function excessBytes(nodes: readonly SpreadNode[], missingBytes = 0): num
   return Math.round(excess.reduce((sum, each) => sum + Math.max(0, each), 0));
 }
 
-/** The difference between the fullest and the emptiest node, relative to their targets: 0 is balanced. */
-export function imbalanceOf(nodes: readonly SpreadNode[]): number {
-  const targets = targetBytesByNode(nodes);
-  const fill = nodes.filter(({ id }) => targets.get(id)! > 0).map(({ id, bytes }) => bytes / targets.get(id)!);
-  return fill.length === 0 ? 0 : Math.max(...fill) - Math.min(...fill);
-}
-
 export function planBalanceMoves(input: SpreadInput): Move[] {
   const { nodes, replicas, missingBytes, moved = new Set(), givers, bytesMax = Number.POSITIVE_INFINITY } = input;
   const targets = targetBytesByNode(nodes, missingBytes);

@@ -81,8 +81,6 @@ export function identityOf({ keyPair, token }: KeyWithToken, version = 1): HeldI
 export interface FileIdentity extends HeldIdentity {
   /** Reads the file now. If it is not valid, this is logged and the present identity is kept. */
   reload(): Promise<void>;
-  /** `listener` is called after each change. @returns a function that removes it. */
-  onChanged(listener: () => void): () => void;
   close(): void;
 }
 
@@ -91,7 +89,6 @@ export async function openIdentity(path: string, options: { log?: Logger; watch?
   const { log = silentLogger, watch = true } = options;
   let current = identityOf(await readKeyWithToken(path));
   let problem: string | undefined;
-  const listeners = new Set<() => void>();
   let loading: Promise<void> = Promise.resolve();
   const load = async (): Promise<void> => {
     try {
@@ -100,7 +97,6 @@ export async function openIdentity(path: string, options: { log?: Logger; watch?
       if (found.token === current.token && found.keyPair.fingerprint === current.keyPair.fingerprint) return;
       current = identityOf(found, current.version + 1);
       log.info({ file: path, who: current.name, key: current.grant.holder, version: current.version }, 'zhongkui.identity.changed');
-      for (const listener of listeners) listener();
     } catch (error) {
       if (messageOf(error) !== problem) log.warn({ file: path, problem: messageOf(error) }, 'zhongkui.identity.refused');
       problem = messageOf(error);
@@ -129,10 +125,6 @@ export async function openIdentity(path: string, options: { log?: Logger; watch?
     },
     present: (challenge) => current.present(challenge),
     reload,
-    onChanged(listener) {
-      listeners.add(listener);
-      return () => void listeners.delete(listener);
-    },
     close: stop,
   };
 }

@@ -7,9 +7,9 @@ import { createPlanWork } from '../../../activities/pangu/plan-work.ts';
 import { createRepairStep } from '../../../activities/pangu/repair-step.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 import { fsck } from '../../../services/pangu/client.ts';
-import { imbalanceOf } from '../../../services/pangu/core/spread.ts';
 import { type MasterContract, masterService } from '../../../services/pangu/master-contract.ts';
 import type { WorkStep } from '../../../services/pangu/work-contract.ts';
+import { imbalanceOf } from '../../helpers/imbalance.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
 
 const KIB = 1024;

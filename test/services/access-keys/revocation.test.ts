@@ -3,12 +3,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { migrateDatabase } from '../../../infra/database.ts';
 import { createFindKey, createKey, KeyWatch } from '../../../services/access-keys/client.ts';
 import { storeRevocations } from '../../../services/access-keys/store-revocations.ts';
-import { ManualClock } from '../../../services/base/clock.ts';
 import { openDatabase } from '../../../services/base/database.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { seededRandom } from '../../../services/base/random.ts';
 import { NOBODY } from '../../../services/kuafu/guard-contract.ts';
 import { checkDependencies, earliestRevocation, REPLACED, type Revocation } from '../../../services/zhongkui/core/revocation.ts';
+import { ManualClock } from '../../helpers/manual-clock.ts';
 import { withPostgres } from '../../helpers/postgres.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { ManualClock } from '../../../services/base/clock.ts';
 import type { Logger } from '../../../services/base/log.ts';
 import { startLoop } from '../../../services/base/loop.ts';
+import { ManualClock } from '../../helpers/manual-clock.ts';
 
 /** Resolves when the loop waits for its next round. */
 const idle = (clock: ManualClock): Promise<void> => expect.poll(() => clock.sleeping, { interval: 1 }).toBe(1);

@@ -1,10 +1,10 @@
 import { beforeEach, expect, test } from 'vitest';
-import { ManualClock } from '../../../services/base/clock.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { Alarm } from '../../../services/kuafu/alarm.ts';
 import { FRAME_KINDS, type Frame, type FrameKind } from '../../../services/kuafu/core/frame.ts';
 import { Admission } from '../../../services/kuafu/server/admission.ts';
 import { Callers, REFUSED_IN_A_ROW_MAX } from '../../../services/kuafu/server/callers.ts';
+import { ManualClock } from '../../helpers/manual-clock.ts';
 import { TestGuard, TestIdentity } from './guard-under-test.ts';
 
 /** What waits while a guard decides who calls: requests, and what follows them. */

@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
-import { ManualClock } from '../../../services/base/clock.ts';
 import { createKuafuClient } from '../../../services/kuafu/client.ts';
 import { decodeBody, encodeBody } from '../../../services/kuafu/codec.ts';
 import type { KuafuServer } from '../../../services/kuafu/contract.ts';
 import { FRAME_KINDS, type FrameKind, HEADER_BYTES, writeHeader } from '../../../services/kuafu/core/frame.ts';
 import { FrameParser } from '../../../services/kuafu/core/frame-parser.ts';
 import { type ServeOptions, serve } from '../../../services/kuafu/server.ts';
+import { ManualClock } from '../../helpers/manual-clock.ts';
 import { EchoHandlers, echoService } from './echo.ts';
 import { TestGuard } from './guard-under-test.ts';
 

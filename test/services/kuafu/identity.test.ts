@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { ManualClock } from '../../../services/base/clock.ts';
 import { createKuafuClient } from '../../../services/kuafu/client.ts';
 import { SLOTS_MAX } from '../../../services/kuafu/core/identify.ts';
 import type { Challenge } from '../../../services/kuafu/guard-contract.ts';
 import { meters, totals } from '../../../services/kuafu/meter.ts';
 import { serve } from '../../../services/kuafu/server.ts';
+import { ManualClock } from '../../helpers/manual-clock.ts';
 import { TestIdentity } from './guard-under-test.ts';
 import { Guarded, guardedService, turns } from './guarded.ts';
 

@@ -1,7 +1,6 @@
 /** Indexes, time to live, streams and limits: what changes a table while it is used. */
 import { sql } from 'drizzle-orm';
 import { afterAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../services/base/clock.ts';
 import { rows } from '../../../services/base/database.ts';
 import { startPendingWork } from '../../../services/ots/background/start-work.ts';
 import { setLimit } from '../../../services/ots/ops/limits.ts';
@@ -9,6 +8,7 @@ import { RequestLimits } from '../../../services/ots/request-limits.ts';
 import { sweep } from '../../../services/ots/store/sweep.ts';
 import { insertTask, listTasks, updateTask } from '../../../services/ots/store/tasks.ts';
 import { eventually } from '../../helpers/eventually.ts';
+import { ManualClock } from '../../helpers/manual-clock.ts';
 import { clientsOf, openFrontend, withFrontend } from './frontend-under-test.ts';
 import { typesOf } from './peer/random-calls.ts';
 import type { Json } from './plain-client.ts';

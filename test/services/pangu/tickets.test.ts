@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../services/base/clock.ts';
 import type { Caller } from '../../../services/kuafu/guard-contract.ts';
 import { ChunkPermission } from '../../../services/pangu/chunk/permission.ts';
 import { parseTicket, TICKET_MS } from '../../../services/pangu/core/ticket.ts';
 import { Tickets } from '../../../services/pangu/tickets.ts';
+import { ManualClock } from '../../helpers/manual-clock.ts';
 
 const KEYS = [
   { id: 'day-1', secret: new Uint8Array(32).fill(1) },

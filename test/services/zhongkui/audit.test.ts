@@ -1,10 +1,10 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
-import { ManualClock } from '../../../services/base/clock.ts';
 import { NOBODY } from '../../../services/kuafu/guard-contract.ts';
 import { createAudit } from '../../../services/zhongkui/audit.ts';
 import { createGuard } from '../../../services/zhongkui/guard.ts';
 import { formatPrivateKey } from '../../../services/zhongkui/keys/key-pair.ts';
+import { ManualClock } from '../../helpers/manual-clock.ts';
 import { can, challengeOf, credentialsOf, Stage } from './stage.ts';
 
 type Line = Record<string, unknown> & { msg: string };

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { ManualClock } from '../../../services/base/clock.ts';
 import type { Challenge } from '../../../services/kuafu/guard-contract.ts';
 import type { Capability } from '../../../services/zhongkui/contract.ts';
 import type { Revocation } from '../../../services/zhongkui/core/revocation.ts';
@@ -9,6 +8,7 @@ import { createKeyPair, type KeyPair } from '../../../services/zhongkui/keys/key
 import { trustOf } from '../../../services/zhongkui/keys/trust-file.ts';
 import type { RevocationView } from '../../../services/zhongkui/revocations/view.ts';
 import { type DelegateOptions, delegate, type KeyWithToken } from '../../../services/zhongkui/tokens/delegate.ts';
+import { ManualClock } from '../../helpers/manual-clock.ts';
 
 export const NOW_MS = Date.UTC(2026, 10, 25);
 export const HOUR_MS = 3_600_000;

@@ -27,11 +27,6 @@ export function applyBatch(state: TreeState, commands: readonly Command[], entry
   });
 }
 
-/** Applies an entry with a single command. */
-export function apply(state: TreeState, command: Command, entry: EntryPosition): Applied {
-  return applyBatch(state, [command], entry)[0]!;
-}
-
 function applyCommand(edit: TreeEdit, command: Command): Reply {
   switch (command.kind) {
     case 'openSession':

@@ -187,11 +187,11 @@ describe('feitian key', () => {
     const path = file('services/backup.pem');
     const granted = await json('grant', 'service/backup', 'pangu://local/:read');
     const running = await openIdentity(path);
-    const changed = new Promise<void>((resolve) => running.onChanged(resolve));
+    const { version } = running;
     const rotated = await json('rotate', 'service/backup', '--overlap', '10m', '--nuwa', address);
     expect(rotated).toMatchObject({ name: 'service/backup', previous: granted.holder, expiresAtMs: granted.expiresAtMs });
     expect(rotated.fingerprint).not.toBe(granted.holder);
-    await changed;
+    await expect.poll(() => running.version, { timeout: 20_000 }).toBeGreaterThan(version);
     expect(running.keyPair.fingerprint).toBe(rotated.fingerprint);
     running.close();
     expect((await admitted(path)).refusal('read', 'pangu://local/x')).toBeUndefined();

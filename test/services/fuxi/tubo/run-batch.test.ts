@@ -4,8 +4,8 @@ import { DefaultLogger } from '@temporalio/worker';
 import { expect, test } from 'vitest';
 import { type BatchRunner, KeptBatches } from '../../../../activities/fuxi/run/kept-batches.ts';
 import { createResumeBatch, createRunBatch } from '../../../../activities/fuxi/run/run-batch.ts';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import type { AttemptResult, BatchRequest, BatchResult, FuxiError } from '../../../../services/fuxi/contract.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 
 const quiet = () => new MockActivityEnvironment({}, { logger: new DefaultLogger('ERROR') });
 

@@ -4,12 +4,12 @@ import { implement, serve } from '../../../../services/kuafu/server.ts';
 import { processNetwork } from '../../../../services/kuafu/transports/memory.ts';
 import { type ConnectOptions, connectNuwa } from '../../../../services/nuwa/client.ts';
 import { type NuwaClient, NuwaError, nuwaService } from '../../../../services/nuwa/contract.ts';
-import { apply } from '../../../../services/nuwa/core/tree/apply.ts';
 import type { Command, Done, Reply } from '../../../../services/nuwa/core/tree/command.ts';
 import { EventRing } from '../../../../services/nuwa/core/tree/event-ring.ts';
 import { parsePath } from '../../../../services/nuwa/core/tree/path.ts';
 import { viewChildren, viewNode } from '../../../../services/nuwa/core/tree/read.ts';
 import { newState, nodeAt, type TreeNode, type TreeState } from '../../../../services/nuwa/core/tree/state.ts';
+import { apply } from '../core/tree/apply-one.ts';
 
 /**
  * Several Nuwa servers over one log in memory, for what a client does when servers lag, stand still, refuse or lose replies: each of these is a

@@ -1,4 +1,3 @@
-import { ManualClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { encodeBatch } from '../../../../services/nuwa/core/member/batch.ts';
 import type { Entry, GroupConfig, HardState } from '../../../../services/nuwa/core/raft/types.ts';
@@ -8,6 +7,7 @@ import type { StorageEnvironment } from '../../../../services/nuwa/log/environme
 import type { Storage, StorageOptions } from '../../../../services/nuwa/log/port.ts';
 import { openStorage } from '../../../../services/nuwa/log/storage.ts';
 import { makeSnapshotFile } from '../../../../services/nuwa/snapshotter/make.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 import type { MemoryFiles } from './memory-files.ts';
 
 export const DIR = '/data/nuwa';

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import type { StorageEnvironment } from '../../../../services/nuwa/log/environment.ts';
 import { snapshotFile } from '../../../../services/nuwa/log/files.ts';
 import type { Storage, StorageOptions } from '../../../../services/nuwa/log/port.ts';
 import { openStorage } from '../../../../services/nuwa/log/storage.ts';
 import { eventually } from '../../../helpers/eventually.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 import { CONFIG, DIR, entryOf, hostOf, Ledger, openOn } from './crash-run.ts';
 import { MemoryFiles } from './memory-files.ts';
 

@@ -2,7 +2,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { migrateDatabase } from '../../../../infra/database.ts';
 import { createFindKey, KEY_CACHE_TTL_MS } from '../../../../services/access-keys/find-key.ts';
 import { temporaryKey } from '../../../../services/access-keys/temporary-key.ts';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import { openDatabase } from '../../../../services/base/database.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { createKuafuClient } from '../../../../services/kuafu/client.ts';
@@ -11,6 +10,7 @@ import { implement, serve } from '../../../../services/kuafu/server.ts';
 import { adminHandlers } from '../../../../services/oss/admin/handlers.ts';
 import { ossService } from '../../../../services/oss/contract.ts';
 import { openStore } from '../../../../services/oss/store/open-store.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 import { type TestPostgres, withPostgres } from '../../../helpers/postgres.ts';
 import { TestGuard, TestIdentity } from '../../kuafu/guard-under-test.ts';
 

@@ -3,7 +3,6 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { seededRandom } from '../../../../services/base/random.ts';
 import { ChunkStore } from '../../../../services/pangu/chunk/chunk-store.ts';
@@ -12,6 +11,7 @@ import { BLOCK_BYTES } from '../../../../services/pangu/contract.ts';
 import { crcsOf } from '../../../../services/pangu/core/blocks.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
 import { FaultyDisks } from '../../../helpers/faulty-disks.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 import { lacksMounts } from '../../../helpers/requirements.ts';
 import { isMounted, makeReadOnly, mountSmallDisk, unmountDisk } from '../../../helpers/small-disks.ts';
 

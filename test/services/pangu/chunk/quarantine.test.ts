@@ -3,7 +3,6 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { ChunkStore } from '../../../../services/pangu/chunk/chunk-store.ts';
 import { Quarantine } from '../../../../services/pangu/chunk/disks/quarantine.ts';
@@ -11,6 +10,7 @@ import { RandomStore } from '../../../../services/pangu/chunk/random/random-stor
 import { BLOCK_BYTES } from '../../../../services/pangu/contract.ts';
 import { crcsOf } from '../../../../services/pangu/core/blocks.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 
 const DAY_MS = 24 * 3600_000;
 const NOON_MS = Date.parse('2026-03-10T12:00:00Z');

@@ -3,7 +3,7 @@ import { mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock, systemClock } from '../../../../services/base/clock.ts';
+import { systemClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { seededRandom } from '../../../../services/base/random.ts';
 import {
@@ -15,6 +15,7 @@ import {
 import { ChunkStore } from '../../../../services/pangu/chunk/chunk-store.ts';
 import { BLOCK_BYTES } from '../../../../services/pangu/contract.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 
 const IDS = Array.from({ length: 20 }, (_, i) => `c-${String(i).padStart(2, '0')}`);
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import { EarlySealTimer } from '../../../../services/pangu/client/early-seal.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 
 describe('a chunk that a writer has open', () => {
   let clock: ManualClock;

@@ -1,8 +1,8 @@
 import { setImmediate as settle } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import type { ClientContext } from '../../../../services/pangu/client/context.ts';
 import { FileReader } from '../../../../services/pangu/client/file-reader.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 
 /** A reader of a file that contains "one". Chunk `i` is on the node `i`, and the master knows only three bytes of the last chunk. */
 async function openGrowingFile(kind: string) {

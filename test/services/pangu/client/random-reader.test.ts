@@ -1,12 +1,12 @@
 import { setImmediate as settle } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import type { ClientContext } from '../../../../services/pangu/client/context.ts';
 import { RandomReader } from '../../../../services/pangu/client/random-reader.ts';
 import { type FileStat, PanguError } from '../../../../services/pangu/contract.ts';
 import { NodeFailures } from '../../../../services/pangu/core/node-failures.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
 import { RANDOM_INDEXES_MAX, RANDOM_LOCATION_MS } from '../../../../services/pangu/random-contract.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 
 const CHUNK_BYTES = 4;
 const SIZE = 2 * RANDOM_INDEXES_MAX * CHUNK_BYTES;

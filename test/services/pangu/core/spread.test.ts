@@ -1,6 +1,7 @@
 import { describe, expect, it, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { excessBytes, imbalanceOf, planBalanceMoves, type SpreadNode, targetBytesByNode } from '../../../../services/pangu/core/spread.ts';
+import { excessBytes, planBalanceMoves, type SpreadNode, targetBytesByNode } from '../../../../services/pangu/core/spread.ts';
+import { imbalanceOf } from '../../../helpers/imbalance.ts';
 
 const MIB = 1024 * 1024;
 interface Cluster {

@@ -2,13 +2,13 @@ import { X509Certificate } from 'node:crypto';
 import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import { newPrivateKeyPem } from '../../../../services/zhongkui/certificates/encodings.ts';
 import { loadHostCertificate } from '../../../../services/zhongkui/certificates/host-files.ts';
 import { joinHost } from '../../../../services/zhongkui/certificates/join-host.ts';
 import { signJoin } from '../../../../services/zhongkui/certificates/proofs.ts';
 import { createCsr } from '../../../../services/zhongkui/certificates/request.ts';
 import { parseJoinToken } from '../../../../services/zhongkui/core/join-token.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 import { type AuthorityStage, refusalOf, stageAuthority } from './stage.ts';
 
 let clock: ManualClock;

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import * as tls from 'node:tls';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import { loadHostCertificate } from '../../../../services/zhongkui/certificates/host-files.ts';
 import { renewHostCertificate } from '../../../../services/zhongkui/certificates/join-host.ts';
 import { type CertificateManager, openCertificateManager } from '../../../../services/zhongkui/certificates/manager.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 import { type AuthorityStage, stageAuthority } from './stage.ts';
 
 let stage: AuthorityStage;

@@ -2,7 +2,6 @@ import { createPrivateKey } from 'node:crypto';
 import { chmod, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { maintainOnce } from '../../../../services/zhongkui/background/maintain-authority.ts';
 import { openAuthority } from '../../../../services/zhongkui/certificates/authority.ts';
@@ -13,6 +12,7 @@ import { renewHostCertificate } from '../../../../services/zhongkui/certificates
 import { signRenewal } from '../../../../services/zhongkui/certificates/proofs.ts';
 import { createCsr } from '../../../../services/zhongkui/certificates/request.ts';
 import { ROOT_LIFE_MS } from '../../../../services/zhongkui/core/authority-rotation.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 import { type AuthorityStage, refusalOf, stageAuthority } from './stage.ts';
 
 const HOUR_MS = 3_600_000;

@@ -106,7 +106,7 @@ describe('an identity', () => {
     const [before, after] = [await stage.issued({ name: 'service/a' }), await stage.issued({ name: 'service/a' })];
     await writeKeyFile(path, before);
     const identity = await openIdentity(path);
-    const changed = new Promise<void>((resolve) => identity.onChanged(resolve));
+    const { version } = identity;
     expect(identity).toMatchObject({ version: 1, name: 'service/a', cluster: 'local' });
     expect(identity.present(challengeOf()).token).toBe(before.token);
 
@@ -118,7 +118,7 @@ describe('an identity', () => {
 
     await writeKeyFile(path, after);
     // Nobody tells it but the file.
-    await changed;
+    await expect.poll(() => identity.version, { timeout: 20_000 }).toBeGreaterThan(version);
     expect(identity.version).toBe(2);
     expect(identity.present(challengeOf()).token).toBe(after.token);
     expect(identity.keyPair.fingerprint).toBe(after.keyPair.fingerprint);

@@ -1,6 +1,5 @@
 import { setMaxListeners } from 'node:events';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ManualClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { type FollowUpdate, type NuwaClient, NuwaError, type NuwaNode } from '../../../../services/nuwa/contract.ts';
 import { openGuard } from '../../../../services/zhongkui/client.ts';
@@ -9,6 +8,7 @@ import { writeTrustFile } from '../../../../services/zhongkui/keys/trust-file.ts
 import { followRevocations } from '../../../../services/zhongkui/revocations/follower.ts';
 import { revoke } from '../../../../services/zhongkui/revocations/revoke.ts';
 import { eventually } from '../../../helpers/eventually.ts';
+import { ManualClock } from '../../../helpers/manual-clock.ts';
 import { Harness } from '../../nuwa/harness.ts';
 import { challengeOf, credentialsOf, Stage } from '../stage.ts';
 

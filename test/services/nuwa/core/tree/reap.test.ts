@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { apply } from '../../../../../services/nuwa/core/tree/apply.ts';
 import type { Applied, Command, Create, Reap, Transaction } from '../../../../../services/nuwa/core/tree/command.ts';
 import { dueForReaping, REAPS_MAX } from '../../../../../services/nuwa/core/tree/reap.ts';
 import { newState, nodeAt, type TreeState } from '../../../../../services/nuwa/core/tree/state.ts';
+import { apply } from './apply-one.ts';
 import { bytes, outcome, told } from './script.ts';
 import { restoreSnapshot, takeSnapshot } from './whole-snapshot.ts';
 

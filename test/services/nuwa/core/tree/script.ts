@@ -1,8 +1,8 @@
 import type { NuwaNode } from '../../../../../services/nuwa/contract.ts';
-import { apply } from '../../../../../services/nuwa/core/tree/apply.ts';
 import type { Applied, Change, Command, Create, RequestId, Transaction } from '../../../../../services/nuwa/core/tree/command.ts';
 import { viewNode } from '../../../../../services/nuwa/core/tree/read.ts';
 import { newState, nodeAt, type TreeState } from '../../../../../services/nuwa/core/tree/state.ts';
+import { apply } from './apply-one.ts';
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
