@@ -6,8 +6,10 @@
  * it, each allocating process keeps the first port of its block open as long as it runs, and other Feitian processes skip that block. Instances of
  * services get ports below this range (services/dayu/agent/ports.ts).
  */
+
 import { createServer } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
+import { isPortFree as isPortFreeAt } from '../../services/base/listen-at.ts';
 import { ClusterError } from '../errors.ts';
 
 const FIRST_PORT = 24_000;
@@ -123,10 +125,4 @@ export async function reusePort(port: number): Promise<boolean> {
   return takenOver.has(port) || (!allocated.has(port) && (await isPortFree(port)) && (await reservePort(port)));
 }
 
-export function isPortFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen({ host: '127.0.0.1', port, exclusive: true }, () => server.close(() => resolve(true)));
-  });
-}
+export const isPortFree = (port: number): Promise<boolean> => isPortFreeAt(port, '127.0.0.1');

@@ -28,11 +28,11 @@ export async function listenAt(server: Server, listen: string, onPortTaken?: () 
   }
 }
 
-/** Whether the port can be bound on all interfaces of this host. */
-export function isPortFree(port: number): Promise<boolean> {
+/** Whether the port can be bound at `host`, by default on all interfaces. */
+export function isPortFree(port: number, host?: string): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', () => resolve(false));
-    server.listen(port, () => server.close(() => resolve(true)));
+    server.listen(port, host, () => server.close(() => resolve(true)));
   });
 }

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { type StatsFs, statfsSync } from 'node:fs';
-import { statfs } from 'node:fs/promises';
+import { stat, statfs } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { type DiskSize, spaceForScratch } from './disk-reserve.ts';
 import { tryOr } from './errors.ts';
@@ -26,4 +26,8 @@ export function assertScratchSpace(directory: string, bytes: number): void {
   const left = formatBytes(Math.max(0, spaceForScratch(disk)));
   const message = `ENOSPC: the disk of this node has only ${left} left for temporary files; delete data, or add disks`;
   throw Object.assign(new Error(message), { code: 'ENOSPC', syscall: 'statfs' });
+}
+
+export async function fileBytes(file: string): Promise<number> {
+  return (await stat(file).catch(() => undefined))?.size ?? 0;
 }

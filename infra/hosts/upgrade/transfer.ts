@@ -1,11 +1,12 @@
 /** Copies a release from one host to another. Every file is checked against its SHA-256, and those that the host already has are linked. */
+
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, linkSync, lstatSync, readFileSync } from 'node:fs';
 import { chmod, mkdir, open, readlink, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
-import { inParallel } from '../../../services/base/in-parallel.ts';
+import { inParallelUntilFailure } from '../../../services/base/in-parallel.ts';
 import { publishCopy } from '../programs.ts';
 import { filesBelow } from './installation.ts';
 
@@ -25,7 +26,7 @@ export type ReadPiece = (at: { file?: number | undefined; offset: number }) => P
 
 export async function openCopy(copy: string): Promise<ReadPiece> {
   const manifest: Manifest = { files: [], links: [] };
-  await forAll(filesBelow(copy), async (file) => {
+  await inParallelUntilFailure(filesBelow(copy), FILES_AT_ONCE, async (file) => {
     const path = file.slice(copy.length + 1);
     const contents = await contentsOf(file);
     if (contents) manifest.files.push({ path, ...contents });
@@ -55,7 +56,7 @@ export async function fetchCopy(read: ReadPiece, copy: string, similar: string):
   try {
     for (const directory of new Set([...files, ...links].map(({ path }) => dirname(join(staging, path)))))
       await makePublicDirectory(directory);
-    await forAll([...files.entries()], async ([index, entry]) => {
+    await inParallelUntilFailure([...files.entries()], FILES_AT_ONCE, async ([index, entry]) => {
       const [own, target] = [join(similar, entry.path), join(staging, entry.path)];
       const contents = await contentsOf(own).catch(() => undefined);
       if (contents?.sha256 === entry.sha256 && contents.isProgram === entry.isProgram) linkSync(own, target);
@@ -109,16 +110,4 @@ async function makePublicDirectory(directory: string): Promise<void> {
   await makePublicDirectory(dirname(directory));
   await mkdir(directory);
   await chmod(directory, 0o755);
-}
-
-/** After a failure, waits for the work that has begun. */
-async function forAll<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  const errors: unknown[] = [];
-  await inParallel(
-    items,
-    FILES_AT_ONCE,
-    () => errors.length === 0,
-    (item) => work(item).catch((error) => void errors.push(error)),
-  );
-  if (errors.length > 0) throw errors[0];
 }

@@ -1,15 +1,13 @@
 /** Limits and reads the logs of service instances. Processes write directly to their log file, so they never depend on Dayu's agent. */
-import { copyFile, open, stat, truncate } from 'node:fs/promises';
+
+import { copyFile, open, truncate } from 'node:fs/promises';
+import { fileBytes } from '../../base/measure-disk.ts';
 import type { Mask } from '../../secrets/client.ts';
 
 /** Bytes of the log that an error message includes. */
 export const TAIL_BYTES = 4096;
 /** Enough for a day at about two lines per second. One older file of this size is kept as well. */
 export const LOG_BYTES_MAX = 16 * 1024 * 1024;
-
-export async function fileBytes(file: string): Promise<number> {
-  return (await stat(file).catch(() => undefined))?.size ?? 0;
-}
 
 /** The end of the text that was written since the file had `from` bytes. */
 export async function logTail(file: string, from: number, mask: Mask): Promise<string> {

@@ -1,5 +1,3 @@
-/** Lists this node's running and ended attempts, so that their logs can be found. */
-import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 export interface AttemptRow {
@@ -90,10 +88,6 @@ export const logName = ({ instance, attempt }: Pick<AttemptRow, 'instance' | 'at
 
 export function logFile(logsDirectory: string, attempt: Pick<AttemptRow, 'runId' | 'task' | 'instance' | 'attempt'>): string {
   return join(logsDirectory, escapeFileName(attempt.runId), escapeFileName(attempt.task), logName(attempt));
-}
-
-export async function fileBytes(path: string): Promise<number> {
-  return (await stat(path).catch(() => undefined))?.size ?? 0;
 }
 
 /** Escapes a name so that it is a single path segment. */

@@ -1,9 +1,9 @@
 /** Reads an attempt's log as one text. For a long log, only the beginning and the end are stored, in several files; a line marks the gap. */
 import { open, readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { fileBytes } from '../../base/measure-disk.ts';
 import { withPinned } from '../../base/untrusted-files.ts';
 import { endPartsDirectory, LOG_BEGINNING_BYTES } from '../runner/attempt-log.ts';
-import { fileBytes } from './attempt-table.ts';
 
 type Piece = { bytes: number; file: string } | { bytes: number; text: Buffer };
 

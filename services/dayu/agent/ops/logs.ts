@@ -1,8 +1,9 @@
 import { readdir } from 'node:fs/promises';
+import { fileBytes } from '../../../base/measure-disk.ts';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
 import type { dayuAgentService } from '../../agent-contract.ts';
 import type { Agent } from '../agent.ts';
-import { fileBytes, readMasked } from '../log-file.ts';
+import { readMasked } from '../log-file.ts';
 import { logMask } from '../log-secrets.ts';
 import { applicationPaths } from '../paths.ts';
 
