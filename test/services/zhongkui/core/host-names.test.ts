@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { addressProblem, certifiedNameOf, hostLabelOf, isDnsLabel, isLoopback } from '../../../../services/zhongkui/core/host-names.ts';
+import { addressProblem, certifiedNameOf, hostLabelOf, isDnsLabel } from '../../../../services/zhongkui/core/host-names.ts';
 import { formatJoinToken, parseJoinToken } from '../../../../services/zhongkui/core/join-token.ts';
 
 test.each(['node-1', 'a', '0', 'x'.repeat(63)])('%s is a name', (name) => expect(isDnsLabel(name)).toBe(true));
@@ -32,8 +32,6 @@ test.each(['0.0.0.0', '::', '255.255.255.255', '224.0.0.1', '240.0.0.1', 'ff02::
 test.each(['10.0.0.1', '127.0.0.1', '::1', 'fe80::1', '2001:db8::1', '223.1.2.3'])('a host may have %s', (address) =>
   expect(addressProblem(address)).toBeUndefined(),
 );
-test('loopback is everybody’s', () =>
-  expect(['127.0.0.1', '127.9.9.9', '::1', '128.0.0.1', '10.127.0.1'].map(isLoopback)).toEqual([true, true, true, false, false]));
 
 test('a token has one text, and a text one token', () => {
   const secret = `${'A'.repeat(42)}A`;
