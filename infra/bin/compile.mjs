@@ -219,7 +219,7 @@ function __prelude() {
   __files = Object.fromEntries(require(__dirname + '/${PATHS_FILE}').map((path, index) => ['at' + index, new File(path)]));
 }`;
 
-/** Line numbers within packages are not needed. */
+/** Keeps esbuild from reading a package's own source map, which is not needed. */
 const EMPTY_MAP = `\n//# sourceMappingURL=data:application/json;base64,${btoa(JSON.stringify({ version: 3, sources: [''], mappings: 'A' }))}`;
 
 /** Files that only Node can load are not bundled: binaries of packages, and import-module.cjs, which explains why. */
@@ -231,7 +231,7 @@ const binaries = (referTo) => ({
     );
     build.onLoad({ filter: /./, namespace: 'binary' }, ({ path }) => {
       const file = referTo(join(ROOT, path));
-      return { contents: `module.exports = ${file}.require(${file}.path);${EMPTY_MAP}` };
+      return { contents: `module.exports = ${file}.require(${file}.path);` };
     });
   },
 });
@@ -269,7 +269,7 @@ const packages = (referTo) => ({
       if (!source.includes('__dirname') && !source.includes('require.resolve')) return { contents: source + EMPTY_MAP };
       const file = referTo(path);
       const define = { __dirname: `${file}.directory`, 'require.resolve': `${file}.require.resolve` };
-      return { contents: (await esbuild.transform(source, { define })).code + EMPTY_MAP };
+      return { contents: (await esbuild.transform(source, { define, sourcemap: 'inline', sourcefile: basename(path) })).code };
     });
   },
 });

@@ -27,7 +27,7 @@ it('a compiled program names the lines of its sources, whether V8 compiled it no
 it('a compiled program restores the names of classes, leaves closures alone, and knows where its sources are', async () => {
   const source = new URL('throwing-program.ts', import.meta.url);
   const { stdout } = await run(await compiledTestProgram(source));
-  expect(stdout).toMatch(/class PanguError, closure parsePath\d+,/);
+  expect(stdout).toContain('class PanguError, closure "",');
   expect(stdout).toContain(`, at ${source}\n`);
 });
 

@@ -12,8 +12,8 @@ printNames();
 throw new Error('nobody catches it');
 
 function printNames(): void {
-  // esbuild renames this class, because parsePath's has the same name.
+  // esbuild renames this class, because Pangu's has the same name.
   class PanguError extends FeitianError {}
-  const parsePath = () => {};
-  console.log(`class ${new PanguError('Code', 'text').name}, closure ${parsePath.name}, at ${import.meta.url}`);
+  const closure = () => {};
+  console.log(`class ${new PanguError('Code', 'text').name}, closure "${closure.name}", at ${import.meta.url}`);
 }
