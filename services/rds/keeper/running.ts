@@ -95,8 +95,13 @@ export class RunningInstance {
   /** The settings and `pg_hba` rules that were last written, and those that Postgres last reloaded. */
   #writtenConfig = '';
   #loadedConfig = '';
-  /** Whether Postgres has reloaded its rules since the first check of its build. Until then, they reject clients that connect directly. */
+  /** Whether Postgres has reloaded its rules since its build was checked and it was last stale. Until then, they reject clients. */
   #hasCheckedRules = false;
+  /**
+   * Set for a standby that has lost its primary, and for a Postgres that may start as one. It rejects clients itself, because a router that is cut
+   * off with it can't learn that it has left its routes.
+   */
+  #isStale = false;
   #certificate = '';
   #checkpointAtMs = Number.NEGATIVE_INFINITY;
   #applied = { revision: 0, isPrimary: false };
@@ -157,6 +162,10 @@ export class RunningInstance {
 
   get #isPrimary(): boolean {
     return this.sample?.isStandby === false && this.#engineStatus.isLeader;
+  }
+
+  get #followsPrimary(): boolean {
+    return performance.now() - this.#streamedAtMs < READS_WITHOUT_PRIMARY_MS;
   }
 
   get #role(): Role | undefined {
@@ -304,19 +313,21 @@ export class RunningInstance {
   #updateRoutes(): void {
     const { sample } = this;
     if (sample?.isStreaming) this.#streamedAtMs = performance.now();
-    const isFresh = performance.now() - this.#streamedAtMs < READS_WITHOUT_PRIMARY_MS;
+    else if (this.#isPrimary) this.#streamedAtMs = Number.NEGATIVE_INFINITY;
     const hasReaders = sample?.standbys.some(({ node, lagBytes }) => lagBytes <= LAG_BYTES_MAX && !this.#unfitNodes.includes(node));
     if (!this.#role || !this.#hasCheckedRules || !this.guard.admits(this.#role)) this.#options.routes.set([]);
     else if (this.#isPrimary) this.#options.routes.set(hasReaders ? [ROUTES.port] : [ROUTES.port, ROUTES.readPort]);
-    else this.#options.routes.set(sample?.isStandby && isFresh && sample.lagBytes <= LAG_BYTES_MAX ? [ROUTES.readPort] : []);
+    else this.#options.routes.set(sample?.isStandby && this.#followsPrimary && sample.lagBytes <= LAG_BYTES_MAX ? [ROUTES.readPort] : []);
   }
 
   async #apply(engine: Engine, signal: AbortSignal): Promise<void> {
     const { context } = this.#options;
     const [database, sample, isPrimary] = [this.#options.database(), this.sample, this.#isPrimary];
     const role = this.#role;
+    this.#isStale = database.isReplicated === true && (!sample || (sample.isStandby && !this.#followsPrimary));
+    if (this.#isStale) this.#hasCheckedRules = false;
     if (role) await this.guard.checkIfDue(role);
-    const isChecked = this.guard.record !== undefined;
+    const isChecked = this.guard.record !== undefined && !this.#isStale;
     await this.#writeSettings(database);
     if (!sample || signal.aborted) return;
     this.#updateRoutes();
@@ -357,11 +368,12 @@ export class RunningInstance {
     if (settings + rules === this.#writtenConfig) return;
     await writePrivateFile(home, SETTINGS_FILE, settings);
     await writePrivateFile(home, HBA_FILE, rules);
-    this.#writtenConfig = settings + rules;
+    // Postgres also reads the files when it starts, so what it has loaded is unknown from here on.
+    [this.#writtenConfig, this.#loadedConfig] = [settings + rules, ''];
   }
 
   #isClosed({ state }: Database): boolean {
-    return state !== 'open' || this.#disk.now?.level === 'closed' || this.guard.isClosed;
+    return state !== 'open' || this.#disk.now?.level === 'closed' || this.guard.isClosed || this.#isStale;
   }
 
   async #enforce(database: Database, sample: PostgresSample): Promise<void> {

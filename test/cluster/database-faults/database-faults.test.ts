@@ -21,9 +21,15 @@ describe.skipIf(lacks('network namespaces', !whyNoHosts()))('a database of three
   const isStandby = async (machine: string): Promise<boolean> => (await ask(machine, 'select pg_is_in_recovery() as is'))[0]!.is;
 
   // cloudnative-pg/cloudnative-pg#7407
-  test('stops a primary that is cut off', async () => {
-    const stopped = async (machine: string) =>
-      void (await until('the end of the primary', () => isStandby(machine).catch(() => true), 1_000));
+  test('stops a primary that is cut off, which then serves no stale rows', async () => {
+    const { password } = new URL((await victim.machines.feitian('rds', 'url', 'shop')).trim());
+    const readAsOwner = (machine: string) =>
+      query({ ...victim.machines.socketOf(machine), user: 'shop', password, database: 'shop' }, 'select 1');
+    await readAsOwner((await victim.whole()).primary);
+    const stopped = async (machine: string) => {
+      await until('its start as a standby', () => isStandby(machine).catch(() => false), 1_000);
+      await expect(readAsOwner(machine)).rejects.toThrow(/pg_hba/);
+    };
     expect(await victim.suffer('cut off the machine', 'primary', stopped)).toBeLessThan(GAP_MS_MAX);
   });
 
