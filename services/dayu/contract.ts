@@ -217,6 +217,7 @@ export const rolloutRecordSchema = z.object({
   state: z.enum(ROLLOUT_STATES),
   /** The reason for the outcome; empty while the rollout is running or if it succeeded. */
   reason: z.string(),
+  isRemoval: z.boolean().optional(),
   startedAtMs: z.number(),
   endedAtMs: z.number().optional(),
 });
@@ -238,7 +239,7 @@ export type ClosedPort = z.output<typeof closedPortSchema>;
 /** While a router cannot open a port, it has a Nuwa node below this path with a `ClosedPort` as JSON. */
 export const CLOSED_PORTS_PATH = '/dayu/closed-ports';
 
-/** Prefix of the `reason` of a removal that could not reach every node. */
+/** Begins the reason of a failed removal. In the records of releases before 0.3, nothing else marks a removal. */
 export const NOT_REMOVED = 'not removed: ';
 
 export const desiredSchema = z.object({ version: versionName, configuration: z.int() });

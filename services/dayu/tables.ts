@@ -137,7 +137,7 @@ export const rollouts = dayu.table(
     user: text('user').notNull(),
     state: text('state', { enum: ROLLOUT_STATES }).notNull(),
     reason: text('reason').notNull().default(''),
-    document: json('document').$type<Rollout>().notNull(),
+    document: json('document').$type<Rollout & { isRemoval?: boolean }>().notNull(),
     /** The planner's input. It is returned again if the same run calls `beginRollout` again. */
     facts: json('facts').$type<PlannerInput>().notNull(),
     startedAt: time('started_at').notNull().defaultNow(),

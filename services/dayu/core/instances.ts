@@ -5,7 +5,6 @@ import {
   type Deployment,
   type Descriptor,
   type Instances,
-  NOT_REMOVED,
   type Placement,
   type RolloutRecord,
 } from '../contract.ts';
@@ -43,8 +42,7 @@ export function countInstances(
   );
 }
 
-export const isRemovalUnfinished = (last: RolloutRecord | undefined): boolean =>
-  last?.state === 'failed' && last.reason.startsWith(NOT_REMOVED);
+export const isRemovalUnfinished = (last: RolloutRecord | undefined): boolean => last?.state === 'failed' && last.isRemoval === true;
 
 /** Throws InvalidRollout unless the release has instance counts, and all the roles that `scale` names. */
 export function assertScalable(descriptor: Descriptor, scale: Instances): void {

@@ -8,7 +8,8 @@ import { rollouts } from '../tables.ts';
 
 /** SQL condition for rollouts that have deployed their release, as opposed to those that failed or that stopped the application. */
 export const hasDeployed = and(inArray(rollouts.state, ['done', 'unchanged']), sql`${rollouts.document}->>'stop' is null`)!;
-const removal = or(eq(rollouts.state, 'removed'), and(eq(rollouts.state, 'failed'), like(rollouts.reason, `${NOT_REMOVED}%`)))!;
+const isRemoval = or(sql`(${rollouts.document}->>'isRemoval')::boolean is true`, like(rollouts.reason, `${NOT_REMOVED}%`));
+const removal = or(eq(rollouts.state, 'removed'), and(eq(rollouts.state, 'failed'), isRemoval))!;
 /** SQL condition for rollouts that the cluster started by itself, recognised by their user and workflow id. */
 const automatic = and(eq(rollouts.user, AUTOMATIC_USER), sql`${rollouts.workflowId} ~ ${AUTOMATIC_ID.source}`)!;
 

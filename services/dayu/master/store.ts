@@ -2,6 +2,7 @@
  * Reads applications, releases and placements (which version each node should run) from Postgres, for the operations of Dayu's master. A placement is
  * `settled` once its instances have been healthy.
  */
+
 import { and, desc, eq, inArray, sql } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import {
@@ -10,6 +11,7 @@ import {
   DayuError,
   type Deployment,
   type Instances,
+  NOT_REMOVED,
   type Placement,
   type Release,
   type RolloutRecord,
@@ -98,7 +100,8 @@ export async function rolloutOf(db: Queryable, application: string): Promise<Rol
 export function toRollout(row: typeof rollouts.$inferSelect): RolloutRecord {
   const { workflowId, runId, application, version, user, state, reason, startedAt, endedAt } = row;
   const ended = endedAt ? { endedAtMs: endedAt.getTime() } : {};
-  return { workflowId, runId, application, version, user, state, reason, startedAtMs: startedAt.getTime(), ...ended };
+  const removal = row.document.isRemoval || reason.startsWith(NOT_REMOVED) ? { isRemoval: true } : {};
+  return { workflowId, runId, application, version, user, state, reason, startedAtMs: startedAt.getTime(), ...ended, ...removal };
 }
 
 export async function readApplication(db: Queryable, application: string): Promise<Application> {

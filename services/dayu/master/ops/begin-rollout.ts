@@ -90,7 +90,8 @@ async function tryLock(
   if (holder) return { holder };
   if (!request.isRemoval) await context.admitRollout?.(tx, rollout, input);
   if (rollout.routerPorts) await setRouterPorts(context, tx, input.deployment.release.descriptor, rollout.routerPorts);
-  await tx.insert(rollouts).values({ workflowId, runId, application, version, user, state: 'running', document: rollout, facts: input });
+  const document = { ...rollout, isRemoval: request.isRemoval };
+  await tx.insert(rollouts).values({ workflowId, runId, application, version, user, state: 'running', document, facts: input });
   return { input };
 }
 
