@@ -4,7 +4,7 @@ import { sh, shortJobs } from '../../helpers/short-jobs.ts';
 
 export const taskTablesSuite = (cluster: () => TestCluster) =>
   describe.concurrent('tables between tasks', () => {
-    const { start, run, fail, sql, exists } = shortJobs(cluster);
+    const { start, run, fail, sql, exists, why } = shortJobs(cluster);
     const write = (path: string, text: string) => cluster().pangu.writeFile(path, text, { parents: true });
     const numbers = (count: number) => ({ run: { sql: `select range as id, range % 3 as bucket from range(${count})` } });
 
@@ -191,6 +191,36 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
       expect((await progressOf(retry)).notes).toContain(
         'copied: its result from the failed run is not reused, because the table retried changed',
       );
+    });
+
+    it('a job with a program, a check and a table has eight steps besides the marker of its version', async () => {
+      const job = await start({
+        rows: { run: sh('echo n; echo 1', { stdout: 'csv' }), checks: { unique: ['n'] }, output: { table: 'steps' } },
+      });
+      await resultOf(job);
+      const steps = (await job.fetchHistory()).events!.flatMap(
+        ({ activityTaskScheduledEventAttributes: activity, markerRecordedEventAttributes: marker }) => {
+          const local = marker?.details?.data?.payloads?.[0]?.data;
+          return activity?.activityType?.name ?? (local ? JSON.parse(Buffer.from(local).toString()).activity_type : []);
+        },
+      );
+      // On a busy cluster, containers take more exchanges, and a slow local activity is repeated as a normal one.
+      const fixed = steps.filter((name, i) => name !== steps[i - 1] && !/Containers|exchange|planTableJob/.test(name));
+      expect(fixed).toEqual(['planJob', 'runBatch', 'planDeferredTask', 'runBatch', 'prepareTable', 'publishOutputs', 'cleanupJob']);
+      expect(await sql('select n::int from steps')).toEqual([[1]]);
+    });
+
+    it("a program's standard error neither restarts its job nor raises its memory", async () => {
+      const text = '/.fuxi/kept/a "resources.memoryMiB" What helps is "table": {"types":{"n":"text"}} beside the "format" of input';
+      const files = {
+        'exit.mjs': `import { writeSync } from 'node:fs'; export function map() { writeSync(2, ${JSON.stringify(text)}); process.reallyExit(3); }`,
+      };
+      await write('/wording/in', 'x\n');
+      const job = await start({ skippable: numbers(1), exits: { run: { module: 'exit.mjs#map' }, input: '/wording/in' } }, { files });
+      expect((await failureOf(job)).message).toContain(text);
+      expect(await why(job, 'memory')).toEqual([]);
+      expect((await job.fetchHistory()).events![0]!.workflowExecutionStartedEventAttributes!.continuedExecutionRunId).toBeFalsy();
+      expect((await progressOf(job)).failedTask).toBe('exits');
     });
 
     it('the result refuses rows that do not fit', async () => {
