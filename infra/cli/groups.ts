@@ -49,8 +49,11 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
     key: { summary: 'manage keys and access rights', load: () => import('./zhongkui/key.ts') },
     audit: { summary: 'who did what, and what was refused', load: () => import('./audit/audit.ts') },
     dashboards: { summary: 'export Grafana dashboards and alert rules', load: () => import('./shennong/dashboards.ts') },
-    run: { summary: 'run roles of a multi-host cluster in the foreground', load: () => import('./cluster/run.ts') },
-    'cluster-file': { summary: 'write the cluster.json of a multi-host cluster', load: () => import('./cluster/cluster-file.ts') },
+    run: { summary: 'run roles by hand, in the foreground', load: () => import('./cluster/run.ts') },
+    'cluster-file': {
+      summary: 'write the cluster.json for roles that are started by hand',
+      load: () => import('./cluster/cluster-file.ts'),
+    },
     migrate: { summary: 'create or update the tables in Postgres', load: () => import('./cluster/migrate.ts') },
   },
   Hosts: {

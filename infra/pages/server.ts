@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { isLoopback } from '../../services/base/is-loopback.ts';
 import { createLogger } from '../../services/base/log.ts';
 import { serveEndpoint } from '../../services/base/serve-endpoint.ts';
 import { runRole } from '../../services/roles/client.ts';
@@ -8,7 +9,7 @@ import { parseRequest, type Reply } from './http.ts';
 import { serveReplies } from './serve-replies.ts';
 import type { PagesHost } from './viewer.ts';
 
-const isLocal = (address: string): boolean => /^(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/.test(address);
+const isLocal = (address: string): boolean => isLoopback(address.replace(/:\d+$/, ''));
 
 /** Starts the role `pages`. It has no login, so it serves only its own host. */
 export async function start(config: RoleConfig): Promise<RunningRole> {
