@@ -20,14 +20,19 @@ export function createMendReplicas({ panguMaster }: Pick<NodeServices, 'panguMas
       for (let after: string | undefined, more = true; more; ) {
         const page = await panguMaster.underReplicated({ limit: PAGE, ...(after === undefined ? {} : { after }) });
         let done = 0;
-        await inParallel(page.chunks, COPIES_AT_ONCE, inTime, async (chunk) => {
-          check();
-          const { outcome, reason } = await panguMaster.replicate({ chunk }, { timeoutMs: MOVE_TIMEOUT_MS });
-          if (outcome === 'done' || outcome === 'gone') done++;
-          else step.reason = reason ?? '';
-          if (outcome === 'done') step.made++;
-          reportProgress(step);
-        });
+        await inParallel(
+          page.chunks,
+          COPIES_AT_ONCE,
+          async (chunk) => {
+            check();
+            const { outcome, reason } = await panguMaster.replicate({ chunk }, { timeoutMs: MOVE_TIMEOUT_MS });
+            if (outcome === 'done' || outcome === 'gone') done++;
+            else step.reason = reason ?? '';
+            if (outcome === 'done') step.made++;
+            reportProgress(step);
+          },
+          inTime,
+        );
         step.left += page.chunks.length - done;
         more = page.more;
         after = page.chunks.at(-1);

@@ -26,5 +26,5 @@ async function prune(services: UpgradeServices): Promise<void> {
       .prune({ keep }, { timeoutMs: PRUNE_MS })
       .catch(() => {});
   };
-  await inParallel(members, CALLS_AT_ONCE, () => true, pruneOn);
+  await inParallel(members, CALLS_AT_ONCE, pruneOn);
 }

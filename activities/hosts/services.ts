@@ -34,6 +34,6 @@ export async function askVersions(
       );
     }
   };
-  await inParallel(members, CALLS_AT_ONCE, () => true, ask);
+  await inParallel(members, CALLS_AT_ONCE, ask);
   return { hosts: hosts.sort((a, b) => a.name.localeCompare(b.name)), silent };
 }

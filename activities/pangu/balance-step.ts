@@ -77,7 +77,7 @@ export function createBalanceStep({ panguMaster }: PanguServices) {
         if (over) return { ...step.total, ...progress, bytesLeft: 0, done: true };
         const before = step.total.replicas;
         const moves = planBalanceMoves({ nodes, replicas, missingBytes, moved, givers: allowedSources, bytesMax: PLAN_BYTES_MAX });
-        await inParallel(moves, MOVES_AT_ONCE, step.canContinue, move);
+        await inParallel(moves, MOVES_AT_ONCE, move, step.canContinue);
         if (step.total.replicas === before) advance();
       }
     });

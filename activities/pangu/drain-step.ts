@@ -42,7 +42,7 @@ export function createDrainStep({ panguMaster }: PanguServices) {
       };
       for (let after: string | undefined, more = true; more && step.canContinue(); ) {
         const page = await panguMaster.heldReplicas({ node, limit: PAGE_SIZE, ...(after === undefined ? {} : { after }) });
-        await inParallel(page.replicas, MOVES_AT_ONCE, step.canContinue, move);
+        await inParallel(page.replicas, MOVES_AT_ONCE, move, step.canContinue);
         more = page.more;
         after = page.replicas.at(-1)?.chunk;
       }

@@ -36,7 +36,6 @@ export async function withClonedDisks<T>(
     await inParallel(
       guests.filter(({ phase }) => phase === undefined),
       PARALLEL_MAX,
-      () => true,
       (guest) =>
         cloneDisk(services, guest, `${directoryOf(guest)}/${cloneName(backupId)}`).then(
           () => {},

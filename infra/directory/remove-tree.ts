@@ -25,9 +25,14 @@ export async function removeTree(path: string): Promise<boolean> {
 async function removeContents(path: string): Promise<boolean> {
   const entries = await readdir(path, { withFileTypes: true });
   const always = (): boolean => true;
-  await inParallel(entries, CONCURRENCY, always, async (entry) => {
-    if (!entry.isDirectory()) await rm(join(path, entry.name), { force: true });
-  });
+  await inParallel(
+    entries,
+    CONCURRENCY,
+    async (entry) => {
+      if (!entry.isDirectory()) await rm(join(path, entry.name), { force: true });
+    },
+    always,
+  );
   let all = true;
   for (const entry of entries.filter((each) => each.isDirectory())) {
     if (entry.name === LOST_AND_FOUND || !(await removeTree(join(path, entry.name)))) all = false;

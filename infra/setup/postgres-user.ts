@@ -1,3 +1,4 @@
+import { succeeds } from '../../services/base/errors.ts';
 import { runProgram, type UserIds } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
 
@@ -44,8 +45,5 @@ async function create(): Promise<UserIds> {
 
 /** Whether the user can enter `directory`. That needs permissions on every directory above it. */
 export async function canEnter(directory: string, user: UserIds): Promise<boolean> {
-  return runProgram('/bin/sh', ['-c', 'cd -- "$1"', 'sh', directory], { timeoutMs: 10_000, cwd: '/', ...user }).then(
-    () => true,
-    () => false,
-  );
+  return succeeds(runProgram('/bin/sh', ['-c', 'cd -- "$1"', 'sh', directory], { timeoutMs: 10_000, cwd: '/', ...user }));
 }

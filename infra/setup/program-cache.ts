@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { succeeds } from '../../services/base/errors.ts';
 
 /** An external program that may have to be downloaded, such as Temporal's CLI. */
 export interface Program {
@@ -40,8 +41,5 @@ export async function cachedProgram(cache: string, program: Program): Promise<st
 }
 
 export async function programRuns(program: Program, path: string): Promise<boolean> {
-  return program.version(path).then(
-    () => true,
-    () => false,
-  );
+  return succeeds(program.version(path));
 }

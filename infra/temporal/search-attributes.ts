@@ -1,5 +1,5 @@
 import type { Client } from '@temporalio/client';
-import { messageOf } from '../../services/base/errors.ts';
+import { messageOf, succeeds } from '../../services/base/errors.ts';
 import { DAYU_SEARCH_ATTRIBUTES } from '../../services/dayu/contract.ts';
 import { SEARCH_ATTRIBUTES as FUXI_SEARCH_ATTRIBUTES } from '../../services/fuxi/contract.ts';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
@@ -41,10 +41,7 @@ export async function hasSearchAttributes(client: Client): Promise<boolean> {
   const query = Object.keys(SEARCH_ATTRIBUTES)
     .map((name) => `${name} is null`)
     .join(' and ');
-  return await client.workflow.count(query).then(
-    () => true,
-    () => false,
-  );
+  return await succeeds(client.workflow.count(query));
 }
 
 /** temporal.api.enums.v1.IndexedValueType */

@@ -66,8 +66,8 @@ export class WorkflowAccess {
         await inParallel(
           dates,
           LOOKUPS_AT_ONCE,
-          () => refusal === undefined,
           (date) => this.assertMayUseId({ workflowId: backfilledJobId(job.name, date) }),
+          () => refusal === undefined,
         );
     }
     this.#conclude(`${verb} ${workflow.type} ${id}`, START, workflow, refusal);

@@ -2,11 +2,13 @@
  * A backup store in a directory. Each file is written to `tmp/`, synced and renamed, so a crash never leaves an incomplete file under its final name.
  * Backups contain keys, so only the owner can access files (0600) and directories (0700).
  */
+
 import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { succeeds } from '../base/errors.ts';
 import type { BackupStore, ListedFile } from './contract.ts';
 import { BackupError } from './errors.ts';
 import { badName, partsOfName } from './file-name.ts';
@@ -96,10 +98,7 @@ export class DirectoryStore implements BackupStore {
     await this.#withStoreErrors(rm(this.#pathOf(name), { force: true }));
     // Delete empty parent directories too.
     for (let above = dirname(name); above !== '.'; above = dirname(above)) {
-      const removed = await rmdir(join(this.location, above)).then(
-        () => true,
-        () => false,
-      );
+      const removed = await succeeds(rmdir(join(this.location, above)));
       if (!removed) return;
     }
   }

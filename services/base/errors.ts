@@ -56,3 +56,6 @@ export function tryOr<T, Fallback>(read: () => T, fallback: Fallback): T | Fallb
     return fallback;
   }
 }
+
+/** Whether the promise is fulfilled. Its error is dropped. */
+export const succeeds = (work: Promise<unknown>): Promise<boolean> => work.then(() => true).catch(() => false);

@@ -2,8 +2,8 @@
 export async function inParallel<T>(
   items: Iterable<T>,
   concurrency: number,
-  shouldContinue: () => boolean,
   work: (item: T) => Promise<void>,
+  shouldContinue: () => boolean = () => true,
 ): Promise<void> {
   const remaining = items[Symbol.iterator]();
   const worker = async (): Promise<void> => {
@@ -22,8 +22,8 @@ export async function inParallelUntilFailure<T>(items: Iterable<T>, concurrency:
   await inParallel(
     items,
     concurrency,
-    () => errors.length === 0,
     (item) => work(item).catch((error) => void errors.push(error)),
+    () => errors.length === 0,
   );
   if (errors.length > 0) throw errors[0];
 }

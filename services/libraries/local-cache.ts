@@ -3,11 +3,12 @@
  * sandboxed program can't guess the path of another. Its manifest is written last, and lists every file. A directory without a manifest is
  * incomplete, and the time of the manifest is that of the last use.
  */
+
 import { lstatSync, rmSync } from 'node:fs';
 import { chmod, mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { tryOr } from '../base/errors.ts';
+import { succeeds, tryOr } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
 
 const MANIFEST = 'manifest.json';
@@ -119,10 +120,7 @@ async function isUsable(directory: string, version: string): Promise<boolean> {
     await rm(join(directory, MANIFEST), { force: true });
     return false;
   }
-  return markUsed(directory).then(
-    () => true,
-    () => false,
-  );
+  return succeeds(markUsed(directory));
 }
 
 function fingerprintOf(path: string): string {

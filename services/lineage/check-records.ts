@@ -54,7 +54,7 @@ export async function checkRecords(snapshot: Snapshot, wanted: readonly StoredRe
     }
   };
   wanted.forEach(nodeOf);
-  while (unchecked.length > 0) await inParallel(unchecked.splice(0), CONCURRENCY, () => true, check);
+  while (unchecked.length > 0) await inParallel(unchecked.splice(0), CONCURRENCY, check);
   for (const job of new Set(wanted.map((record) => record.job))) {
     const found = fedBack([...nodes.values(), ...inputNodes.values()], job);
     for (const node of nodes.values()) if (found.has(node)) node.isFedBack = true;

@@ -172,14 +172,7 @@ async function mixedJobs(cluster: TestCluster, jobs: number, say: Say): Promise<
     return { ...kinds[i % kinds.length]!(), user: group, quotaGroup: group };
   });
   const startedMs = performance.now();
-  const used = await msByPart(cluster, jobs, () =>
-    inParallel(
-      documents,
-      10,
-      () => true,
-      async (document) => void (await runJob(cluster, document)),
-    ),
-  );
+  const used = await msByPart(cluster, jobs, () => inParallel(documents, 10, async (document) => void (await runJob(cluster, document))));
   return {
     what: `${jobs} jobs of ${kinds.length} kinds from ${groups.length} groups`,
     figures: { seconds: (performance.now() - startedMs) / 1_000, ...figuresOf('processor ms a job', used) },

@@ -55,23 +55,18 @@ async function recordYear({ cluster, nuwa, kuafu }: TestCluster): Promise<void> 
   const shennong = shennongOf({ cluster: cluster.info, nuwa, kuafu });
   const hours = Array.from({ length: 8_760 }, (_, i) => (Math.floor(Date.now() / HOUR_MS) - i) * HOUR_MS);
   const job = { name: 'hourly', user: 'default', quotaGroup: 'default', schedule: '0 * * * *', isDated: true, isStep: false };
-  await inParallel(
-    hours,
-    8,
-    () => true,
-    async (ms) => {
-      const date = dateOf(ms);
-      await shennong.recordJob({
-        ...job,
-        workflowId: `hourly-${date}`,
-        runId: `${ms}`,
-        date,
-        outcome: 'done',
-        startedAtMs: ms,
-        atMs: ms + 9_000,
-      });
-    },
-  );
+  await inParallel(hours, 8, async (ms) => {
+    const date = dateOf(ms);
+    await shennong.recordJob({
+      ...job,
+      workflowId: `hourly-${date}`,
+      runId: `${ms}`,
+      date,
+      outcome: 'done',
+      startedAtMs: ms,
+      atMs: ms + 9_000,
+    });
+  });
 }
 
 function largeJob(instances: number): object {

@@ -74,16 +74,11 @@ async function findInPangu(pangu: PanguClient, pattern: string): Promise<Planned
 /** Adds the nodes that store each file. */
 export async function locateFiles(pangu: PanguClient, found: readonly FileStat[]): Promise<PlannedFile[]> {
   const files: PlannedFile[] = [];
-  await inParallel(
-    found.entries(),
-    LOCATE_CONCURRENCY,
-    () => true,
-    async ([i, { path, id, version, size, modifiedAtMs, chunkBytes }]) => {
-      const chunks = size > 0 ? await locateChunks(pangu, path) : [];
-      files[i] = { path, size, splitBytes: chunkBytes, chunks, version: id, contentVersion: version, changedAtMs: modifiedAtMs };
-      heartbeat(path);
-    },
-  );
+  await inParallel(found.entries(), LOCATE_CONCURRENCY, async ([i, { path, id, version, size, modifiedAtMs, chunkBytes }]) => {
+    const chunks = size > 0 ? await locateChunks(pangu, path) : [];
+    files[i] = { path, size, splitBytes: chunkBytes, chunks, version: id, contentVersion: version, changedAtMs: modifiedAtMs };
+    heartbeat(path);
+  });
   return files;
 }
 

@@ -59,7 +59,7 @@ export async function findKeptFiles(pangu: PanguClient, kept: KeptFiles, positio
   const search = async (directory: string): Promise<void> => {
     for (const file of await listFiles(pangu, directory)) byVersion.get(file.version)?.push(file) ?? byVersion.set(file.version, [file]);
   };
-  await inParallel(directories, LIST_CONCURRENCY, () => true, search);
+  await inParallel(directories, LIST_CONCURRENCY, search);
   const found = new Map<number, FileStat | null>();
   for (const [instance, version] of versions.entries()) {
     // Instances with equal output each get a file of their own, because publishing moves it.

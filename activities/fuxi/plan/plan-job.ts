@@ -92,12 +92,7 @@ export function createPlanJob(services: FuxiServices) {
         heartbeat(name);
       }
       const steps = toRun.filter((name) => tasks[name]!.stepAfter !== undefined);
-      await inParallel(
-        steps,
-        DIRECTORIES_AT_ONCE,
-        () => true,
-        (name) => makeDirectories(pangu, runId, job.tasks[name]!),
-      );
+      await inParallel(steps, DIRECTORIES_AT_ONCE, (name) => makeDirectories(pangu, runId, job.tasks[name]!));
       const { done, repairs, isPublished } = finished ?? {};
       return {
         runId,

@@ -52,14 +52,9 @@ export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Pr
 
 async function locateFiles(pangu: PanguClient, { files, sizes }: QueryTablePlan): Promise<InputFile['chunks'][]> {
   const chunks: InputFile['chunks'][] = files.map(() => []);
-  await inParallel(
-    files.entries(),
-    LOCATE_CONCURRENCY,
-    () => true,
-    async ([i, path]) => {
-      if (!isOssPath(path) && !isSharedDirectoryPath(path) && sizes[i]! > 0) chunks[i] = await locateChunks(pangu, path);
-      heartbeat(path);
-    },
-  );
+  await inParallel(files.entries(), LOCATE_CONCURRENCY, async ([i, path]) => {
+    if (!isOssPath(path) && !isSharedDirectoryPath(path) && sizes[i]! > 0) chunks[i] = await locateChunks(pangu, path);
+    heartbeat(path);
+  });
   return chunks;
 }

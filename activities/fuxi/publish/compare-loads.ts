@@ -66,6 +66,6 @@ async function haveReplicas(pangu: PanguClient, paths: readonly string[]): Promi
   const check = async (path: string): Promise<void> => {
     if (!(await hasReplicas(pangu, path))) isIntact = false;
   };
-  await inParallel(paths, LOCATE_CONCURRENCY, () => true, check);
+  await inParallel(paths, LOCATE_CONCURRENCY, check);
   return isIntact;
 }

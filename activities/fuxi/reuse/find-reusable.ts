@@ -108,6 +108,6 @@ async function readableInstances(pangu: PanguClient, { files, counts, failed = [
     readable.set(instance, own);
     heartbeat();
   };
-  await inParallel(Array(counts.instances).keys(), LOCATE_CONCURRENCY, () => true, check);
+  await inParallel(Array(counts.instances).keys(), LOCATE_CONCURRENCY, check);
   return readable;
 }

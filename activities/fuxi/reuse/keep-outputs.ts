@@ -42,16 +42,11 @@ export function createIndexOutputs({ pangu }: Pick<FuxiServices, 'pangu'>) {
         if (!isSkipped(task))
           files[task.task] = await storeIfLarge(pangu, `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${task.task}`, entry.files);
       };
-      await inParallel(tasks, CONCURRENCY, () => true, describe).catch((error) => Promise.reject(asJobFailure(error, 'listing outputs')));
+      await inParallel(tasks, CONCURRENCY, describe).catch((error) => Promise.reject(asJobFailure(error, 'listing outputs')));
       try {
         await updateIndexes(pangu, scope, entries);
         const used = Object.values(entries).flatMap((entry) => entry.files.directories);
-        await inParallel(
-          used,
-          CONCURRENCY,
-          () => true,
-          (directory) => markUsed(pangu, directory),
-        );
+        await inParallel(used, CONCURRENCY, (directory) => markUsed(pangu, directory));
         return { files };
       } catch (error) {
         if (!(error instanceof PanguError)) throw error;

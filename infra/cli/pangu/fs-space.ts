@@ -78,14 +78,9 @@ async function usages(
     wanted.push(named.path);
   }
   const found: PathUsage[] = new Array(wanted.length);
-  await inParallel(
-    wanted.entries(),
-    USAGE_CONCURRENCY,
-    () => true,
-    async ([i, path]) => {
-      found[i] = { path, ...(await pangu.usage(path)) };
-    },
-  );
+  await inParallel(wanted.entries(), USAGE_CONCURRENCY, async ([i, path]) => {
+    found[i] = { path, ...(await pangu.usage(path)) };
+  });
   return found;
 }
 

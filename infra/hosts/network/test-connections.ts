@@ -51,7 +51,6 @@ async function testMembers(
     inParallel(
       peers.filter(({ isAlive }) => isAlive),
       MEMBERS_AT_ONCE,
-      () => true,
       async (peer) => {
         const [{ result }, outbound] = await Promise.all([
           control.probeFrom({ invitation, member: peer.name, target: { address, ports } }, CALL),

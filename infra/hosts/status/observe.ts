@@ -1,6 +1,7 @@
 /** Collects the facts for a report, on a control host. Servers are asked directly and in parallel, so this ends in time whatever is down. */
+
 import { openDatabase } from '../../../services/base/database.ts';
-import { messageOf } from '../../../services/base/errors.ts';
+import { messageOf, succeeds } from '../../../services/base/errors.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { within } from '../../../services/base/within.ts';
 import { nuwaAddress, readMembers } from '../../../services/hosts/client.ts';
@@ -96,10 +97,7 @@ export function createObserver(agent: AgentContext) {
     /** Concurrent callers share one observation, so that many users cost no more than one. */
     observe: (): Promise<Observed> => (running ??= observe().finally(() => (running = undefined))),
     listHosts: async () => ({
-      isCurrent: await refreshMembers().then(
-        () => true,
-        () => false,
-      ),
+      isCurrent: await succeeds(refreshMembers()),
       hosts: knownHosts(),
     }),
   };

@@ -1,7 +1,8 @@
 /** A loop of each worker: removes the private Pangu files of jobs that Temporal terminated or timed out, since these jobs cannot clean up. */
+import { basename } from 'node:path/posix';
 import type { Client } from '@temporalio/client';
 import { systemClock } from '../../../services/base/clock.ts';
-import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { messageOf } from '../../../services/base/errors.ts';
 import { inBatches } from '../../../services/base/in-batches.ts';
 import type { Logger } from '../../../services/base/log.ts';
 import { type Loop, startLoop } from '../../../services/base/loop.ts';
@@ -10,6 +11,7 @@ import { KEPT_DIRECTORY, OLD_FAILED_DIRECTORY } from '../../../services/fuxi/cor
 import { WATCHED_DIRECTORY } from '../../../services/fuxi/trigger-contract.ts';
 import { LIBRARIES_DIRECTORY } from '../../../services/libraries/contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { entriesOf } from './old-entries.ts';
 
 const POLL_MS = 15_000;
 /** Number of runs per query to Temporal. */
@@ -33,13 +35,8 @@ export function startCleaningEndedJobs({ pangu, client, log }: { pangu: PanguCli
 }
 
 async function runsWithFiles(pangu: PanguClient): Promise<string[]> {
-  const runs: string[] = [];
-  try {
-    for await (const { path } of pangu.readdir(JOBS_DIRECTORY))
-      if (!NON_RUN_DIRECTORIES.some((other) => path.endsWith(other))) runs.push(path.slice(path.lastIndexOf('/') + 1));
-  } catch (error) {
-    if (!hasCode(error, 'ENOENT')) throw error; // no job has run yet
-  }
+  const entries = await entriesOf(pangu, JOBS_DIRECTORY);
+  const runs = entries.filter(({ path }) => !NON_RUN_DIRECTORIES.some((other) => path.endsWith(other))).map(({ path }) => basename(path));
   return runs.filter((name) => /^[\w-]+$/.test(name));
 }
 

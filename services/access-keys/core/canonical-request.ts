@@ -1,3 +1,4 @@
+import { tryOr } from '../../base/errors.ts';
 /**
  * Builds the canonical request of AWS Signature Version 4, the text that client and server both sign. Clients may encode a URL in several ways, so it
  * is decoded and re-encoded canonically. See "Create a signed AWS API request" in the IAM documentation.
@@ -48,9 +49,5 @@ function recode(text: string): string {
 
 /** Node decodes the bytes of a URL as Latin-1, but clients mean UTF-8. */
 function decode(text: string): string {
-  try {
-    return decodeURIComponent(text.replaceAll(/[\u0080-\u00ff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`));
-  } catch {
-    return text;
-  }
+  return tryOr(() => decodeURIComponent(text.replaceAll(/[\u0080-\u00ff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)), text);
 }

@@ -1,7 +1,7 @@
 /** Validates the SQL of a job's task or a query before it runs. Each function returns the problem as a message, or undefined. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { messageOf } from '../../base/errors.ts';
+import { messageOf, succeeds } from '../../base/errors.ts';
 import { quantity } from '../../base/units.ts';
 import { duckDbMessage } from './database.ts';
 import { parseSql } from './syntax-tree.ts';
@@ -19,10 +19,7 @@ export async function syntaxProblem(connection: DuckDBConnection, sql: string): 
 }
 
 async function isQuery(connection: DuckDBConnection, sql: string): Promise<boolean> {
-  return connection.extractStatements(`from (${sql.replace(/[\s;]+$/, '')}\n)`).then(
-    () => true,
-    () => false,
-  );
+  return succeeds(connection.extractStatements(`from (${sql.replace(/[\s;]+$/, '')}\n)`));
 }
 
 /** Also checks names, so the table `input` must exist unless the task reads nothing. @param feedsTask whether the rows go to another task */

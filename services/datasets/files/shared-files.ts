@@ -53,14 +53,9 @@ export class SharedFiles implements SharedStore {
     };
     const paths = (await glob(source, pathOnNode(pattern))).map(({ path }) => sharedPath(path));
     const found: (FoundFile | undefined)[] = [];
-    await inParallel(
-      paths.entries(),
-      STATS_AT_ONCE,
-      () => true,
-      async ([i, path]) => {
-        found[i] = await this.stat(path).catch(ignoreErrno('ENOENT')); // it may have been removed since it was listed
-      },
-    );
+    await inParallel(paths.entries(), STATS_AT_ONCE, async ([i, path]) => {
+      found[i] = await this.stat(path).catch(ignoreErrno('ENOENT')); // it may have been removed since it was listed
+    });
     return found.filter((file) => file !== undefined);
   }
 

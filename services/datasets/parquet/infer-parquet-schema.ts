@@ -37,7 +37,7 @@ export async function inferParquetSchema<File extends TableFile>(
     await writeFile(path(i), Buffer.concat([PARQUET_MAGIC, footer]));
   };
   try {
-    await inParallel(sampledFiles.entries(), FILES_AT_ONCE, () => true, store);
+    await inParallel(sampledFiles.entries(), FILES_AT_ONCE, store);
     const withRows = [...summaries.keys()].filter((i) => summaries[i]?.hasRows !== false);
     // A file without rows decides nothing, unless all files are like that.
     const list = `[${(withRows.length > 0 ? withRows : [...summaries.keys()]).map((i) => quoted(path(i))).join(', ')}]`;

@@ -101,15 +101,10 @@ export async function fetchPiece(
   });
   await local.complete(columns, async (missing) => {
     const ranges = coalesce(groups.flatMap(({ chunks }) => missing.map((column) => chunks[column as number]!)));
-    await inParallel(
-      ranges,
-      READS_AT_ONCE,
-      () => true,
-      async ({ start, end }) => {
-        const written = await write(local, 'r+', file.read(start, end - start), start);
-        if (written < end - start) throw new DatasetError('InputCorrupt', `${file.path} ends before the values that it describes`);
-      },
-    );
+    await inParallel(ranges, READS_AT_ONCE, async ({ start, end }) => {
+      const written = await write(local, 'r+', file.read(start, end - start), start);
+      if (written < end - start) throw new DatasetError('InputCorrupt', `${file.path} ends before the values that it describes`);
+    });
     return ranges.reduce((sum, { start, end }) => sum + end - start, 0);
   });
   return local.path;

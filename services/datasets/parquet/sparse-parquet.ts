@@ -83,15 +83,10 @@ export function sparseTable(
       const groups = pieces.flatMap(groupsOf);
       const createView = async (hasRows: boolean): Promise<void> => {
         const stored: StoredPiece[] = [];
-        await inParallel(
-          pieces.entries(),
-          PIECES_AT_ONCE,
-          () => true,
-          async ([i, piece]) => {
-            const path = await fetchPiece(used, piece, hasRows ? piece.needed : []);
-            stored[i] = { ...piece, source: piece.file.path, path };
-          },
-        );
+        await inParallel(pieces.entries(), PIECES_AT_ONCE, async ([i, piece]) => {
+          const path = await fetchPiece(used, piece, hasRows ? piece.needed : []);
+          stored[i] = { ...piece, source: piece.file.path, path };
+        });
         const query = queryOfPieces(stored, columns, reads.columns);
         await connection
           .run(`create or replace temp view ${quotedName(name)} as ${query}`)

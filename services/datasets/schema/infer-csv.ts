@@ -14,14 +14,9 @@ export async function inferCsv(
 ): Promise<TableReading> {
   const samples = samplesOf(files);
   const inspections: (CsvInspection | undefined)[] = [];
-  await inParallel(
-    files.entries(),
-    FILES_AT_ONCE,
-    () => true,
-    async ([i, file]) => {
-      inspections[i] = await inspectCsv(file, i, samples[i]!, usedColumns, options);
-    },
-  );
+  await inParallel(files.entries(), FILES_AT_ONCE, async ([i, file]) => {
+    inspections[i] = await inspectCsv(file, i, samples[i]!, usedColumns, options);
+  });
   const result = csvReading(
     inspections.filter((inspection) => inspection !== undefined),
     files.length,

@@ -19,16 +19,11 @@ export async function inferJson(files: readonly TableFile[], options: TableOptio
   const samples = samplesOf(files, SAMPLED_BYTES);
   const shapes: JsonShape[] = [];
   const uncut: number[] = [];
-  await inParallel(
-    files.entries(),
-    FILES_AT_ONCE,
-    () => true,
-    async ([i, file]) => {
-      const shape = new JsonShape();
-      if (!(await inspectJson(file, samples[i]!, shape, options))) uncut.push(i);
-      shapes[i] = shape;
-    },
-  );
+  await inParallel(files.entries(), FILES_AT_ONCE, async ([i, file]) => {
+    const shape = new JsonShape();
+    if (!(await inspectJson(file, samples[i]!, shape, options))) uncut.push(i);
+    shapes[i] = shape;
+  });
   const keysByFile = shapes.map(({ fields }, i) => ({ path: files[i]!.path, names: [...fields.keys()] }));
   const all = new JsonShape();
   for (const shape of shapes) all.merge(shape);

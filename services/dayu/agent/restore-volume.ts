@@ -27,7 +27,7 @@ export async function restoreVolume(options: {
   const directories = manifest.entries.filter((entry) => entry.kind === 'directory');
   const files = manifest.entries.filter((entry) => entry.kind === 'file');
   for (const { path } of directories) await mkdir(join(directory, path));
-  await inParallel(files, AT_ONCE, isActive, ({ path }) => writeFile(join(directory, path), '', { flag: 'wx', mode: 0o600 }));
+  await inParallel(files, AT_ONCE, ({ path }) => writeFile(join(directory, path), '', { flag: 'wx', mode: 0o600 }), isActive);
 
   const pieces = files.flatMap(({ path, blocks }) => {
     let position = 0;
@@ -38,21 +38,31 @@ export async function restoreVolume(options: {
     });
   });
   try {
-    await inParallel(pieces, AT_ONCE, isActive, async ({ path, block, position }) => {
-      const bytes = await (await packOf(block.pack)).read(block.offset, block.bytes);
-      if (bytes.length !== block.bytes) throw new Error(`${from}/${block.pack}.pack is too short`);
-      const file = await open(join(directory, path), 'r+');
-      await file.write(bytes, 0, bytes.length, position).finally(() => file.close());
-    });
+    await inParallel(
+      pieces,
+      AT_ONCE,
+      async ({ path, block, position }) => {
+        const bytes = await (await packOf(block.pack)).read(block.offset, block.bytes);
+        if (bytes.length !== block.bytes) throw new Error(`${from}/${block.pack}.pack is too short`);
+        const file = await open(join(directory, path), 'r+');
+        await file.write(bytes, 0, bytes.length, position).finally(() => file.close());
+      },
+      isActive,
+    );
   } finally {
     for (const pack of packs.values()) await pack.then((file) => file.close()).catch(() => {});
   }
-  await inParallel(files, AT_ONCE, isActive, async ({ path, mode, modifiedAtMs }) => {
-    // Add half a millisecond, so that floating-point rounding cannot give the previous millisecond.
-    const seconds = (modifiedAtMs + 0.5) / 1_000;
-    await utimes(join(directory, path), seconds, seconds);
-    await chmod(join(directory, path), mode);
-  });
+  await inParallel(
+    files,
+    AT_ONCE,
+    async ({ path, mode, modifiedAtMs }) => {
+      // Add half a millisecond, so that floating-point rounding cannot give the previous millisecond.
+      const seconds = (modifiedAtMs + 0.5) / 1_000;
+      await utimes(join(directory, path), seconds, seconds);
+      await chmod(join(directory, path), mode);
+    },
+    isActive,
+  );
   // Links and directory modes come last, so that nothing is written through a link or into a read-only directory.
   for (const entry of manifest.entries) if (entry.kind === 'link') await symlink(entry.target, join(directory, entry.path));
   for (const { path, mode } of directories.reverse()) await chmod(join(directory, path), mode);

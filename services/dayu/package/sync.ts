@@ -17,8 +17,8 @@ export async function syncTree(directory: string): Promise<void> {
     entries.filter((entry) => entry[wanted]()).map((entry) => join(entry.parentPath, entry.name));
   const files = below('isFile');
   if (files.length > FILES_SYNCED_SINGLY_MAX && (await syncFileSystem(directory))) return;
-  await inParallel(files, AT_ONCE, () => true, syncPath);
-  await inParallel([directory, ...below('isDirectory')], AT_ONCE, () => true, syncDirectory);
+  await inParallel(files, AT_ONCE, syncPath);
+  await inParallel([directory, ...below('isDirectory')], AT_ONCE, syncDirectory);
 }
 
 /** @returns false if the system has no `sync --file-system`, or it failed */

@@ -32,17 +32,12 @@ const privateFiles = (directory: string): UsedFiles => new LocalFiles(directory,
 export async function listPieces(input: PlannedInput, directory: string): Promise<InputPiece[]> {
   const footers = privateFiles(directory);
   const pieces: InputPiece[][] = [];
-  await inParallel(
-    input.ranges.filter(([, , length]) => length > 0).entries(),
-    FOOTERS_AT_ONCE,
-    () => true,
-    async ([i, range]) => {
-      pieces[i] = await piecesOfRange(input, range, footers).catch((error) => {
-        if (!(error instanceof RangeError)) throw error;
-        throw new FuxiError('InputCorrupt', `${input.plan.files[range[0]]} can't be read: ${error.message}`, { cause: error });
-      });
-    },
-  );
+  await inParallel(input.ranges.filter(([, , length]) => length > 0).entries(), FOOTERS_AT_ONCE, async ([i, range]) => {
+    pieces[i] = await piecesOfRange(input, range, footers).catch((error) => {
+      if (!(error instanceof RangeError)) throw error;
+      throw new FuxiError('InputCorrupt', `${input.plan.files[range[0]]} can't be read: ${error.message}`, { cause: error });
+    });
+  });
   await footers.end();
   return pieces.flat();
 }

@@ -99,13 +99,13 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
   await inParallel(
     written.entries(),
     FILES_AT_ONCE,
-    () => !hasFailed,
     (entry) =>
       addFile(entry).catch((error) => {
         hasFailed = true;
         if (!(error instanceof RangeError || error instanceof SyntaxError)) throw error;
         throw new FuxiError('InputCorrupt', `${entry[1].path} can't be read: ${error.message}`, { cause: error });
       }),
+    () => !hasFailed,
   );
   const ordered = [...groups.values()].sort((a, b) => a.firstIndex - b.firstIndex);
   return {

@@ -1,4 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { tryOr } from '../../base/errors.ts';
 import { sendSignal, statFields } from '../../base/process.ts';
 import { ownPids } from './guard.ts';
 
@@ -33,11 +34,7 @@ function startedSince(commandPid: number, ranMs: number): number[] {
 }
 
 function pids(): number[] {
-  try {
-    return readdirSync('/proc').map(Number);
-  } catch {
-    return [];
-  }
+  return tryOr(() => readdirSync('/proc').map(Number), []);
 }
 
 function read(path: string): string {

@@ -22,6 +22,6 @@ export async function readRowGroupSizes(files: readonly TableFile[]): Promise<Ro
       throw error instanceof RangeError ? new FuxiError('InputCorrupt', `${file.path} can't be read as Parquet: ${error.message}`) : error;
     }
   };
-  await inParallel(files.entries(), FILES_AT_ONCE, () => true, readFile);
+  await inParallel(files.entries(), FILES_AT_ONCE, readFile);
   return sizes;
 }

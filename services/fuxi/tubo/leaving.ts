@@ -1,5 +1,6 @@
 import { access, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { succeeds } from '../../base/errors.ts';
 
 const MARKER = 'leaving';
 
@@ -17,10 +18,7 @@ export class LeavingMarker {
 
   static async open(dataDir: string): Promise<LeavingMarker> {
     const path = join(dataDir, MARKER);
-    const on = await access(path).then(
-      () => true,
-      () => false,
-    );
+    const on = await succeeds(access(path));
     return new LeavingMarker(path, on);
   }
 

@@ -52,11 +52,8 @@ async function mergeFiles(
   const stopWatching = interruptOn(signal, connection);
   try {
     const copies = files.map(({ path }, i) => ({ source: path, path: join(directory, `${i}.parquet`) }));
-    await inParallel(
-      copies,
-      FILES_AT_ONCE,
-      () => true,
-      ({ source, path }) => pipeline(storage.pangu.createReadStream(source), createWriteStream(path), { signal }),
+    await inParallel(copies, FILES_AT_ONCE, ({ source, path }) =>
+      pipeline(storage.pangu.createReadStream(source), createWriteStream(path), { signal }),
     );
     const { query } = await parquetQuery(connection, copies, table.columns);
     const merged = await takeTurn(signal, () => writeFiles(connection, query, table, directory));

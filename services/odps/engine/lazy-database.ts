@@ -1,3 +1,4 @@
+import { succeeds } from '../../base/errors.ts';
 import type { Database } from '../../datasets/client.ts';
 
 export interface LazyDatabase<Kind extends Database> {
@@ -24,8 +25,4 @@ export function lazyDatabase<Kind extends Database>(open: () => Promise<Kind>): 
   return { get, opened, close: async () => (await opened())?.close() };
 }
 
-const isUsable = ({ connection }: Database): Promise<boolean> =>
-  connection.run('select 1').then(
-    () => true,
-    () => false,
-  );
+const isUsable = ({ connection }: Database): Promise<boolean> => succeeds(connection.run('select 1'));

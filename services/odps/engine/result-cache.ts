@@ -2,9 +2,11 @@
  * An LRU cache of query results, keyed by the query and the versions of its files. It needs no invalidation: a changed table has different files, and
  * a replaced file has a new version. Results are stored as files, because a DuckDB table would be readable by every user.
  */
+
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBValue } from '@duckdb/node-api';
+import { succeeds } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { isRepeatable, quoted } from '../../datasets/client.ts';
 import type { OpenQuery } from './open-query.ts';
@@ -79,7 +81,4 @@ async function store({ connection, sql, views }: CacheableQuery, path: string): 
 
 /** Loads a cached result into RESULT_TABLE. @returns false if another query has evicted the file meanwhile */
 const restore = ({ connection }: CacheableQuery, path: string): Promise<boolean> =>
-  connection.run(`create temp table ${RESULT_TABLE} as from read_parquet(${quoted(path)})`).then(
-    () => true,
-    () => false,
-  );
+  succeeds(connection.run(`create temp table ${RESULT_TABLE} as from read_parquet(${quoted(path)})`));

@@ -92,8 +92,8 @@ async function copyAll<File>(files: readonly File[], copy: (file: File, index: n
   await inParallel(
     files.entries(),
     COPIES_AT_ONCE,
-    () => errors.length === 0,
     ([i, file]) => copy(file, i).catch((error) => void errors.push(error)),
+    () => errors.length === 0,
   );
   if (errors.length > 0) throw errors[0];
 }

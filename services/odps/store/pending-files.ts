@@ -69,7 +69,6 @@ export class PendingFiles {
     return inParallel(
       paths.filter((path) => !path.startsWith(HOLDS)),
       FILES_AT_ONCE,
-      () => true,
       (path) => this.#pangu.unlink(path, { skipTrash: true }).catch(() => {}),
     );
   }

@@ -31,11 +31,11 @@ export async function storeFiles(
   await inParallel(
     files.entries(),
     FILES_AT_ONCE,
-    () => !signal.aborted && errors.length === 0,
     async ([i, { path }]) => {
       const upload = pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' });
       await pipeline(createReadStream(path), upload, { signal }).catch((error) => errors.push(error));
     },
+    () => !signal.aborted && errors.length === 0,
   );
   if (!signal.aborted && errors.length === 0) return stored;
   await pending.discard(paths);

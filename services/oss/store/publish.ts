@@ -124,21 +124,16 @@ async function moveFiles({ pangu }: PublishContext, files: ObjectPublication['fi
   const moved: MovedFile[] = [];
   const directories = new Set(ids.map((id) => pathOfFile(id).replace(/\/\d+$/, '')));
   for (const directory of directories) await pangu.mkdir(directory, { recursive: true });
-  await inParallel(
-    ids.entries(),
-    MOVES_AT_ONCE,
-    () => true,
-    async ([i, id]) => {
-      const path = pathOfFile(id);
-      await pangu.rename(files[i]!.from, path).catch(async (error) => {
-        // An interrupted attempt may have moved the file already.
-        if (!hasCode(error, 'ENOENT')) throw error;
-        await pangu.stat(path).catch(() => {
-          throw error;
-        });
+  await inParallel(ids.entries(), MOVES_AT_ONCE, async ([i, id]) => {
+    const path = pathOfFile(id);
+    await pangu.rename(files[i]!.from, path).catch(async (error) => {
+      // An interrupted attempt may have moved the file already.
+      if (!hasCode(error, 'ENOENT')) throw error;
+      await pangu.stat(path).catch(() => {
+        throw error;
       });
-      moved[i] = await pangu.stat(path);
-    },
-  );
+    });
+    moved[i] = await pangu.stat(path);
+  });
   return moved;
 }

@@ -22,7 +22,6 @@ export const empty: WorkStepRunner = async ({ store, nowMs }, { bucket, removeBu
     await inParallel(
       versions,
       isUnversioned ? pace.atOnce(PAGE) : 1,
-      () => started === 0 || pace.hasTime,
       async ({ key, versionId, content, details }) => {
         started++;
         if (isLocked(details, nowMs())) {
@@ -32,6 +31,7 @@ export const empty: WorkStepRunner = async ({ store, nowMs }, { bucket, removeBu
         await store.remove(bucket!, key, isUnversioned ? {} : { versionId });
         await pace.record(1, content.size);
       },
+      () => started === 0 || pace.hasTime,
     );
     const resumeAfter = started < versions.length ? versions[started - 1] : next;
     if (resumeAfter) {

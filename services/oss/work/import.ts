@@ -56,7 +56,6 @@ export const importObjects: WorkStepRunner = async (context, work, pace, cursor)
       await inParallel(
         objects,
         pace.atOnce(AT_ONCE),
-        () => started === 0 || pace.hasTime,
         async (object) => {
           started++;
           const existing = await context.store.find(work.bucket!, object.key);
@@ -73,6 +72,7 @@ export const importObjects: WorkStepRunner = async (context, work, pace, cursor)
           }
           await pace.record(1, object.size);
         },
+        () => started === 0 || pace.hasTime,
       );
       after = objects[started - 1]?.key ?? after;
       if (page.IsTruncated || started < objects.length) continue;

@@ -1,5 +1,6 @@
 import { access, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { succeeds } from '../../base/errors.ts';
 import { DirectorySync } from './directory-sync.ts';
 
 /** An empty file that exists while the server is being drained. */
@@ -19,10 +20,7 @@ export class Draining {
   }
 
   static async open(dataDir: string): Promise<Draining> {
-    const on = await access(join(dataDir, MARKER)).then(
-      () => true,
-      () => false,
-    );
+    const on = await succeeds(access(join(dataDir, MARKER)));
     return new Draining(dataDir, on);
   }
 

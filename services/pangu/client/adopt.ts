@@ -80,7 +80,7 @@ async function collectReplicas(masters: Masters, into: SortedRuns<StrayReplica>,
       onSkipped?.({ node, reason: messageOf(error) });
     }
   };
-  await inParallel(servers, NODES_AT_ONCE, () => true, collect);
+  await inParallel(servers, NODES_AT_ONCE, collect);
 }
 
 const TIME_MAX = 10 ** 15;

@@ -10,10 +10,12 @@
  * After a crash at any step, the files still contain a matching pair, and the renewal can continue with the next key. All processes of a host share
  * the files without a lock: if several renew at the same time, they use the same next key, and each of their certificates is valid.
  */
+
 import { createPrivateKey } from 'node:crypto';
 import { mkdir, readFile, rename, rm, rmdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { ignoreErrno } from '../../base/errno.ts';
+import { succeeds } from '../../base/errors.ts';
 import { createFile, syncDirectory } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
 import { assertPrivate, replaceFile } from './durable-file.ts';
@@ -56,13 +58,7 @@ export async function makeKeyDirectory({ keyFile }: HostFiles): Promise<() => Pr
     if (firstCreated === undefined) return;
     for (let at = directory; at.length >= firstCreated.length; at = dirname(at)) {
       // Stop at a directory that is not empty, because it is in use.
-      if (
-        !(await rmdir(at).then(
-          () => true,
-          () => false,
-        ))
-      )
-        return;
+      if (!(await succeeds(rmdir(at)))) return;
     }
   };
 }

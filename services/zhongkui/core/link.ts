@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { tryOr } from '../../base/errors.ts';
 import { type Capability, type CapabilityLimits, OPERATIONS, ZhongkuiError } from '../contract.ts';
 import { CAPABILITIES_MAX, capabilitiesProblem } from './capability.ts';
 import { isName } from './names.ts';
@@ -93,11 +94,7 @@ const limitsOf = ({ cps, bpc }: z.infer<typeof limits>): CapabilityLimits => ({
 });
 
 export function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => JSON.parse(text), undefined);
 }
 
 const malformed = (why: string): ZhongkuiError => new ZhongkuiError('TokenMalformed', `a link of the token is not valid: ${why}`);

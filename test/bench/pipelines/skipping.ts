@@ -37,12 +37,7 @@ export async function measureUnchanged(cluster: TestCluster, rounds: number): Pr
 export async function measureOneChangedFile(cluster: TestCluster, files: number, rounds: number): Promise<Row> {
   const put = (file: number, text: string) => cluster.pangu.writeFile(`/files/${file}`, `${text}\n`, { parents: true });
   const texts = Array.from({ length: files }, (_, file) => `file ${file}`);
-  await inParallel(
-    texts.entries(),
-    32,
-    () => true,
-    async ([file, text]) => void (await put(file, text)),
-  );
+  await inParallel(texts.entries(), 32, async ([file, text]) => void (await put(file, text)));
   const document = {
     name: 'files',
     tasks: { upper: { run: { command: ['tr', 'a-z', 'A-Z'] }, input: '/files', cache: true, output: '/upper' } },

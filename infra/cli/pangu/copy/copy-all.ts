@@ -53,7 +53,7 @@ export async function prepareTargets(
   checkPlan(plan);
   await journal.begin(into);
   try {
-    await inParallel(plan.directories, DIRECTORIES_AT_ONCE, () => true, makeDirectory);
+    await inParallel(plan.directories, DIRECTORIES_AT_ONCE, makeDirectory);
   } catch (error) {
     await journal.close(journal.isNew);
     throw error;

@@ -29,7 +29,6 @@ export async function headers(
   await inParallel(
     request.chunks,
     AT_ONCE,
-    () => !signal.aborted,
     async (chunk) => {
       try {
         const header = await readHeader(store, chunk);
@@ -39,6 +38,7 @@ export async function headers(
         unreadable.push({ chunk, reason: messageOf(error) });
       }
     },
+    () => !signal.aborted,
   );
   const randomChunks = notFound.length > 0 ? new Set(await random.list()) : new Set();
   for (const chunk of notFound)

@@ -27,9 +27,12 @@ export async function inspect(context: ChunkServerContext, request: Request<'ins
     }
   };
   const isWanted = (): boolean => !call.signal.aborted;
-  await inParallel(request.chunks, AT_ONCE, isWanted, ({ chunk, length }) => check(chunk, () => store.inspect(chunk, length)));
-  await inParallel(request.randomChunks ?? [], AT_ONCE, isWanted, ({ chunk, capacityBytes, ...expected }) =>
-    check(chunk, () => random.inspect(chunk, capacityBytes, expected)),
+  await inParallel(request.chunks, AT_ONCE, ({ chunk, length }) => check(chunk, () => store.inspect(chunk, length)), isWanted);
+  await inParallel(
+    request.randomChunks ?? [],
+    AT_ONCE,
+    ({ chunk, capacityBytes, ...expected }) => check(chunk, () => random.inspect(chunk, capacityBytes, expected)),
+    isWanted,
   );
   return { problems };
 }

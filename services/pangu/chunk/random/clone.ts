@@ -11,15 +11,11 @@ export async function clone({ node, random: store, draining, log }: ChunkServerC
   if (draining.on) throw new ChunkError('Draining', `${node} is being drained and takes no new chunks`);
   await store.prepareClones(chunks.map(({ from }) => from));
   const failed: { chunk: string; reason: string }[] = [];
-  await inParallel(
-    chunks,
-    AT_ONCE,
-    () => true,
-    ({ from, version, stampMin, chunk }) =>
-      store.clone(from, { version, stampMin, chunk }).catch((error) => {
-        log.warn({ chunk: from, error: messageOf(error) }, 'random.clone.failed');
-        failed.push({ chunk, reason: messageOf(error) });
-      }),
+  await inParallel(chunks, AT_ONCE, ({ from, version, stampMin, chunk }) =>
+    store.clone(from, { version, stampMin, chunk }).catch((error) => {
+      log.warn({ chunk: from, error: messageOf(error) }, 'random.clone.failed');
+      failed.push({ chunk, reason: messageOf(error) });
+    }),
   );
   return { failed };
 }

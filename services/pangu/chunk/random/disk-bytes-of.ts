@@ -9,14 +9,9 @@ const SECTOR_BYTES = 512;
 export async function diskBytesOf(directory: string): Promise<number> {
   const names = await readdir(directory).catch(() => []);
   let bytes = 0;
-  await inParallel(
-    names,
-    AT_ONCE,
-    () => true,
-    async (name) => {
-      const found = await stat(join(directory, name)).catch(() => undefined); // undefined if deleted meanwhile
-      if (found) bytes += (found.blocks * SECTOR_BYTES) / Math.max(1, found.nlink);
-    },
-  );
+  await inParallel(names, AT_ONCE, async (name) => {
+    const found = await stat(join(directory, name)).catch(() => undefined); // undefined if deleted meanwhile
+    if (found) bytes += (found.blocks * SECTOR_BYTES) / Math.max(1, found.nlink);
+  });
   return Math.round(bytes);
 }

@@ -57,11 +57,16 @@ async function recoverOnce(context: MasterContext, writers: WatchedWriters, sign
           and (recovery_until is null or recovery_until < now()) limit ${BATCH}`,
     );
     const shouldContinue = (): boolean => !signal.aborted;
-    await inParallel(left, PARALLEL_MAX, shouldContinue, async ({ id, kind }) => {
-      const recover = kind === 'random' ? recoverRandomFile : recoverFile;
-      const outcome = await recover(context, id, { writer });
-      if (outcome === 'missing') context.log.warn({ file: id, writer }, 'file.not-recovered');
-    });
+    await inParallel(
+      left,
+      PARALLEL_MAX,
+      async ({ id, kind }) => {
+        const recover = kind === 'random' ? recoverRandomFile : recoverFile;
+        const outcome = await recover(context, id, { writer });
+        if (outcome === 'missing') context.log.warn({ file: id, writer }, 'file.not-recovered');
+      },
+      shouldContinue,
+    );
   }
 }
 

@@ -4,10 +4,12 @@
  * in time between its call and its reply. Unusual cases (another request was faster, a quota is full, a lock is taken) are left to the unbatched
  * operation, which handles all cases and reports errors.
  */
+
 import { sql } from 'drizzle-orm';
 import type { z } from 'zod';
 import { Batcher } from '../../../base/batcher.ts';
 import { acceptedSettings, type Database, isDatabaseUnavailable, type OpenDatabase, openDatabase } from '../../../base/database.ts';
+import { tryOr } from '../../../base/errors.ts';
 import type { ParsedPath } from '../../core/path.ts';
 import type { masterService } from '../../master-contract.ts';
 import { type PlacedChunk, placeChunk } from '../chunks/chunks.ts';
@@ -106,9 +108,5 @@ async function createInBatch(context: MasterContext, db: Database, requests: Cre
 
 /** Places a chunk, or returns undefined; the unbatched operation then reports why placement failed. */
 function tryPlaceChunk(context: MasterContext, request: Parameters<typeof placeChunk>[1]): PlacedChunk | undefined {
-  try {
-    return placeChunk(context, request);
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => placeChunk(context, request), undefined);
 }

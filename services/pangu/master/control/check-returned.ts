@@ -84,12 +84,12 @@ async function checkServer(control: ControlContext, node: string, chunks: ChunkK
     await inParallel(
       found,
       PARALLEL_MAX,
-      () => !control.ending.aborted,
       async ({ chunk, kind, detail }) => {
         const handling =
           kind === 'missing' ? dropLostReplica(control, chunk, node) : reportBadReplica(control, { chunk, node, reason: detail });
         await handling.catch(ignoreCodes('ENOENT'));
       },
+      () => !control.ending.aborted,
     );
     if (page.length < PAGE_CHUNKS) return hasProblems;
     after = page.at(-1)!.id;

@@ -219,10 +219,10 @@ async function removeSurplus(control: ControlContext, over: readonly string[]): 
   await inParallel(
     over,
     TRIMS_AT_ONCE,
-    () => !control.ending.aborted && performance.now() < untilMs,
     async (chunk) => {
       trimmed += await removeSurplusReplicas(control, chunk);
     },
+    () => !control.ending.aborted && performance.now() < untilMs,
   );
   repairMetrics.replicasTrimmed.inc(trimmed);
   return trimmed;

@@ -29,6 +29,6 @@ export async function spreadOverRacks(
       if (!ending.aborted) log.warn({ chunk: chunk.chunk, error: messageOf(error) }, 'chunk.moving-apart.failed');
     }
   };
-  await inParallel(badlySpread, MOVES_AT_ONCE, () => !ending.aborted, move);
+  await inParallel(badlySpread, MOVES_AT_ONCE, move, () => !ending.aborted);
   return moved;
 }

@@ -20,13 +20,8 @@ export async function sealOpenLogChunks(context: MasterContext, which: SQL, reas
       select c.file, c.id as chunk from pangu.chunks c join pangu.inodes i on i.id = c.file
       where c.state = 'open' and c.primary_node is not null and ${which} limit ${BATCH}`,
   );
-  await inParallel(
-    open,
-    PARALLEL_MAX,
-    () => true,
-    async ({ file, chunk }) => {
-      const outcome = await endLogChunk(context, { file, chunk }).catch(messageOf);
-      context.log.info({ file, chunk, reason, outcome }, 'log.ended');
-    },
-  );
+  await inParallel(open, PARALLEL_MAX, async ({ file, chunk }) => {
+    const outcome = await endLogChunk(context, { file, chunk }).catch(messageOf);
+    context.log.info({ file, chunk, reason, outcome }, 'log.ended');
+  });
 }

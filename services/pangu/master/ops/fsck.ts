@@ -182,16 +182,11 @@ async function readReplicas(
       .filter(({ readable }) => readable)
       .map((report) => ({ chunk, report })),
   );
-  await inParallel(
-    toRead,
-    VERIFY_AT_ONCE,
-    () => true,
-    async ({ chunk, report }) => {
-      const { kind, reason: detail } = await verifyReplica(context, chunk.id, report.node, chunk.length);
-      if (kind === 'good') bytes += chunk.length;
-      else Object.assign(report, { problem: { kind: PROBLEMS[kind], detail }, readable: kind === 'bad' || kind === 'unknown' });
-    },
-  );
+  await inParallel(toRead, VERIFY_AT_ONCE, async ({ chunk, report }) => {
+    const { kind, reason: detail } = await verifyReplica(context, chunk.id, report.node, chunk.length);
+    if (kind === 'good') bytes += chunk.length;
+    else Object.assign(report, { problem: { kind: PROBLEMS[kind], detail }, readable: kind === 'bad' || kind === 'unknown' });
+  });
   return bytes;
 }
 
@@ -204,7 +199,6 @@ async function compareReplicas(
   await inParallel(
     page.filter(({ random, state }) => random && state === 'sealed'),
     VERIFY_AT_ONCE,
-    () => true,
     async ({ id }) => {
       const divergent = await findDivergent(context, id);
       for (const report of reports.get(id)!) {

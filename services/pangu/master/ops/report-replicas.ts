@@ -19,16 +19,10 @@ const AT_ONCE = 8;
  * kept, so that the chunk is known to be unreadable; the disk may come back.
  */
 export async function reportReplicas(context: MasterContext, { node, lost, bad }: { node: string; lost: string[]; bad: string[] }) {
-  await inParallel(
-    lost,
-    AT_ONCE,
-    () => true,
-    async (chunk) => void (await dropLostReplica(context, chunk, node)),
-  );
+  await inParallel(lost, AT_ONCE, async (chunk) => void (await dropLostReplica(context, chunk, node)));
   await inParallel(
     bad,
     AT_ONCE,
-    () => true,
     async (chunk) => void (await reportBadReplica(context, { chunk, node, reason: `${node} reported damage` })),
   );
   return {};

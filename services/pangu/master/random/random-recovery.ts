@@ -78,12 +78,12 @@ export async function recoverRandomFile(
     await inParallel(
       createdChunks,
       PARALLEL_MAX,
-      () => isPossible,
       async (row) => {
         const one = await recoverChunk(context, { ...row, epoch: claimed.epoch }, dead);
         if (one) recovered.push(one);
         else isPossible = false;
       },
+      () => isPossible,
     );
   } catch (error) {
     if (hasCode(error, 'ESTALE')) return 'moved'; // another recovery has taken over

@@ -69,7 +69,7 @@ export async function inspectReplicas(
       report(() => ({ readable: isOutdated }));
     }
   };
-  await inParallel(heldBy, SERVERS_AT_ONCE, () => true, inspectServer);
+  await inParallel(heldBy, SERVERS_AT_ONCE, inspectServer);
   return found;
 }
 

@@ -110,6 +110,7 @@ describe('TaskMaster', () => {
       kind: 'failed',
       code: 'ProgramFailed',
       message: 'instance 0 failed 2 times, the last time on node-2: ProgramFailed: it broke',
+      facts: { hasNoErrorText: false, isKeptOutputLost: false },
     });
   });
 
