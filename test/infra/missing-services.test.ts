@@ -37,7 +37,12 @@ test.each<[string, object, AgentReport[], RegExp | undefined]>([
   ],
   ['a rollout stopped halfway', { placements: [on('a'), on('b', 'v2')] }, [agent('a'), agent('b')], /runs v1 .* and v2 .*stopped halfway/],
   ['the nodes that a person chose have left', { releases: releases({}), placements: [] }, [], /runs nowhere/],
-  ['its removal is unfinished', { rollout: { state: 'failed', reason: 'not removed: a' } }, [], /not yet removed from a, b/],
+  [
+    'its removal is unfinished',
+    { rollout: { state: 'failed', isRemoval: true, reason: 'not removed: a' } },
+    [],
+    /not yet removed from a, b/,
+  ],
 ])('what is said of a service when %s', (_name, more, reports, said) => {
   const found = differenceOf(shop(more), reports, { dir: '.', isRollingOut: false });
   expect(found && `${found.problem}; ${found.advice}`).toEqual(said && expect.stringMatching(said));

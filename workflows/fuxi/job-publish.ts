@@ -29,7 +29,9 @@ export async function publish(run: JobRun, masters: TaskMasters): Promise<void> 
   if (preparesTables(run)) await checkAndCommit(run, ...(await prepareTables(run, masters)));
   else if (!run.planned!.finished?.isPublished) {
     await indexOutputs(run);
-    if (run.state.publications().length + run.state.loads().length > 0) await checkAndCommit(run, await compareLoads(run));
+    // Only a run of an earlier version has loads here.
+    if (run.state.loads().length > 0) await checkAndCommit(run, await compareLoads(run));
+    else if (run.state.publications().length > 0) await checkAndCommit(run, []);
   }
   run.state.markPublished(Date.now());
 }

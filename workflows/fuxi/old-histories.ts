@@ -20,7 +20,7 @@ export async function addLoadNotes(run: JobRun, { name, load }: Task, winners: W
 
 export async function compareLoads(run: JobRun): ReturnType<Activities['compareLoads']> {
   const loads = run.state.loads().map(({ task, destination }) => ({ table: tableOf(run, task), destination }));
-  if (loads.length === 0 || !has('compares-loads')) return loads.map(({ table }) => ({ task: table.task }));
+  if (!has('compares-loads')) return loads.map(({ table }) => ({ task: table.task }));
   return runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.compareLoads({ runId: workflowInfo().runId, loads }));
 }
 

@@ -16,7 +16,7 @@ import { CHUNK_BYTES_DEFAULT } from '../../../services/pangu/contract.ts';
 import { asReadFailure, refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import { findInput, type InputServices, locateFiles, type PlannedFile, versionsOf } from './find-input.ts';
-import { outputFiles } from './output-files.ts';
+import { outputFiles, reusedFiles } from './output-files.ts';
 import { loadsInto, replacesAll } from './pending-tables.ts';
 import type { ResolvedTask } from './resolve-task.ts';
 
@@ -90,7 +90,11 @@ export async function findTaskTable(
   runId: string,
   table: TaskTable,
 ): Promise<FoundTable> {
-  const files = await locateFiles(pangu, await outputFiles(pangu, runId, table));
+  const files = await locateFiles(pangu, await outputFiles(pangu, runId, table)).catch(async (error) => {
+    // This fails with KeptOutputLost if a kept file was removed since it was listed.
+    await reusedFiles(pangu, runId, table);
+    throw error;
+  });
   const reading = await sql
     .readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat())
     .catch((error) => {

@@ -1,3 +1,5 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { succeeds } from '../../../services/base/errors.ts';
 import type { IndexedOutputs, IndexRequest } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { Exchange } from '../../../services/fuxi/master-contract.ts';
 import type { LoadedTable } from '../../../services/fuxi/tables-contract.ts';
@@ -7,6 +9,8 @@ import type { FuxiServices } from '../services.ts';
 import { type ComparedLoad, createCompareLoads } from './compare-loads.ts';
 import { createFindLoadNotes } from './find-load-notes.ts';
 import { createLoadTaskTable, type TaskLoad } from './load-task-table.ts';
+
+const RELEASE_RETRY_MS = 1_000;
 
 interface PreparedTable {
   compared: ComparedLoad;
@@ -21,11 +25,23 @@ interface PreparedTable {
 /** All steps between a job's last task and its commit, for one SQL table. None makes anything visible. Idempotent. Failures: those of the steps. */
 export function createPrepareTable(services: FuxiServices) {
   return async ({ load, release, index }: { load: TaskLoad; release?: Exchange; index?: IndexRequest }): Promise<PreparedTable> => {
-    const releasing = release && createExchange(services)(release).catch(() => 'failed');
-    const indexed = index && (await createIndexOutputs(services)(index));
-    const notes = await createFindLoadNotes(services)(load);
-    const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [load] }))[0]!;
-    const loaded = compared.unchanged ? undefined : await createLoadTaskTable(services)(load);
-    return { compared, loaded, notes, indexed, isUnreleased: (await releasing) === 'failed' };
+    let isUnreleased = release !== undefined;
+    let isPreparing = true;
+    const releasing = (async (): Promise<void> => {
+      while (isUnreleased && isPreparing) {
+        isUnreleased = !(await succeeds(createExchange(services)(release!)));
+        if (isUnreleased) await delay(RELEASE_RETRY_MS);
+      }
+    })();
+    const prepared = await prepare(services, load, index).finally(() => (isPreparing = false));
+    await releasing;
+    return { ...prepared, isUnreleased };
   };
+}
+
+async function prepare(services: FuxiServices, load: TaskLoad, index?: IndexRequest): Promise<Omit<PreparedTable, 'isUnreleased'>> {
+  const indexed = index && (await createIndexOutputs(services)(index));
+  const notes = await createFindLoadNotes(services)(load);
+  const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [load] }))[0]!;
+  return { indexed, notes, compared, loaded: compared.unchanged ? undefined : await createLoadTaskTable(services)(load) };
 }
