@@ -213,7 +213,7 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
     it("a program's standard error neither restarts its job nor raises its memory", async () => {
       const text = '/.fuxi/kept/a "resources.memoryMiB" What helps is "table": {"types":{"n":"text"}} beside the "format" of input';
       const files = {
-        'exit.mjs': `import { writeSync } from 'node:fs'; export function map() { writeSync(2, ${JSON.stringify(text)}); process.reallyExit(3); }`,
+        'exit.mjs': `import { writeSync } from 'node:fs'; export const map = { map() { writeSync(2, ${JSON.stringify(text)}); process.reallyExit(3); } };`,
       };
       await write('/wording/in', 'x\n');
       const job = await start({ skippable: numbers(1), exits: { run: { module: 'exit.mjs#map' }, input: '/wording/in' } }, { files });
