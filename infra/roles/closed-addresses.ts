@@ -26,17 +26,17 @@ export function closedAddressesOf(
     if (listed.length > 0) throw new Error('--closed-addresses needs --secure and --sandbox');
     return [];
   }
-  const frontends = serversIn(temporal?.address ?? '', TEMPORAL_PORT).map(parse);
+  const frontends = serversIn(temporal?.address ?? '', TEMPORAL_PORT).map(closedAddressOf);
   const otherPorts = OTHER_TEMPORAL_PORTS.filter((port) => !gateAddress.endsWith(`:${port}`));
   return [
     ...frontends,
     ...frontends.flatMap(({ host, ports }) => (ports === TEMPORAL_PORT ? otherPorts.map((other) => ({ host, ports: other })) : [])),
-    ...[...serversIn(databaseUrl ?? '', 5432), ...listed].map(parse),
+    ...[...serversIn(databaseUrl ?? '', 5432), ...listed].map(closedAddressOf),
     { host: THIS_HOST, ports: rangeText(PATRONI_PORTS) },
   ];
 }
 
-function parse(text: string): ClosedAddress {
+export function closedAddressOf(text: string): ClosedAddress {
   const address = parseClosedAddress(text);
   if (!address) throw new Error(`the firewall can't close "${text}"; write HOST:PORT or HOST:FIRST-LAST, such as 10.0.0.0/24:9090-9093`);
   return address;

@@ -105,7 +105,7 @@ function whyNoRetry(id: string, status: string, endedForMs = 0): string | undefi
   const fromStart = `to run all of it, use: feitian job run-again ${shellWord(id)}`;
   if (status === 'COMPLETED') return `${id} has succeeded, so no task is left; ${fromStart}`;
   if (!hasEnded(status)) return notEnded(id);
-  if (status !== 'FAILED') return `${id} did not fail, but was ended (${status.toLowerCase()}), and keeps nothing; ${fromStart}`;
+  if (status !== 'FAILED') return `${id} did not fail, but was ended (${status.toLowerCase()}), so it can't be continued; ${fromStart}`;
   if (endedForMs >= FAILED_KEPT_MS) return `${id} failed more than ${HOURS_KEPT} hours ago, and its files are removed; ${fromStart}`;
   return undefined;
 }

@@ -15,17 +15,22 @@ const RESTARTS_MAX = 3;
 const LOG_LINES = 12;
 const REPEAT = 'run this command again to wait for it';
 
-/** Rejects if a role keeps ending, or if nothing new happens for `noProgressMsMax`. */
+/** Rejects if a role or the agent keeps ending, or if nothing new happens for `noProgressMsMax`. */
 export async function awaitReady({ layout }: Pick<Host, 'layout'>, noProgressMsMax: number): Promise<void> {
   let sinceMs = new Map<string, number>();
   let progressAtMs = performance.now();
   const shown = new Set<string>();
+  const agents = new Set<string>();
   const findCrashLoop = watchRestarts();
   for (; ; await delay(POLL_MS)) {
     const [agent, stored] = [await lockHolder(agentLockOf(layout.dir)), readAgentRecord(layout.dir)];
     const record = stored?.pid === agent?.pid ? stored : undefined;
     const problems = record?.problems ?? [`the agent is starting; see ${layout.logOf('agent')}`];
     if (problems.length === 0) return;
+    // Each agent writes its identity into the lock, where it stays however soon that agent ends.
+    const lock = await readFile(agentLockOf(layout.dir), 'utf8').catch(() => '');
+    if (lock && agents.add(lock).size > RESTARTS_MAX + 1)
+      throw new Error(await describeCrashLoop({ role: 'the agent', log: layout.logOf('agent') }));
     const failing = record && findCrashLoop(record);
     if (failing) throw new Error(await describeCrashLoop(failing));
     const nowMs = performance.now();
@@ -52,7 +57,7 @@ function watchRestarts(): (record: AgentRecord) => EndedProcess | undefined {
     });
 }
 
-async function describeCrashLoop({ role, log }: EndedProcess): Promise<string> {
+async function describeCrashLoop({ role, log }: Omit<EndedProcess, 'restarts'>): Promise<string> {
   const tail = lastLines(await readFile(log, 'utf8').catch(() => ''), LOG_LINES).replaceAll(/^/gm, '  ');
   return `${role} keeps ending. The end of ${log}:\n${tail}\nRemove the cause, and ${REPEAT}.`;
 }

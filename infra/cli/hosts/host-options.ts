@@ -1,14 +1,21 @@
 /** The options that `init` and `join` share. */
+
+import { existsSync, readFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { hostname } from 'node:os';
-import { resolve } from 'node:path';
+import { delimiter, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { messageOf } from '../../../services/base/errors.ts';
+import { levelOf } from '../../../services/base/log.ts';
 import { hostNameSchema } from '../../../services/hosts/contract.ts';
+import { NO_FIREWALL } from '../../../services/sandbox/contract.ts';
 import { HOST_DIR_DEFAULT } from '../../directory/host-file.ts';
 import { hostVariablesIn } from '../../hosts/environment.ts';
+import { closedAddressOf } from '../../roles/closed-addresses.ts';
 import { ALL_SETTINGS, COMMON_SETTINGS } from '../../roles/settings.ts';
 import { readOwnCertificate } from '../../security/own-certificate.ts';
-import { UsageError } from '../../terminal/action.ts';
+import { BUILDS_VARIABLE } from '../../setup/postgres-builds.ts';
+import { say, UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { requiresOption } from '../shared/requires-option.ts';
 import { type Verb, verbWithDirectory } from '../shared/verb.ts';
@@ -65,6 +72,7 @@ export async function variablesOf(flags: HostFlags): Promise<Record<string, stri
     const error = variables[variable] && schema.safeParse(variables[variable]).error;
     if (error) throw new UsageError(`${variable}=${variables[variable]}: ${error.issues[0]!.message}`);
   }
+  checkVariables(variables);
   for (const { flag, variable, schema } of NODE_SETTINGS) {
     const option = new Option(flag);
     const value = (flags[option.attributeName() as keyof HostFlags] as string | undefined) ?? (process.env[variable] || undefined);
@@ -77,4 +85,21 @@ export async function variablesOf(flags: HostFlags): Promise<Record<string, stri
   const files = { certificateFile: resolve(flags.certificate), keyFile: resolve(flags.certificateKey!) };
   await readOwnCertificate(files, Date.now());
   return { ...variables, FEITIAN_CERTIFICATE: files.certificateFile, FEITIAN_CERTIFICATE_KEY: files.keyFile };
+}
+
+/** Refuses the values that fit their schema, but with which a process would not start. Once stored, they would take a running host down. */
+function checkVariables(variables: Readonly<Record<string, string>>): void {
+  const checks: Record<string, (value: string) => unknown> = {
+    FEITIAN_LOG_LEVEL: levelOf,
+    FEITIAN_OIDC_CLIENT_SECRET_FILE: (file) => readFileSync(resolve('/', file)),
+    FEITIAN_CLOSED_ADDRESSES: (list) => list.match(/[^ ,]+/g)?.map((each) => each === NO_FIREWALL || closedAddressOf(each)),
+  };
+  for (const [name, check] of Object.entries(checks))
+    try {
+      if (variables[name]) check(variables[name]);
+    } catch (error) {
+      throw new UsageError(`${name}=${variables[name]}: ${messageOf(error)}`);
+    }
+  for (const directory of variables[BUILDS_VARIABLE]?.split(delimiter) ?? [])
+    if (directory && !existsSync(directory)) say(`${directory} of ${BUILDS_VARIABLE} does not exist, so other builds of Postgres are used`);
 }

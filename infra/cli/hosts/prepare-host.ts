@@ -78,7 +78,7 @@ export async function reconfigure(host: Host, flags: HostFlags & { name?: string
   if (isDeepStrictEqual(changed, host)) return host;
   // Names only, because the values may be passwords.
   const names = Object.keys(changed.variables).filter((name) => changed.variables[name] !== host.variables[name]);
-  if (names.length > 0) say(`changing ${names.join(', ')}`);
+  if (names.length > 0) say(`changing ${names.join(', ')}; the roles restart one at a time`);
   await writeHost(changed);
   // The next agent reads the file, and restarts the processes one at a time.
   const agent = await lockHolder(agentLockOf(layout.dir));

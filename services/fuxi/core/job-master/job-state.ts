@@ -169,6 +169,8 @@ export class JobState {
         ? `run ${from} has finished ${names.join(', ')}; the other tasks run`
         : `nothing that run ${from} has finished is left; all tasks run`;
     this.decisions.push({ atMs: nowMs, rule: 'retry-job', because });
+    if (names.length > 0 && this.conflicts.length === 0)
+      this.startNotes = [...this.startNotes, `reused from the failed run: ${names.join(', ')}`];
   }
 
   isFinished(task: string): boolean {
