@@ -101,5 +101,5 @@ function checkVariables(variables: Readonly<Record<string, string>>): void {
       throw new UsageError(`${name}=${variables[name]}: ${messageOf(error)}`);
     }
   for (const directory of variables[BUILDS_VARIABLE]?.split(delimiter) ?? [])
-    if (directory && !existsSync(directory)) say(`${directory} of ${BUILDS_VARIABLE} does not exist, so other builds of Postgres are used`);
+    if (directory && !existsSync(directory)) say(`${BUILDS_VARIABLE}: ${directory} does not exist, so another build is used`);
 }
