@@ -152,7 +152,13 @@ export class HostFaults {
     const isNoticed = ({ isAvailable, hosts }: ClusterReport): boolean => isAvailable && hosts.some(({ state }) => state === 'down');
     await eventually(async () => assert.ok(isNoticed(await reportOf(others[0]!))), WHOLE_MS_MAX, STATUS_PAUSE_MS);
     const joinArgs = JSON.parse(await others[0]!.feitian('token', '--json')).join;
-    await dead.join(joinArgs, ...HOST_FLAGS, '--host', `${dead.name}-new`, '--replace', dead.name);
+    // Shuffle data has one replica, so the join is refused until its job has ended. A chunk that is really lost keeps it refused.
+    const join = (): Promise<unknown> =>
+      dead.join(joinArgs, ...HOST_FLAGS, '--host', `${dead.name}-new`, '--replace', dead.name).then(
+        () => undefined,
+        (error) => (String(error).includes('JoinRefused') ? Promise.reject(error) : error),
+      );
+    assert.ifError(await eventually(join, WHOLE_MS_MAX, STATUS_PAUSE_MS));
     this.workload.use(this.members);
   }
 
