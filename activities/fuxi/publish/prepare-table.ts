@@ -1,5 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
-import { succeeds } from '../../../services/base/errors.ts';
+import { retryUntilSuccess } from '../../../services/base/retry-until-success.ts';
 import type { IndexedOutputs, IndexRequest } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { Exchange } from '../../../services/fuxi/master-contract.ts';
 import type { LoadedTable } from '../../../services/fuxi/tables-contract.ts';
@@ -10,7 +9,7 @@ import { type ComparedLoad, createCompareLoads } from './compare-loads.ts';
 import { createFindLoadNotes } from './find-load-notes.ts';
 import { createLoadTaskTable, type TaskLoad } from './load-task-table.ts';
 
-const RELEASE_RETRY_MS = 1_000;
+const RELEASE_BACKOFF = { firstMs: 1_000, maxMs: 1_000 };
 
 interface PreparedTable {
   compared: ComparedLoad;
@@ -25,17 +24,11 @@ interface PreparedTable {
 /** All steps between a job's last task and its commit, for one SQL table. None makes anything visible. Idempotent. Failures: those of the steps. */
 export function createPrepareTable(services: FuxiServices) {
   return async ({ load, release, index }: { load: TaskLoad; release?: Exchange; index?: IndexRequest }): Promise<PreparedTable> => {
-    let isUnreleased = release !== undefined;
-    let isPreparing = true;
-    const releasing = (async (): Promise<void> => {
-      while (isUnreleased && isPreparing) {
-        isUnreleased = !(await succeeds(createExchange(services)(release!)));
-        if (isUnreleased) await delay(RELEASE_RETRY_MS);
-      }
-    })();
-    const prepared = await prepare(services, load, index).finally(() => (isPreparing = false));
-    await releasing;
-    return { ...prepared, isUnreleased };
+    const preparing = new AbortController();
+    const retries = { signal: preparing.signal, backoff: RELEASE_BACKOFF, onFailure() {} };
+    const releasing = release && retryUntilSuccess(() => createExchange(services)(release), retries);
+    const prepared = await prepare(services, load, index).finally(() => preparing.abort());
+    return { ...prepared, isUnreleased: release !== undefined && (await releasing) === undefined };
   };
 }
 
