@@ -1,4 +1,4 @@
-import { hasCode } from '../services/base/errors.ts';
+import { hasCode, ignoreCodes } from '../services/base/errors.ts';
 import type { NuwaClient } from '../services/nuwa/contract.ts';
 
 export interface Holder {
@@ -19,12 +19,7 @@ export interface RunLockServices {
 export async function takeRunLock({ nuwa, isRunning }: RunLockServices, path: string, holder: Holder): Promise<Holder | undefined> {
   const value = Buffer.from(JSON.stringify(holder));
   for (;;) {
-    try {
-      await nuwa.create(path, value, { parents: true });
-      return undefined;
-    } catch (error) {
-      if (!hasCode(error, 'NodeExists')) throw error;
-    }
+    if (await nuwa.create(path, value, { parents: true }).then(() => true, ignoreCodes('NodeExists'))) return undefined;
     try {
       const { value: held, version } = await nuwa.get(path);
       const other = JSON.parse(Buffer.from(held).toString()) as Holder;

@@ -1,4 +1,5 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
+import { tryOr } from '../services/base/errors.ts';
 import { DATASOURCE } from './panels.ts';
 import { dataSource, FOLDER } from './write.ts';
 
@@ -78,9 +79,5 @@ function describeFailure(status: number): string {
 }
 
 function messageIn(text: string): string {
-  try {
-    return String((JSON.parse(text) as { message?: string }).message ?? text);
-  } catch {
-    return text.slice(0, 200);
-  }
+  return tryOr(() => String((JSON.parse(text) as { message?: string }).message ?? text), text.slice(0, 200));
 }

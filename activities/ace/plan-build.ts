@@ -1,7 +1,7 @@
 import type { Push } from '../../services/ace/contract.ts';
 import { buildId, buildJob } from '../../services/ace/core/build-job.ts';
 import { inGroupOf } from '../../services/ace/core/command-task.ts';
-import { hasCode } from '../../services/base/errors.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
 import { checkPusher } from './push-signature.ts';
 import type { AceServices } from './services.ts';
 import { signedIfNeeded } from './signed-if-needed.ts';
@@ -17,10 +17,5 @@ export function createPlanBuild(services: AceServices) {
 }
 
 async function variablesOf({ dayuMaster }: AceServices, application: string): Promise<Readonly<Record<string, string>>> {
-  try {
-    return (await dayuMaster.application({ application })).configuration.values;
-  } catch (error) {
-    if (hasCode(error, 'UnknownApplication')) return {}; // this is the first version
-    throw error;
-  }
+  return (await dayuMaster.application({ application }).catch(ignoreCodes('UnknownApplication')))?.configuration.values ?? {};
 }

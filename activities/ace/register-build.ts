@@ -1,9 +1,10 @@
 /** Two activities turn the build output of an `app push` (`Push`) into a Dayu release: one hashes the package, one registers it. Both can be retried. */
+
 import { createHash } from 'node:crypto';
 import { ApplicationFailure } from '@temporalio/activity';
 import type { BuiltPackage, Push } from '../../services/ace/contract.ts';
 import { builtDirectory } from '../../services/ace/core/build-job.ts';
-import { hasCode } from '../../services/base/errors.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
 import { formatBytes } from '../../services/base/units.ts';
 import { PACKAGES_DIRECTORY, packagePath } from '../../services/dayu/contract.ts';
 import { PACKAGE_BYTES_MAX } from '../../services/dayu/core/archive.ts';
@@ -59,11 +60,4 @@ export function createRegisterBuild(services: AceServices) {
   };
 }
 
-const exists = (pangu: PanguClient, path: string): Promise<boolean> =>
-  pangu.stat(path).then(
-    () => true,
-    (error) => {
-      if (hasCode(error, 'ENOENT')) return false;
-      throw error;
-    },
-  );
+const exists = async (pangu: PanguClient, path: string): Promise<boolean> => !!(await pangu.stat(path).catch(ignoreCodes('ENOENT')));

@@ -1,4 +1,4 @@
-import { hasCode } from '../../services/base/errors.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
 import { TUBO_SERVICE } from '../../services/fuxi/contract.ts';
 import { type NuwaClient, SERVICES_PATH } from '../../services/nuwa/contract.ts';
 import { CHUNK_SERVICE } from '../../services/pangu/chunk-contract.ts';
@@ -51,12 +51,5 @@ async function missingOn(nuwa: NuwaClient, node: string): Promise<string[]> {
   return NODE_SERVICES.filter((service) => !registered.includes(service));
 }
 
-async function isRegistered(nuwa: NuwaClient, service: string, node: string): Promise<boolean> {
-  return nuwa.get(`${SERVICES_PATH}/${service}/${node}`).then(
-    () => true,
-    (error) => {
-      if (hasCode(error, 'NoNode')) return false;
-      throw error;
-    },
-  );
-}
+const isRegistered = async (nuwa: NuwaClient, service: string, node: string): Promise<boolean> =>
+  (await nuwa.get(`${SERVICES_PATH}/${service}/${node}`).catch(ignoreCodes('NoNode'))) !== undefined;

@@ -3,12 +3,13 @@
  * a storage mark: the storage's id, and a generation that rises over time. The first check runs before anything is started, so that a missing
  * database is not silently replaced by an empty one. The second runs when the parts answer, before any role could change them.
  */
+
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { sql } from 'drizzle-orm';
 import { z } from 'zod';
 import { type Database, inTransaction, openDatabase, rows } from '../../services/base/database.ts';
-import { hasCode } from '../../services/base/errors.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
 import { newId } from '../../services/base/ids.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { readIdentity, readKnownDisks } from '../../services/pangu/chunk/disks/identity.ts';
@@ -149,13 +150,8 @@ async function queryChunkTables(db: Database, disks: readonly FoundDisk[]): Prom
 }
 
 async function readNuwaMark(nuwa: NuwaClient): Promise<StorageMark | undefined> {
-  try {
-    const { value } = await nuwa.get(NUWA_MARK_PATH);
-    return storageMarkSchema.parse(JSON.parse(Buffer.from(value).toString()));
-  } catch (error) {
-    if (hasCode(error, 'NoNode')) return undefined;
-    throw error;
-  }
+  const node = await nuwa.get(NUWA_MARK_PATH).catch(ignoreCodes('NoNode'));
+  return node && storageMarkSchema.parse(JSON.parse(Buffer.from(node.value).toString()));
 }
 
 /** Records in the database which parts must get a new storage mark, whatever their current one. The leading Pangu master then writes it. */

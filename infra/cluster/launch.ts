@@ -137,12 +137,7 @@ async function awaitOtherLauncher(dir: string, signal: AbortSignal | undefined):
 /** A cluster keeps its first name, because its keys are made for that name. */
 async function knownName(dir: string): Promise<string | undefined> {
   const { readTrustFile, keyDirectory } = await import('../../services/zhongkui/client.ts');
-  try {
-    return (await readTrustFile(keyDirectory(clusterLayoutOf(dir).keys).trustFile)).cluster;
-  } catch (error) {
-    if (hasCode(error, 'NoSuchKey')) return undefined;
-    throw error;
-  }
+  return (await readTrustFile(keyDirectory(clusterLayoutOf(dir).keys).trustFile).catch(ignoreCodes('NoSuchKey')))?.cluster;
 }
 
 /** Returns a running cluster. Errors: NotRunning; LauncherHangs, if that is why the cluster has not become ready. */

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { tryOr } from '../../services/base/errors.ts';
 import { ODPS_SERVICE } from '../../services/odps/contract.ts';
 import { type KeyPair, keyPairSchema, OSS_SERVICE } from '../../services/oss/contract.ts';
 import { OTS_SERVICE } from '../../services/ots/contract.ts';
@@ -63,9 +64,6 @@ export async function ensureAccessKeys(
 }
 
 async function readPair(file: string): Promise<KeyPair | undefined> {
-  try {
-    return keyPairSchema.parse(JSON.parse(await readFile(file, 'utf8')));
-  } catch {
-    return undefined; // the first start, or an edited file
-  }
+  const text = await readFile(file, 'utf8').catch(() => '');
+  return tryOr(() => keyPairSchema.parse(JSON.parse(text)), undefined); // undefined at the first start, or for an edited file
 }

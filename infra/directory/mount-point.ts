@@ -1,14 +1,13 @@
 /** Helpers for directories that may be mount points, such as a database's own disk. Only a mount point's contents can be moved or removed. */
+
 import { lstat, readdir, readFile, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { ignoreErrno } from '../../services/base/errno.ts';
 import { LOST_AND_FOUND } from './layout.ts';
 
 /** The entries of a directory, except `lost+found`; none if it does not exist. */
 export async function listDirectory(path: string): Promise<string[]> {
-  const names = await readdir(path).catch((error: NodeJS.ErrnoException): string[] => {
-    if (error.code === 'ENOENT') return [];
-    throw error;
-  });
+  const names = (await readdir(path).catch(ignoreErrno('ENOENT'))) ?? [];
   return names.filter((name) => name !== LOST_AND_FOUND);
 }
 

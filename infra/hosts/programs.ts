@@ -1,4 +1,5 @@
 /** A host runs a private copy of Feitian in DIR/versions/ID, so that installing another version changes nothing until `feitian upgrade`. */
+
 import {
   chmodSync,
   chownSync,
@@ -15,6 +16,7 @@ import { readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ignoreErrno } from '../../services/base/errno.ts';
+import { succeedsSync } from '../../services/base/errors.ts';
 import { sendSignal } from '../../services/base/process.ts';
 import { syncDirectory } from '../../services/base/replace-file.ts';
 import { runProgram } from '../../services/base/run-program.ts';
@@ -92,12 +94,7 @@ function copyFiles(installation: Installation, staging: string): void {
 /** A hard link shares owner and mode, so it suits only a file that everybody can read and nobody else can change. */
 function tryLink(file: string, { uid, mode }: Stats, target: string): boolean {
   if (uid !== process.getuid!() || ![0o644, 0o755].includes(mode & 0o7777)) return false;
-  try {
-    linkSync(file, target);
-    return true;
-  } catch {
-    return false; // another file system
-  }
+  return succeedsSync(() => linkSync(file, target)); // fails on another file system
 }
 
 /** Runs in a process of its own, because compile.mjs cannot be part of a build. If it fails, the copy compiles itself at its first start. */

@@ -1,10 +1,12 @@
 /** Finds and runs the external programs that make or convert disk images for ECS. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
+import { succeedsSync, tryOr } from '../../services/base/errors.ts';
 import { EcsError } from '../../services/ecs/contract.ts';
 
 const DEBIAN_PACKAGES = {
@@ -29,12 +31,7 @@ export function findProgram(name: string): string | undefined {
 }
 
 function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  return succeedsSync(() => accessSync(path, constants.X_OK));
 }
 
 /** Throws one error that lists all missing programs. `purpose` completes "must be installed to …". */
@@ -81,11 +78,7 @@ export async function runImageTool(program: string, args: readonly string[], { s
     onLine?.(line);
   });
   const stop = (): void => {
-    try {
-      process.kill(-child.pid!, 'SIGINT');
-    } catch {
-      // The program has just ended.
-    }
+    tryOr(() => process.kill(-child.pid!, 'SIGINT'), false); // The program may have just ended.
   };
   signal?.addEventListener('abort', stop);
   try {

@@ -11,11 +11,7 @@ const LAST_QUERY_TIMEOUT_MS = 15_000;
 
 /** Returns `undefined` when no worker answers or the workflow does not know the query yet. */
 export async function tryQuery<Answer>(handle: WorkflowHandle, query: string, timeoutMs = QUERY_TIMEOUT_MS): Promise<Answer | undefined> {
-  try {
-    return await handle.client.withDeadline(Date.now() + timeoutMs, () => handle.query<Answer>(query));
-  } catch {
-    return undefined;
-  }
+  return handle.client.withDeadline(Date.now() + timeoutMs, () => handle.query<Answer>(query)).catch(() => undefined);
 }
 
 export function queryProgress<Progress>(handle: WorkflowHandle, timeoutMs?: number): Promise<Progress | undefined> {

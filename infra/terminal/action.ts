@@ -65,8 +65,8 @@ function gateRefusal(error: unknown): FeitianError | undefined {
   return name && typeof details === 'string' ? new FeitianError(name, details) : undefined;
 }
 
-const hintFor = ({ code, reason }: FeitianError): string | undefined =>
-  code === 'Unauthenticated' && reason.endsWith('no identity came with the call') ? 'set FEITIAN_IDENTITY to your key file' : HINTS[code];
+const hintFor = ({ code, details }: FeitianError): string | undefined =>
+  code === 'Unauthenticated' && details.isAnonymous ? 'set FEITIAN_IDENTITY to your key file' : HINTS[code];
 
 export function describeError(error: unknown): string {
   if (isWrappedRefusal(error)) return describeError(error.cause);

@@ -8,6 +8,7 @@ import { createReadStream } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { ignoreErrno } from '../base/errno.ts';
 import { succeeds } from '../base/errors.ts';
 import type { BackupStore, ListedFile } from './contract.ts';
 import { BackupError } from './errors.ts';
@@ -138,9 +139,7 @@ export class DirectoryStore implements BackupStore {
       const handle = await open(each, 'r');
       await handle
         .sync()
-        .catch((error: NodeJS.ErrnoException) => {
-          if (!UNSUPPORTED.includes(error.code!)) throw error;
-        })
+        .catch(ignoreErrno(...UNSUPPORTED))
         .finally(() => handle.close());
       if (each === last || each === dirname(each)) return;
     }

@@ -1,6 +1,7 @@
 /** The result of the last backup. It is stored in Nuwa, so that every worker can report it, also after a restart. */
+
 import { z } from 'zod';
-import { hasCode } from '../base/errors.ts';
+import { hasCode, ignoreCodes } from '../base/errors.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 
 const LAST_PATH = '/pangu/backup/last';
@@ -39,11 +40,6 @@ export async function writeLastBackup(nuwa: Nuwa, ended: Omit<LastBackup, 'goodA
 }
 
 async function read(nuwa: Nuwa): Promise<{ last: LastBackup; version: number } | undefined> {
-  try {
-    const { value, version } = await nuwa.get(LAST_PATH);
-    return { last: lastBackupSchema.parse(JSON.parse(Buffer.from(value).toString())), version };
-  } catch (error) {
-    if (hasCode(error, 'NoNode')) return undefined;
-    throw error;
-  }
+  const node = await nuwa.get(LAST_PATH).catch(ignoreCodes('NoNode'));
+  return node && { last: lastBackupSchema.parse(JSON.parse(Buffer.from(node.value).toString())), version: node.version };
 }

@@ -1,6 +1,8 @@
 /** Lists, reads, starts, finishes and deletes the sets in a backup store. A set is one backup of the cluster; `set` is its id. */
+
+import { buffer } from 'node:stream/consumers';
 import { z } from 'zod';
-import { hasCode } from '../base/errors.ts';
+import { ignoreCodes } from '../base/errors.ts';
 import type { BackupStore } from './contract.ts';
 import { FORMAT, isLeftOut, type Manifest, manifestSchema } from './core/manifest.ts';
 import { begunFile, CHUNKS, isSetName, manifestFile, OWNER_FILE, type SetState, setPrefix, setsToRemove } from './core/sets.ts';
@@ -16,15 +18,8 @@ export type Begun = z.output<typeof begunSchema>;
 
 /** Undefined if the file does not exist. Errors: BadStore, if its contents are not valid. */
 export async function readJson<S extends z.ZodType>(store: BackupStore, name: string, schema: S): Promise<z.output<S> | undefined> {
-  let text = '';
-  try {
-    const pieces: Uint8Array[] = [];
-    for await (const piece of store.get(name)) pieces.push(piece);
-    text = Buffer.concat(pieces).toString();
-  } catch (error) {
-    if (hasCode(error, 'NotStored')) return undefined;
-    throw error;
-  }
+  const text = await buffer(store.get(name)).then(String, ignoreCodes('NotStored'));
+  if (text === undefined) return undefined;
   try {
     return schema.parse(JSON.parse(text));
   } catch (cause) {

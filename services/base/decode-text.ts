@@ -1,3 +1,4 @@
+import { succeedsSync } from './errors.ts';
 /**
  * Decodes a text file that a user has written: UTF-8 or UTF-16, with or without a byte-order mark, which is removed.
  * Other encodings can't be detected reliably, so they are rejected with the number of the first invalid line.
@@ -26,11 +27,7 @@ function firstBadLine(bytes: Uint8Array): number {
   for (let start = 0; ; line++) {
     const newline = bytes.indexOf(0x0a, start);
     if (newline < 0) return line;
-    try {
-      decoder.decode(bytes.subarray(start, newline));
-    } catch {
-      return line;
-    }
+    if (!succeedsSync(() => decoder.decode(bytes.subarray(start, newline)))) return line;
     start = newline + 1;
   }
 }

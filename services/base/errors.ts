@@ -59,3 +59,6 @@ export function tryOr<T, Fallback>(read: () => T, fallback: Fallback): T | Fallb
 
 /** Whether the promise is fulfilled. Its error is dropped. */
 export const succeeds = (work: Promise<unknown>): Promise<boolean> => work.then(() => true).catch(() => false);
+
+/** Whether the synchronous `work` returns without an error. */
+export const succeedsSync = (work: () => unknown): boolean => tryOr(() => void work(), false) !== false;

@@ -7,6 +7,8 @@
  *    with a letter that would combine with a following accent.
  */
 
+import { tryOr } from './errors.ts';
+
 const ESCAPED = /[%\\]|\p{Cc}|\p{Zl}|\p{Zp}|[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/u;
 const EACH_ESCAPED = new RegExp(ESCAPED, 'gu');
 const EACH_NON_ASCII = /[^\0-\x7f]/gu;
@@ -39,12 +41,8 @@ export function unescapeSegment(segment: string): string | undefined {
       at += character.length;
     }
   }
-  try {
-    const name = decoder.decode(Uint8Array.from(bytes));
-    return escapeSegment(name) === segment ? name : undefined;
-  } catch {
-    return undefined;
-  }
+  const name = tryOr(() => decoder.decode(Uint8Array.from(bytes)), undefined);
+  return name !== undefined && escapeSegment(name) === segment ? name : undefined;
 }
 
 /** Escapes each segment of a path, whose names must be valid. */

@@ -6,9 +6,11 @@
  * derived from the contents of the stale file. It then checks the file again and renames its own file over it. A process that is killed during these
  * steps leaves a stale second lock, which is replaced in the same way.
  */
+
 import { createHash, randomBytes } from 'node:crypto';
 import { link, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
+import { ignoreErrno } from './errno.ts';
 import { isSameProcess, type ProcessIdentity, processStartTime } from './process.ts';
 
 export type LockOutcome = { acquired: true } | { acquired: false; holder: ProcessIdentity };
@@ -68,13 +70,7 @@ async function tryReplaceStale(path: string, staleContents: string, ownFile: str
 }
 
 async function tryLink(from: string, to: string): Promise<boolean> {
-  try {
-    await link(from, to);
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
-    throw error;
-  }
+  return (await link(from, to).then(() => true, ignoreErrno('EEXIST'))) ?? false;
 }
 
 function readOrNone(path: string): Promise<string | undefined> {

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { link, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { ignoreErrno } from './errno.ts';
 
 /** Replaces a file atomically, through a synced temporary file: readers see the old or the new contents, even after a power failure. */
 export async function replaceFile(path: string, content: string | Uint8Array, { mode = 0o600 }: { mode?: number } = {}): Promise<void> {
@@ -9,13 +10,8 @@ export async function replaceFile(path: string, content: string | Uint8Array, { 
 
 /** Like `replaceFile`, but returns false if the file exists. Of several concurrent callers, only one gets true. */
 export async function createFile(path: string, content: string | Uint8Array, { mode = 0o600 }: { mode?: number } = {}): Promise<boolean> {
-  try {
-    await writeViaTemporary(path, content, mode, (temporary) => link(temporary, path));
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
-    throw error;
-  }
+  const writing = writeViaTemporary(path, content, mode, (temporary) => link(temporary, path));
+  return (await writing.then(() => true, ignoreErrno('EEXIST'))) ?? false;
 }
 
 async function writeViaTemporary(

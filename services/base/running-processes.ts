@@ -3,6 +3,7 @@ import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { tryOr } from './errors.ts';
 import { memoryOfProcess, statFields } from './process.ts';
 
 /** A process on this host, with its resource usage. */
@@ -35,11 +36,7 @@ async function fromProc(): Promise<RunningProcess[]> {
   const found: RunningProcess[] = [];
   for (const [index, pid] of pids.entries()) {
     if (index % PROCESSES_PER_TURN === 0) await nextTurn();
-    try {
-      found.push(readProcess(pid));
-    } catch {
-      // The process has exited.
-    }
+    found.push(...tryOr(() => [readProcess(pid)], [])); // The process may have exited.
   }
   return found;
 }

@@ -1,9 +1,10 @@
 /** Probes which engines (ways to run a guest: KVM, container, emulation) work on this node, and what it lacks for the others. */
+
 import { createHash } from 'node:crypto';
 import { access, constants, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { messageOf } from '../base/errors.ts';
+import { messageOf, succeeds } from '../base/errors.ts';
 import { runProgram } from '../base/run-program.ts';
 import { type Engine, MIB } from './contract.ts';
 import { acceleratorOf, QEMU, V3_MODEL_SUFFIX } from './core/qemu-arguments.ts';
@@ -58,10 +59,7 @@ export async function modelOf(engine: Engine): Promise<string> {
 
 async function packagesProblem(packages: Record<string, string[]>): Promise<string | undefined> {
   const isInstalled = (program: string): Promise<boolean> =>
-    Promise.any(TOOLS_PATH.split(':').map((directory) => access(join(directory, program), constants.X_OK))).then(
-      () => true,
-      () => false,
-    );
+    succeeds(Promise.any(TOOLS_PATH.split(':').map((directory) => access(join(directory, program), constants.X_OK))));
   const missing: string[] = [];
   for (const [name, programs] of Object.entries(packages))
     if ((await Promise.all(programs.map(isInstalled))).includes(false)) missing.push(name);

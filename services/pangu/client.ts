@@ -45,6 +45,7 @@ import { childPath, formatPath, parsePath } from './core/path.ts';
 export { recycleAttachment as recycleBytes } from '../kuafu/client.ts';
 export { adoptLostFiles, findLostFiles, type Skipped } from './client/adopt.ts';
 export { type ObjectStore, readChunkObject, type StoredChunk } from './client/chunk-object.ts';
+export { entriesOf } from './client/entries-of.ts';
 export { fsck } from './client/fsck.ts';
 export { type GlobEntry, glob } from './client/glob.ts';
 export { type SavedOutcome, saveChunks } from './client/save-chunks.ts';

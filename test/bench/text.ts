@@ -1,4 +1,4 @@
-import { seededRandom } from '../../services/base/random.ts';
+import { seededRandom } from '../helpers/seeded-random.ts';
 
 /**
  * Text from a seed: `words` distinct words whose frequencies follow Zipf's law (s = 1.05), lines of about 12 words. Frequencies are kept in a

@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
-import { type Random, seededRandom } from '../../services/base/random.ts';
+import type { Random } from '../../services/base/random.ts';
+import { seededRandom } from './seeded-random.ts';
 
 /** The counts that `tr -s '[:space:]' '\n' | sort | uniq -c` gives in the C locale over all files, as sorted lines `word\tcount`. */
 export async function referenceCounts(paths: string[]): Promise<string[]> {

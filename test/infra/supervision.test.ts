@@ -9,8 +9,8 @@ import { SupervisedProcess } from '../../infra/supervisor/supervised-process.ts'
 import { acquireLock, lockHolder } from '../../services/base/file-lock.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { processStartTime } from '../../services/base/process.ts';
-import { seededRandom } from '../../services/base/random.ts';
 import { runProgram } from '../../services/base/run-program.ts';
+import { seededRandom } from '../helpers/seeded-random.ts';
 
 let dir: string;
 const supervised: SupervisedProcess[] = [];

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { type Random, seededRandom } from '../../services/base/random.ts';
+import type { Random } from '../../services/base/random.ts';
 import { isLinearizable, type Model, type Operation } from '../helpers/linearizability.ts';
+import { seededRandom } from '../helpers/seeded-random.ts';
 import { RUN_SEED } from '../helpers/seeds.ts';
 import { type Input, type Output, REGISTER } from './nuwa/work/registers.ts';
 

@@ -3,9 +3,10 @@
  * random time. The programs fail only as they are made to, or when they lose a peer of their gang, so a task's outcome follows from them alone.
  */
 import assert from 'node:assert/strict';
-import { type Random, seededRandom } from '../../services/base/random.ts';
+import type { Random } from '../../services/base/random.ts';
 import type { AttemptResult, Container, FuxiCode } from '../../services/fuxi/contract.ts';
 import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master/task-master.ts';
+import { seededRandom } from '../helpers/seeded-random.ts';
 
 const INITIAL_MIB = 100;
 /** Just enough for three doublings and three failures of the program's own. A backup can run out of memory at each size once more. */

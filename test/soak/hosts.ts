@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
-import { seededRandom } from '../../services/base/random.ts';
 import { FAULTS, fetchPrograms, HOST_FLAGS, HostFaults, LINK_RECOVERY_SECONDS_MAX, lateOf, shuffled } from '../helpers/host-faults.ts';
 import { withHosts } from '../helpers/hosts.ts';
+import { seededRandom } from '../helpers/seeded-random.ts';
 import type { Figures } from '../helpers/workload/workload.ts';
 
 export async function run({

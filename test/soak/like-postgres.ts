@@ -1,4 +1,4 @@
-import { seededRandom } from '../../services/base/random.ts';
+import { seededRandom } from '../helpers/seeded-random.ts';
 import { firstDifference, startServers } from '../services/odps/postgres/like-postgres/compare.ts';
 import { DRIVERS, openDriver } from '../services/odps/postgres/like-postgres/drivers.ts';
 import { changeSteps } from '../services/odps/postgres/like-postgres/random-changes.ts';

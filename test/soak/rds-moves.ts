@@ -1,5 +1,5 @@
-import { seededRandom } from '../../services/base/random.ts';
 import { openCluster } from '../helpers/cluster.ts';
+import { seededRandom } from '../helpers/seeded-random.ts';
 import { MovingDatabase } from '../services/rds/moves/moving-database.ts';
 
 const MOVES_OF_ONE = 20;

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describeRanges } from '../../services/archive/spans.ts';
-import { seededRandom } from '../../services/base/random.ts';
+import { seededRandom } from '../helpers/seeded-random.ts';
 import { FAULTS, type FaultName, type Target, Victim } from '../services/rds/faults.ts';
 import { until, whyNoHosts } from '../services/rds/hosts.ts';
 import { WAYS } from '../services/rds/writers.ts';

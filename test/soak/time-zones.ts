@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { seededRandom } from '../../services/base/random.ts';
+import { seededRandom } from '../helpers/seeded-random.ts';
 import { checkZone, withZoneServers, zonesByRules } from '../helpers/time-zones.ts';
 
 /** Checks each hour of two years in random time zones, until the time is over or all zones are checked. */

@@ -2,6 +2,7 @@
  * Runs a query that is too large for one process. ODPS splits it into stages, which run as the tasks of an ordinary job. So they show in the Temporal
  * Web UI, and each stage is retried separately.
  */
+
 import {
   isCancellation,
   ParentClosePolicy,
@@ -16,8 +17,9 @@ import {
 import type { Activities } from '../../activities/index.ts';
 import { withCodeBlocks } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
-import { suggestionIn, withSuggestedTypes } from '../../services/datasets/core/type-mismatch.ts';
+import { withSuggestedTypes } from '../../services/datasets/core/type-mismatch.ts';
 import type { JobResult } from '../../services/fuxi/contract.ts';
+import { factsOf } from '../../services/fuxi/core/task-master/failure-facts.ts';
 import {
   type PlanRequest,
   type QueryDocument,
@@ -26,6 +28,7 @@ import {
   stagesId,
 } from '../../services/odps/query-contract.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../fuxi/search-attributes.ts';
+import { failedTaskOf } from '../fuxi/task-master-runner.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
@@ -82,8 +85,9 @@ async function run(query: QueryDocument, progress: QueryProgress, enter: EnterPh
   try {
     return (await handle.result()) as JobResult;
   } catch (error) {
+    const { suggestion } = factsOf({ facts: failedTaskOf(error)?.facts, message: rootCauseOf(error).message });
     // If ODPS planned the query before starting this workflow, it also does the replanning.
-    const correctedTypes = query.planned ? undefined : withSuggestedTypes(types ?? {}, suggestionIn(rootCauseOf(error).message));
+    const correctedTypes = query.planned ? undefined : withSuggestedTypes(types ?? {}, suggestion);
     if (!correctedTypes || !patched('plan-with-asked-types')) throw error;
     enter('planning');
     return run(query, progress, enter, correctedTypes);

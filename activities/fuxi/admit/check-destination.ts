@@ -1,8 +1,7 @@
-import { hasCode } from '../../../services/base/errors.ts';
+import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
 import { isOssPath, parseObjectPath } from '../../../services/datasets/core/object-path.ts';
 import { type Job, publishedOutput, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { holdsInput } from '../../../services/fuxi/core/plan/holds-input.ts';
-import { PanguError } from '../../../services/pangu/contract.ts';
 import { refuse } from '../failures.ts';
 import { assertHoldsOnlyParts } from '../publish/publish-job.ts';
 import type { FuxiServices } from '../services.ts';
@@ -29,11 +28,6 @@ export async function assertDestinationIsFree({ pangu, ossFiles }: FuxiServices,
     throw refuse('OutputExists', `${directory} already has objects; remove them, or set "overwrite": true next to its filePattern`);
   }
   if (overwrite) return;
-  try {
-    await pangu.stat(directory);
-  } catch (error) {
-    if (error instanceof PanguError && error.code === 'ENOENT') return;
-    throw error;
-  }
+  if (!(await pangu.stat(directory).catch(ignoreCodes('ENOENT')))) return;
   throw refuse('OutputExists', `${directory} already exists; remove it, or set "overwrite": true next to its filePattern`);
 }

@@ -1,11 +1,12 @@
 /** Finds the files of a finished task: those that its attempts wrote, and those that it has taken from earlier runs (core/reuse/kept-outputs.ts). */
-import { hasCode } from '../../../services/base/errors.ts';
+
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { isOssPath } from '../../../services/datasets/core/object-path.ts';
 import { attemptPath, NO_WINNER, outputDirectory, outputSubdirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { KeptFiles } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
+import { entriesOf } from '../../../services/pangu/client.ts';
 import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
 import { refuse } from '../failures.ts';
 import { hashOf } from '../hash.ts';
@@ -73,12 +74,5 @@ export async function findKeptFiles(pangu: PanguClient, kept: KeptFiles, positio
 export const contentHashOf = (files: readonly { instance: number; version?: string | undefined }[]): string | undefined =>
   files.every(({ version }) => version !== undefined) ? hashOf(files.map(({ instance, version }) => [instance, version])) : undefined;
 
-async function listFiles(pangu: PanguClient, directory: string): Promise<FileStat[]> {
-  const files: FileStat[] = [];
-  try {
-    for await (const entry of pangu.readdir(directory)) if (entry.type === 'file') files.push(entry);
-  } catch (error) {
-    if (!hasCode(error, 'ENOENT', 'ENOTDIR')) throw error;
-  }
-  return files;
-}
+const listFiles = async (pangu: PanguClient, directory: string): Promise<FileStat[]> =>
+  (await entriesOf(pangu, directory)).filter(({ type }) => type === 'file');

@@ -1,7 +1,7 @@
 /** All files that a task reads from storage, with fingerprints that let a retry check whether the task's result is still valid. */
 
 import { createHash } from 'node:crypto';
-import { hasCode } from '../../../services/base/errors.ts';
+import { ignoreCodes } from '../../../services/base/errors.ts';
 import { programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { engineFingerprint } from '../../../services/fuxi/core/reuse/task-definition.ts';
@@ -81,13 +81,10 @@ export const isCopyTask = ({ program }: Task): boolean => 'operator' in program 
 
 /** Returns the metadata that identifies a version of a program file. A missing file is not an error here: the attempt that needs it reports it. */
 async function findProgramFile(pangu: PanguClient, path: string): Promise<FileIdentity> {
-  try {
-    const { id, version, size, modifiedAtMs } = await pangu.stat(path);
-    return { path, size, version: id, contentVersion: version, changedAtMs: modifiedAtMs };
-  } catch (error) {
-    if (hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG')) return { path, size: 0 };
-    throw error;
-  }
+  const file = await pangu.stat(path).catch(ignoreCodes('ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG'));
+  return file
+    ? { path, size: file.size, version: file.id, contentVersion: file.version, changedAtMs: file.modifiedAtMs }
+    : { path, size: 0 };
 }
 
 export const allFilesOf = ({ files, sideInputs, tables }: TaskInputs): PlannedFile[] =>

@@ -128,10 +128,5 @@ async function dropOutdated(
 }
 
 async function readDescription(pangu: PanguClient, directory: string): Promise<FinishedTasks | undefined> {
-  try {
-    return JSON.parse((await pangu.readFile(`${directory}/${DESCRIPTION}`)).toString());
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return undefined;
-    throw error;
-  }
+  return pangu.readFile(`${directory}/${DESCRIPTION}`).then((bytes) => JSON.parse(bytes.toString()), ignoreCodes('ENOENT'));
 }

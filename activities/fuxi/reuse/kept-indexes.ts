@@ -1,5 +1,5 @@
 /** Reads and writes the indexes of a job's kept outputs (core/reuse/kept-outputs.ts). */
-import { hasCode } from '../../../services/base/errors.ts';
+import { ignoreCodes, tryOr } from '../../../services/base/errors.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { type KeptIndex, type KeptScope, type KeptTask, keptDirectoryOf } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
@@ -23,12 +23,8 @@ export const readIndexes = (pangu: PanguClient, { indexes }: KeptScope): Promise
 
 /** An index that can't be read is empty, which only makes tasks run. */
 async function readIndex(pangu: PanguClient, path: string): Promise<KeptIndex> {
-  try {
-    return JSON.parse((await pangu.readFile(path)).toString());
-  } catch (error) {
-    if (error instanceof SyntaxError || hasCode(error, 'ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'EIO')) return {};
-    throw error;
-  }
+  const bytes = await pangu.readFile(path).catch(ignoreCodes('ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'EIO'));
+  return bytes ? tryOr(() => JSON.parse(bytes.toString()), {}) : {};
 }
 
 export const keptRunsOf = (indexes: readonly KeptIndex[], task: string): KeptTask[] =>

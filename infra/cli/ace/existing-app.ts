@@ -1,6 +1,7 @@
 /** Looks up web apps for the `feitian app` commands. An app is a Dayu service whose descriptor names a runtime, such as Node or Python. */
+
 import { APP_ROLE, RUNTIME_VARIABLE } from '../../../services/ace/contract.ts';
-import { hasCode } from '../../../services/base/errors.ts';
+import { ignoreCodes } from '../../../services/base/errors.ts';
 import type { Application } from '../../../services/dayu/contract.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
@@ -19,13 +20,8 @@ export function runtimeOf({ releases }: Application): string | undefined {
 
 /** Returns undefined if no service has this name. Throws for a service that `feitian app push` did not create. */
 export async function findApp(connection: ClusterConnection, app: string): Promise<Application | undefined> {
-  try {
-    const found = await dayuMasterOf(connection).application({ application: app });
-    if (runtimeOf(found) !== undefined) return found;
-  } catch (error) {
-    if (hasCode(error, 'UnknownApplication')) return undefined;
-    throw error;
-  }
+  const found = await dayuMasterOf(connection).application({ application: app }).catch(ignoreCodes('UnknownApplication'));
+  if (!found || runtimeOf(found) !== undefined) return found;
   throw new Error(`${app} is a service that was not made by \`feitian app push\`; see it with: feitian dayu status ${app}`);
 }
 

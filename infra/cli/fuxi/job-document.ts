@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { describeProblem } from '../../../services/base/problems.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
 import { sqlProblems } from '../../../services/fuxi/sql/check-job.ts';
 import { linkQueries } from '../../../services/fuxi/sql/link-queries.ts';
 import type { NameTables } from '../../../services/fuxi/sql-contract.ts';
@@ -13,7 +14,7 @@ import { UsageError } from '../../terminal/action.ts';
 import { readDocument } from '../shared/read-document.ts';
 import type { JsonObject } from './job-values.ts';
 import { packPrograms } from './local-programs.ts';
-import { isObject, type PackedPrograms } from './packing.ts';
+import type { PackedPrograms } from './packing.ts';
 
 export type DocumentTransform = (document: JsonObject) => JsonObject;
 

@@ -9,6 +9,7 @@
  *
  * All paths are relative to the project, or else to the document.
  */
+
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
@@ -19,6 +20,7 @@ import { hasCode } from '../../../services/base/errors.ts';
 import { newId } from '../../../services/base/ids.ts';
 import { type Archive, makeArchive } from '../../../services/dayu/package/make-archive.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
+import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
 import type { ProjectFile } from '../../../services/fuxi/project-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { UsageError } from '../../terminal/action.ts';
@@ -28,7 +30,6 @@ import {
   type Context,
   inlineFilesOf,
   isLocal,
-  isObject,
   type JobDocument,
   type JsonObject,
   type PackedPrograms,

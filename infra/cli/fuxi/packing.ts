@@ -1,5 +1,7 @@
 /** What the steps of packing a job's programs share (local-programs.ts). */
+
 import type { Archive } from '../../../services/dayu/package/make-archive.ts';
+import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
 import type { Project } from './project/find-project.ts';
 import type { PackedProject } from './project/pack-project.ts';
 
@@ -44,8 +46,6 @@ export interface PackOptions {
 }
 
 export type JsonObject = Record<string, unknown>;
-export const isObject = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null && !Array.isArray(value);
-
 export type JobDocument = JsonObject & { tasks: JsonObject };
 
 export interface Context {

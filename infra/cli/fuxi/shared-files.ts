@@ -1,12 +1,14 @@
 /** Packs the files that the tasks without a `package` share: the document's project, or else the files that they name. */
+
 import { relative, resolve } from 'node:path';
 import { makeArchive } from '../../../services/dayu/package/make-archive.ts';
 import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
+import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { findLibraries } from './library-files.ts';
 import { statFile } from './matching-files.ts';
 import { findNamedFiles, type ProgramTexts } from './named-files.ts';
-import { addArchive, addNotes, type Context, inlineFilesOf, isLocal, isObject, type JobDocument, type JsonObject } from './packing.ts';
+import { addArchive, addNotes, type Context, inlineFilesOf, isLocal, type JobDocument, type JsonObject } from './packing.ts';
 import { chooseProjectFiles, sentPrivateWarning } from './project/choose-files.ts';
 import { adviceForMissing, assertInside, type Project } from './project/find-project.ts';
 import { packProject } from './project/pack-project.ts';

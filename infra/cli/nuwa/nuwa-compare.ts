@@ -2,8 +2,9 @@
  * Checks whether the servers of a running Nuwa group have the same tree. Each server is asked for its own state (`stale` reads), directory by
  * directory. A difference may only mean that one server lags behind, so it is checked again a few times before it is reported.
  */
+
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode } from '../../../services/base/errors.ts';
+import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
 import type { NuwaNode } from '../../../services/nuwa/contract.ts';
 import type { NuwaServerClient } from '../../connect/nuwa-group.ts';
 
@@ -68,12 +69,7 @@ async function listingOf(server: NuwaServerClient, path: string): Promise<Map<st
 }
 
 async function readNode(server: NuwaServerClient, path: string): Promise<NodeState> {
-  try {
-    return (await server.get({ path, stale: true }, { timeoutMs: CALL_MS_MAX })).node;
-  } catch (error) {
-    if (!hasCode(error, 'NoNode')) throw error;
-    return undefined;
-  }
+  return (await server.get({ path, stale: true }, { timeoutMs: CALL_MS_MAX }).catch(ignoreCodes('NoNode')))?.node;
 }
 
 /** Samples each path on all servers repeatedly, until the servers agree on it. @returns the samples of each path, in order */

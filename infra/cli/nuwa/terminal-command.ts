@@ -3,8 +3,10 @@
  * Ctrl-Z. Such a command stays in its caller's session and process group, along with the shell, so it cannot be killed as a group. Instead, its
  * processes are found by a marker variable in their environment or, on systems without /proc, through their parents.
  */
+
 import { execFile, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
+import { succeedsSync } from '../../../services/base/errors.ts';
 import { newId } from '../../../services/base/ids.ts';
 
 /** Shell functions that list the command's processes. `$0` is the marker variable, and `$1` the command's pid if it still runs. */
@@ -17,12 +19,7 @@ const KILL = 'for round in 1 2 3; do kill -s KILL $(all); done';
 
 /** Whether this process has a controlling terminal, even if its stdin and stdout are redirected. */
 export function hasTerminal(): boolean {
-  try {
-    closeSync(openSync('/dev/tty', 'r'));
-    return true;
-  } catch {
-    return false;
-  }
+  return succeedsSync(() => closeSync(openSync('/dev/tty', 'r')));
 }
 
 export class TerminalCommand {

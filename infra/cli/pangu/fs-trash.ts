@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import type { Command } from 'commander';
 import { hasCode } from '../../../services/base/errors.ts';
+import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { patternBelow } from '../../../services/pangu/core/glob-pattern.ts';
 import { formatPath, parsePath } from '../../../services/pangu/core/path.ts';
@@ -105,10 +106,10 @@ function trashTable(found: readonly TrashEntry[]): string {
 
 async function list(pangu: PanguClient, user: string | undefined): Promise<TrashEntry[]> {
   const found: TrashEntry[] = [];
-  for await (const userDirectory of subdirectories(pangu, `/${TRASH_NAME}`)) {
+  for (const userDirectory of await subdirectories(pangu, `/${TRASH_NAME}`)) {
     const name = posix.basename(userDirectory);
     if (user !== undefined && name !== trashUser(user)) continue;
-    for await (const path of subdirectories(pangu, userDirectory)) {
+    for (const path of await subdirectories(pangu, userDirectory)) {
       const times = bucketTimes(posix.basename(path));
       if (!times) continue;
       const { files, logicalBytes } = await pangu.usage(path);
@@ -119,14 +120,8 @@ async function list(pangu: PanguClient, user: string | undefined): Promise<Trash
   return found;
 }
 
-/** Yields the subdirectories. Yields nothing if the directory does not exist or has been replaced by a file. */
-async function* subdirectories(pangu: PanguClient, directory: string): AsyncGenerator<string> {
-  try {
-    for await (const { path, type } of pangu.readdir(directory)) if (type === 'directory') yield path;
-  } catch (error) {
-    if (!hasCode(error, 'ENOENT', 'ENOTDIR')) throw error;
-  }
-}
+const subdirectories = async (pangu: PanguClient, directory: string): Promise<string[]> =>
+  (await entriesOf(pangu, directory)).filter(({ type }) => type === 'directory').map(({ path }) => path);
 
 /** Whether the path is a `<user>/<time>` directory of the trash, as `trash ls` prints it. */
 function isTrashTimeDirectory(path: string): boolean {

@@ -1,10 +1,12 @@
 /** Reads a pipeline's file: its workflow, its `config`, and the programs of its steps. */
+
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { messageOf } from '../../../services/base/errors.ts';
 import { describeProblem } from '../../../services/base/problems.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
+import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
 import { teamDirectory } from '../../../services/zhongkui/owners-contract.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
@@ -13,7 +15,7 @@ import { UsageError } from '../../terminal/action.ts';
 import type { JsonObject } from '../fuxi/job-values.ts';
 import { packPrograms, withCluster } from '../fuxi/local-programs.ts';
 import { statFile } from '../fuxi/matching-files.ts';
-import { isObject, type PackedPrograms } from '../fuxi/packing.ts';
+import type { PackedPrograms } from '../fuxi/packing.ts';
 import { findProject } from '../fuxi/project/find-project.ts';
 import type { JobSource } from '../fuxi/send-job.ts';
 

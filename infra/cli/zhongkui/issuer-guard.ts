@@ -79,8 +79,6 @@ export async function invalidatedIdentities(
 const becauseOf = ({ of, reason }: { of: string; reason: string }): string =>
   reason.startsWith(REPLACED) ? `${of} was ${reason}` : `${of} was revoked (${reason})`;
 
-export { REPLACED };
-
 export async function trustedKeys(keys: KeyDirectory): Promise<readonly TrustedKey[]> {
   return await readTrustFile(keys.trustFile).then(
     (trust) => trust.keys,

@@ -23,6 +23,7 @@ import {
   writeKeyFile,
 } from '../../../services/zhongkui/client.ts';
 import type { Capability } from '../../../services/zhongkui/contract.ts';
+import { REPLACED } from '../../../services/zhongkui/core/revocation.ts';
 import { ADMIN } from '../../../services/zhongkui/key-directory.ts';
 import { readHost } from '../../directory/host-file.ts';
 import { readCapability } from '../../roles/read-capability.ts';
@@ -37,7 +38,7 @@ import { durationOption } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
 import { discoveryWarning } from './discovery-warning.ts';
 import { grantAccessKey } from './grant-access-key.ts';
-import { issuerRevocationWarning, REPLACED, trustedKeys } from './issuer-guard.ts';
+import { issuerRevocationWarning, trustedKeys } from './issuer-guard.ts';
 import { registerAdmin } from './key-admin.ts';
 import { registerExport } from './key-export.ts';
 import { assertHostsSurvive, assertIssuerOverlap, prepareKeys, rotateAuthority } from './key-hosts.ts';

@@ -1,3 +1,4 @@
+import { succeeds } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';
 import { type HostStatus, PROBE_MS } from '../../../services/hosts/status-contract.ts';
 import { isRoleName } from '../../roles/all.ts';
@@ -23,10 +24,7 @@ export function createLocalProcesses(supervisor: Supervisor, dir: string, log: L
   const hangs = async ({ state, run, spec: { ready } }: SupervisedProcess): Promise<boolean> => {
     if (state !== 'ready' || !run) return false;
     if (ready === 'message') return await isSilent(sockets, run.pid, probeMs);
-    return await ready(AbortSignal.timeout(probeMs)).then(
-      () => false,
-      () => true,
-    );
+    return !(await succeeds(ready(AbortSignal.timeout(probeMs))));
   };
 
   const list = (): Promise<HostStatus['processes']> =>

@@ -10,8 +10,8 @@ import { JOBS_DIRECTORY, jobDirectory, SENT_PROGRAMS_DIRECTORY } from '../../../
 import { KEPT_DIRECTORY, OLD_FAILED_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { WATCHED_DIRECTORY } from '../../../services/fuxi/trigger-contract.ts';
 import { LIBRARIES_DIRECTORY } from '../../../services/libraries/contract.ts';
+import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
-import { entriesOf } from './old-entries.ts';
 
 const POLL_MS = 15_000;
 /** Number of runs per query to Temporal. */

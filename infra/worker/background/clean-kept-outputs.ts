@@ -12,8 +12,9 @@ import {
   KEPT_DIRECTORY,
   OLD_FAILED_DIRECTORY,
 } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { entriesOf } from '../../../services/pangu/client.ts';
 import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
-import { entriesOf, oldEntries } from './old-entries.ts';
+import { oldEntries } from './old-entries.ts';
 
 const POLL_MS = 600_000;
 /** Kept outputs may take this share of the space that would be free without them, so they shrink as the disks fill. */

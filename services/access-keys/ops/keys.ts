@@ -1,7 +1,7 @@
 import { timingSafeEqual } from 'node:crypto';
 import { desc, eq, sql } from 'drizzle-orm';
 import { inTransaction, type Queryable } from '../../base/database.ts';
-import { hasCode } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import { formatCapability, isNarrower } from '../../zhongkui/client.ts';
 import { checkRights } from '../check-rights.ts';
 import { type AccessKey, AccessKeyError, type KeyOwner, type KeyPair } from '../contract.ts';
@@ -90,11 +90,5 @@ export async function checkKey(
   const given = Buffer.from(secretAccessKey);
   const expected = Buffer.from(secretOf(accessKeyId, clusterKey));
   if (given.length !== expected.length || !timingSafeEqual(given, expected)) return { works: false };
-  try {
-    await lockKey(db, accessKeyId);
-    return { works: true };
-  } catch (error) {
-    if (hasCode(error, 'UnknownAccessKey')) return { works: false };
-    throw error;
-  }
+  return { works: (await lockKey(db, accessKeyId).then(() => true, ignoreCodes('UnknownAccessKey'))) ?? false };
 }

@@ -1,3 +1,4 @@
+import { tryOr } from '../../base/errors.ts';
 /**
  * Extracts the start command from a Dockerfile's last ENTRYPOINT and CMD, each in exec form (a JSON list) or shell form. All other instructions
  * concern images, which apps don't have.
@@ -25,12 +26,8 @@ export function startInDockerfile(text: string): string | undefined {
 }
 
 function listOf(text: string): string[] | undefined {
-  try {
-    const list: unknown = JSON.parse(text);
-    return Array.isArray(list) && list.every((each) => typeof each === 'string') ? list : undefined;
-  } catch {
-    return undefined;
-  }
+  const list: unknown = tryOr(() => JSON.parse(text), undefined);
+  return Array.isArray(list) && list.every((each) => typeof each === 'string') ? list : undefined;
 }
 
 /** Quotes arguments so that a shell reads them back exactly. */

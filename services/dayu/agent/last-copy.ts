@@ -1,5 +1,6 @@
 import { basename } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
+import { entriesOf } from '../../pangu/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { type Manifest, manifestSchema } from '../core/volume-copy.ts';
 
@@ -41,12 +42,5 @@ export async function removeOldCopies(pangu: PanguClient, from: string, last: La
   for (const name of old) await pangu.rm(`${from}/${name}`, { force: true, skipTrash: true });
 }
 
-async function namesIn(pangu: PanguClient, directory: string): Promise<string[]> {
-  const names: string[] = [];
-  try {
-    for await (const { path } of pangu.readdir(directory)) names.push(basename(path));
-  } catch (error) {
-    if (!hasCode(error, 'ENOENT')) throw error;
-  }
-  return names.sort();
-}
+const namesIn = async (pangu: PanguClient, directory: string): Promise<string[]> =>
+  (await entriesOf(pangu, directory)).map(({ path }) => basename(path)).sort();

@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { REQUESTS_PATH, requestsPrefixOf } from '../requests-contract.ts';
@@ -15,11 +15,6 @@ export async function untilRequestsDrained(
 }
 
 async function hasRequests(nuwa: Pick<NuwaClient, 'list'>, prefix: string): Promise<boolean> {
-  try {
-    const { children } = await nuwa.list(REQUESTS_PATH);
-    return children.some(({ path }) => path.startsWith(`${REQUESTS_PATH}/${prefix}`));
-  } catch (error) {
-    if (hasCode(error, 'NoNode')) return false;
-    throw error;
-  }
+  const listed = await nuwa.list(REQUESTS_PATH).catch(ignoreCodes('NoNode'));
+  return listed?.children.some(({ path }) => path.startsWith(`${REQUESTS_PATH}/${prefix}`)) ?? false;
 }

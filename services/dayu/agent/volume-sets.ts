@@ -3,8 +3,9 @@
  * by compare-and-set, so two instances never hold the same set. A set's generation increases whenever the set starts on another disk. A node counts
  * as up while its Tubo is registered, which is also how Dayu's master decides to replace lost instances.
  */
+
 import { setTimeout as delay } from 'node:timers/promises';
-import { hasCode, messageOf } from '../../base/errors.ts';
+import { hasCode, ignoreCodes, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
@@ -177,21 +178,11 @@ export class HeldVolumeSet {
 }
 
 export async function readVolumeSet(nuwa: NuwaClient, path: string): Promise<VolumeSet | undefined> {
-  try {
-    return parseVolumeSet((await nuwa.get(path)).value);
-  } catch (error) {
-    if (hasCode(error, 'NoNode')) return undefined;
-    throw error;
-  }
+  return nuwa.get(path).then(({ value }) => parseVolumeSet(value), ignoreCodes('NoNode'));
 }
 
 export async function childrenOf(nuwa: Pick<NuwaClient, 'list'>, path: string): Promise<NuwaNode[]> {
-  try {
-    return (await nuwa.list(path)).children;
-  } catch (error) {
-    if (hasCode(error, 'NoNode')) return [];
-    throw error;
-  }
+  return (await nuwa.list(path).catch(ignoreCodes('NoNode')))?.children ?? [];
 }
 
 const encode = (set: VolumeSet): Buffer => Buffer.from(JSON.stringify(set));

@@ -1,4 +1,4 @@
-import { hasCode, ignoreCodes } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { CLOSED_PORTS_PATH, type ClosedPort, closedPortSchema, ROUTES_PATH, type RouterPorts, type Shares } from '../contract.ts';
 
@@ -49,13 +49,8 @@ export class Routes {
   }
 
   async #read<T>(application: string, what: string): Promise<T | undefined> {
-    try {
-      const { value } = await this.#nuwa.get(`${ROUTES_PATH}/${application}/${what}`);
-      return JSON.parse(Buffer.from(value).toString()) as T;
-    } catch (error) {
-      if (hasCode(error, 'NoNode')) return undefined;
-      throw error;
-    }
+    const node = await this.#nuwa.get(`${ROUTES_PATH}/${application}/${what}`).catch(ignoreCodes('NoNode'));
+    return node && (JSON.parse(Buffer.from(node.value).toString()) as T);
   }
 
   async #write(application: string, what: string, data: object | undefined): Promise<void> {

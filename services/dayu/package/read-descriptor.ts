@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeText } from '../../base/decode-text.ts';
-import { messageOf } from '../../base/errors.ts';
+import { messageOf, succeedsSync } from '../../base/errors.ts';
 import { parseDocument } from '../../base/parse-document.ts';
 import { assertUniqueKeys } from '../../base/unique-keys.ts';
 import { DESCRIPTOR_FILE, type Descriptor } from '../contract.ts';
@@ -45,10 +45,5 @@ async function otherName(directory: string): Promise<string | undefined> {
 }
 
 function isJson(bytes: Buffer): boolean {
-  try {
-    JSON.parse(bytes.toString('utf8'));
-    return true;
-  } catch {
-    return false;
-  }
+  return succeedsSync(() => JSON.parse(bytes.toString('utf8')));
 }

@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { packagePath } from '../contract.ts';
 import type { Packed } from './pack.ts';
@@ -15,10 +15,5 @@ export async function uploadPackage(
 }
 
 async function sizeOf(pangu: PanguClient, path: string): Promise<number | undefined> {
-  try {
-    return (await pangu.stat(path)).size;
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return undefined;
-    throw error;
-  }
+  return (await pangu.stat(path).catch(ignoreCodes('ENOENT')))?.size;
 }

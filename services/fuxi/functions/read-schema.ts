@@ -1,8 +1,9 @@
 /** Reads the columns of a task's table from the footers of all its files. Files with equal columns are summarised together, which bounds memory. */
+
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { inParallel } from '../../base/in-parallel.ts';
+import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import type { TableColumn, TableReading } from '../../datasets/contract.ts';
 import { columnStatistics } from '../../datasets/core/column-statistics.ts';
@@ -93,19 +94,13 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
       column.magnitude = Math.max(column.magnitude, magnitude);
     }
   };
-  let hasFailed = false;
   // An instance without input leaves an empty file.
   const written = files.filter(({ size }) => size > 0);
-  await inParallel(
-    written.entries(),
-    FILES_AT_ONCE,
-    (entry) =>
-      addFile(entry).catch((error) => {
-        hasFailed = true;
-        if (!(error instanceof RangeError || error instanceof SyntaxError)) throw error;
-        throw new FuxiError('InputCorrupt', `${entry[1].path} can't be read: ${error.message}`, { cause: error });
-      }),
-    () => !hasFailed,
+  await inParallelUntilFailure(written.entries(), FILES_AT_ONCE, (entry) =>
+    addFile(entry).catch((error) => {
+      if (!(error instanceof RangeError || error instanceof SyntaxError)) throw error;
+      throw new FuxiError('InputCorrupt', `${entry[1].path} can't be read: ${error.message}`, { cause: error });
+    }),
   );
   const ordered = [...groups.values()].sort((a, b) => a.firstIndex - b.firstIndex);
   return {

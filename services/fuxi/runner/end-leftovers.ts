@@ -38,11 +38,7 @@ function pids(): number[] {
 }
 
 function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return ''; // The process has ended, or the system has no /proc.
-  }
+  return tryOr(() => readFileSync(path, 'utf8'), ''); // empty if the process has ended, or the system has no /proc
 }
 
 /** A candidate pid may be a thread of this runner: /proc has unlisted directories for threads too. */

@@ -33,18 +33,12 @@ export async function openAttemptFile(
   const path = attemptPath(directory, instance, attempt);
   // For shuffle data, one local replica without sync is enough, because lost output is produced again.
   const options: WriteOptions = kind === 'shuffle' ? { replicas: 1, sync: false } : {};
-  try {
-    return await pangu.open(path, 'w', { ...options, preferNode, parents: false });
-  } catch (error) {
-    throw storageFailure(error, `create ${path}`);
-  }
+  return await pangu
+    .open(path, 'w', { ...options, preferNode, parents: false })
+    .catch((error) => Promise.reject(storageFailure(error, `create ${path}`)));
 }
 
 /** Runs one write step, and adds the file's name to its error. */
 export async function withWriteErrors<T>(file: PanguFile, step: () => Promise<T>): Promise<T> {
-  try {
-    return await step();
-  } catch (error) {
-    throw storageFailure(error, `write ${file.path}`);
-  }
+  return await step().catch((error) => Promise.reject(storageFailure(error, `write ${file.path}`)));
 }

@@ -1,6 +1,7 @@
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
+import { tryOr } from '../../base/errors.ts';
 
 /** Matches `import.meta`, `require`, or an import of a module other than Node's own, in esbuild's output. A false match only costs speed. */
 const NEEDS_LOADER = /\bimport\s*[.(]|\b(?:import|from)\s*["'](?!node:)|\brequire\b/;
@@ -17,12 +18,8 @@ interface Compiler {
 export async function withoutTypes(file: string, directory: string): Promise<string | undefined> {
   const source = await readFile(file, 'utf8');
   const loader = file.endsWith('x') ? 'tsx' : 'ts';
-  let code: string;
-  try {
-    code = toJavaScript(source, file, loader);
-  } catch {
-    return undefined;
-  }
+  const code = tryOr(() => toJavaScript(source, file, loader), undefined);
+  if (code === undefined) return undefined;
   if (NEEDS_LOADER.test(code.slice(0, code.lastIndexOf('//# sourceMappingURL=')))) return undefined;
   const plain = join(directory, `${basename(file)}.mjs`);
   await mkdir(directory, { recursive: true });

@@ -94,10 +94,8 @@ async function publishRows(
   return output.close();
 }
 
-async function readPlan(pangu: PanguClient, path: string): Promise<QueryPlan> {
-  try {
-    return JSON.parse(String(await pangu.readFile(path)));
-  } catch (error) {
-    throw storageFailure(error, `read the plan of the query, ${path}`);
-  }
-}
+const readPlan = (pangu: PanguClient, path: string): Promise<QueryPlan> =>
+  pangu
+    .readFile(path)
+    .then((bytes) => JSON.parse(String(bytes)))
+    .catch((error) => Promise.reject(storageFailure(error, `read the plan of the query, ${path}`)));

@@ -1,4 +1,4 @@
-import { hasCode, ignoreCodes } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { NODES_PATH } from '../contract.ts';
 
@@ -12,10 +12,6 @@ export async function recordLeaving(nuwa: NuwaClient, { id, rack }: { id: string
 export async function recordMembership(nuwa: NuwaClient, { id, rack }: { id: string; rack: string }): Promise<void> {
   const path = `${NODES_PATH}/${id}`;
   const value = Buffer.from(JSON.stringify({ rack }));
-  try {
-    await nuwa.create(path, value, { parents: true });
-  } catch (error) {
-    if (!hasCode(error, 'NodeExists')) throw error;
-    await nuwa.set(path, value);
-  }
+  const isNew = await nuwa.create(path, value, { parents: true }).then(() => true, ignoreCodes('NodeExists'));
+  if (!isNew) await nuwa.set(path, value);
 }

@@ -2,12 +2,15 @@
  * Tubo's handle on a runner: the process that runs a container's attempts, one at a time. It leads a process group, which is killed as a whole. Its
  * stdout and stderr go to a pipe (`PrintedPipe`) that the runner drains into the attempt's log; Tubo does so if the runner is blocked or dead.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { processStartTime, sendSignal } from '../../base/process.ts';
+import { within } from '../../base/within.ts';
 import { createMask } from '../../secrets/client.ts';
 import { type AttemptResult, FuxiError } from '../contract.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
@@ -113,26 +116,17 @@ export class RunnerProcess {
       detached: true,
       serialization: 'json',
     });
-    await new Promise<void>((resolve, reject) => {
-      child.once('spawn', resolve);
-      child.once('error', (error) =>
-        reject(new FuxiError('NodeLost', `a container's process could not be started: ${error.message}`, { cause: error })),
-      );
-    }).catch(async (error) => {
+    await once(child, 'spawn').catch(async (cause) => {
       await printed.close();
-      throw error;
+      throw new FuxiError('NodeLost', `a container's process could not be started: ${cause.message}`, { cause });
     });
     const ready = new Promise<void>((resolve) => child.once('message', () => resolve()));
     const runner = new RunnerProcess(child, printed);
     child.stdio[4]?.on('error', () => {}); // the pipe to the guard; ignore errors, because no data is sent
     const startTime = await processStartTime(runner.pid);
     if (startTime !== undefined) await writeFile(join(directory, 'pid'), JSON.stringify({ pid: runner.pid, startTime }));
-    let timer: NodeJS.Timeout | undefined;
-    const startTimeout = new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, START_TIMEOUT_MS);
-    });
-    const outcome = await Promise.race([ready.then(() => 'ready'), runner.exited.then(() => 'ended'), startTimeout.then(() => 'late')]);
-    clearTimeout(timer);
+    const starting = Promise.race([ready.then(() => 'ready'), runner.exited.then(() => 'ended')]);
+    const outcome = await within(START_TIMEOUT_MS, starting).catch(() => 'late');
     if (outcome === 'ready') return runner;
     await runner.kill();
     const summary =

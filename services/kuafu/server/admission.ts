@@ -99,7 +99,12 @@ export class Admission {
     const { code, operation, resource, reason, retryAfterMs } = refusal;
     this.guard.refused(caller, called.what, operation, resource, reason);
     return new KuafuError(code, `${called.what}: ${reason}`, {
-      details: code === 'Unauthenticated' ? { ...details } : code === 'Overloaded' ? { retryAfterMs } : { operation, resource },
+      details:
+        code === 'Unauthenticated'
+          ? (details ?? { isAnonymous: caller === NOBODY })
+          : code === 'Overloaded'
+            ? { retryAfterMs }
+            : { operation, resource },
     });
   }
 }

@@ -1,17 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import type { NuwaClient } from '../contract.ts';
 
 const KEY_BYTES = 32;
 
 /** Reads a secret key that processes share through the node at `path`, as base64url; undefined if there is none. */
 export async function readSharedKey(nuwa: Pick<NuwaClient, 'get'>, path: string): Promise<string | undefined> {
-  try {
-    return Buffer.from((await nuwa.get(path)).value).toString('utf8');
-  } catch (error) {
-    if (hasCode(error, 'NoNode')) return undefined;
-    throw error;
-  }
+  return nuwa.get(path).then(({ value }) => Buffer.from(value).toString('utf8'), ignoreCodes('NoNode'));
 }
 
 /** Returns the shared key at `path`, generating it on first use. */

@@ -1,5 +1,6 @@
 import { ignoreCodes } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
+import { within } from '../../base/within.ts';
 import { type HeldLock, type LockOptions, NuwaError, type NuwaNode, type NuwaSession } from '../contract.ts';
 import { childPath } from '../core/tree/path.ts';
 import {
@@ -171,12 +172,7 @@ export class GrantedLock implements HeldLock {
     const removed = removeInSession(this.context, this.path).catch((error: unknown) =>
       this.context.log.warn({ err: error, path: this.path }, 'nuwa.lock.release-failed'),
     );
-    let timer: NodeJS.Timeout | undefined;
-    const inTime = new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, this.context.session.ttlMs);
-    });
-    await Promise.race([removed, inTime]);
-    clearTimeout(timer);
+    await within(this.context.session.ttlMs, removed).catch(() => {});
   }
 
   async #watchNode(): Promise<void> {

@@ -4,6 +4,7 @@ import { createRequire } from 'node:module';
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { tryOr } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import type { SnapshotMetadata } from '../core/raft/types.ts';
 import type { SnapshotName } from '../log/files.ts';
@@ -70,11 +71,8 @@ export async function runSnapshotter({
 
 /** Call this right after the process has started, because only the threads that it creates later inherit the priority. */
 function lowerPriority({ pid }: ChildProcess): void {
-  try {
-    if (pid !== undefined) setPriority(pid, PRIORITY);
-  } catch {
-    // It has already ended, or the system does not allow this. The snapshot is made anyway.
-  }
+  // It may have ended already, or the system may not allow this. The snapshot is made anyway.
+  if (pid !== undefined) tryOr(() => setPriority(pid, PRIORITY), undefined);
 }
 
 function captureAnswer(child: ChildProcess): () => SnapshotterMessage | undefined {

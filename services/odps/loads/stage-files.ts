@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { newId } from '../../base/ids.ts';
-import { inParallel } from '../../base/in-parallel.ts';
+import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { duckDbMessage, withoutSql } from '../../datasets/client.ts';
 import { DatasetError } from '../../datasets/contract.ts';
 import type { TableRows } from '../../fuxi/tables-contract.ts';
@@ -86,14 +86,5 @@ function batchesOf(files: Files): Files[] {
   return batches;
 }
 
-/** Throws the first error only when all copies have ended, so that the caller can remove their files. */
-async function copyAll<File>(files: readonly File[], copy: (file: File, index: number) => Promise<void>): Promise<void> {
-  const errors: unknown[] = [];
-  await inParallel(
-    files.entries(),
-    COPIES_AT_ONCE,
-    ([i, file]) => copy(file, i).catch((error) => void errors.push(error)),
-    () => errors.length === 0,
-  );
-  if (errors.length > 0) throw errors[0];
-}
+const copyAll = <File>(files: readonly File[], copy: (file: File, index: number) => Promise<void>): Promise<void> =>
+  inParallelUntilFailure(files.entries(), COPIES_AT_ONCE, ([i, file]) => copy(file, i));

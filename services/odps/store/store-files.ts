@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import { newId } from '../../base/ids.ts';
-import { inParallel } from '../../base/in-parallel.ts';
+import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { PendingFiles } from './pending-files.ts';
 import type { TableFile } from './stored-table.ts';
@@ -26,18 +26,14 @@ export async function storeFiles(
   const stored = withTablePaths(tableId, files);
   const paths = stored.map(({ path }) => path);
   await pending.add(paths);
-  const errors: unknown[] = [];
-  // Errors are collected, so that all uploads have ended before any file is deleted.
-  await inParallel(
-    files.entries(),
-    FILES_AT_ONCE,
-    async ([i, { path }]) => {
-      const upload = pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' });
-      await pipeline(createReadStream(path), upload, { signal }).catch((error) => errors.push(error));
-    },
-    () => !signal.aborted && errors.length === 0,
-  );
-  if (!signal.aborted && errors.length === 0) return stored;
-  await pending.discard(paths);
-  throw errors[0] ?? signal.reason;
+  try {
+    await inParallelUntilFailure(files.entries(), FILES_AT_ONCE, ([i, { path }]) =>
+      pipeline(createReadStream(path), pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' }), { signal }),
+    );
+    signal.throwIfAborted();
+    return stored;
+  } catch (error) {
+    await pending.discard(paths);
+    throw error;
+  }
 }

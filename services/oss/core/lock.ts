@@ -2,8 +2,9 @@
  * S3 Object Lock protects versions from deletion. A retention ends at a date. In mode GOVERNANCE, callers with a special right may end it earlier; in
  * mode COMPLIANCE, nobody may. A legal hold lasts until it is removed.
  */
+
 import type { ObjectDetails, Retention } from '../store-contract.ts';
-import { S3Error } from './s3-error.ts';
+import { invalidArgument, S3Error } from './s3-error.ts';
 import { childOf, textOf, type XmlElement, xmlGroup, xmlText } from './xml.ts';
 
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
@@ -17,9 +18,6 @@ export interface LockSettings {
 const DAY_MS = 86_400_000;
 const DAYS_MAX = 36_500;
 const YEARS_MAX = 100;
-
-const invalidArgument = (message: string, name: string, value: string): S3Error =>
-  new S3Error('InvalidArgument', message, { ArgumentName: name, ArgumentValue: value });
 
 const isMode = (text: string | undefined): text is Retention['mode'] => text === 'GOVERNANCE' || text === 'COMPLIANCE';
 

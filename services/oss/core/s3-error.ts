@@ -18,3 +18,6 @@ export class S3Error extends Error {
     return STATUS_OF_CODE[this.code].status;
   }
 }
+
+export const invalidArgument = (message: string, name: string, value: string): S3Error =>
+  new S3Error('InvalidArgument', message, { ArgumentName: name, ArgumentValue: value });

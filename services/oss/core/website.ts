@@ -1,4 +1,4 @@
-import { S3Error } from './s3-error.ts';
+import { invalidArgument, S3Error } from './s3-error.ts';
 import { childOf, childrenOf, textOf, type XmlElement, xmlGroup, xmlText } from './xml.ts';
 
 /** A bucket's static website configuration, stored as its setting `website`. */
@@ -37,9 +37,9 @@ export function parseWebsite(configuration: XmlElement): Website {
   }
   if (!index) throw new S3Error('MalformedXML');
   const suffix = textOf(index, 'Suffix') ?? '';
-  if (suffix === '' || suffix.includes('/')) throw invalid('The IndexDocument Suffix is not well formed', 'IndexDocument', suffix);
+  if (suffix === '' || suffix.includes('/')) throw invalidArgument('The IndexDocument Suffix is not well formed', 'IndexDocument', suffix);
   const errorKey = textOf(error, 'Key');
-  if (error && !errorKey) throw invalid('The ErrorDocument Key is not well formed', 'ErrorDocument', '');
+  if (error && !errorKey) throw invalidArgument('The ErrorDocument Key is not well formed', 'ErrorDocument', '');
   if (rules.length > RULES_MAX) {
     throw refused(
       `${rules.length} routing rules provided, the number of routing rules in a website configuration is limited to ${RULES_MAX}.`,
@@ -81,9 +81,6 @@ function statusOf(element: XmlElement | undefined, name: string): number | undef
 }
 
 const refused = (message: string): S3Error => new S3Error('InvalidRequest', message);
-
-const invalid = (message: string, name: string, value: string): S3Error =>
-  new S3Error('InvalidArgument', message, { ArgumentName: name, ArgumentValue: value });
 
 /** Drops undefined fields, which JSON cannot represent. */
 function omitUndefined<T extends object>(fields: T): { [K in keyof T]: Exclude<T[K], undefined> } {

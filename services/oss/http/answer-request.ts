@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { FindKey } from '../../access-keys/client.ts';
+import { succeedsSync } from '../../base/errors.ts';
 import { checkAnonymousCall } from '../core/anonymous-calls.ts';
 import type { Website } from '../core/website.ts';
 import { S3Error } from '../error.ts';
@@ -81,12 +82,7 @@ function callContextOf({ store, region, cluster, findKey }: RequestContext, requ
     region,
     allow,
     isPublic: (bucket, key) => {
-      try {
-        authorize({ ...request, caller: undefined }, cluster, 's3:GetObject', bucket, key);
-        return true;
-      } catch {
-        return false;
-      }
+      return succeedsSync(() => authorize({ ...request, caller: undefined }, cluster, 's3:GetObject', bucket, key));
     },
     hasKey: async (accessKeyId) => (await findKey(accessKeyId)) !== undefined,
   };

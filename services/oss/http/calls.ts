@@ -1,3 +1,4 @@
+import { invalidArgument } from '../core/s3-error.ts';
 import { S3Error } from '../error.ts';
 import { abortUpload } from '../ops/abort-upload.ts';
 import { createBucket, deleteBucket, getBucketLocation, headBucket } from '../ops/bucket.ts';
@@ -163,7 +164,7 @@ export function findCall(incoming: Incoming): Call {
   if (source !== undefined) {
     if (call?.run === putObject) return COPY_OBJECT;
     if (call?.run === putPart) return COPY_PART;
-    throw argumentError('You can only specify a copy source header for copy requests.', 'x-amz-copy-source', String(source));
+    throw invalidArgument('You can only specify a copy source header for copy requests.', 'x-amz-copy-source', String(source));
   }
   if (key !== undefined && query.size > 0) checkQuery(incoming);
   if (call) return call;
@@ -190,10 +191,7 @@ function checkQuery({ method, query }: Incoming): void {
   }
   if (method !== 'PUT' || query.has('partNumber') === query.has('uploadId')) return;
   if (query.has('partNumber')) {
-    throw argumentError('This operation does not accept partNumber without uploadId', 'partNumber', 'partNumber');
+    throw invalidArgument('This operation does not accept partNumber without uploadId', 'partNumber', 'partNumber');
   }
   throw new S3Error('MethodNotAllowed', undefined, { Method: method, ResourceType: 'UPLOAD' }, { allow: 'DELETE, POST, GET' });
 }
-
-const argumentError = (message: string, name: string, value: string): S3Error =>
-  new S3Error('InvalidArgument', message, { ArgumentName: name, ArgumentValue: value });

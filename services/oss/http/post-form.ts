@@ -9,7 +9,7 @@ import {
 } from '../../access-keys/client.ts';
 import { parseChecksumHeaders } from '../core/checksum-headers.ts';
 import { checkForm, parseFormPolicy, policyExpired, type SizeRange } from '../core/form-policy.ts';
-import { S3Error } from '../core/s3-error.ts';
+import { invalidArgument, S3Error } from '../core/s3-error.ts';
 import { parseObjectTags } from '../core/tags.ts';
 import type { AuthenticateOptions } from './authenticate.ts';
 import { createBody } from './body.ts';
@@ -97,9 +97,6 @@ async function* inRange(file: AsyncIterable<Buffer>, { min, max }: SizeRange): A
   }
   if (size < min) throw new S3Error('EntityTooSmall', undefined, { ProposedSize: String(size), MinSizeAllowed: String(min) });
 }
-
-const invalidArgument = (problem: string, name: string, value: string): S3Error =>
-  new S3Error('InvalidArgument', problem, { ArgumentName: name, ArgumentValue: value });
 
 const missingField = (field: string): S3Error =>
   invalidArgument(

@@ -1,3 +1,4 @@
+import { succeedsSync } from '../../base/errors.ts';
 import { xmlDocument, xmlGroup, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import type { Operation, ServiceCall } from './operation.ts';
@@ -13,12 +14,7 @@ export const listBuckets: Operation<ServiceCall> = async ({ request, store, regi
   const found = (await store.buckets()).filter((bucket) => {
     if (!bucket.name.startsWith(prefix) || bucket.name <= after) return false;
     if (bucket.owner === caller?.accessKeyId) return true;
-    try {
-      allow('s3:ListBucket', bucket);
-      return true;
-    } catch {
-      return false;
-    }
+    return succeedsSync(() => allow('s3:ListBucket', bucket));
   });
   const page = found.slice(0, max);
   return {

@@ -68,7 +68,7 @@ function parseBytes(json: unknown): string {
 }
 
 function parseSet(type: SetType, list: readonly unknown[], wording: ErrorWording): Value {
-  if (list.length === 0) throw invalidParameter(EMPTY_SET[type]);
+  if (list.length === 0) throw Object.assign(invalidParameter(EMPTY_SET[type]), { isEmptySet: true });
   const members = list.map((each) => (type === 'SS' ? asText(each) : type === 'NS' ? parseNumber(each, wording) : parseBytes(each)));
   const set = setOf(type, members);
   if (set[type]!.length === members.length) return set;

@@ -1,4 +1,5 @@
-import { hasCode } from '../../base/errors.ts';
+import { buffer } from 'node:stream/consumers';
+import { ignoreCodes } from '../../base/errors.ts';
 import { PanguError } from '../contract.ts';
 import { decodeFooter, encodeFooter, objectName, type SavedChunk } from '../core/chunk-object.ts';
 import { crc } from '../crc.ts';
@@ -18,14 +19,8 @@ export interface StoredChunk extends SavedChunk {
 
 /** Reads the footer that follows the `length` bytes of a chunk's object. Returns undefined if the object does not exist or is incomplete. */
 export async function findChunkObject(store: ObjectStore, object: string, length: number): Promise<StoredChunk | undefined> {
-  const pieces: Uint8Array[] = [];
-  try {
-    for await (const piece of store.get(object, length)) pieces.push(piece);
-  } catch (error) {
-    if (hasCode(error, 'NotStored')) return undefined;
-    throw error;
-  }
-  const saved = decodeFooter(Buffer.concat(pieces));
+  const footer = await buffer(store.get(object, length)).catch(ignoreCodes('NotStored'));
+  const saved = footer && decodeFooter(footer);
   return saved?.length === length && object.startsWith(objectName(saved)) ? { object, ...saved } : undefined;
 }
 

@@ -1,4 +1,5 @@
 import { hasCode, messageOf } from '../../base/errors.ts';
+import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { recycleAttachment } from '../../kuafu/client.ts';
 import { ChunkError, READ_BYTES_MAX } from '../chunk-contract.ts';
 import { BLOCK_BYTES, type FileStat, PanguError, type PanguFile, type ReadOptions } from '../contract.ts';
@@ -149,25 +150,14 @@ export class FileReader implements PanguFile {
     if (ranges.length === 1) return this.#readRange(ranges[0]!.chunk, ranges[0]!.offset, ranges[0]!.length);
 
     const whole = Buffer.allocUnsafeSlow(ranges.reduce((sum, range) => sum + range.length, 0));
-    let next = 0;
     let at = 0;
-    let failed = false;
-    const worker = async (): Promise<void> => {
-      while (next < ranges.length && !failed) {
-        const { chunk, offset, length } = ranges[next++]!;
-        const targetOffset = at;
-        at += length;
-        try {
-          const piece = await this.#readRange(chunk, offset, length);
-          whole.set(piece, targetOffset);
-          recycleAttachment(piece);
-        } catch (error) {
-          failed = true;
-          throw error;
-        }
-      }
-    };
-    await Promise.all(Array.from({ length: Math.min(PARALLEL_MAX, ranges.length) }, worker));
+    await inParallelUntilFailure(ranges, PARALLEL_MAX, async ({ chunk, offset, length }) => {
+      const targetOffset = at;
+      at += length;
+      const piece = await this.#readRange(chunk, offset, length);
+      whole.set(piece, targetOffset);
+      recycleAttachment(piece);
+    });
     return whole;
   }
 

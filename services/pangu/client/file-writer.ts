@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { TRANSFER_BYTES_MAX } from '../chunk-contract.ts';
 import { type FileStat, PanguError, type PanguFile, type WriteOptions } from '../contract.ts';
@@ -99,11 +99,8 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
   static async append(context: ClientContext, path: string, options: WriteOptions = {}): Promise<FileWriter> {
     const writer = await context.writerLease.writer();
     for (let tries = 1; ; tries++) {
-      try {
-        return new FileWriter(context, path, await context.masters.openForWrite({ requestId: newId(), path, writer }), options, 'a');
-      } catch (error) {
-        if (!hasCode(error, 'ENOENT')) throw error;
-      }
+      const opened = await context.masters.openForWrite({ requestId: newId(), path, writer }).catch(ignoreCodes('ENOENT'));
+      if (opened) return new FileWriter(context, path, opened, options, 'a');
       try {
         return await FileWriter.create(context, path, 'wx', options);
       } catch (error) {

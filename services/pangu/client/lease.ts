@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
+import { within } from '../../base/within.ts';
 import type { NuwaClient, Presence } from '../../nuwa/contract.ts';
 import { WRITERS_PATH } from '../write-contract.ts';
 
@@ -41,21 +42,15 @@ export class WriterLease {
   }
 
   async #register(nuwa: NuwaClient): Promise<Presence | undefined> {
-    let timer: NodeJS.Timeout | undefined;
     try {
-      const late = new Promise<never>((_, reject) => {
-        timer = setTimeout(() => reject(new Error('Nuwa does not answer')), PRESENT_TIMEOUT_MS);
-      });
       const registering = nuwa.present(`${WRITERS_PATH}/${this.#id}`, new Uint8Array());
-      this.#registration = await Promise.race([registering, late]);
+      this.#registration = await within(PRESENT_TIMEOUT_MS, registering);
       return this.#registration;
     } catch (error) {
       this.#log.warn({ error: messageOf(error) }, 'write.no-lease');
       this.#registering = undefined;
       this.#failedAtMs = this.#clock.monotonicMs();
       return undefined;
-    } finally {
-      clearTimeout(timer);
     }
   }
 }

@@ -1,4 +1,5 @@
 import { hasCode, messageOf } from '../../base/errors.ts';
+import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { ChunkError } from '../chunk-contract.ts';
 import { type FileStat, PanguError, type PanguFile, type ReadOptions } from '../contract.ts';
 import { splitByChunkIndex } from '../core/random-access-ranges.ts';
@@ -89,23 +90,11 @@ export class RandomReader implements PanguFile {
     const giveUpAtMs = this.#context.clock.monotonicMs() + this.#patienceMs;
     // Locate the chunks of all pieces together. A single piece locates its chunk itself.
     const existing = ranges.length > 1 ? await this.#locations.find([...new Set(ranges.map(({ index }) => index))]) : undefined;
-    let next = 0;
-    let failed = false;
-    const worker = async (): Promise<void> => {
-      while (next < ranges.length && !failed) {
-        const { index, offset, length: piece, start } = ranges[next++]!;
-        if (existing && !existing.has(index)) continue;
-        try {
-          const read = await this.#readPiece(index, offset, piece, giveUpAtMs);
-          if (read) bytes.set(read, start);
-        } catch (error) {
-          failed = true;
-          throw error;
-        }
-      }
-    };
-    if (ranges.length === 1) await worker();
-    else await Promise.all(Array.from({ length: Math.min(PARALLEL_MAX, ranges.length) }, worker));
+    await inParallelUntilFailure(ranges, Math.min(PARALLEL_MAX, ranges.length), async ({ index, offset, length: piece, start }) => {
+      if (existing && !existing.has(index)) return;
+      const read = await this.#readPiece(index, offset, piece, giveUpAtMs);
+      if (read) bytes.set(read, start);
+    });
     return bytes;
   }
 

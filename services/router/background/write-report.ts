@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 
 /** Writes a router's report to a Nuwa node as JSON, with a TTL, so that a dead router leaves nothing behind. */
@@ -9,10 +9,6 @@ export async function writeReport(
   reportTtlMs: number,
 ): Promise<void> {
   const value = Buffer.from(JSON.stringify(report));
-  try {
-    await nuwa.set(path, value);
-  } catch (error) {
-    if (!hasCode(error, 'NoNode')) throw error;
-    await nuwa.create(path, value, { parents: true, ttlMs: reportTtlMs });
-  }
+  const exists = await nuwa.set(path, value).then(() => true, ignoreCodes('NoNode'));
+  if (!exists) await nuwa.create(path, value, { parents: true, ttlMs: reportTtlMs });
 }

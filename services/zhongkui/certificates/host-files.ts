@@ -15,7 +15,7 @@ import { createPrivateKey } from 'node:crypto';
 import { mkdir, readFile, rename, rm, rmdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { ignoreErrno } from '../../base/errno.ts';
-import { succeeds } from '../../base/errors.ts';
+import { succeeds, succeedsSync } from '../../base/errors.ts';
 import { createFile, syncDirectory } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
 import { assertPrivate, replaceFile } from './durable-file.ts';
@@ -112,12 +112,7 @@ const nextKeyPath = ({ keyFile }: HostFiles): string => `${keyFile}.next`;
 const sameKey = (a: string, b: string): boolean => a === b || spkiOf(createPrivateKey(a)).equals(spkiOf(createPrivateKey(b)));
 
 function isUsable(pem: string): boolean {
-  try {
-    createPrivateKey(pem);
-    return true;
-  } catch {
-    return false;
-  }
+  return succeedsSync(() => createPrivateKey(pem));
 }
 
 async function readKeyIfExists(path: string): Promise<string | undefined> {

@@ -5,8 +5,9 @@
  * seconds: a small linearizable read asks for the revision at which the directory last changed (revoke.ts changes the directory with each entry).
  * Once the local copy has reached that revision, it is known to have been complete at the time of the read.
  */
+
 import { type Clock, systemClock } from '../../base/clock.ts';
-import { hasCode, messageOf } from '../../base/errors.ts';
+import { ignoreCodes, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
@@ -86,12 +87,7 @@ export function followRevocations({ nuwa, log, signal, clock = systemClock }: Fo
 
 /** The revision of the last revocation; 0 if there was none. */
 async function lastRevocationRevision(nuwa: Pick<NuwaClient, 'get'>): Promise<number> {
-  try {
-    return (await nuwa.get(REVOCATIONS_PATH)).modifyRevision;
-  } catch (error) {
-    if (hasCode(error, 'NoNode')) return 0;
-    throw error;
-  }
+  return (await nuwa.get(REVOCATIONS_PATH).catch(ignoreCodes('NoNode')))?.modifyRevision ?? 0;
 }
 
 class LocalCopy implements RevocationView {

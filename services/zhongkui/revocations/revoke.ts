@@ -26,12 +26,7 @@ export async function revoke(
   const touch = { kind: 'set', path: REVOCATIONS_PATH, value: Buffer.from(id) } as const;
   // A TTL can only be set when a node is created, so an existing entry is deleted first. Somebody else may write the same entry at the same time.
   for (let attempt = 1; ; attempt++) {
-    try {
-      await nuwa.transact([create, touch]);
-      return;
-    } catch (error) {
-      if (!hasCode(error, 'NodeExists')) throw error;
-    }
+    if (await nuwa.transact([create, touch]).then(() => true, ignoreCodes('NodeExists'))) return;
     try {
       await nuwa.transact([{ kind: 'delete', path }, create, touch]);
       return;

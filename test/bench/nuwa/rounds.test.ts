@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../services/base/random.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { render } from '../nuwa.ts';
 import { Latencies } from './latencies.ts';
 import { inRounds, linesOf, median } from './rounds.ts';

@@ -2,11 +2,11 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../services/base/random.ts';
 import { expectPrimaryPastRouter } from '../../helpers/database-addresses.ts';
 import { FAULTS, fetchPrograms, HOST_FLAGS, HostFaults, lateOf, shuffled, untilWhole } from '../../helpers/host-faults.ts';
 import { canCreateHosts, TestHosts } from '../../helpers/hosts.ts';
 import { lacks, lacksRoot } from '../../helpers/requirements.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 import type { TestHost } from '../../helpers/test-host.ts';
 import { DATABASE } from '../../helpers/workload/app.ts';

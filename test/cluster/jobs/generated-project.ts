@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { seededRandom } from '../../../services/base/random.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 
 const TSX = fileURLToPath(new URL('../../../node_modules/.bin/tsx', import.meta.url));
 const DATA_NAMES = ['fee.txt', 'data/größe 2.csv', 'conf/.fee', 'README-fee.md', 'assets/fee.py', '费用'];

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import type { WorkflowHandle } from '@temporalio/client';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { newId } from '../../../services/base/ids.ts';
-import { seededRandom } from '../../../services/base/random.ts';
 import {
   joinAsAdmin,
   leftovers,
@@ -14,6 +13,7 @@ import {
   resultOf,
   type TestCluster,
 } from '../../helpers/cluster.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { awkwardTexts, sortedLines } from '../../helpers/word-count.ts';
 
 /**

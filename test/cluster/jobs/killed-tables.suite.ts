@@ -4,8 +4,8 @@ import type { WorkflowHandle } from '@temporalio/client';
 import { describe, expect, it } from 'vitest';
 import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { ignoreCodes } from '../../../services/base/errors.ts';
-import { seededRandom } from '../../../services/base/random.ts';
 import { leftovers, outputLines, processesOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 import { sh, shortJobs } from '../../helpers/short-jobs.ts';
 

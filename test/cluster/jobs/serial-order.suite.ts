@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../services/base/random.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { heldJobs } from '../../helpers/held-jobs.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
 

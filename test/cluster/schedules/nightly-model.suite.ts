@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../services/base/random.ts';
 import { outputLines, type TestCluster } from '../../helpers/cluster.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
 import { DAYS, HOUR } from './repair-model.suite.ts';

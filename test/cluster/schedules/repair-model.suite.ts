@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../services/base/random.ts';
 import { backfilledJobId } from '../../../services/fuxi/backfill-contract.ts';
 import { outputLines, progressOf, type TestCluster } from '../../helpers/cluster.ts';
 import { documentOf, inputDirectory, JobGraphModel, type ModelJob, outputDirectory } from '../../helpers/job-graph-model.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 import { shortJobs } from '../../helpers/short-jobs.ts';
 import { feitian } from '../../infra/feitian.ts';

@@ -10,13 +10,13 @@ import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { isPortFree } from '../../../infra/setup/ports.ts';
-import { seededRandom } from '../../../services/base/random.ts';
 import type { NodesProgress, NodesResult } from '../../../services/dayu/nodes-contract.ts';
 import { FEITIAN_QUEUE, tuboService } from '../../../services/fuxi/contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 import type { joinCluster } from '../../../services/nuwa/client.ts';
 import { type MasterContract, masterService } from '../../../services/pangu/master-contract.ts';
 import { joinAsAdmin, leftovers, outputLines, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { awkwardTexts, referenceCounts } from '../../helpers/word-count.ts';
 
 const run = promisify(execFile);

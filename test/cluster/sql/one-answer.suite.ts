@@ -1,7 +1,7 @@
 import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../services/base/random.ts';
 import { outputLines, type TestCluster } from '../../helpers/cluster.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
 import { feitian } from '../../infra/feitian.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe } from 'vitest';
-import { seededRandom } from '../../../services/base/random.ts';
 import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 import { emptyDaysSuite } from './empty-days.suite.ts';
 import { jobQueriesSuite } from './job-queries.suite.ts';

@@ -1,7 +1,7 @@
 import postgres from 'postgres';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { restoreToPointInTime } from '../../../infra/backup/archive/restore.ts';
-import { seededRandom } from '../../../services/base/random.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { ArchivedDatabase } from './archived-database.ts';
 
 let database: ArchivedDatabase;

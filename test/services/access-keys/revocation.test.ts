@@ -5,11 +5,11 @@ import { createFindKey, createKey, KeyWatch } from '../../../services/access-key
 import { storeRevocations } from '../../../services/access-keys/store-revocations.ts';
 import { openDatabase } from '../../../services/base/database.ts';
 import { silentLogger } from '../../../services/base/log.ts';
-import { seededRandom } from '../../../services/base/random.ts';
 import { NOBODY } from '../../../services/kuafu/guard-contract.ts';
 import { checkDependencies, earliestRevocation, REPLACED, type Revocation } from '../../../services/zhongkui/core/revocation.ts';
 import { ManualClock } from '../../helpers/manual-clock.ts';
 import { withPostgres } from '../../helpers/postgres.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 
 const capabilities = [{ resource: 'oss://local/photos', operations: ['read' as const] }];

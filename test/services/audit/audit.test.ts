@@ -14,11 +14,11 @@ import { setRetention } from '../../../services/audit/ops/retention.ts';
 import { openAuditWriter, type WriterOptions } from '../../../services/audit/writer.ts';
 import { type OpenDatabase, openDatabase } from '../../../services/base/database.ts';
 import { silentLogger } from '../../../services/base/log.ts';
-import { seededRandom } from '../../../services/base/random.ts';
 import { type Caller, NOBODY } from '../../../services/kuafu/guard-contract.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { ManualClock } from '../../helpers/manual-clock.ts';
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 
 const ADMIN: Caller = { ...NOBODY, name: 'user/admin', refusal: () => undefined };

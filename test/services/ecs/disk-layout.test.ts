@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { hasCode } from '../../../services/base/errors.ts';
-import { seededRandom } from '../../../services/base/random.ts';
 import { MIB } from '../../../services/ecs/contract.ts';
 import { findLayout } from '../../../services/ecs/images.ts';
 import { lacks } from '../../helpers/requirements.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { seeds } from '../../helpers/seeds.ts';
 import { bareExt4, withBootCode, withExt4, withGpt, withTable } from './disk-layout-samples.ts';
 

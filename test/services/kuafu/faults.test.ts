@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { type Clock, systemClock } from '../../../services/base/clock.ts';
-import { seededRandom } from '../../../services/base/random.ts';
 import { createKuafuClient } from '../../../services/kuafu/client.ts';
 import { serve } from '../../../services/kuafu/server.ts';
 import { MemoryNetwork } from '../../../services/kuafu/transports/memory.ts';
 import { ManualClock } from '../../helpers/manual-clock.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { EchoHandlers, echoService } from './echo.ts';
 import { SeededFaults } from './seeded-faults.ts';
 

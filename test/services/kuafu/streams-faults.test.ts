@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Clock, systemClock } from '../../../services/base/clock.ts';
-import { seededRandom } from '../../../services/base/random.ts';
 import { createKuafuClient } from '../../../services/kuafu/client.ts';
 import { KuafuError } from '../../../services/kuafu/contract.ts';
 import { totals } from '../../../services/kuafu/meter.ts';
 import { serve } from '../../../services/kuafu/server.ts';
 import { MemoryNetwork } from '../../../services/kuafu/transports/memory.ts';
 import { ManualClock } from '../../helpers/manual-clock.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { type FaultOptions, SeededFaults } from './seeded-faults.ts';
 import { StreamerHandlers, streamerService } from './streamer.ts';
 

@@ -3,11 +3,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { lineageStorage } from '../../../infra/roles/lineage-storage.ts';
 import { rows } from '../../../services/base/database.ts';
 import { newId } from '../../../services/base/ids.ts';
-import { seededRandom } from '../../../services/base/random.ts';
 import { fileSelector, selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
 import type { ColumnCondition } from '../../../services/fuxi/tables-contract.ts';
 import type { Output } from '../../../services/lineage/contract.ts';
 import { forgetOld } from '../../../services/lineage/forget-old.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
 import { type LineageUnderTest, startLineage } from './lineage-under-test.ts';
 

@@ -1,10 +1,11 @@
 import { connect } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../services/base/log.ts';
-import { type Random, seededRandom } from '../../../services/base/random.ts';
+import type { Random } from '../../../services/base/random.ts';
 import { createKuafuClient } from '../../../services/kuafu/client.ts';
 import { nuwaService } from '../../../services/nuwa/contract.ts';
 import { nuwaPeerService } from '../../../services/nuwa/peer-contract.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 import { Harness, type NuwaServer } from './harness.ts';
 

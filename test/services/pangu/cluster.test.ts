@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../services/base/random.ts';
 import { createKuafuClient } from '../../../services/kuafu/client.ts';
 import { createPangu } from '../../../services/pangu/client.ts';
 import { BLOCK_BYTES, type ChunkLocation, type PanguClient } from '../../../services/pangu/contract.ts';
 import { startCuttingProxy } from '../../helpers/cutting-proxy.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 
 const MIB = 1024 * 1024;
 const withCode = (code: string) => expect.objectContaining({ code });

@@ -1,11 +1,11 @@
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../services/base/random.ts';
 import type { PanguClient, PanguFile } from '../../../services/pangu/contract.ts';
 import { crc } from '../../../services/pangu/crc.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
 import { startPanguWriter } from '../../helpers/pangu-writer.ts';
 import { replicasOf } from '../../helpers/random-replicas.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 
 const KIB = 1024;

@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../services/base/random.ts';
 import { LocalChunk } from '../../../services/pangu/client/local-chunk.ts';
 import type { ChunkLocation } from '../../../services/pangu/contract.ts';
 import { dataOffset } from '../../../services/pangu/core/chunk-format.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 
 const MIB = 1 << 20;

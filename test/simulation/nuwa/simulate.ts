@@ -1,7 +1,8 @@
-import { type Random, seededRandom } from '../../../services/base/random.ts';
+import type { Random } from '../../../services/base/random.ts';
 import { TICK_MS } from '../../../services/nuwa/core/member/settings.ts';
 import type { MemberStatus } from '../../../services/nuwa/core/member/types.ts';
 import type { GroupConfig, ServerId } from '../../../services/nuwa/core/raft/types.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { Checks } from './checks.ts';
 import { type ClientSurroundings, SimClient, TTL_MS } from './client.ts';
 import { mustHold } from './failure.ts';

@@ -2,13 +2,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { systemClock } from '../../../services/base/clock.ts';
 import { silentLogger } from '../../../services/base/log.ts';
-import { seededRandom } from '../../../services/base/random.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { FuxiMaster } from '../../../services/fuxi/master/master.ts';
 import { createExchange } from '../../../services/fuxi/master/ops/exchange.ts';
 import { exchangeSchema } from '../../../services/fuxi/master-contract.ts';
 import { openStage, play, type RunBatch, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
 import { replayErrors } from '../../helpers/replay.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 
 let stage: Stage;

@@ -7,7 +7,7 @@ const QUERY_FILE = /^[^\s'"()]+\.sql$/i;
 export const isQueryFile = (query: string): boolean => QUERY_FILE.test(query);
 
 type JsonObject = Record<string, unknown>;
-const isObject = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null && !Array.isArray(value);
+export const isObject = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Maps the queries of a document that is not validated yet: those of its tasks and of their checks. `at` is the path of the field. */
 export function mapQueries(document: unknown, map: (query: string, at: string) => string): unknown {

@@ -68,7 +68,7 @@ function parsePlaceholder(json: unknown, key: string, wording: ErrorWording): Va
     return parseValue(json, wording);
   } catch (error) {
     // In a single-item call (`wording` is `single`), DynamoDB names the placeholder only in the error for an empty set.
-    if (!isInvalid(error) || (wording === 'single' && !/not be empty$/.test(error.reason))) throw error;
+    if (!isInvalid(error) || (wording === 'single' && !('isEmptySet' in error))) throw error;
     throw invalid(`${VALUES} contains invalid value: ${error.reason} for key ${key}`);
   }
 }

@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { hasCode, messageOf } from '../../../base/errors.ts';
+import { ignoreCodes, messageOf } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
 import type { CallContext } from '../../../kuafu/contract.ts';
 import { ChunkError } from '../../chunk-contract.ts';
@@ -64,13 +64,8 @@ async function readHeader(store: ChunkStore, chunk: string): Promise<ChunkHeader
 }
 
 async function readFrom({ calls }: ChunkDisk, path: string, chunk: string): Promise<ChunkHeader | undefined> {
-  let fd: number;
-  try {
-    fd = await calls.openFile(path, constants.O_RDONLY);
-  } catch (error) {
-    if (hasCode(error, 'NoChunk')) return undefined;
-    throw error;
-  }
+  const fd = await calls.openFile(path, constants.O_RDONLY).catch(ignoreCodes('NoChunk'));
+  if (fd === undefined) return undefined;
   try {
     const page = Buffer.alloc(TABLE_OFFSET);
     await calls.pread(fd, page, 0);

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { tryOr } from '../../../base/errors.ts';
 import { newId } from '../../../base/ids.ts';
 import type { CallContext, ServiceHandlers } from '../../../kuafu/contract.ts';
 import { ChunkError, type ChunkServerContract } from '../../chunk-contract.ts';
@@ -84,9 +85,5 @@ export function randomHandlers(context: ChunkServerContext): Handlers {
 
 /** The host's boot id. Falls back to an id of this process, which changes more often than necessary. */
 function readBootId(): string {
-  try {
-    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-  } catch {
-    return newId();
-  }
+  return tryOr(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim(), newId());
 }

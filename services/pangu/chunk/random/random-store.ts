@@ -1,6 +1,6 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode, messageOf } from '../../../base/errors.ts';
+import { hasCode, ignoreCodes, messageOf } from '../../../base/errors.ts';
 import { type Logger, silentLogger } from '../../../base/log.ts';
 import { ChunkError } from '../../chunk-contract.ts';
 import { blockChecksum, FIRST_STAMP, RANDOM_BLOCK_BYTES } from '../../core/random-format.ts';
@@ -366,10 +366,7 @@ export class RandomStore {
 
   async #replay(record: JournalRecord): Promise<void> {
     const { kind, chunk, capacityBytes, version, stamp, end, base } = record;
-    let file = await this.#chunks.load(chunk, base).catch((error) => {
-      if (error instanceof ChunkError && (error.code === 'NoChunk' || error.code === 'BadChecksum')) return undefined;
-      throw error;
-    });
+    let file = await this.#chunks.load(chunk, base).catch(ignoreCodes('NoChunk', 'BadChecksum'));
     if (kind === 'delete') {
       if (file) this.#chunks.forget(file);
       return this.#chunks.unlink(chunk);

@@ -3,8 +3,10 @@
  * believes for a while that it is in control. So an elected master writes its name to a row. Each transaction of the control loop first checks this
  * row and locks it until its end. So decisions of an old master cannot be applied after a new one has started.
  */
+
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
+import { readSetting, writeSetting } from '../settings.ts';
 
 const CONTROL = 'control';
 
@@ -13,10 +15,7 @@ export class ControlLost extends Error {
   override readonly name = 'ControlLost';
 }
 
-export async function takeControl(db: Queryable, holder: string): Promise<void> {
-  await db.execute(sql`
-    insert into pangu.settings (name, value) values (${CONTROL}, ${holder}) on conflict (name) do update set value = excluded.value`);
-}
+export const takeControl = (db: Queryable, holder: string): Promise<void> => writeSetting(db, CONTROL, holder);
 
 /** Throws ControlLost unless `holder` is in control, and keeps it so until the end of the transaction. */
 export async function assertControl(tx: Queryable, holder: string): Promise<void> {
@@ -25,6 +24,5 @@ export async function assertControl(tx: Queryable, holder: string): Promise<void
 }
 
 export async function controlHolder(db: Queryable): Promise<string | undefined> {
-  const [row] = await rows<{ value: string }>(db, sql`select value from pangu.settings where name = ${CONTROL}`);
-  return row?.value;
+  return readSetting(db, CONTROL);
 }

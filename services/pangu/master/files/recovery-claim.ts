@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
-import { hasCode } from '../../../base/errors.ts';
+import { ignoreCodes } from '../../../base/errors.ts';
 import type { FileKind } from '../../core/states.ts';
 import type { MasterContext } from '../context.ts';
 import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
@@ -83,10 +83,5 @@ export function recordIfStillClaimed(
 /** Returns true if the file's writer has failed, so that the file may be recovered. A file without a lease can always be recovered. */
 export async function isAbandoned({ writers }: MasterContext, { writer }: { writer: string | null }): Promise<boolean> {
   if (writer === null || writer === NO_WRITER) return true;
-  try {
-    return (await writers?.isGone(writer)) ?? false;
-  } catch (error) {
-    if (hasCode(error, 'Unavailable', 'DeadlineExceeded')) return false;
-    throw error;
-  }
+  return (await writers?.isGone(writer).catch(ignoreCodes('Unavailable', 'DeadlineExceeded'))) ?? false;
 }

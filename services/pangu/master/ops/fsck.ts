@@ -2,9 +2,10 @@
  * Checks files and chunks page by page, without changing anything. Each page compares one snapshot of the tables with the chunk servers, so changes
  * between pages may be missed. `verify` also reads the replicas, in smaller pages so that a call takes only seconds.
  */
+
 import { type SQL, sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
-import { hasCode } from '../../../base/errors.ts';
+import { ignoreCodes } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
 import { type Finding, type FsckChunk, type FsckFile, findChunkProblems, findFileProblems, type ReplicaReport } from '../../core/fsck.ts';
 import { ROOT_ID } from '../../core/states.ts';
@@ -150,13 +151,8 @@ async function belowPathCondition({ db }: MasterContext, path: string): Promise<
 
 async function livingWriters({ nuwa }: MasterContext): Promise<ReadonlySet<string> | undefined> {
   if (!nuwa) return undefined;
-  try {
-    const { children } = await nuwa.list(WRITERS_PATH);
-    return new Set(children.map(({ path }) => path.slice(WRITERS_PATH.length + 1)));
-  } catch (error) {
-    if (hasCode(error, 'NoNode')) return new Set();
-    throw error;
-  }
+  const listed = await nuwa.list(WRITERS_PATH).catch(ignoreCodes('NoNode'));
+  return new Set(listed?.children.map(({ path }) => path.slice(WRITERS_PATH.length + 1)));
 }
 
 /** How many chunks one call verifies: as many as fit in `VERIFY_BYTES_MAX` with all their replicas, and at least one. */

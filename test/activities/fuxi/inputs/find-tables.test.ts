@@ -6,10 +6,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { InputServices } from '../../../../activities/fuxi/inputs/find-input.ts';
 import { findTableFiles, type StoredSource } from '../../../../activities/fuxi/inputs/find-tables.ts';
 import { resolveTask } from '../../../../activities/fuxi/inputs/resolve-task.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 import { linkQueries } from '../../../../services/fuxi/sql/link-queries.ts';
 import { nameJobTables } from '../../../../services/odps/stages/name-job-tables.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { type PublishingUnderTest, startPublishing } from '../publishing-under-test.ts';
 

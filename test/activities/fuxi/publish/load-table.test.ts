@@ -1,9 +1,9 @@
 import { MockActivityEnvironment } from '@temporalio/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { jobDirectory } from '../../../../services/fuxi/contract.ts';
 import { createSqlTables } from '../../../../services/odps/client.ts';
 import { removeLeftovers } from '../../../../services/odps/store/remove-leftovers.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
 import { type PublishingUnderTest, startPublishing } from '../publishing-under-test.ts';
 

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { type Random, seededRandom } from '../../../../services/base/random.ts';
+import type { Random } from '../../../../services/base/random.ts';
 import type { Rollout } from '../../../../services/dayu/contract.ts';
 import { compareNames, plan } from '../../../../services/dayu/core/planner.ts';
 import { parseRollout, resolveCount } from '../../../../services/dayu/core/rollout.ts';
 import { RolloutState } from '../../../../services/dayu/core/rollout-state.ts';
 import type { PlannerInput } from '../../../../services/dayu/master-contract.ts';
 import { deploymentOf, factsOf } from '../../../helpers/dayu-workflows.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 const RACKS = { 'rack-a': ['node-1', 'node-2', 'node-10'], 'rack-b': ['node-3', 'node-4'] };
 const rollout = (more: object = {}): Rollout => {

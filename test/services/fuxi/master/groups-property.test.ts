@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Random, seededRandom } from '../../../../services/base/random.ts';
+import type { Random } from '../../../../services/base/random.ts';
 import { mayGrow } from '../../../../services/fuxi/core/pool/groups.ts';
 import { allQueues, compareRequesters, isWithinMinimum } from '../../../../services/fuxi/core/pool/queues.ts';
 import { LOCALITY_WAIT_MS } from '../../../../services/fuxi/core/pool/schedule.ts';
@@ -7,6 +7,7 @@ import type { Pool } from '../../../../services/fuxi/core/pool/state.ts';
 import { GRACE_MS } from '../../../../services/fuxi/core/pool/take-back.ts';
 import { listWaitingRequests } from '../../../../services/fuxi/core/pool/why.ts';
 import type { GroupSettings } from '../../../../services/fuxi/groups-contract.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { seeds } from '../../../helpers/seeds.ts';
 import { nodeOf } from './pool-builders.ts';
 import { SharedCluster, type TaskOptions } from './shared-cluster.ts';

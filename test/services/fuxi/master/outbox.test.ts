@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { TaskMasterRun } from '../../../../services/fuxi/core/pool/state.ts';
 import { Outbox } from '../../../../services/fuxi/master/outbox.ts';
 import { ManualClock } from '../../../helpers/manual-clock.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { MemoryWorkflows } from './memory-workflows.ts';
 
 const run = (name: string): TaskMasterRun => ({ taskWorkflowId: name, taskRunId: `${name}-run` });

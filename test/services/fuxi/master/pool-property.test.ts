@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { seeds } from '../../../helpers/seeds.ts';
 import { PoolWorld } from './pool-world.ts';
 

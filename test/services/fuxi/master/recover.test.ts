@@ -1,13 +1,13 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { WorkflowPort } from '../../../../services/fuxi/contract.ts';
 import { applyPoolEvent } from '../../../../services/fuxi/core/pool/events.ts';
 import { createPool } from '../../../../services/fuxi/core/pool/state.ts';
 import { RECOVERY_MS_MAX, recover } from '../../../../services/fuxi/master/background/recover.ts';
 import type { FuxiMaster } from '../../../../services/fuxi/master/master.ts';
 import { ManualClock } from '../../../helpers/manual-clock.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { exchangeOf } from './pool-builders.ts';
 
 /** A FuxiMaster that has just started while these jobs run. `pass` lets time go on by one wait. */

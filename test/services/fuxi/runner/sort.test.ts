@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { z } from 'zod';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { RecordFormat } from '../../../../services/datasets/contract.ts';
 import { attemptPath, rangesDirectory, type TaskInput, type TaskOutput } from '../../../../services/fuxi/contract.ts';
 import { sortOptionsSchema, sortOrder } from '../../../../services/fuxi/core/document/sort-options.ts';
 import { planSplits } from '../../../../services/fuxi/core/plan/splits.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;

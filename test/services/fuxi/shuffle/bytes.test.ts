@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import {
   compareBytes,
   copyBytes,
@@ -9,6 +8,7 @@ import {
   parseDecimal,
   writeDecimal,
 } from '../../../../services/datasets/core/bytes.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 const bytes = fc.uint8Array({ maxLength: 12 });
 

@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { z } from 'zod';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { sortOptionsSchema, sortOrder } from '../../../../services/fuxi/core/document/sort-options.ts';
 import { KeyMaker, prefixLength } from '../../../../services/fuxi/core/records/comparable-key.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 type Options = z.input<typeof sortOptionsSchema>;
 

@@ -1,9 +1,10 @@
 import { tmpdir } from 'node:os';
 import { describe, expect, test } from 'vitest';
-import { type Random, seededRandom } from '../../../../services/base/random.ts';
+import type { Random } from '../../../../services/base/random.ts';
 import type { SplitsFile } from '../../../../services/datasets/contract.ts';
 import { openDatabase } from '../../../../services/datasets/duckdb/database.ts';
 import { inferParquetSchema } from '../../../../services/datasets/parquet/infer-parquet-schema.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { readingOf, tableFiles } from '../../datasets/table-files.ts';
 import { files, namedFiles, runSql } from './run-sql.ts';
 

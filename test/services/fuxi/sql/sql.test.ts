@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { SplitsFile } from '../../../../services/datasets/contract.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 import { sqlProblems } from '../../../../services/fuxi/sql/check-job.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { files, runSql, type SqlOptions, shuffled } from './run-sql.ts';
 
 const textOf = async (sql: string, options?: SqlOptions): Promise<string> => String((await runSql(sql, options)).bytes);

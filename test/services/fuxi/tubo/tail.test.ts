@@ -2,7 +2,6 @@ import { appendFileSync, mkdirSync, mkdtempSync, rmSync, truncateSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { LogCursor, TailRequest } from '../../../../services/fuxi/log-contract.ts';
 import { AttemptLog, LOG_BEGINNING_BYTES, LOG_PART_BYTES } from '../../../../services/fuxi/runner/attempt-log.ts';
 import { attemptIndexIn } from '../../../../services/fuxi/tubo/attempt-index.ts';
@@ -10,6 +9,7 @@ import { type AttemptRow, AttemptTable, logFile } from '../../../../services/fux
 import type { LogAccess } from '../../../../services/fuxi/tubo/log-access.ts';
 import { createTail } from '../../../../services/fuxi/tubo/ops/tail.ts';
 import type { CallContext } from '../../../../services/kuafu/contract.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
 
 /** A node's attempts and logs, and a reader that collects them by instance. */

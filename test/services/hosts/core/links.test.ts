@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { type Random, seededRandom } from '../../../../services/base/random.ts';
+import type { Random } from '../../../../services/base/random.ts';
 import { CONNECTED, type Isolation, nextIsolation, ROUND_MS, ROUNDS, viewsIn } from '../../../../services/hosts/core/links.ts';
 import type { View } from '../../../../services/hosts/links-contract.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
 
 /** One host may have to rejoin before another can isolate itself. Each step takes a few rounds to become known. */

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import {
   allowsCall,
   type Breaker,
@@ -9,6 +8,7 @@ import {
   hasNoRecentFailures,
   type Outcome,
 } from '../../../../services/kuafu/core/breaker.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 /** Each step is an outcome at a time, or the beginning of a call; what is asked is the state it leads to. */
 type Step = [atMs: number, what: Outcome | 'begin'];

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { FRAME_BYTES_MAX, FRAME_KINDS, HEADER_BYTES, writeHeader } from '../../../../services/kuafu/core/frame.ts';
 import { FrameBoundary } from '../../../../services/kuafu/core/frame-boundary.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 function frameOf(bodyBytes: number): Buffer {

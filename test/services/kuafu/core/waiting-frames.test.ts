@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { FLAGS, FRAME_KINDS } from '../../../../services/kuafu/core/frame.ts';
 import { type QueuedFrame, WaitingFrames } from '../../../../services/kuafu/core/waiting-frames.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 interface Numbered extends QueuedFrame {
   n: number;

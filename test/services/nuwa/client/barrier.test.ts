@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { NuwaClient } from '../../../../services/nuwa/contract.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { MemoryGroup } from './memory-group.ts';
 import { pending } from './pending.ts';
 

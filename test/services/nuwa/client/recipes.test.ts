@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { HeldLock, LockOptions, NuwaClient } from '../../../../services/nuwa/contract.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { bytes } from '../core/tree/script.ts';
 import { text } from '../harness.ts';
 import { MemoryGroup } from './memory-group.ts';

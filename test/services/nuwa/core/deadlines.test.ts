@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { Deadlines } from '../../../../services/nuwa/core/deadlines.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { seeds } from '../../../helpers/seeds.ts';
 
 describe('deadlines', () => {

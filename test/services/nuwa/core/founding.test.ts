@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import {
   answerClaim,
   type Claim,
@@ -7,6 +6,7 @@ import {
   FoundingProgress,
   type FoundingState,
 } from '../../../../services/nuwa/core/founding.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 const MEMBERS = ['a', 'b', 'c'];
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { NuwaEvent } from '../../../../services/nuwa/contract.ts';
 import { isUnder, parentPath } from '../../../../services/nuwa/core/tree/path.ts';
 import { WatchIndex, type WatchKind } from '../../../../services/nuwa/core/watch-index.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 type Change = Pick<NuwaEvent, 'kind' | 'path'>;
 const KINDS = ['node', 'children', 'below'] as const;

@@ -1,8 +1,8 @@
 import { systemClock } from '../../../../services/base/clock.ts';
 import { hasCode } from '../../../../services/base/errors.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { connectNuwa } from '../../../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../../../services/nuwa/contract.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import type { ProcessGroup } from './process-group.ts';
 
 /**

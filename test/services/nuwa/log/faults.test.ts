@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { GroupConfig } from '../../../../services/nuwa/core/raft/types.ts';
 import type { Storage } from '../../../../services/nuwa/log/port.ts';
 import { restoreServerFiles } from '../../../../services/nuwa/log/restore.ts';
 import { ManualClock } from '../../../helpers/manual-clock.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, sample, seeds } from '../../../helpers/seeds.ts';
 import { DIR, entryOf, hostOf, Ledger, openOn } from './crash-run.ts';
 import { type Fate, MemoryFiles } from './memory-files.ts';

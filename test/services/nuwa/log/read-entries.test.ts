@@ -2,13 +2,14 @@ import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type Random, seededRandom } from '../../../../services/base/random.ts';
+import type { Random } from '../../../../services/base/random.ts';
 import type { Entry } from '../../../../services/nuwa/core/raft/types.ts';
 import { segmentFile } from '../../../../services/nuwa/log/files.ts';
 import { fileHeader, frameOf } from '../../../../services/nuwa/log/frame.ts';
 import { readEntries } from '../../../../services/nuwa/log/read-entries.ts';
 import { LogReader, SEGMENT_KIND } from '../../../../services/nuwa/log/read-log.ts';
 import { encodeWrites } from '../../../../services/nuwa/log/record.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
 import { bytes } from '../core/tree/script.ts';
 

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { packBytes } from '../../../../services/nuwa/core/tree/bytes.ts';
 import type { NodeRow } from '../../../../services/nuwa/core/tree/snapshot.ts';
 import { NodeRowsWriter, readNodeRows } from '../../../../services/nuwa/log/snapshot-rows.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 function back(bytes: Uint8Array): NodeRow[] {

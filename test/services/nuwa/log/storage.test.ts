@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { checkFiles } from '../../../../infra/cli/nuwa/nuwa-check.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { encodeBatch } from '../../../../services/nuwa/core/member/batch.ts';
 import type { DiskWrite, Entry, GroupConfig, RaftStored } from '../../../../services/nuwa/core/raft/types.ts';
 import type { Command } from '../../../../services/nuwa/core/tree/command.ts';
@@ -12,6 +11,7 @@ import { nodeAt } from '../../../../services/nuwa/core/tree/state.ts';
 import { segmentFile } from '../../../../services/nuwa/log/files.ts';
 import type { Storage } from '../../../../services/nuwa/log/port.ts';
 import { openStorage } from '../../../../services/nuwa/log/storage.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, sample, seeds } from '../../../helpers/seeds.ts';
 import { bytes } from '../core/tree/script.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { PeerMessage } from '../../../../services/nuwa/core/member/types.ts';
 import type { Entry, RaftMessage } from '../../../../services/nuwa/core/raft/types.ts';
 import { decodeMessages, encodeMessages } from '../../../../services/nuwa/peer/codec.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 const LARGE = Number.MAX_SAFE_INTEGER;

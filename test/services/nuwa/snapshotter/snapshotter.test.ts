@@ -3,7 +3,6 @@ import { dirname, join } from 'node:path';
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type Logger, silentLogger } from '../../../../services/base/log.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { Entry, GroupConfig } from '../../../../services/nuwa/core/raft/types.ts';
 import type { Command } from '../../../../services/nuwa/core/tree/command.ts';
 import { segmentFile, snapshotFile } from '../../../../services/nuwa/log/files.ts';
@@ -11,6 +10,7 @@ import { loadSnapshot, writeSnapshot } from '../../../../services/nuwa/log/snaps
 import { makeSnapshotFile } from '../../../../services/nuwa/snapshotter/make.ts';
 import { runSnapshotter, type SnapshotRequest } from '../../../../services/nuwa/snapshotter/run.ts';
 import { eventually } from '../../../helpers/eventually.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { randomEntries } from '../core/tree/random-entries.ts';
 import { Harness } from '../harness.ts';

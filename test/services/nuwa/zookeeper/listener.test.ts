@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { ERRORS, EVENTS, OPS } from '../../../../services/nuwa/zookeeper/protocol.ts';
 import type { Writer } from '../../../../services/nuwa/zookeeper/wire.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { Harness } from '../harness.ts';
 import { openListeners } from './listeners.ts';

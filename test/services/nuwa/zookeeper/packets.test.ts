@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { Packets } from '../../../../services/nuwa/zookeeper/packets.ts';
 import { MalformedPacket } from '../../../../services/nuwa/zookeeper/wire.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 function packet(body: Buffer): Buffer {

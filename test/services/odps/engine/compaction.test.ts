@@ -1,8 +1,8 @@
 import { DuckDBInstance } from '@duckdb/node-api';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { createDueTables } from '../../../../services/odps/compaction/due-tables.ts';
 import { planCompaction } from '../../../../services/odps/core/plan-compaction.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
 import { askIn, type EngineUnderTest, ROOT, startEngine } from './engine-under-test.ts';
 

@@ -2,8 +2,8 @@ import { gzipSync } from 'node:zlib';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { sqlName } from '../../../../services/datasets/core/sql-name.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { askIn, type EngineUnderTest, ROOT, startEngine } from './engine-under-test.ts';
 
 let odps: EngineUnderTest;

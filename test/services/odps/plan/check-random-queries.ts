@@ -1,4 +1,4 @@
-import { seededRandom } from '../../../../services/base/random.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { openQueriesUnderTest } from './queries-under-test.ts';
 import { type OperatorName, randomFiles, randomQuery } from './random-queries.ts';
 

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import pg from 'pg';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { type PostgresServer, servePostgres } from '../../../../services/odps/postgres/serve-postgres.ts';
 import { TABLES_DIRECTORY } from '../../../../services/odps/store/store-files.ts';
 import { eventually } from '../../../helpers/eventually.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { type EngineUnderTest, ROOT, startEngine } from '../engine/engine-under-test.ts';
 import { LONG_QUERY } from './open-server.ts';
 

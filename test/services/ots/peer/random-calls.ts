@@ -1,5 +1,5 @@
 /** Calls on a few small tables, from a seed. Few keys and names make them meet, so conditions hold and fail, and updates fit and don't. */
-import { seededRandom } from '../../../../services/base/random.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import type { Json } from '../plain-client.ts';
 
 export interface PeerCall {

@@ -3,12 +3,13 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type Random, seededRandom } from '../../../../services/base/random.ts';
+import type { Random } from '../../../../services/base/random.ts';
 import { ChunkFile, type Finish } from '../../../../services/pangu/chunk/chunk-file.ts';
 import { BLOCK_BYTES } from '../../../../services/pangu/contract.ts';
 import { crcsOf, findMismatch } from '../../../../services/pangu/core/blocks.ts';
 import { dataOffset } from '../../../../services/pangu/core/chunk-format.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 const CAPACITY = 16 * BLOCK_BYTES;
 const CHUNK = 'c-test';

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { ChunkStore } from '../../../../services/pangu/chunk/chunk-store.ts';
 import type { DiskSetOptions } from '../../../../services/pangu/chunk/disks/disk-set.ts';
 import { BLOCK_BYTES } from '../../../../services/pangu/contract.ts';
@@ -13,6 +12,7 @@ import { crc } from '../../../../services/pangu/crc.ts';
 import { FaultyDisks } from '../../../helpers/faulty-disks.ts';
 import { ManualClock } from '../../../helpers/manual-clock.ts';
 import { lacksMounts } from '../../../helpers/requirements.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { isMounted, makeReadOnly, mountSmallDisk, unmountDisk } from '../../../helpers/small-disks.ts';
 
 const CAPACITY = 16 * BLOCK_BYTES;

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { startBalancingDisks } from '../../../../services/pangu/chunk/background/balance-disks.ts';
 import { ChunkStore } from '../../../../services/pangu/chunk/chunk-store.ts';
 import type { ChunkDisk } from '../../../../services/pangu/chunk/disks/chunk-disk.ts';
@@ -17,6 +16,7 @@ import { crcsOf } from '../../../../services/pangu/core/blocks.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
 import { FaultyDisks } from '../../../helpers/faulty-disks.ts';
 import { lacksMounts } from '../../../helpers/requirements.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { isMounted, mountSmallDisk, unmountDisk } from '../../../helpers/small-disks.ts';
 
 const CAPACITY = 64 * BLOCK_BYTES;

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import {
   type ReportChunksContext,
   type ReportChunksOptions,
@@ -16,6 +15,7 @@ import { ChunkStore } from '../../../../services/pangu/chunk/chunk-store.ts';
 import { BLOCK_BYTES } from '../../../../services/pangu/contract.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
 import { ManualClock } from '../../../helpers/manual-clock.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 const IDS = Array.from({ length: 20 }, (_, i) => `c-${String(i).padStart(2, '0')}`);
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { SortedRuns } from '../../../../services/pangu/client/sorted-runs.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 it.each([0, 7, 10, 1_003])('sorts %i entries of which ten fit into memory', async (count) => {
   const random = seededRandom(count);

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { type BalanceDisk, planDiskMove } from '../../../../services/pangu/core/disk-balance.ts';
 import { classifyDiskError, ReadFaults } from '../../../../services/pangu/core/disk-faults.ts';
 import { disksFromText, disksToText, type MeasuredDisk, totalSpaceOf } from '../../../../services/pangu/core/disk-space.ts';
 import { pickDisk } from '../../../../services/pangu/core/pick-disk.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 const MIB = 1024 * 1024;
 const GIB = 1024 * MIB;

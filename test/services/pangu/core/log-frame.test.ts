@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { decodeFrames, encodeFrame, type LogFrame, marksOf } from '../../../../services/pangu/core/log-frame.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 const frame = (offset: number, ...calls: [string, number, number][]): LogFrame => ({

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { RateLimiter } from '../../../../services/pangu/core/pace.ts';
 import { pickCopy, pickMoveToOtherRack, splitByFreeSpace } from '../../../../services/pangu/core/pick-copy.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 const SERVERS = ['n1', 'n2', 'n3', 'n4'].map((id, i) => ({ id, rack: i < 2 ? 'r1' : 'r2', freeBytes: 1_000 }));
 const chunk = (id: string, ...nodes: string[]) => ({ chunk: id, length: 10, nodes });

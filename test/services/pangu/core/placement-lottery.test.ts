@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { type PlacementNode, type PlacementRequest, placeReplicas } from '../../../../services/pangu/core/placement.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 const MIB = 1024 * 1024;
 const GIB = 1024 * MIB;

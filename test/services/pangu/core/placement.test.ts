@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { type PlacementNode, type PlacementRequest, placeReplicas } from '../../../../services/pangu/core/placement.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 const MIB = 1024 * 1024;
 const node = (id: string, rack: string, freeBytes = 1000 * MIB): PlacementNode => ({ id, rack, freeBytes });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { distanceOf, orderReplicas } from '../../../../services/pangu/core/replica-order.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 it('asks the own node first, the others in an order that varies, and nodes that failed lately last', () => {
   const replicas = ['a', 'b', 'c', 'd'].map((node) => ({ node }));

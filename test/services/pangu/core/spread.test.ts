@@ -1,7 +1,7 @@
 import { describe, expect, it, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { excessBytes, planBalanceMoves, type SpreadNode, targetBytesByNode } from '../../../../services/pangu/core/spread.ts';
 import { imbalanceOf } from '../../../helpers/imbalance.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 
 const MIB = 1024 * 1024;
 interface Cluster {

@@ -1,7 +1,8 @@
 import { messageOf } from '../../../../services/base/errors.ts';
-import { type Random, seededRandom } from '../../../../services/base/random.ts';
+import type { Random } from '../../../../services/base/random.ts';
 import { connectMasters } from '../../../../services/pangu/client/masters.ts';
 import { startPanguCluster } from '../../../helpers/pangu-cluster.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RandomModel } from './files.ts';
 import { World } from './world.ts';
 

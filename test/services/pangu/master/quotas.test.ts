@@ -2,7 +2,6 @@ import { sql } from 'drizzle-orm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { inTransaction, rows } from '../../../../services/base/database.ts';
 import { newId } from '../../../../services/base/ids.ts';
-import { seededRandom } from '../../../../services/base/random.ts';
 import type { CallContext } from '../../../../services/kuafu/contract.ts';
 import { NOBODY } from '../../../../services/kuafu/guard-contract.ts';
 import { masterHandlers } from '../../../../services/pangu/master/handlers.ts';
@@ -10,6 +9,7 @@ import { findInode } from '../../../../services/pangu/master/tree/inodes.ts';
 import { lockQuotas, lockTree } from '../../../../services/pangu/master/tree/quotas.ts';
 import { moveInode } from '../../../../services/pangu/master/tree/tree.ts';
 import { type TestMetadata, withMetadata } from '../../../helpers/pangu-metadata.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 let metadata: TestMetadata;

@@ -2,7 +2,6 @@
 import { createReadStream, createWriteStream, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../../services/base/random.ts';
 import { quoted, quotedName } from '../../../../services/base/sql-quote.ts';
 import { sealUrl } from '../../../../services/rds/client.ts';
 import { withSql } from '../../../../services/rds/keeper/connect.ts';
@@ -14,6 +13,7 @@ import { planImport } from '../../../../services/rds/transfer/plan-import.ts';
 import { publishStaging } from '../../../../services/rds/transfer/staging.ts';
 import type { Transfer } from '../../../../services/rds/transfer/tool.ts';
 import type { DumpSource } from '../../../../services/rds/transfer-contract.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { shop } from '../core/records.ts';
 import { lacksServers, type Server, SHOP, startServer } from './servers.ts';

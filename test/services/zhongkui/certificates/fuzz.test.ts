@@ -1,13 +1,14 @@
 import { createPrivateKey, generateKeyPairSync, sign } from 'node:crypto';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Random, seededRandom } from '../../../../services/base/random.ts';
+import type { Random } from '../../../../services/base/random.ts';
 import { newPrivateKeyPem } from '../../../../services/zhongkui/certificates/encodings.ts';
 import { signJoin, signRenewal } from '../../../../services/zhongkui/certificates/proofs.ts';
 import { createCsr, parseCsr } from '../../../../services/zhongkui/certificates/request.ts';
 import { ALGORITHM, cryptoKeysOf, x509 } from '../../../../services/zhongkui/certificates/x509.ts';
 import { ZhongkuiError } from '../../../../services/zhongkui/contract.ts';
 import { parseJoinToken } from '../../../../services/zhongkui/core/join-token.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
 import { type AuthorityStage, stageAuthority } from './stage.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../../../services/base/random.ts';
 import type { NuwaEvent } from '../../../../../services/nuwa/contract.ts';
 import { bytesOf, type ChangeBatch, Feed, Follower } from '../../../../../services/nuwa/core/client/feed.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 
 const eventAt = (revision: number): NuwaEvent => ({ kind: 'changed', path: '/a', revision, value: new Uint8Array(3) });
 const batchOf = (revision: number, ...events: number[]): ChangeBatch => ({ events: events.map(eventAt), revision });

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { type Random, seededRandom } from '../../../../../services/base/random.ts';
+import type { Random } from '../../../../../services/base/random.ts';
 import { type CommandBatch, decodeBatch, decodeHead, encodeBatch } from '../../../../../services/nuwa/core/member/batch.ts';
 import type { Change, Check, Command, Write } from '../../../../../services/nuwa/core/tree/command.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../../helpers/seeds.ts';
 
 /** An absent option and one that is off mean the same to the tree; bytes are compared by what they hold. */

@@ -1,4 +1,3 @@
-import { seededRandom } from '../../../../../services/base/random.ts';
 import type { NuwaEvent } from '../../../../../services/nuwa/contract.ts';
 import { MEMBER_TIMING, Member, TICK_MS } from '../../../../../services/nuwa/core/member/member.ts';
 import type { MemberEffects, MemberEvent, PeerMessage } from '../../../../../services/nuwa/core/member/types.ts';
@@ -13,6 +12,7 @@ import type {
 } from '../../../../../services/nuwa/core/raft/types.ts';
 import type { Command, Reply } from '../../../../../services/nuwa/core/tree/command.ts';
 import { newState } from '../../../../../services/nuwa/core/tree/state.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 import { restoreSnapshot, type Snapshot, takeSnapshot } from '../tree/whole-snapshot.ts';
 
 export const ELECTION_TICKS = MEMBER_TIMING.electionTicks;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../../../services/base/random.ts';
 import { Raft } from '../../../../../services/nuwa/core/raft/raft.ts';
 import type { GroupConfig, RaftEffects, RaftEvent, RaftMessage } from '../../../../../services/nuwa/core/raft/types.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 
 const CONFIG: GroupConfig = { members: ['a', 'b', 'c'].map((id) => ({ id, address: id, role: 'voter' as const })) };
 const TICK_MS = 25;

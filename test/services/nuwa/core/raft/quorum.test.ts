@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../../../services/base/random.ts';
 import { hasMajority, majorityOf, reachedByMajority } from '../../../../../services/nuwa/core/raft/quorum.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 
 const VOTERS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
 

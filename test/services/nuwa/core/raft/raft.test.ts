@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { seededRandom } from '../../../../../services/base/random.ts';
 import { Raft } from '../../../../../services/nuwa/core/raft/raft.ts';
 import type { GroupConfig, RaftEffects, RaftStored } from '../../../../../services/nuwa/core/raft/types.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 
 const ALONE: GroupConfig = { members: [{ id: 's1', address: 'a1', role: 'voter' }] };
 

@@ -1,4 +1,4 @@
-import { type Random, seededRandom } from '../../../../../services/base/random.ts';
+import type { Random } from '../../../../../services/base/random.ts';
 import { memberOf, votersOf } from '../../../../../services/nuwa/core/raft/members.ts';
 import { Raft } from '../../../../../services/nuwa/core/raft/raft.ts';
 import type {
@@ -13,6 +13,7 @@ import type {
   ServerId,
   SnapshotMetadata,
 } from '../../../../../services/nuwa/core/raft/types.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 
 /**
  * A bare group of Rafts in which everything that may go wrong does, from one seed: messages are lost, doubled and put out of order, disks

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../../services/base/random.ts';
 import { viewChildren, viewNode } from '../../../../../services/nuwa/core/tree/read.ts';
 import { nodeAt, type TreeState } from '../../../../../services/nuwa/core/tree/state.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 import { bytes, TreeScript } from './script.ts';
 
 const NO_BOUND = Number.MAX_SAFE_INTEGER;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../../services/base/random.ts';
 import { applyBatch } from '../../../../../services/nuwa/core/tree/apply.ts';
 import { nodeRows, SnapshotRestorer, sessionRows } from '../../../../../services/nuwa/core/tree/snapshot.ts';
 import { newState, type TreeState } from '../../../../../services/nuwa/core/tree/state.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 import { randomEntries, timeOf } from './random-entries.ts';
 import { bytes, TreeScript } from './script.ts';
 import { restoreSnapshot, takeSnapshot } from './whole-snapshot.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../../services/base/random.ts';
 import { SortedNames } from '../../../../../services/nuwa/core/tree/sorted-names.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 import { seeds } from '../../../../helpers/seeds.ts';
 
 describe('sorted names', () => {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../../services/base/random.ts';
 import { applyBatch } from '../../../../../services/nuwa/core/tree/apply.ts';
 import { unpackBytes } from '../../../../../services/nuwa/core/tree/bytes.ts';
 import type { Applied, Change, Check, Command } from '../../../../../services/nuwa/core/tree/command.ts';
 import { dueForReaping } from '../../../../../services/nuwa/core/tree/reap.ts';
 import { newState, nodeAt, type TreeState } from '../../../../../services/nuwa/core/tree/state.ts';
 import { decode, encode } from '../../../../../services/nuwa/log/codec.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 import { seeds } from '../../../../helpers/seeds.ts';
 import { statText, TreeModel } from './model.ts';
 import { Maker, randomEntries, timeOf } from './random-entries.ts';

@@ -1,6 +1,6 @@
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { seededRandom } from '../../../../../services/base/random.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 import { firstDifference, type Servers, startServers } from './compare.ts';
 import { openDriver } from './drivers.ts';
 import { changeSteps } from './random-changes.ts';

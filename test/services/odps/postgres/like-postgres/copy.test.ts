@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { seededRandom } from '../../../../../services/base/random.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 import { type Servers, startServers } from './compare.ts';
 
 let servers: Servers;

@@ -2,12 +2,12 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../../services/base/random.ts';
 import { ChunkFile } from '../../../../../services/pangu/chunk/chunk-file.ts';
 import { LogChunk } from '../../../../../services/pangu/chunk/log/log-chunk.ts';
 import { BLOCK_BYTES } from '../../../../../services/pangu/contract.ts';
 import { dataOffset } from '../../../../../services/pangu/core/chunk-format.ts';
 import { marksOf } from '../../../../../services/pangu/core/log-frame.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../../helpers/seeds.ts';
 
 const CAPACITY = BLOCK_BYTES * 4;

@@ -2,9 +2,10 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Random, seededRandom } from '../../../../../services/base/random.ts';
+import type { Random } from '../../../../../services/base/random.ts';
 import { RandomStore } from '../../../../../services/pangu/chunk/random/random-store.ts';
 import { randomDataOffset, regionBytes } from '../../../../../services/pangu/core/random-format.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../../helpers/seeds.ts';
 import { forgetUnsynced, losePower, watchWrites } from '../../../../helpers/torn-disk.ts';
 

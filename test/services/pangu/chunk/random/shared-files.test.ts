@@ -17,11 +17,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { armFaultPoint } from '../../../../../services/base/fault-points.ts';
-import { seededRandom } from '../../../../../services/base/random.ts';
 import { RandomStore } from '../../../../../services/pangu/chunk/random/random-store.ts';
 import { decodeState, randomDataOffset, regionOffset } from '../../../../../services/pangu/core/random-format.ts';
 import { crc } from '../../../../../services/pangu/crc.ts';
 import { lacksMounts } from '../../../../helpers/requirements.ts';
+import { seededRandom } from '../../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../../helpers/seeds.ts';
 import { mountSmallDisk, unmountDisk } from '../../../../helpers/small-disks.ts';
 
