@@ -45,14 +45,15 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   // Start the Dayu agent first: it adopts the running services, and reclaims the previous Tubo's entry in Nuwa, which the new Tubo then replaces.
   let used: ReservedResources | undefined;
   let tubo: Tubo | undefined;
+  let batches: KeptBatches | undefined;
   const onUse = (use: ReservedResources): void => {
     used = use;
     tubo?.leaveToServices(use);
   };
   const agent = await startDayuAgent(config, { onUse, closed, gate });
-  tubo = await startTubo(config, { workflows, closed });
+  tubo = await startTubo(config, { workflows, closed, onCancel: (cancelled) => batches?.expectCancellation(cancelled) });
   if (used) tubo.leaveToServices(used);
-  const batches = new KeptBatches(tubo, workflows.isRunning);
+  batches = new KeptBatches(tubo, workflows.isRunning);
   const programs = databasePrograms(node.id, { tls: config.isSecure });
   const activities: NodeActivities = {
     runBatch: createRunBatch(batches),
@@ -75,7 +76,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     identity: `tubo@${node.id}`,
     maxConcurrentActivityTaskExecutions: BATCHES_MAX,
     maxConcurrentActivityTaskPolls: 5,
-    // Temporal reports a batch's cancellation in the reply to a heartbeat, so heartbeats must be sent often.
+    // Batches pace their own heartbeats, and one that asks for a cancellation must not be held back.
     maxHeartbeatThrottleInterval: '1 second',
     defaultHeartbeatThrottleInterval: '1 second',
     // When Tubo stops, it kills its containers at once. Then the activities only need to report that.

@@ -15,6 +15,10 @@ import { startQuery } from './start-query.ts';
 import { startRollout } from './start-rollout.ts';
 import { workflowSummary } from './workflow-summary.ts';
 
+const CLOSE_EVENT = 2;
+/** Temporal answers after 20 s. */
+const LONG_POLL_MS = 30_000;
+
 interface AllWorkflowPorts extends WorkflowPort, RolloutPort, QueryPort, CompactionPort, OtsWorkPort, WorkflowCounter, JobRunsPort {
   close(): Promise<void>;
 }
@@ -32,6 +36,19 @@ export async function createWorkflowPort(config: TemporalConfig): Promise<AllWor
         if (error instanceof WorkflowNotFoundError) return 'gone';
         throw error;
       }
+    },
+    async pollEnd(workflowId, runId, signal) {
+      const request = {
+        namespace: config.namespace,
+        execution: { workflowId, runId },
+        waitNewEvent: true,
+        historyEventFilterType: CLOSE_EVENT,
+      };
+      // A signal of its own, because the client never removes its listener.
+      const { history } = await client.withAbortSignal(AbortSignal.any([signal]), () =>
+        client.withDeadline(Date.now() + LONG_POLL_MS, () => client.workflowService.getWorkflowExecutionHistory(request)),
+      );
+      return Boolean(history?.events?.length);
     },
     async listRunning(workflowType, phase) {
       const running = [];

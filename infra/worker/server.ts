@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { type NativeConnection, Worker } from '@temporalio/worker';
+import { type InjectedSinks, type NativeConnection, Worker } from '@temporalio/worker';
 import { createActivities } from '../../activities/index.ts';
 import { findRights, keyOfOwner } from '../../services/access-keys/client.ts';
 import { type Database, openDatabase } from '../../services/base/database.ts';
@@ -10,6 +10,7 @@ import { SharedFiles } from '../../services/datasets/files/shared-files.ts';
 import { dayuAgentService } from '../../services/dayu/agent-contract.ts';
 import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE } from '../../services/dayu/contract.ts';
 import { dayuMasterService } from '../../services/dayu/master-contract.ts';
+import type { BatchSinks } from '../../services/fuxi/attempt-contract.ts';
 import { FEITIAN_QUEUE, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract.ts';
 import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import { createSqlPlanner } from '../../services/fuxi/sql/plan-sql.ts';
@@ -61,6 +62,7 @@ import { startDatabaseMaintenance } from './background/maintain-databases.ts';
 import { startGuestMaintenance } from './background/maintain-guests.ts';
 import { startRemedies } from './background/start-remedies.ts';
 import { startWatchingInputs } from './background/watch-inputs.ts';
+import { batchSinks } from './batch-sinks.ts';
 import { createHostNodeProvider, createNodeProvider } from './node-provider.ts';
 import { shortHeartbeats } from './short-heartbeats.ts';
 import { startWantedRepairs } from './wanted-repairs.ts';
@@ -155,7 +157,14 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     keyOfUser: (name) => keyOfOwner(keyStore(), name),
   };
   const pagesUrl = (config.settings?.pagesUrl as string | undefined) ?? (config.isSecure ? PAGES_ROUTE : undefined);
-  const worker = await createWorker(connection, temporal.namespace, withPagesUrl(bundle, pagesUrl), createActivities(services), keys);
+  const worker = await createWorker(
+    connection,
+    temporal.namespace,
+    withPagesUrl(bundle, pagesUrl),
+    createActivities(services),
+    keys,
+    batchSinks(clusterConnection.kuafu, cluster),
+  );
   const running = runUntilStopped(worker, log);
   const repairs = startWantedRepairs({ panguMaster: nodeServices.panguMaster, client, log });
   const backups = startReportingBackups({ nuwa: clusterConnection.nuwa, client, log });
@@ -195,6 +204,7 @@ function createWorker(
   workflowBundle: { code: string },
   activities: object,
   keys: KeySources,
+  sinks: InjectedSinks<BatchSinks>,
 ): Promise<Worker> {
   return Worker.create({
     connection,
@@ -202,6 +212,7 @@ function createWorker(
     taskQueue: FEITIAN_QUEUE,
     workflowBundle,
     activities,
+    sinks,
     interceptors: { activity: [traceActivities, shortHeartbeats, checkStamp(keys)] },
     // Two of these pollers take new workflows, and the others poll the sticky queue of workflows that already run here, so in a burst the first jobs
     // end before the last ones begin. There must be more executions than pollers, because a waiting poll occupies a slot.

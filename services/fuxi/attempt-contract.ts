@@ -17,3 +17,15 @@ export const attemptTokenParts = ({ runId, task, instance, attempt }: AttemptId)
 
 /** An environment variable that all processes of a container have, since each container has its own TMPDIR. It is used to find and kill them. */
 export const containerEnvEntry = (directory: string): string => `TMPDIR=${directory}/`;
+
+/** Identifies a batch on its node. Without `container` and `batch`, it stands for all batches of the workflow. */
+export interface BatchSelector {
+  taskRunId: string;
+  container?: string;
+  batch?: number;
+}
+
+export type BatchSinks = { tubo: { cancelBatch(node: string, batch: Required<BatchSelector>): void } };
+
+/** How long a node that is alive may take to resume a batch whose activity has timed out. */
+export const RESUME_TIMEOUT_MS = 600_000;

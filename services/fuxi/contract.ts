@@ -13,6 +13,7 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import type { InputFormat, RecordFormat, Splits, TableFormat, TableReading, TextFormat, TypeSuggestion } from '../datasets/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
+import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import type { LibraryRequest } from '../libraries/contract.ts';
 import type { SortOrder } from './core/document/sort-options.ts';
 import { tailRequest, tailResponse } from './log-contract.ts';
@@ -364,7 +365,7 @@ export interface BatchHeartbeat {
 
 // ---- Tubo ----
 
-/** The handlers check the caller's rights, because only the node knows whose job a run is (tubo/log-access.ts). */
+/** For logs, the handlers check the caller's rights, because only the node knows whose job a run is (tubo/log-access.ts). */
 export const tuboService = defineService(TUBO_SERVICE, {
   errors: FuxiError,
   methods: {
@@ -408,6 +409,18 @@ export const tuboService = defineService(TUBO_SERVICE, {
       replyAttachment: true,
       access: 'identified',
     }),
+    /** A TaskMaster is cancelling the activity of this batch. */
+    cancelBatch: idempotentMethod({
+      request: z.object({ taskRunId: z.string(), container: z.string(), batch: z.int() }),
+      response: z.object({}),
+      access: { operation: 'admin', on: rootResourceOf('fuxi') },
+    }),
+    /** From FuxiMaster: this workflow has ended while it held containers here. */
+    cancelRun: idempotentMethod({
+      request: z.object({ taskRunId: z.string() }),
+      response: z.object({}),
+      access: { operation: 'peer', on: rootResourceOf('fuxi') },
+    }),
     /** Waits for new output of a job run's attempts. */
     tail: idempotentMethod({ request: tailRequest, response: tailResponse, replyAttachment: true, access: 'identified' }),
   },
@@ -417,6 +430,8 @@ export const tuboService = defineService(TUBO_SERVICE, {
 export interface WorkflowPort {
   /** `gone`: the run does not exist or has ended. */
   signal(workflowId: string, runId: string | undefined, name: string, payload: unknown): Promise<'sent' | 'gone'>;
+  /** One long poll for the end of a run. @returns whether it has ended */
+  pollEnd(workflowId: string, runId: string, signal: AbortSignal): Promise<boolean>;
   /** Lists the running executions of one workflow type. For jobs, `phase` limits the list to that phase. */
   listRunning(workflowType: string, phase?: JobPhase): Promise<{ workflowId: string; runId: string }[]>;
 }

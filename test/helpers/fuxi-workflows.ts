@@ -115,6 +115,7 @@ export async function play<T>(
       Worker.create({
         connection,
         taskQueue: tuboQueue(node),
+        maxHeartbeatThrottleInterval: 500,
         activities: {
           runBatch: async (request: BatchRequest): Promise<BatchResult> => {
             trace.batches.push(request);
@@ -162,6 +163,7 @@ export async function openStage(nodes = ['node-1', 'node-2', 'node-3']): Promise
           ...args,
         ),
     },
+    sinks: { tubo: { cancelBatch: { fn() {} } } },
     enableNonLocalActivities: false,
   });
   const running = worker.run();

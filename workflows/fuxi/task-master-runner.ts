@@ -19,6 +19,7 @@ import {
 import type { NodeActivities } from '../../activities/index.ts';
 import { quantity } from '../../services/base/units.ts';
 import type { AttemptId } from '../../services/fuxi/attempt-contract.ts';
+import { RESUME_TIMEOUT_MS } from '../../services/fuxi/attempt-contract.ts';
 import {
   type BatchResult,
   type Decision,
@@ -49,6 +50,7 @@ import { rootCauseOf } from '../root-cause.ts';
 import type { Control, InputsRepaired, ShuffleLostSignal } from './messages.ts';
 import { countMetric } from './metrics.ts';
 import { resumeAfter } from './resume-batch.ts';
+import { batchTimeouts, RunningBatches } from './running-batches.ts';
 import { exchangeOf, runStep } from './short-steps.ts';
 import { has } from './version.ts';
 
@@ -97,13 +99,6 @@ export function failedTaskOf(error: unknown): FailedTask | undefined {
   return root instanceof ApplicationFailure ? (root.details?.[0] as FailedTask | undefined) : undefined;
 }
 
-/** A Tubo without a heartbeat for this long counts as lost. The SDK delays a heartbeat by at most 80% of this time. */
-const HEARTBEAT_TIMEOUT_MS = 8_000;
-/** A live Tubo starts a batch at once, because the container is free. So a longer wait means that the node is lost. */
-const START_TIMEOUT_MS = 15_000;
-/** After an outage of Temporal, Tubo may need this long to poll again. FuxiMaster reports a dead node sooner. */
-const RESUME_TIMEOUT_MS = 30_000;
-
 export const EXCHANGE_OPTIONS = {
   startToCloseTimeout: '10 seconds',
   retry: { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' },
@@ -125,7 +120,7 @@ export class TaskMasterRunner {
   grantedAtMs: number | undefined;
   readonly #input: TaskMasterRunnerInput;
   readonly #owner: TaskOwner;
-  readonly #batches = new Map<number, { container: string; scope: CancellationScope; ended: Promise<void> }>();
+  readonly #batches = new RunningBatches();
   /** The batches that are installing libraries. */
   readonly #installing = new Set<number>();
   /** The union of what the successful attempts have read, once there is one. */
@@ -192,6 +187,7 @@ export class TaskMasterRunner {
 
   onContainersLost({ containers, reason }: ContainersLostSignal): void {
     this.#applyEvent(() => this.master.lose(containers, reason, Date.now()));
+    this.#batches.lose(containers);
   }
 
   onPreemption(wanted: GiveBackSignal): void {
@@ -199,13 +195,13 @@ export class TaskMasterRunner {
   }
 
   isRunningBatch({ batch, container }: Pick<PartialSignal, 'batch' | 'container'>): boolean {
-    return this.#batches.get(batch)?.container === container;
+    return this.#batches.containerOf(batch) === container;
   }
 
   onPartialResults({ batch, results, used, released, isInstalling }: PartialSignal): void {
     this.#recordUsed({ results, used });
     if (isInstalling === undefined) this.#applyEvent(() => this.master.partial(batch, results, released, Date.now()));
-    else if (this.#batches.has(batch)) this.#applyEvent(() => this.#setInstalling(batch, isInstalling));
+    else if (this.#batches.containerOf(batch)) this.#applyEvent(() => this.#setInstalling(batch, isInstalling));
   }
 
   #recordUsed({ results, used }: BatchResult): void {
@@ -312,7 +308,7 @@ export class TaskMasterRunner {
   }
 
   #carryOut({ start, cancel, exchange, lost }: Decisions): void {
-    for (const id of cancel) this.#batches.get(id)?.scope.cancel();
+    for (const id of cancel) this.#batches.cancel(id);
     for (const batch of start) this.#start(batch);
     if (exchange) void this.#askForContainers(exchange);
     for (const { task, instances } of lost)
@@ -340,13 +336,8 @@ export class TaskMasterRunner {
     const backups = batch.attempts.filter(({ backup }) => backup).length;
     if (retries > 0) countMetric('retries', retries);
     if (backups > 0) countMetric('backups', backups);
-    const scope = new CancellationScope();
-    const ended = this.#followBatch(batch, scope).finally(() => {
-      this.#batches.delete(batch.id);
-      this.#setInstalling(batch.id, false);
-      this.#dirty = true;
-    });
-    this.#batches.set(batch.id, { container: batch.container.id, scope, ended });
+    const onEnd = (): void => this.#applyEvent(() => this.#setInstalling(batch.id, false));
+    this.#batches.start(batch, (scope) => this.#followBatch(batch, scope), onEnd);
   }
 
   async #followBatch(batch: Batch, scope: CancellationScope): Promise<void> {
@@ -356,8 +347,7 @@ export class TaskMasterRunner {
     const { runBatch, resumeBatch } = proxyActivities<NodeActivities>({
       taskQueue: tuboQueue(node),
       startToCloseTimeout: '30 days',
-      scheduleToStartTimeout: START_TIMEOUT_MS,
-      heartbeatTimeout: HEARTBEAT_TIMEOUT_MS,
+      ...batchTimeouts(instances.indexes.length),
       retry: { maximumAttempts: 1 },
       cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED,
     });
@@ -404,10 +394,10 @@ export class TaskMasterRunner {
     } else if (isCancellation(error)) {
       this.master.finish(batch.id, [], Date.now());
     } else if (cause instanceof TimeoutFailure) {
-      this.#queueRevocation(batch);
+      this.#queueRevocation(batch.attempts);
       this.master.fail(batch.id, 'NodeLost', `the Tubo on ${node} did not answer (${cause.timeoutType})`, Date.now());
     } else {
-      this.#queueRevocation(batch);
+      this.#queueRevocation(batch.attempts);
       this.master.fail(
         batch.id,
         'NodeLost',
@@ -417,7 +407,7 @@ export class TaskMasterRunner {
     }
   }
 
-  #queueRevocation({ attempts }: Batch): void {
+  #queueRevocation(attempts: Batch['attempts']): void {
     const { job, task } = this.#input;
     for (const { instance, attempt } of attempts) this.#toRevoke.push({ runId: job.runId, task: task.name, instance, attempt });
   }
@@ -427,6 +417,7 @@ export class TaskMasterRunner {
     const { task, job } = this.#input;
     const { workflowId, runId } = workflowInfo();
     this.#hasExchanged = true;
+    this.#queueRevocation(this.#batches.takeLostAttempts());
     const toRevoke = this.#toRevoke;
     this.#toRevoke = [];
     const request = {
@@ -475,8 +466,8 @@ export class TaskMasterRunner {
   }
 
   async #shutDown(): Promise<void> {
-    for (const { scope } of this.#batches.values()) scope.cancel();
-    await Promise.all([...this.#batches.values()].map(({ ended }) => ended));
+    await this.#batches.cancelAll();
+    this.#queueRevocation(this.#batches.takeLostAttempts());
     if ((this.#hasExchanged && !this.#owner.names) || this.#toRevoke.length > 0)
       await this.#askForContainers({ want: 0, holding: [], avoid: [], prefer: {} });
   }

@@ -40,6 +40,7 @@ const PATCHES = {
   'typed-failures': 'job-version-7',
   'backfill-is-checked': undefined,
   'backfill-is-planned': undefined,
+  'lost-batches-are-left': undefined,
 } as const satisfies Record<string, Version | undefined>;
 type Patch = keyof typeof PATCHES;
 

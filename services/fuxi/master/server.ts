@@ -1,19 +1,22 @@
+import { setMaxListeners } from 'node:events';
 import { systemClock } from '../../base/clock.ts';
-import { messageOf } from '../../base/errors.ts';
+import { messageOf, succeeds } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
-import { KuafuError } from '../../kuafu/contract.ts';
+import { KuafuError, type ServiceClient } from '../../kuafu/contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
-import { FUXI_MASTER_SERVICE, type WorkflowPort } from '../contract.ts';
+import { FUXI_MASTER_SERVICE, TUBO_SERVICE, tuboService, type WorkflowPort } from '../contract.ts';
+import type { Requester, TaskMasterRun } from '../core/pool/state.ts';
 import { fuxiMasterService } from '../master-contract.ts';
 import { storedDrains, storedGroups } from '../settings-contract.ts';
 import { recover } from './background/recover.ts';
 import { SWEEP_INTERVAL_MS, sweep } from './background/sweep.ts';
 import { watchNodes } from './background/watch-nodes.ts';
+import { watchRuns } from './background/watch-runs.ts';
 import { watchSettings } from './background/watch-settings.ts';
 import { becomeLeader, untilDeposed } from './leadership.ts';
 import { FuxiMaster } from './master.ts';
@@ -45,12 +48,13 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
   const { log = createLogger({ role: 'fuxi-master' }) } = ports;
   return runRole(config, { service: FUXI_MASTER_SERVICE, log }, async ({ nuwa, kuafu, addCleanup }) => {
     let term: Term | undefined;
+    const tuboOf: Ports['tuboOf'] = (node) => kuafu.service(tuboService, `nuwa://${config.cluster}/${TUBO_SERVICE}/${node}`);
     const leader = (): FuxiMaster => {
       if (!term) throw new KuafuError('Unavailable', 'this FuxiMaster does not lead');
       return term.master;
     };
     const implementation = implement(fuxiMasterService, {
-      exchange: (request) => createExchange(leader())(request),
+      exchange: (request) => createExchange(leader(), term!.watchRun)(request),
       nodes: () => createListNodes(leader())(),
       holders: () => createHolders(leader())(),
       groups: () => createGroups(leader())(),
@@ -69,7 +73,7 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
         const campaign = async (onReady: () => void): Promise<void> => {
           const candidate = { nuwa, kuafu, address, clock: systemClock, log, signal, onStandby: onReady };
           for (let epoch = await becomeLeader(candidate); epoch !== undefined; epoch = await becomeLeader(candidate)) {
-            term = await beginTerm(epoch, address, nuwa, { ...ports, log });
+            term = await beginTerm(epoch, address, nuwa, { ...ports, log, tuboOf });
             onReady();
             await untilDeposed(nuwa, epoch, signal);
             const ended = term;
@@ -92,11 +96,12 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
   });
 }
 
-type Ports = FuxiMasterPorts & { log: Logger };
+type Ports = FuxiMasterPorts & { log: Logger; tuboOf(node: string): ServiceClient<typeof tuboService> };
 
 /** One period in which this process is the leader. */
 interface Term {
   master: FuxiMaster;
+  watchRun(requester: Requester): void;
   end(): Promise<void>;
 }
 
@@ -104,8 +109,18 @@ async function beginTerm(epoch: number, address: string, nuwa: NuwaClient, ports
   const { workflows, log, sweepIntervalMs = SWEEP_INTERVAL_MS } = ports;
   const stopping = new AbortController();
   const { signal } = stopping;
+  setMaxListeners(0, signal);
   const timing = { clock: systemClock, random: systemRandom };
-  const outbox = new Outbox({ workflows, ...timing, log, onGone: (taskMaster) => master.handle({ kind: 'gone', taskMaster }) });
+  const onGone = (taskMaster: TaskMasterRun): void => {
+    const { taskRunId } = taskMaster;
+    const held = [...master.pool.requesters.values()].flatMap((each) =>
+      each.taskRunId === taskRunId ? [...each.containers.values()] : [],
+    );
+    // A node that misses this learns it from its next heartbeat.
+    for (const node of new Set(held.map((container) => container.node))) void succeeds(ports.tuboOf(node).cancelRun({ taskRunId }));
+    master.handle({ kind: 'gone', taskMaster });
+  };
+  const outbox = new Outbox({ workflows, ...timing, log, onGone });
   const master = new FuxiMaster({ epoch, outbox, clock: systemClock, log });
   const reporter = reportFuxiMaster(master);
   master.onContainers = reporter;
@@ -124,6 +139,7 @@ async function beginTerm(epoch: number, address: string, nuwa: NuwaClient, ports
   log.info({ epoch, address, nodes: master.pool.nodes.size }, 'fuxi-master.started');
   return {
     master,
+    watchRun: watchRuns(workflows, onGone, signal),
     async end() {
       await registration.unregister();
       stopping.abort();

@@ -7,9 +7,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { processStartTime, sendSignal } from '../../base/process.ts';
+import { Slots } from '../../base/slots.ts';
 import { within } from '../../base/within.ts';
 import { createMask } from '../../secrets/client.ts';
 import { type AttemptResult, FuxiError } from '../contract.ts';
@@ -36,6 +38,9 @@ const DRAIN_INTERVAL_MS = 100;
 
 /** A runner that takes longer than this to end a task is replaced. It gives a function's process 10 s to end. */
 const END_TASK_MS = 12_000;
+
+/** Spawning blocks the event loop. Dozens of starts at once can block it for so long that the node's session in Nuwa expires, with all its containers. */
+const starts = new Slots(availableParallelism());
 
 export interface RunnerOptions {
   /** The container's directory. The runner's working directory is `work/` in it. */
@@ -103,7 +108,12 @@ export class RunnerProcess {
     void this.exited.then(() => this.#fail());
   }
 
-  static async start({ directory, env, memoryMiB, isSandboxed, prefix = [] }: RunnerOptions): Promise<RunnerProcess> {
+  static async start(options: RunnerOptions): Promise<RunnerProcess> {
+    await starts.take(1);
+    return RunnerProcess.#spawn(options).finally(() => starts.release(1));
+  }
+
+  static async #spawn({ directory, env, memoryMiB, isSandboxed, prefix = [] }: RunnerOptions): Promise<RunnerProcess> {
     const heapMiB = Math.max(HEAP_MIB_MIN, Math.floor(memoryMiB * HEAP_SHARE));
     const printed = await PrintedPipe.create(join(directory, 'printed'));
     const flags = [`--max-old-space-size=${heapMiB}`, '--zero-fill-buffers'];
@@ -143,13 +153,14 @@ export class RunnerProcess {
   /** Runs one attempt. Also resolves if the process dies during the attempt. @returns undefined if the attempt needs a new runner */
   run(assignment: AttemptAssignment, onProgress: RunningAttempt['onProgress']): Promise<AttemptResult | undefined> {
     return new Promise((resolve) => {
-      const copying = setInterval(() => {
-        this.#copying ??= this.#copyPrinted(assignment).finally(() => {
-          this.#copying = undefined;
-        });
-      }, DRAIN_INTERVAL_MS);
+      const drain = (): void => {
+        const untilSilentMs = this.#lastMessageAtMs + SILENT_MS - performance.now();
+        if (untilSilentMs <= 0) this.#copying ??= this.#copyPrinted(assignment).finally(() => (this.#copying = undefined));
+        draining = setTimeout(drain, Math.max(DRAIN_INTERVAL_MS, untilSilentMs));
+      };
+      let draining = setTimeout(drain, SILENT_MS);
       const settle = (result: AttemptResult | undefined): void => {
-        clearInterval(copying);
+        clearTimeout(draining);
         resolve(result);
       };
       this.#lastMessageAtMs = performance.now();

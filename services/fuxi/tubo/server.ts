@@ -17,6 +17,7 @@ import { runRole } from '../../roles/client.ts';
 import type { RoleConfig } from '../../roles/config-contract.ts';
 import { type ClosedAddress, openUserFirewall } from '../../sandbox/client.ts';
 import { connectSecrets } from '../../secrets/client.ts';
+import type { BatchSelector } from '../attempt-contract.ts';
 import {
   type BatchRequest,
   type BatchResult,
@@ -90,7 +91,7 @@ const EXAMPLES = fileURLToPath(new URL('../../../infra/examples', import.meta.ur
 /** `closed`: the addresses that sandboxed programs must not reach. */
 export async function startTubo(
   config: RoleConfig,
-  ports: { workflows: WorkflowPort; closed?: readonly ClosedAddress[]; log?: Logger },
+  ports: { workflows: WorkflowPort; closed?: readonly ClosedAddress[]; log?: Logger; onCancel?: (batches: BatchSelector) => void },
 ): Promise<Tubo> {
   const { cluster, node } = config;
   const dataDir = resolve(config.dataDir);
@@ -113,7 +114,13 @@ export async function startTubo(
     const metrics = reportAttempts(table);
     addCleanup(() => metrics.stop());
     const mayRead = createLogAccess(table, config.cluster);
+    const cancel = async (batches: BatchSelector): Promise<Record<string, never>> => {
+      ports.onCancel?.(batches);
+      return {};
+    };
     const handlers = {
+      cancelBatch: cancel,
+      cancelRun: cancel,
       attempts: createAttempts(table, directories.logs, mayRead),
       log: createLog(directories.logs, mayRead),
       tail: createTail(table, directories.logs, mayRead),

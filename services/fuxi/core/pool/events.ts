@@ -196,6 +196,7 @@ function handleGone(pool: Pool, { taskWorkflowId, taskRunId }: TaskMasterRun): P
     if (requester.taskWorkflowId !== taskWorkflowId || requester.taskRunId !== taskRunId) continue;
     maybeRecovered(pool, [requester.key]);
     dropRequester(pool, requester);
+    requester.want = 0;
   }
   return [];
 }

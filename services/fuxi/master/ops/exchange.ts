@@ -1,6 +1,6 @@
 import type { FullExchange } from '../../core/pool/events.ts';
 import { missingContainersOf } from '../../core/pool/queues.ts';
-import { epochName, requesterKey } from '../../core/pool/state.ts';
+import { epochName, type Requester, requesterKey } from '../../core/pool/state.ts';
 import { whyNeverFits } from '../../core/pool/why.ts';
 import type { GrantSignal } from '../../master-contract.ts';
 import type { FuxiMaster } from '../master.ts';
@@ -10,11 +10,12 @@ import type { FuxiMaster } from '../master.ts';
  * `replied` for a retry of the call; later grants are signals. The reply's `never` is the reason why the present cluster can never satisfy the
  * request, if so.
  */
-export function createExchange(master: FuxiMaster) {
+export function createExchange(master: FuxiMaster, watchRun: (requester: Requester) => void) {
   return async (exchange: FullExchange): Promise<{ epoch: string; held: number; waiting: number; grant?: GrantSignal; never?: string }> => {
     const key = requesterKey(exchange);
     const granted = master.handle({ kind: 'exchange', exchange }, exchange.grantInReply ? key : undefined);
     const requester = master.pool.requesters.get(key)!;
+    watchRun(requester);
     const { sequence } = exchange;
     if (granted) requester.replied = { sequence, grant: granted };
     const grant = requester.replied?.sequence === sequence ? requester.replied.grant : undefined;

@@ -38,6 +38,11 @@ export class MemoryWorkflows implements WorkflowPort {
     }
   }
 
+  /** Never answers, so that tests see what the sweep does. */
+  pollEnd(): Promise<boolean> {
+    return new Promise(() => {});
+  }
+
   async listRunning(type: string): Promise<{ workflowId: string; runId: string }[]> {
     if (this.listFails) throw new Error('the engine is away');
     const ofType = [...this.running].filter((workflowId) => workflowId.startsWith('job') === (type === 'fuxiJob'));

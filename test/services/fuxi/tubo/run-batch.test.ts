@@ -121,13 +121,13 @@ async function timedOutBatch() {
   const pass = async (seconds: number): Promise<void> => {
     for (let i = 0; i < seconds; i++) await Promise.all([clock.advance(1_000), new Promise(setImmediate)]);
   };
-  return { world, signal, pass, resume: () => quiet().run(createResumeBatch(batches), request) };
+  return { batches, world, signal, pass, resume: () => quiet().run(createResumeBatch(batches), request) };
 }
 
 test.each([true, false])('a batch outlasts an outage of Temporal, and is resumed (ended meanwhile: %s)', async (hasEnded) => {
   const { world, signal, pass, resume } = await timedOutBatch();
   if (hasEnded) world.finish!({ results: [done(0)] });
-  await pass(100);
+  await pass(hasEnded ? 500 : 2_000);
   const resumed = resume();
   await pass(200);
   world.finish!({ results: [done(0)] });
@@ -139,12 +139,41 @@ test.each([
   ['its workflow has ended', { isRunning: false }, 2],
   ['its node was given up', { session: 'later' }, 2],
   ['its node is cut off', { session: undefined }, 5],
-  ['its TaskMaster does not want it', { isRunning: true }, 48],
-  ['Temporal stays away', {}, 181],
+  ['its TaskMaster does not want it', { isRunning: true }, 605],
 ])('a batch without an activity is killed when %s', async (_, change, seconds) => {
   const { world, signal, pass, resume } = await timedOutBatch();
   Object.assign(world, change);
   await pass(seconds);
   expect(signal.aborted).toBe(true);
   await expect(resume()).rejects.toMatchObject({ type: 'NodeLost' });
+});
+
+test('a batch without an activity is killed when its workflow cancels it', async () => {
+  const { batches, signal, pass } = await timedOutBatch();
+  batches.expectCancellation({ taskRunId: request.taskRunId });
+  await pass(2);
+  expect(signal.aborted).toBe(true);
+});
+
+const selector = { taskRunId: request.taskRunId, container: request.container.id, batch: request.batch };
+
+test.each([
+  ['runs undisturbed', {}, 4],
+  ['has a neighbour that is cancelled', { cancelled: { ...selector, batch: 99 } }, 4],
+  ['is cancelled', { cancelled: selector }, 60],
+  ['belongs to a terminated workflow', { cancelled: { taskRunId: request.taskRunId } }, 60],
+  ['is on a node that was given up', { session: 'later' }, 60],
+  ['belongs to a workflow of an earlier release', { timeoutMs: 8_000 }, 60],
+])('the heartbeats of a minute, if a batch %s', async (_, { cancelled, session = 's', timeoutMs = 30_000 }, expected) => {
+  const [clock, world] = [new ManualClock(), { session: 's', sent: 0, tick() {} }];
+  const runner = { runBatch: (_, { heartbeat }) => new Promise(() => (world.tick = heartbeat)), liveSession: () => world.session };
+  const batches = new KeptBatches(runner, async () => true, clock);
+  if (cancelled) batches.expectCancellation(cancelled);
+  batches.start(request, { info: { heartbeatTimeoutMs: timeoutMs }, heartbeat: () => world.sent++ });
+  world.session = session;
+  for (let second = 0; second < 60; second++) {
+    await clock.advance(1_000);
+    world.tick();
+  }
+  expect(world.sent).toBe(expected);
 });
