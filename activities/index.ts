@@ -42,10 +42,11 @@ import { createRecordJob } from './fuxi/clean-up/record-job.ts';
 import { withMaskedFailures } from './fuxi/mask-secrets.ts';
 import { createPlanDeferredTask } from './fuxi/plan/plan-deferred-task.ts';
 import { createPlanFailureTasks, createPlanJob } from './fuxi/plan/plan-job.ts';
+import { createSizeStage } from './fuxi/plan/size-stage.ts';
 import { createCompareLoads } from './fuxi/publish/compare-loads.ts';
 import { createFindEmptied } from './fuxi/publish/find-emptied.ts';
 import { createFindLoadNotes } from './fuxi/publish/find-load-notes.ts';
-import { createLoadTaskTable } from './fuxi/publish/load-task-table.ts';
+import { createFinishLoad, createLoadTaskTable } from './fuxi/publish/load-task-table.ts';
 import { createPrepareTable } from './fuxi/publish/prepare-table.ts';
 import { createPublishJob } from './fuxi/publish/publish-job.ts';
 import { createForecastJob } from './fuxi/reuse/forecast-job.ts';
@@ -106,6 +107,7 @@ export function createActivities(
     forecastJob: createForecastJob(services),
     planBackfill: createPlanBackfill(services),
     indexOutputs: createIndexOutputs(services),
+    sizeStage: createSizeStage(services),
     planDeferredTask: withMaskedFailures(services, createPlanDeferredTask(services), ({ secrets }) => secrets),
     planFailureTasks: createPlanFailureTasks(services),
     readRows: withMaskedFailures(services, createReadRows(services), ({ secrets }) => secrets),
@@ -113,6 +115,7 @@ export function createActivities(
     findEmptied: createFindEmptied(services),
     compareLoads: createCompareLoads(services),
     loadTaskTable: withMaskedFailures(services, createLoadTaskTable(services), ({ table }) => table.secrets),
+    finishLoad: createFinishLoad(services),
     prepareTable: withMaskedFailures(services, createPrepareTable(services), ({ load }) => load.table.secrets),
     publishJob: createPublishJob(services),
     // The same under a name that older workers don't know. They would ignore `tables` and `ending`.

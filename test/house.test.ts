@@ -71,6 +71,8 @@ const sameModule: Rule = (target, from) => moduleOf(target) === moduleOf(from);
 const base: Rule = (target) => layerOf(target) === 'base';
 /** Fuxi's runner imports single files of `datasets`, so that it loads only what its task needs. */
 const datasetsForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && moduleOf(target) === 'services/datasets';
+/** Fuxi's runner loads ODPS's code for writing tables, and none of its servers. */
+const tablesForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && target === 'services/odps/tasks/do-table-work.ts';
 /** Fuxi's runner imports the mask itself, so that it does not load the clients of Kuafu and Nuwa. */
 const maskForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && target === 'services/secrets/core/mask.ts';
 /** The builds of apps choose their install steps as jobs do. */
@@ -124,7 +126,7 @@ const MAY_IMPORT: Record<Layer, { own: Rule; packages: Rule }> = {
   },
   // Every module answers its calls through Kuafu's server.
   shell: {
-    own: anyOf(sameModule, datasetsForFuxi, maskForFuxi, isClient, isContract, base, path('services/kuafu/server.ts')),
+    own: anyOf(sameModule, datasetsForFuxi, maskForFuxi, tablesForFuxi, isClient, isContract, base, path('services/kuafu/server.ts')),
     packages: () => true,
   },
   base: { own: base, packages: () => true },

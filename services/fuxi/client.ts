@@ -2,7 +2,10 @@
 
 export { valueKind } from './core/columns/function-values.ts';
 export { queryTasks } from './core/document/query-tasks.ts';
+export { instancesFor, workBytes } from './core/plan/capacity.ts';
+export { balancedRanges } from './core/plan/stage-shares.ts';
 export { type QueryLimit, queryLimit } from './query-limit.ts';
 export { toJavaScript } from './runner/without-types.ts';
 export { jobChallenge, SIGNATURE_VALID_MS, signedJob } from './sign-job.ts';
+export { readSentBytes } from './sql/sent-bytes.ts';
 export { declareFunctions } from './sql-functions/declare-functions.ts';

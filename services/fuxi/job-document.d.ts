@@ -148,6 +148,8 @@ export interface JobOutput {
   format?: 'csv' | 'json' | 'parquet';
   /** @default the directory is replaced if it holds only the parts that a job wrote */
   overwrite?: boolean;
+  /** Lets several instances write a large result that would otherwise be one file. The names of the parts keep the order of the rows. */
+  parts?: boolean;
   /** A SQL table, which is created if it does not exist. Its rows, or those of `partition`, are replaced. */
   table?: string;
   partition?: Record<string, string | number>;

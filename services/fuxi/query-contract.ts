@@ -8,12 +8,17 @@ import type { QueryText, SplitsFile, TableColumn } from '../datasets/contract.ts
 /** Each query has a subdirectory here for its plan. */
 export const QUERIES_DIRECTORY = '/.odps/queries';
 
+/** The label of nodes that know all fields of a plan, and read CSV files in ranges. Those of releases before 0.3 would give wrong rows. */
+export const STAGES_NODE_LABEL = { 'feitian.stages': 'on' } as const;
+
 /** The plan, stored as a file in Pangu that all stages read. Only services write it, so the file paths in it are trusted. */
 export interface QueryPlan {
   tables: Record<string, QueryTablePlan>;
   stages: QueryStage[];
-  /** Number of shuffle partitions, and of instances in stages with `instances: 'all'`. */
+  /** Number of shuffle partitions, and of the parts of large tables. */
   partitions: number;
+  /** The most input for one instance. If it is set, a stage that reads only other stages gets its `shares` when these are done. */
+  partBytes?: number;
   /** The user-defined functions that the query calls. */
   functions?: SqlFunction[];
 }
@@ -57,13 +62,28 @@ export interface QueryStage {
   /** The inputs of the stage, by their table names in the SQL. */
   reads: Record<string, StageRead>;
   /**
-   * How output rows are partitioned: by the hash of these columns (counted from 0), or `own` for the partition with the instance's number. Absent if
-   * no later stage reads this one with `rows: 'partition'`.
+   * How output rows are partitioned: by the hash of these columns (counted from 0), or `own` for the partition with the instance's number, or by a
+   * `column` that has the partition's number. Absent if no later stage reads this one with `rows: 'partition'`.
    */
-  sends?: number[] | 'own';
+  sends?: number[] | 'own' | { column: number };
+  /** What each of `all` instances reads. @default the partition with its number */
+  shares?: StageShare[];
+  /** The `reads` whose rows may be divided in any way among instances, if each of these gets the whole partition of the other reads. */
+  divisible?: string[];
+  /** For the first step of an aggregation: a query that passes each row on as a group of its own, and one for the hash of each row's group. */
+  unaggregated?: { sql: string; groups: string };
+  /** Instead of `sql`, each instance does ODPS's `work` on its files. It writes a SQL table's files below `directory`, and its output lists them. */
+  writes?: { directory: string; work: unknown };
+}
+
+/** The partitions `[from, to)`. With `slice`, only what the upstream instances `[from, to)` have written of one read. */
+export interface StageShare {
+  from: number;
+  to: number;
+  slice?: { read: string; from: number; to: number };
 }
 
 export type StageRead =
   | { table: string }
-  /** Output of another stage: the partition with this instance's number, or all rows. `columns` is needed if there are no rows. */
+  /** Output of another stage: this instance's share, or all rows. `columns` is needed if there are no rows. */
   | { stage: string; rows: 'partition' | 'all'; columns: TableColumn[] };

@@ -17,6 +17,20 @@ export interface TableInput extends Pick<SplitsFile, 'files' | 'versions'> {
   options?: TableOptions;
 }
 
+export interface ContainerSize {
+  cpu: number;
+  memoryMiB: number;
+}
+
+export interface Capacity {
+  /** How many containers the nodes can run at once. */
+  slots: number;
+  /** The memory that every node has for each of its CPUs. */
+  slotMiB: number;
+  /** The largest container that is free now. */
+  largest: ContainerSize;
+}
+
 /** The query of a task, with its input and side inputs. */
 export interface TaskQuery extends SqlProgram {
   tables: {
@@ -25,8 +39,12 @@ export interface TaskQuery extends SqlProgram {
     files: { path: string; size: number; version?: string }[];
     reading: TableReading;
   }[];
-  /** Target number of input bytes per instance, if the query is cut into stages. */
+  /** The most input bytes per instance, if the query is cut into stages. */
   partBytes: number;
+  /** Absent if `partBytes` alone decides the instances. */
+  capacity?: Capacity;
+  /** Several instances may write the result. */
+  allowsParts?: boolean;
   /** A plan is wanted even for one instance, so that it fetches only the row groups that the query needs. */
   wantsRowGroupPruning?: true;
 }
@@ -34,6 +52,8 @@ export interface TaskQuery extends SqlProgram {
 /** The result of splitting a query into stages. Without `plan`, one instance runs it; `notes` says why, unless the input is small. */
 export interface TaskStages {
   plan?: QueryPlan;
+  /** The containers that suit the query. */
+  size?: ContainerSize;
   notes: string[];
 }
 
@@ -60,6 +80,12 @@ export interface QueryDescription {
   problem?: string;
 }
 
+export interface RowCounts {
+  rows: number;
+  /** Those of the given columns that certainly have a value in each row. */
+  withoutNulls: string[];
+}
+
 export interface SqlPlanner {
   link(job: Job): Promise<LinkedJob>;
   /** Checks a query against the columns of its tables. */
@@ -70,6 +96,10 @@ export interface SqlPlanner {
   readTaskTable(input: TableInput, onFile: () => void): Promise<TableReading>;
   /** The row groups of each Parquet file. Errors: InputCorrupt. */
   rowGroups(input: TableInput, onFile: () => void): Promise<RowGroupSize[][]>;
+  /** For each CSV file: the offsets of rows that divide it into parts of about `partBytes`. */
+  rowStarts(input: TableInput, reading: TableReading, partBytes: number, onFile: () => void): Promise<number[][]>;
+  /** Reads only the footers of a task's table. */
+  countRows(input: TableInput, columns: readonly string[]): Promise<RowCounts>;
   /** The first rows of a small Parquet table. */
   values(splits: SplitsFile, rowsMax: number): Promise<InstanceValues[]>;
   /** The columns that a query names, in lowercase, and whether it works row by row, so that instances can each run it on a part of the input. */

@@ -2,7 +2,7 @@
 
 import type { TableColumn, TableFormat } from '../datasets/contract.ts';
 import type { SqlTableSource } from './core/document/job.ts';
-import type { SqlProgram } from './query-contract.ts';
+import type { QueryPlan, SqlProgram } from './query-contract.ts';
 
 export interface TableDestination {
   /** Such as `totals` or `eu.totals`. */
@@ -89,6 +89,14 @@ export interface LoadedTable {
   rows: number;
   /** The Pangu directory that has the files and their manifest. */
   directory: string;
+  /** Set if the task's own files become the table's: the directory to which the commit moves them. */
+  movesTo?: string;
+}
+
+export interface LargeLoadOptions {
+  /** The files belong to this run, so the table may take them. */
+  mayMove: boolean;
+  instances: number;
 }
 
 /** Methods throw a DatasetError for what no retry can fix. */
@@ -102,6 +110,14 @@ export interface SqlTables {
   loadProblem(destination: TableDestination, columns?: TableColumn[]): Promise<string | undefined>;
   /** Checks the rows and writes them as the table's new files, below `directory`. The caller removes that directory in the end. */
   load(load: TableLoad, directory: string, signal: AbortSignal): Promise<LoadedTable>;
+  /** Like `load`, without reading a row. If it returns a `plan`, run that, and give `finishLoad` the outputs of its instances. */
+  beginLoad(
+    load: TableLoad,
+    directory: string,
+    options: LargeLoadOptions,
+    signal: AbortSignal,
+  ): Promise<LoadedTable & { plan?: QueryPlan }>;
+  finishLoad(load: LoadedTable, outputs: readonly string[]): Promise<LoadedTable>;
   /**
    * The change for the participant `tables` of Pangu's `publish`, which makes the loads visible. It refuses with the code `Conflict` if a table's
    * columns are not those that a load has expected. Call `reload` then. `destinations` has the names and values as the catalogue has them,

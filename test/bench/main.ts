@@ -18,7 +18,7 @@ export interface BenchOptions {
   rounds?: number;
   /** How much data, for benches that have a scale of their own. */
   scale?: number;
-  /** Replaces `test/bench/peers`. For `batch`, `functions`, `odps` and `pipelines`, a Python environment. */
+  /** Replaces `test/bench/peers`. For `batch`, `functions`, `odps`, `pipelines` and `scale`, a Python environment. */
   peers?: string;
   /** Some parts of the bench, by name with commas between. */
   only?: string;
@@ -48,6 +48,7 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   pipelines: () => import('./pipelines.ts'),
   rds: () => import('./rds.ts'),
   router: () => import('./router.ts'),
+  scale: () => import('./scale.ts'),
   scheduler: () => import('./scheduler.ts'),
 };
 

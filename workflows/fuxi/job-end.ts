@@ -51,12 +51,15 @@ export async function cleanUp(
   const keptForRetry = failed ? { failed, ...finishedTasks(run), shared: run.sharedFiles } : {};
   const copies = sharedCopyDestinations(run.job);
   const progress = run.state.progress();
-  const usage = usageOf(run.job, progress, Object.keys(run.planned?.finished?.done ?? {}), (task) => run.state.busy.msOf(task, Date.now()));
+  const usage = usageOf(run.job, run.state.plan, progress, Object.keys(run.planned?.finished?.done ?? {}), (task) =>
+    run.state.busy.msOf(task, Date.now()),
+  );
   const record = jobRecordOf(run.document, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
   const input = {
     runId,
     ...(copies.length > 0 ? { copies } : {}),
     ...keep,
+    ...grownMemory(run),
     ...keptForRetry,
     ...(willRestart ? {} : { record, ...endedStep(run, failure) }),
   };
@@ -85,3 +88,6 @@ function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
     },
   };
 }
+
+const grownMemory = ({ job: { name, user, quotaGroup }, planned, grownMiB }: JobRun) =>
+  Object.keys(grownMiB).length > 0 && { memory: { name, user, quotaGroup, needed: { ...planned!.neededMemory, ...grownMiB } } };

@@ -2,6 +2,7 @@
 
 import { workflowInfo } from '@temporalio/workflow';
 import type { PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
+import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
 import { maySkip } from '../../services/fuxi/core/reuse/skipping.ts';
 import { conflictedRunOf } from './job-restart.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
@@ -50,6 +51,7 @@ function requestPlan(run: JobRun): Promise<PlannedJob> {
     ...skips,
     continues: conflictedRunOf(run),
     definitions: run.state.definitions,
+    unsized: run.parsedJob.order.filter((name) => hintsOf(run.document, name).isUnsized),
   };
   const summary = `plan ${run.job.name}: inputs, splits, destinations`;
   return runStep(PLAN_OPTIONS, (steps) => plannerOf(steps, run.parsedJob).executeWithOptions({ summary }, [input]), {

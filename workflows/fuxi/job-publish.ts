@@ -6,11 +6,13 @@ import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
 import { describeDestination } from '../../services/fuxi/core/job-master/describe-job.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { needsCurrentWorker } from '../../services/fuxi/core/plan/task-settings.ts';
+import { withMovedTable } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { indexOutputs, outputsToIndex, recordIndexed } from './job-kept.ts';
 import { lineageOf } from './job-lineage.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun, tableOf } from './job-run.ts';
 import { compareLoads, publishesLocally, publishLocally } from './old-histories.ts';
+import { runWriter, writerOf } from './table-writer.ts';
 import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
 
@@ -26,12 +28,12 @@ type ComparedLoads = Awaited<ReturnType<Activities['compareLoads']>>;
 export async function publish(run: JobRun, masters: TaskMasters): Promise<void> {
   // A small job publishes within milliseconds, so skip the search attribute update, which costs Temporal one more write.
   run.enter('publishing', { updatesSearchAttribute: !(has('fewer-reports') && run.hasInlineTaskMasters) });
-  if (preparesTables(run)) await checkAndCommit(run, ...(await prepareTables(run, masters)));
+  if (preparesTables(run)) await checkAndCommit(run, masters, ...(await prepareTables(run, masters)));
   else if (!run.planned!.finished?.isPublished) {
     await indexOutputs(run);
     // Only a run of an earlier version has loads here.
-    if (run.state.loads().length > 0) await checkAndCommit(run, await compareLoads(run));
-    else if (run.state.publications().length > 0) await checkAndCommit(run, []);
+    if (run.state.loads().length > 0) await checkAndCommit(run, masters, await compareLoads(run));
+    else if (run.state.publications().length > 0) await checkAndCommit(run, masters, []);
   }
   run.state.markPublished(Date.now());
 }
@@ -40,15 +42,19 @@ export async function publish(run: JobRun, masters: TaskMasters): Promise<void> 
 export const preparesTables = ({ state, planned }: JobRun): boolean =>
   has('job-version-7') && state.loads().length > 0 && !planned!.finished?.isPublished;
 
-/** Writes the files of each SQL table, unless it has these rows already. The first activity also returns the containers and indexes the outputs. */
+/** Writes the files of each SQL table, unless it has these rows already. The first activity also returns the containers, and the last indexes the outputs. */
 async function prepareTables(run: JobRun, masters: TaskMasters): Promise<[ComparedLoads, LoadedTable[]]> {
   const [compared, tables]: [ComparedLoads, LoadedTable[]] = [[], []];
-  for (const { summary, ...load } of loadsOf(run)) {
-    const request = { load, release: masters.takeRelease(), index: outputsToIndex(run) };
+  const loads = loadsOf(run);
+  let index = outputsToIndex(run);
+  for (const [i, { summary, ...load }] of loads.entries()) {
+    const request = { load, release: masters.takeRelease(), index: i === loads.length - 1 ? index : undefined };
     const prepared = await prepareTable.executeWithOptions({ summary }, [request]);
     if (prepared.isUnreleased) masters.releaseContainers();
     if (prepared.indexed) recordIndexed(run, prepared.indexed);
-    if (prepared.loaded) tables.push(prepared.loaded);
+    const { loaded } = prepared;
+    if (index && loaded?.movesTo) index = withMovedTable(index, load.table, loaded.movesTo);
+    if (loaded) tables.push(loaded.writing ? await runWriter(run, masters, load.table.task, loaded) : loaded);
     compared.push(prepared.compared);
     run.state.endNotes.push(...prepared.notes);
   }
@@ -62,18 +68,19 @@ const loadsOf = (run: JobRun): (Parameters<Activities['loadTaskTable']>[0] & { s
     table: tableOf(run, task),
     destination,
     owner: run.job.user,
+    ...(has('job-version-7') && { writer: writerOf(run, task) }),
   }));
 
-async function checkAndCommit(run: JobRun, compared: ComparedLoads, tables?: LoadedTable[]): Promise<void> {
+async function checkAndCommit(run: JobRun, masters: TaskMasters, compared: ComparedLoads, tables?: LoadedTable[]): Promise<void> {
   await assertRowsAreKept(run, compared);
   try {
-    await commit(run, compared, tables ?? (await loadTables(run, compared)));
+    await commit(run, compared, tables ?? (await loadTables(run, masters, compared)));
   } catch (error) {
     if (!(error instanceof ActivityFailure && error.cause instanceof ApplicationFailure && error.cause.type === 'OutputChanged'))
       throw error;
     // An output that needed no write has changed since the comparison, so load all tables after all.
     const all = compared.map(({ unchanged: _, ...load }) => load);
-    await commit(run, all, await loadTables(run, all));
+    await commit(run, all, await loadTables(run, masters, all));
   }
 }
 
@@ -100,10 +107,12 @@ async function assertRowsAreKept(run: JobRun, compared: ComparedLoads): Promise<
     );
 }
 
-async function loadTables(run: JobRun, compared: ComparedLoads): Promise<LoadedTable[]> {
+async function loadTables(run: JobRun, masters: TaskMasters, compared: ComparedLoads): Promise<LoadedTable[]> {
   const tables: LoadedTable[] = [];
-  for (const { summary, ...load } of loadsOf(run).filter((_, i) => !compared[i]!.unchanged))
-    tables.push(await loadTaskTable.executeWithOptions({ summary }, [load]));
+  for (const { summary, ...load } of loadsOf(run).filter((_, i) => !compared[i]!.unchanged)) {
+    const loaded = await loadTaskTable.executeWithOptions({ summary }, [load]);
+    tables.push(loaded.writing ? await runWriter(run, masters, load.table.task, loaded) : loaded);
+  }
   return tables;
 }
 

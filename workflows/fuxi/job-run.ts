@@ -7,6 +7,7 @@ import { jobDetails } from '../../services/fuxi/core/job-master/details.ts';
 import { JobState } from '../../services/fuxi/core/job-master/job-state.ts';
 import type { PlannedJob, TaskPlan, TaskTable } from '../../services/fuxi/core/plan/planned-job.ts';
 import { historyWeightOf, INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/plan/shards.ts';
+import type { NeededMemory } from '../../services/fuxi/core/plan/start-resources.ts';
 import { type SharedFiles, sharedFilesOf } from '../../services/fuxi/core/plan/task-settings.ts';
 import { withStages } from '../../services/fuxi/core/plan/task-stages.ts';
 import type { IndexedOutputs } from '../../services/fuxi/core/reuse/kept-outputs.ts';
@@ -47,6 +48,8 @@ export class JobRun {
   readonly lostOutputs: Omit<ShuffleLostSignal, 'reader'>[] = [];
   /** The tables that finished tasks with one instance have described. */
   readonly smallTables = new Map<string, WrittenTable>();
+  /** The tasks that have run out of memory, with what was enough. */
+  readonly grownMiB: NeededMemory = {};
   /** How often instances were rerun because their output was lost. A retry of a failed run continues that run's count. */
   repairs = 0;
   /** Start of the job's `timeout`, which excludes the wait for other jobs. */

@@ -5,20 +5,23 @@
 
 import { ApplicationFailure, condition, isCancellation, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { attemptPath, type InstanceValues, outputDirectory, type Winners } from '../../services/fuxi/contract.ts';
+import { attemptPath, type InstanceValues, NO_WINNER, outputDirectory, type Winners } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { predecessorsOf, tableSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { numbersIn } from '../../services/fuxi/core/plan/instance-ranges.ts';
 import { planStep } from '../../services/fuxi/core/plan/plan-step.ts';
 import type { TaskOutcome, TaskPlan } from '../../services/fuxi/core/plan/planned-job.ts';
-import { shardSizeOf, shardsOf } from '../../services/fuxi/core/plan/shards.ts';
+import { shardSizeOf, shardSizeToFill, shardsOf } from '../../services/fuxi/core/plan/shards.ts';
+import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
 import { isSkipped, lastRunOf, winnersOfReuse } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
+import { noProgress } from '../../services/fuxi/core/task-master/progress.ts';
 import { concurrencyOf, failuresAllowed, joinFailures, tooManyFailures } from '../../services/fuxi/core/task-master/task-limits.ts';
 import { joinWinners, replaceWinners, winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
 import { preparesTables } from './job-publish.ts';
 import { type JobRun, PLAN_OPTIONS, secretsOf, tableOf } from './job-run.ts';
 import { addLoadNotes, findsLoadNotesEarly } from './old-histories.ts';
+import { explainResources, noteLargeFile, sizeByInput, waitsForSize } from './size-task.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
@@ -41,11 +44,13 @@ export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Ta
 async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
   if (run.state.isFinished(task.name)) return;
   if (run.planned!.tasks[task.name]!.isDeferred) return runDeferred(run, masters, task);
+  if (waitsForSize(run, task)) await sizeByInput(run, masters, task);
+  explainResources(run, task);
   const planned = run.planned!.tasks[task.name]!;
   const { skipping } = planned;
   if (skipping) run.state.recordSkipping(task.name, skipping, Date.now());
   const indexes = numbersIn(skipping?.reuse?.toRun ?? [[0, planned.instances]]);
-  const results = await Promise.all(startShards(run, masters, task, indexes));
+  const results = planned.hasPassed ? [passWithoutAttempt(run, task)] : await Promise.all(startShards(run, masters, task, indexes));
   const newWinners = joinWinners(results.map((result) => result.winners));
   const winners = skipping?.reuse ? replaceWinners(winnersOfReuse(planned), newWinners, indexes) : newWinners;
   const failed = joinFailures(results.map((result) => result.failed ?? []));
@@ -56,10 +61,11 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   // The last stage of a query has the name of its task, but not its other fields.
   const declared = run.linkedJob.tasks[task.name];
   // Each row of checks is a problem. A skipped check has passed before, because the output of a failed one is never kept.
-  const hasPassed = isSkipped(skipping) || (has('job-version-7') && table?.reading.isEmpty);
+  const hasPassed = isSkipped(skipping) || planned.hasPassed || (has('job-version-7') && table?.reading.isEmpty);
   if (declared?.checksOf !== undefined && !hasPassed) await assertChecksPass(run, declared, outcome.winners);
   if (declared?.isResult) outcome.values = await rowsOf(run, declared, outcome.winners);
   if (declared?.load && findsLoadNotesEarly()) await addLoadNotes(run, declared, outcome.winners);
+  if (declared && results.length === 1) noteLargeFile(run, declared, results[0]!.progress);
   run.state.finishTask(task.name, outcome, Date.now());
   const reusesContainers = (name: string): boolean =>
     (masters.hasOnlySpare || !run.planned!.tasks[name]!.isDeferred) && run.runsInline(name) === run.runsInline(task.name);
@@ -103,14 +109,16 @@ function planInActivity(run: JobRun, task: Task): Promise<TaskPlan> {
       tables: Object.fromEntries(tableSourcesOf(task).map((name) => [name, tableOf(run, name)])),
       secrets: secretsOf(run),
       shared: run.sharedFiles,
+      hints: { ...hintsOf(run.document, task.name), ...(!has('job-version-7') && { checks: undefined }) },
       ...(planned[task.name]!.skipping ? { kept: { ...kept!, ranIn: Object.fromEntries((task.needs ?? []).map(ranIn)) } } : {}),
     },
   ]);
 }
 
 function startShards(run: JobRun, masters: TaskMasters, task: Task, toRun: number[]): Promise<TaskRunResult>[] {
-  const { instances } = run.planned!.tasks[task.name]!;
-  const shards = shardsOf(toRun.length, shardSizeOf(task, toRun.length));
+  const { instances, slots } = run.planned!.tasks[task.name]!;
+  const [usual, filling] = [shardSizeOf(task, toRun.length), shardSizeToFill(toRun.length, slots)];
+  const shards = shardsOf(toRun.length, filling < Math.min(usual, toRun.length) && has('sized-by-cluster') ? filling : usual);
   const { shardsAtOnce, atOnce } = concurrencyOf(task.atOnce, shards.length);
   const allowed = failuresAllowed(task.mayFail, instances);
   let [shardsEnded, failures] = [0, 0];
@@ -138,6 +146,14 @@ function startShards(run: JobRun, masters: TaskMasters, task: Task, toRun: numbe
   return shards.map((range, shard) =>
     shard < shardsAtOnce ? runShard(range, shard) : condition(() => shardsEnded > shard - shardsAtOnce).then(() => runShard(range, shard)),
   );
+}
+
+function passWithoutAttempt({ state }: JobRun, { name }: Task): TaskRunResult {
+  const atMs = Date.now();
+  const progress = { ...noProgress(1, 0), done: 1, startedAtMs: atMs, finishedAtMs: atMs };
+  const decisions = [{ atMs, task: name, rule: 'checks', because: 'passed: the rows and nulls were counted while they were written' }];
+  state.report(name, 0, progress, decisions, atMs);
+  return { winners: { instances: 1, first: 1, exceptions: { 0: NO_WINNER } }, progress, decisions };
 }
 
 function rowsOf(run: JobRun, { name, checksOf }: Task, winners: Winners): Promise<InstanceValues[]> {

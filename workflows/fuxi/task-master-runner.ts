@@ -57,6 +57,8 @@ import { has } from './version.ts';
 export interface TaskMasterRunnerInput {
   job: { workflowId: string; runId: string; name: string; user: string; quotaGroup: string; priority: number; startedAtMs?: number };
   task: Task;
+  /** The document's resources, if the task starts with more. It falls back to them if it can't get that. */
+  declared?: Resources;
   shard: number;
   /** Number of TaskMasters of this task. @default 1 */
   shards?: number;
@@ -81,6 +83,8 @@ export interface TaskRunResult {
   failed?: FailedInstance[];
   table?: WrittenTable | undefined;
   used?: UsedFiles | undefined;
+  /** Set if attempts have run out of memory: what was enough. */
+  grownMiB?: number;
   progress: TaskProgress;
   decisions: Decision[];
 }
@@ -166,7 +170,7 @@ export class TaskMasterRunner {
         atOnce: input.atOnce,
         failuresAllowed: input.failuresAllowed,
         retryDelayMs: task.retryDelayMs,
-        memory: { initialMiB: task.resources.memoryMiB, maxMiB: task.memoryMiBMax },
+        memory: { initialMiB: task.resources.memoryMiB, maxMiB: task.memoryMiBMax, declaredMiB: input.declared?.memoryMiB },
         firstAttempt: input.firstAttempt,
         queryMayFail: 'sql' in task.program && task.mayFail !== undefined,
         has,
@@ -177,7 +181,8 @@ export class TaskMasterRunner {
   }
 
   get #resources(): Resources {
-    return { ...withPackableGpus(this.#input.task.resources), memoryMiB: this.master.memoryMiB };
+    const { task, declared } = this.#input;
+    return { ...withPackableGpus(this.master.hasFallenBack ? declared! : task.resources), memoryMiB: this.master.memoryMiB };
   }
 
   #applyEvent(apply: () => void): void {
@@ -301,6 +306,7 @@ export class TaskMasterRunner {
       winners,
       table,
       used: this.#used[0],
+      ...(this.master.memoryMiB > this.#input.task.resources.memoryMiB && { grownMiB: this.master.memoryMiB }),
       ...(failed.length > 0 ? { failed: joinFailures([failed]) } : {}),
       progress: { ...progress, finishedAtMs: Date.now() },
       decisions: this.master.takeNewDecisions(),

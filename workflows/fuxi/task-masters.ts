@@ -1,6 +1,7 @@
 import { CancellationScope, ParentClosePolicy, startChild, workflowInfo } from '@temporalio/workflow';
 import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { memoryKeyOf, startResources } from '../../services/fuxi/core/plan/start-resources.ts';
 import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/plan/task-io.ts';
 import { taskSettingsOf, taskToRun } from '../../services/fuxi/core/plan/task-settings.ts';
 import { failuresAllowed } from '../../services/fuxi/core/task-master/task-limits.ts';
@@ -80,6 +81,7 @@ export class TaskMasters {
     const jobSecrets = task.when === 'failed' ? [] : secretsOf(this.#run).names;
     const settings = taskSettingsOf(runId, this.#run.job, task, planned, jobSecrets);
     if (task.when === 'failed') settings.env = { ...settings.env, ...this.#run.failureVariables };
+    const resources = startResources(task, this.#run.planned!);
     const input: TaskMasterRunnerInput = {
       job: {
         workflowId,
@@ -90,7 +92,8 @@ export class TaskMasters {
         priority: this.#run.state.priority,
         startedAtMs: startTime.getTime(),
       },
-      task: taskToRun(planned.query ? { ...task, program: planned.query } : task, settings),
+      task: taskToRun({ ...task, program: planned.query ?? task.program, resources }, settings),
+      ...(resources !== task.resources && { declared: task.resources }),
       ...(Object.keys(settings).length > 0 ? { settings } : {}),
       ...(atOnce === undefined ? {} : { atOnce }),
       ...(task.mayFail === undefined ? {} : { failuresAllowed: failuresAllowed(task.mayFail, planned.instances) }),
@@ -112,6 +115,8 @@ export class TaskMasters {
       const name = `${task.name}${suffix}`;
       const result = await (this.#run.runsInline(task.name) ? this.#runInline(name, input) : this.#runAsChild(name, input));
       this.#run.state.report(task.name, shard, result.progress, result.decisions, Date.now());
+      const [{ grownMiB }, key] = [this.#run, memoryKeyOf(task)];
+      if (result.grownMiB) grownMiB[key] = Math.max(result.grownMiB, grownMiB[key] ?? 0);
       return result;
     } catch (error) {
       // A failed TaskMaster puts its progress into the details of its failure.

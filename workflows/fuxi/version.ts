@@ -41,6 +41,7 @@ const PATCHES = {
   'backfill-is-checked': undefined,
   'backfill-is-planned': undefined,
   'lost-batches-are-left': undefined,
+  'sized-by-cluster': undefined,
 } as const satisfies Record<string, Version | undefined>;
 type Patch = keyof typeof PATCHES;
 

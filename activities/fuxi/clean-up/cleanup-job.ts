@@ -6,6 +6,7 @@ import { PanguError } from '../../../services/pangu/contract.ts';
 import type { JobRecord } from '../../../services/shennong/jobs-contract.ts';
 import { keepFinished } from '../reuse/finished-tasks.ts';
 import { keepDirectories } from '../reuse/keep-outputs.ts';
+import { type MemoryRecord, writeNeededMemory } from '../reuse/needed-memory.ts';
 import type { FuxiServices } from '../services.ts';
 import { type EndedStep, recordStep } from './record-step.ts';
 
@@ -20,6 +21,7 @@ interface Cleanup {
   shared?: SharedFiles;
   record?: JobRecord;
   step?: EndedStep;
+  memory?: MemoryRecord;
   /** The tasks whose directories are kept for later runs, and where. */
   keep?: { directory: string; tasks: string[] };
 }
@@ -45,6 +47,7 @@ export function createCleanupJob(services: FuxiServices) {
     record,
     keep,
     step,
+    memory,
   }: Cleanup): Promise<CleanupResult | undefined> {
     // The lists of inputs are private files, so they are gone if an earlier attempt has got past this.
     if (step) await recordStep(services, step).catch(ignoreCodes('ENOENT'));
@@ -56,6 +59,7 @@ export function createCleanupJob(services: FuxiServices) {
       );
     // Leftover files in an unreachable directory are harmless, and the job must end.
     for (const directory of copies) await sharedFiles.endCopies(directory, runId).catch(() => {});
+    if (memory) await writeNeededMemory(pangu, memory);
     const notKept = keep && (await keepDirectories(pangu, runId, keep.directory, keep.tasks));
     if (failed) {
       await keepFinished(pangu, runId, finished, shared).catch((error) => {

@@ -2,62 +2,85 @@ import { readSplits } from '../../../services/datasets/client.ts';
 import type { InputFormat, Splits } from '../../../services/datasets/contract.ts';
 import { outputsOf, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { TASKS_MAX } from '../../../services/fuxi/core/document/build-job.ts';
-import type { FileSource, OneDestination, Task } from '../../../services/fuxi/core/document/job.ts';
+import type { OneDestination, Task } from '../../../services/fuxi/core/document/job.ts';
+import { allowsParts } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { tasksOfStages, withTaskNames } from '../../../services/fuxi/core/plan/task-stages.ts';
-import type { TaskQuery } from '../../../services/fuxi/sql-contract.ts';
+import { hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
+import type { TaskQuery, TaskStages } from '../../../services/fuxi/sql-contract.ts';
 import { PART_BYTES } from '../../../services/odps/core/query-size.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import type { FuxiServices } from '../services.ts';
+import { findCapacity } from './find-capacity.ts';
+import type { TaskToPlan } from './plan-task.ts';
 import { writeUniqueFile } from './store-plan.ts';
 
-/** From this size on, a query fetches only the row groups and columns that it needs of its Parquet tables, even if one instance runs it. */
-const PRUNED_BYTES_MIN = 16 << 20;
+/** From this size on, a query is planned: for its instances, and to fetch only the row groups and columns that it needs of Parquet tables. */
+const PLANNED_BYTES_MIN = 16 << 20;
 
 const LINES_TABLE = { columns: [{ name: 'line', type: 'VARCHAR' }] };
 
+interface CutResult extends Omit<TaskStages, 'plan'> {
+  /** Absent if the task is not split. */
+  stages?: Task[];
+}
+
 /**
- * Part of planning a job: asks ODPS to split an SQL task into one task per stage of its query, if one instance would get a large input. A table's
- * `reading` has its columns and file layouts.
- * @param planned the plan of the task as a single instance. @returns no `stages` if the task is not split
+ * Part of planning a job: asks ODPS to split an SQL task with a large input into one task per stage of its query.
+ * @param planned the plan of the task without stages. It has several instances if the query works row by row, on several files.
  */
 export async function cutTask(
-  services: Pick<FuxiServices, 'pangu' | 'cutTask'>,
-  runId: string,
-  task: Task,
+  services: Pick<FuxiServices, 'pangu' | 'cutTask' | 'fuxiMaster'>,
+  { runId, task, isUnsized }: TaskToPlan,
   planned: PlannedTask,
-): Promise<{ stages?: Task[]; notes: string[] }> {
-  const { program, input } = task;
-  const outputs = outputsOf<OneDestination>(task.output);
-  const hasOneResult = outputs.length > 0 && outputs.every(({ kind }) => kind !== 'shuffle');
-  const isSingleInstance = task.instances === 'auto' && planned.instances === 1 && !task.gang && !task.forEach && !task.mayFail;
-  if (!('sql' in program) || input.kind === 'shuffle' || !hasOneResult || !isSingleInstance) return { notes: [] };
-  const partBytes = Math.min(
-    ...(input.kind === 'files' ? input.sources : [{}]).map(({ splitBytes = PART_BYTES }: Partial<FileSource>) => splitBytes),
-  );
-  if (!task.tables && planned.inputBytes <= partBytes) return { notes: [] };
+): Promise<CutResult> {
+  const { program, input, resources } = task;
+  if (!('sql' in program) || !mayBeCut(task, planned)) return { notes: [] };
+  const given = (input.kind === 'files' ? input.sources : []).flatMap(({ splitBytes }) => splitBytes ?? []);
+  const partBytes = given.length > 0 ? Math.min(...given) : PART_BYTES;
+  const bytesMin = given.length > 0 ? partBytes : PLANNED_BYTES_MIN;
+  if (!task.tables && planned.inputBytes <= bytesMin) return { notes: [] };
   const format = input.kind === 'files' ? input.format : planned.table?.format;
   const inputs = Object.entries({ ...(format ? { input: { format, splits: planned.splits! } } : {}), ...planned.sideInputs });
   const tables = await Promise.all(inputs.map(([name, each]) => tableOf(services, name, each)));
   const bytesOf = (some: typeof tables): number => some.flatMap(({ files }) => files).reduce((sum, { size }) => sum + size, 0);
-  const wantsRowGroupPruning =
-    task.tables !== undefined && bytesOf(tables.filter((table) => table.format === 'parquet')) > PRUNED_BYTES_MIN;
-  if (
-    (bytesOf(tables) <= partBytes && !wantsRowGroupPruning) ||
-    tables.some(({ reading }) => reading.columns.length === 0 && !reading.isEmpty)
-  )
+  const prunes = task.tables !== undefined && bytesOf(tables.filter((table) => table.format === 'parquet')) > PLANNED_BYTES_MIN;
+  if ((bytesOf(tables) <= bytesMin && !prunes) || tables.some(({ reading }) => reading.columns.length === 0 && !reading.isEmpty))
     return { notes: [] };
-  const { plan, notes } = await withHeartbeats(() =>
-    services.cutTask({ ...program, tables, partBytes, ...(wantsRowGroupPruning ? { wantsRowGroupPruning } : {}) }),
-  );
-  if (!plan) return { notes };
+
+  const found = given.length > 0 ? undefined : await findCapacity(services, { ...resources, cpu: Math.min(1, resources.cpu) });
+  const capacity = found && {
+    ...found,
+    slots: Math.min(found.slots, task.atOnce ?? found.slots),
+    ...(!isUnsized && { largest: resources }),
+  };
+  if (planned.instances > 1 && planned.instances >= (capacity?.slots ?? 0)) return { notes: [] };
+  const query: TaskQuery = {
+    ...program,
+    tables,
+    partBytes,
+    capacity,
+    allowsParts: allowsParts(task),
+    ...(prunes && { wantsRowGroupPruning: true }),
+  };
+  const { plan, notes, size } = await withHeartbeats(() => services.cutTask(query));
+  if (planned.instances > 1 && plan?.stages[0]?.instances !== 'all') return { notes: [] };
+  const sized = isUnsized && size && { size };
+  if (!plan) return { notes, ...sized };
   if (plan.stages.length > TASKS_MAX) return { notes: [`one instance runs the whole query, because it has ${plan.stages.length} stages`] };
   const named = withTaskNames(task.name, plan);
   const path = await writeUniqueFile(services.pangu, `${taskDirectory(runId, task.name)}/stages`, JSON.stringify(named));
   return {
     stages: tasksOfStages(named, path, task),
     notes: [...(plan.stages.length > 1 ? [`its query runs in ${plan.stages.length} stages`] : []), ...notes],
+    ...sized,
   };
+}
+
+function mayBeCut(task: Task, { instances }: PlannedTask): boolean {
+  const outputs = outputsOf<OneDestination>(task.output);
+  const isFixed = task.instances !== 'auto' || task.gang || task.forEach || task.mayFail;
+  return !isFixed && outputs.length > 0 && !hasShuffle(task) && (instances === 1 || (allowsParts(task) && !skipsByInstance(task)));
 }
 
 async function tableOf(

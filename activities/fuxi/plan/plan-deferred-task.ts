@@ -1,5 +1,6 @@
 import { shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { TaskHints } from '../../../services/fuxi/core/plan/task-hints.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import type { KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -23,6 +24,7 @@ interface DeferredTask {
   tables: Record<string, TaskTable>;
   secrets: JobSecrets;
   shared?: SharedFiles;
+  hints?: TaskHints;
   /** Set if the task may be skipped. */
   kept?: KeptScope & Pick<Predecessors, 'ranIn'>;
 }
@@ -40,14 +42,14 @@ async function programsOf(
 
 /** Plans a task whose predecessors are done. `planJob` has checked the submitter's rights. Idempotent. Failures: those of `planTask`. */
 export function createPlanDeferredTask(services: FuxiServices) {
-  return ({ runId, task, deferred, shuffleSources, tables, secrets, shared = {}, kept }: DeferredTask): Promise<TaskPlan> =>
+  return ({ runId, task, deferred, shuffleSources, tables, secrets, shared = {}, hints, kept }: DeferredTask): Promise<TaskPlan> =>
     withHeartbeats(async () => {
       try {
         // The records of a hash shuffle are already partitioned for the planned number of readers.
         const isFixed = shuffleSources.some((source) => shuffleBetween(source, task.name) === 'hash');
         const shuffleInstances =
           shuffleSources.length === 0 ? undefined : isFixed ? deferred.instances : await planShuffle(services, runId, task, shuffleSources);
-        const request = { runId, task, shuffleInstances, admitted: deferred.admitted, earlier: { tables, secrets } };
+        const request = { runId, task, ...hints, shuffleInstances, admitted: deferred.admitted, earlier: { tables, secrets } };
         const plan = kept
           ? await planOrSkip(services, {
               ...request,

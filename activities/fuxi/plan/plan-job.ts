@@ -18,6 +18,7 @@ import { assertDestinationIsFree } from '../admit/check-destination.ts';
 import { asJobFailure } from '../failures.ts';
 import { continueFailedRun } from '../reuse/finished-tasks.ts';
 import { keptRunsOf, keptScopeOf, readIndexes } from '../reuse/kept-indexes.ts';
+import { readNeededMemory } from '../reuse/needed-memory.ts';
 import { planOrSkip } from '../reuse/plan-or-skip.ts';
 import type { TaskPrograms } from '../reuse/program-hashes.ts';
 import { skipTasks, type Verdict } from '../reuse/skip-tasks.ts';
@@ -40,6 +41,8 @@ interface PlanRequest {
   /** The run that could not publish because of a conflict. It takes the place of `retryOf`, which a signature covers. */
   continues?: string | undefined;
   definitions?: JobControls['definitions'];
+  /** The tasks without `resources`. */
+  unsized?: string[];
 }
 
 /**
@@ -50,11 +53,19 @@ interface PlanRequest {
  * StorageFailed, InvalidJob (a mistake in a query, paths of another cluster, too many instances in a task or in a `gang`).
  */
 export function createPlanJob(services: FuxiServices) {
-  return async function planJob({ runId, job: parsed, skips, continues, definitions = {} }: PlanRequest): Promise<PlannedJob> {
+  return async function planJob({
+    runId,
+    job: parsed,
+    skips,
+    continues,
+    definitions = {},
+    unsized = [],
+  }: PlanRequest): Promise<PlannedJob> {
     const { pangu } = services;
     const admitted = await admitJob(services, parsed, parsed);
     const { job: linked, links, resolved } = admitted;
     const job: Job = { ...linked, ...(skips === 'nothing' && { fresh: true }), ...(continues && { retryOf: continues }) };
+    const neededMemory = readNeededMemory(pangu, job);
     try {
       const programs = await admittedPrograms(pangu, admitted);
       for (const [name, hash] of Object.entries(definitions)) programs[name]!.hashes[DEFINITION] = hash;
@@ -83,7 +94,14 @@ export function createPlanJob(services: FuxiServices) {
           output: job.tasks[each]!.output,
         }));
         const signed = admittedInputs(services, resolved, name);
-        const request = { runId, task, ...signed, stage: declaredStages.get(name), shuffleInstances: fixedInstances(task, finished) };
+        const request = {
+          runId,
+          task,
+          isUnsized: unsized.includes(name.split('.')[0]!),
+          ...signed,
+          stage: declaredStages.get(name),
+          shuffleInstances: fixedInstances(task, finished),
+        };
         const plan = await planOrDefer(services, request, sources, { verdict: verdicts.get(name), programs: programs[name]!, indexes });
         Object.assign(tasks, plan.tasks);
         Object.assign(stages, plan.stages);
@@ -98,6 +116,7 @@ export function createPlanJob(services: FuxiServices) {
         runId,
         tasks,
         digest,
+        neededMemory: await neededMemory,
         ...(Object.keys(links).length > 0 ? { links } : {}),
         ...(Object.keys(stages).length > 0 ? { stages } : {}),
         ...(Object.values(tasks).some((task) => task.skipping) ? { kept: scope } : {}),

@@ -6,6 +6,7 @@ import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { type InputFile, instanceInputsOf, type Range } from '../../../services/fuxi/core/plan/splits.ts';
 import { rangesOfPart, stageProblem, tablesOfStage } from '../../../services/fuxi/core/plan/stage-part.ts';
+import { isSizedLate } from '../../../services/fuxi/core/plan/stage-shares.ts';
 import type { QueryPlan, QueryTablePlan } from '../../../services/fuxi/query-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { refuse } from '../failures.ts';
@@ -45,6 +46,7 @@ export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Pr
       instances: instances as number,
       inputBytes: tables.flatMap(({ sizes }) => sizes).reduce((sum, size) => sum + size, 0),
       inputFiles: files.length,
+      ...(isSizedLate(plan, stage) && { isSizedLate: true }),
     });
   }
   return planned;

@@ -4,34 +4,41 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import { heartbeat } from '@temporalio/activity';
 import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
 import { compressionOf } from '../../../services/datasets/core/compression.ts';
 import { formatTraits } from '../../../services/datasets/core/formats.ts';
 import { outputDirectory, outputsOf, type SideInputs, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { refusedColumn } from '../../../services/fuxi/core/columns/column-support.ts';
 import type { OneDestination, Task } from '../../../services/fuxi/core/document/job.ts';
+import { allowsParts } from '../../../services/fuxi/core/document/job.ts';
 import type { InstanceInputs, PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX, INSTANCES_MAX } from '../../../services/fuxi/core/plan/shards.ts';
 import { estimateSplitCounts, planSplits, RANGES_MAX } from '../../../services/fuxi/core/plan/splits.ts';
-import { skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
+import type { TaskHints } from '../../../services/fuxi/core/plan/task-hints.ts';
+import { hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { CONTAINERS_MAX } from '../../../services/fuxi/core/task-master/container-wants.ts';
+import { STAGES_NODE_LABEL } from '../../../services/fuxi/query-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { checkAdmitted } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
 import { type PlannedFile, versionsOf } from '../inputs/find-input.ts';
-import { type FoundTable, findTaskTable, optionsOf, readTableFiles } from '../inputs/find-tables.ts';
+import { type FoundTable, findTaskTable, optionsOf, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
 import { storeInputVersions } from '../inputs/input-versions.ts';
 import { withPendingLoads } from '../inputs/pending-tables.ts';
 import { findTaskInputs, hiddenFileNotes, type TaskInputs } from '../inputs/task-inputs.ts';
 import type { JobSecrets } from '../run/read-rows.ts';
 import type { FuxiServices } from '../services.ts';
 import { cutTask } from './cut-task.ts';
+import { findCapacity } from './find-capacity.ts';
+import { withoutPassedChecks } from './plan-checks.ts';
 import { planCopy } from './plan-copy.ts';
 import { inferTableSchema, planQuery } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
 import { planRowRanges, planValues, planValueTypes, wholeSplits } from './plan-tables.ts';
 import { storeIfLarge, storeInputsIfLarge } from './store-plan.ts';
 
-export interface TaskToPlan {
+export interface TaskToPlan extends Partial<TaskHints> {
   runId: string;
   task: Task;
   /** The number of instances, if the task reads a shuffle. */
@@ -55,10 +62,13 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   await makeDirectories(pangu, runId, request.task);
   const found = request.found ?? (await findTaskInputs(services, request.task));
   checkAdmitted(found, request.admitted);
-  const {
-    task,
-    tables: { input, ...tables },
-  } = await openTables(services, request, found);
+  const opened = await openTables(services, request, found);
+  const { input, ...tables } = opened.tables;
+  const origin = { fingerprints: found.fingerprints, inputs: await storeInputVersions(pangu, runId, found) };
+  const task = request.checks
+    ? await withoutPassedChecks(services, opened.task, request.checks, Object.values(opened.tables))
+    : opened.task;
+  if (!task) return { tasks: { [name]: { ...NO_INPUT, instances: 1, hasPassed: true, ...origin } } };
   const { sideInputs, notes: sideNotes } = await planSideInputs(services, directory, task, found.sideInputs, tables);
   const source = forEach && 'task' in forEach ? await findTaskTable(services, runId, earlier!.tables[forEach.task]!) : undefined;
   const values = forEach && (await planValues(services, task, source && { table: source, secrets: earlier!.secrets }));
@@ -77,13 +87,25 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
       `task ${name} is a gang of ${planned.instances} instances; at most ${INSTANCES_IN_JOB_MAX} can start at once`,
     );
 
-  const { stages, notes: cutNotes } = await cutTask(services, runId, task, planned);
-  for (const each of stages ?? []) await makeDirectories(pangu, runId, each);
-  const tasks = stages ? Object.fromEntries(await planStages(pangu, stages)) : { [name]: planned };
+  const { size, notes: cutNotes, ...cut } = await cutTask(services, { ...request, task }, planned);
+  const tasks = cut.stages ? await planStageTasks(pangu, runId, cut.stages) : { [name]: planned };
+  for (const each of Object.values(tasks)) {
+    if (size) each.size = size;
+    if (each.instances > CONTAINERS_MAX || each.isSizedLate) each.slots = (await findCapacity(services, task.resources)).slots;
+  }
+  // Workflows of earlier releases honour the labels of stages too.
+  const stages = cut.stages ?? (planned.dividesCsv && [{ ...request.task, labels: { ...task.labels, ...STAGES_NODE_LABEL } }]);
   const notes = [...(planned.notes ?? []), ...sideNotes, ...cutNotes, ...hiddenFileNotes(found)];
-  const inputs = await storeInputVersions(pangu, runId, found);
-  tasks[name] = { ...tasks[name]!, ...(notes.length > 0 ? { notes } : {}), fingerprints: found.fingerprints, inputs };
+  tasks[name] = { ...tasks[name]!, ...(notes.length > 0 ? { notes } : {}), ...origin };
   return { tasks, ...(stages ? { stages: { [name]: stages } } : {}) };
+}
+
+export async function planStageTasks(pangu: PanguClient, runId: string, stages: readonly Task[]): Promise<TaskPlan['tasks']> {
+  for (const stage of stages) await makeDirectories(pangu, runId, stage);
+  const tasks: TaskPlan['tasks'] = {};
+  for (const [name, planned] of await planStages(pangu, stages))
+    tasks[name] = { ...planned, ...(await storeInputsIfLarge(pangu, taskDirectory(runId, name), planned)) };
+  return tasks;
 }
 
 export async function makeDirectories(pangu: PanguClient, runId: string, { name, output }: Task): Promise<void> {
@@ -140,6 +162,7 @@ async function planInput(
     ...(table || isWhole ? { table: { format, ...(isWhole ? { isWhole } : {}), ...(countsRows ? { countsRows } : {}) } } : {}),
     inputBytes: files.reduce((sum, file) => sum + file.size, 0),
     inputFiles: files.length,
+    ...(format.kind === 'csv' && splits.instances.flat().some(([, offset]) => offset > 0) && { dividesCsv: true }),
     ...(notes.length > 0 ? { notes } : {}),
   };
 }
@@ -153,9 +176,16 @@ async function splitFiles(
 ): Promise<{ splits: SplitsFile } & InstanceInputs> {
   const { text: decompress, cut } = formatTraits(format);
   const uncut = new Set(table?.uncut);
+  // With `mayFail`, a wrong row boundary could go unnoticed.
+  const mayDivide =
+    format.kind === 'csv' && instances === 'auto' && allowsParts(task) && !hasShuffle(task) && !skipsByInstance(task) && !task.mayFail;
+  const rowStarts =
+    mayDivide && table && found[0]
+      ? await services.sql.rowStarts(tableInputOf(found, 'csv'), table, found[0].splitBytes, () => heartbeat())
+      : [];
   const files = found.map((file, i) =>
     cut === 'never' || uncut.has(i) || (decompress && compressionOf(file.path))
-      ? { ...file, whole: true, record: format.kind === 'file' }
+      ? { ...file, whole: true, cuts: rowStarts[i], record: format.kind === 'file' }
       : file,
   );
   if (format.kind === 'fixed') {

@@ -2,7 +2,7 @@ import { Context } from '@temporalio/activity';
 import { newId } from '../../../services/base/ids.ts';
 import { DatasetError } from '../../../services/datasets/contract.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
-import type { LoadedTable, TableLoad } from '../../../services/fuxi/tables-contract.ts';
+import type { LargeLoadOptions, SqlTables, TableLoad } from '../../../services/fuxi/tables-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure, refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
@@ -19,12 +19,17 @@ type Services = Pick<FuxiServices, 'pangu' | 'sqlTables'>;
  * heartbeats and can be cancelled. Each call writes to a private directory of its own. Failures: InvalidJob (the rows don't fit), InputCorrupt,
  * StorageFailed.
  */
-export function loadTable({ pangu, sqlTables }: Services, { runId, task, ...load }: LoadRequest): Promise<LoadedTable> {
+export function loadTable(
+  { pangu, sqlTables }: Services,
+  { runId, task, ...load }: LoadRequest,
+  large?: LargeLoadOptions,
+): ReturnType<SqlTables['beginLoad']> {
   // No task has the name `.loads`, so a failed run does not keep these files for its retry.
   const directory = `${jobDirectory(runId)}/.loads/${newId(task)}`;
   return withHeartbeats(async ({ check }) => {
     try {
-      return await sqlTables.load(load, directory, Context.current().cancellationSignal);
+      const signal = Context.current().cancellationSignal;
+      return await (large ? sqlTables.beginLoad(load, directory, large, signal) : sqlTables.load(load, directory, signal));
     } catch (error) {
       // If this fails too, the job's cleanup removes the files.
       await pangu.rm(directory, { recursive: true, force: true, skipTrash: true }).catch(() => {});

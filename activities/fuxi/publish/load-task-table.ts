@@ -1,19 +1,74 @@
-import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { instancesFor } from '../../../services/fuxi/core/plan/capacity.ts';
+import type { PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { tasksOfStages, withTaskNames } from '../../../services/fuxi/core/plan/task-stages.ts';
 import type { LoadedTable, TableLoad } from '../../../services/fuxi/tables-contract.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
 import { findTaskTable } from '../inputs/find-tables.ts';
+import { outputFiles } from '../inputs/output-files.ts';
+import { findCapacity } from '../plan/find-capacity.ts';
+import { planStageTasks } from '../plan/plan-task.ts';
+import { writeUniqueFile } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
 import { loadTable } from './load-table.ts';
 
-export type TaskLoad = { runId: string; table: TaskTable } & Omit<TableLoad, 'rows'>;
+export interface TaskLoad extends Omit<TableLoad, 'rows'> {
+  runId: string;
+  table: TaskTable;
+  /** The settings for a task that writes the files. Workflows of releases before 0.3 can run none. */
+  writer?: Task;
+}
+
+export interface BegunLoad extends LoadedTable {
+  /** The task that has to run before `finishLoad`. */
+  writing?: { task: Task; planned: PlannedTask };
+}
+
+/** The worker converts this much in about the time that a container takes to start. */
+const WORKER_BYTES_MAX = 8 << 20;
+/** The target size of a table's file. */
+const PART_BYTES = 256 << 20;
+/** Enough for DuckDB to write wide rows, or many partitions. */
+const WRITER_MIB = 2_048;
 
 /** Writes the table of a finished task as new files of a SQL table, for `publishJob`. Failures: those of `loadTable`. */
 export function createLoadTaskTable(services: FuxiServices) {
-  return async function loadTaskTable({ runId, table, ...load }: TaskLoad): Promise<LoadedTable> {
+  return async function loadTaskTable({ runId, table, writer, ...load }: TaskLoad): Promise<BegunLoad> {
     const { files, reading } = await findTaskTable(services, runId, table).catch((error) => {
       throw asJobFailure(error, `reading the rows of ${table.task}`);
     });
     const rows = { files: files.map(({ path, size }) => ({ path, size })), columns: reading.columns, isEmpty: reading.isEmpty };
-    return loadTable(services, { runId, task: table.task, rows, ...load });
+    const request = { runId, task: table.task, rows, ...load };
+    const bytes = files.reduce((sum, { size }) => sum + size, 0);
+    if (!writer || rows.isEmpty || bytes <= WORKER_BYTES_MAX) return loadTable(services, request);
+    const { slots, slotMiB } = await findCapacity(services, writer.resources);
+    const { plan, ...loaded } = await loadTable(services, request, {
+      mayMove: !table.reused,
+      instances: instancesFor(bytes, PART_BYTES, slots),
+    });
+    if (!plan) return loaded;
+    try {
+      const named = withTaskNames(writer.name, plan);
+      const stages = tasksOfStages(
+        named,
+        await writeUniqueFile(services.pangu, `${loaded.directory}/stages`, JSON.stringify(named)),
+        writer,
+      );
+      const planned = (await planStageTasks(services.pangu, runId, stages))[writer.name]!;
+      const size = { cpu: writer.resources.cpu, memoryMiB: Math.floor(Math.min(WRITER_MIB, slotMiB)) };
+      return { ...loaded, writing: { task: stages[0]!, planned: { ...planned, slots, size } } };
+    } catch (error) {
+      throw asJobFailure(error, `loading ${loaded.table}`);
+    }
   };
+}
+
+/** Completes a load with the files that its task has written. Idempotent. Failures: StorageFailed. */
+export function createFinishLoad({ pangu, sqlTables }: FuxiServices) {
+  return ({ runId, loaded, written }: { runId: string; loaded: LoadedTable; written: TaskTable }): Promise<LoadedTable> =>
+    withHeartbeats(async () => {
+      const outputs = (await outputFiles(pangu, runId, written)).map(({ path }) => path);
+      return sqlTables.finishLoad(loaded, outputs);
+    }).catch((error) => Promise.reject(asJobFailure(error, `loading ${loaded.table}`)));
 }

@@ -1,20 +1,20 @@
 import { retryUntilSuccess } from '../../../services/base/retry-until-success.ts';
 import type { IndexedOutputs, IndexRequest } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { withMovedTable } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { Exchange } from '../../../services/fuxi/master-contract.ts';
-import type { LoadedTable } from '../../../services/fuxi/tables-contract.ts';
 import { createIndexOutputs } from '../reuse/keep-outputs.ts';
 import { createExchange } from '../run/exchange.ts';
 import type { FuxiServices } from '../services.ts';
 import { type ComparedLoad, createCompareLoads } from './compare-loads.ts';
 import { createFindLoadNotes } from './find-load-notes.ts';
-import { createLoadTaskTable, type TaskLoad } from './load-task-table.ts';
+import { type BegunLoad, createLoadTaskTable, type TaskLoad } from './load-task-table.ts';
 
 const RELEASE_BACKOFF = { firstMs: 1_000, maxMs: 1_000 };
 
 interface PreparedTable {
   compared: ComparedLoad;
   /** Absent if the table has these rows already. */
-  loaded: LoadedTable | undefined;
+  loaded: BegunLoad | undefined;
   notes: string[];
   indexed: IndexedOutputs | undefined;
   /** FuxiMaster did not take the containers back. That must not hold up publishing, so the workflow tries again. */
@@ -33,8 +33,10 @@ export function createPrepareTable(services: FuxiServices) {
 }
 
 async function prepare(services: FuxiServices, load: TaskLoad, index?: IndexRequest): Promise<Omit<PreparedTable, 'isUnreleased'>> {
-  const indexed = index && (await createIndexOutputs(services)(index));
   const notes = await createFindLoadNotes(services)(load);
   const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [load] }))[0]!;
-  return { indexed, notes, compared, loaded: compared.unchanged ? undefined : await createLoadTaskTable(services)(load) };
+  const loaded = compared.unchanged ? undefined : await createLoadTaskTable(services)(load);
+  const indexed =
+    index && (await createIndexOutputs(services)(loaded?.movesTo ? withMovedTable(index, load.table, loaded.movesTo) : index));
+  return { indexed, notes, compared, loaded };
 }

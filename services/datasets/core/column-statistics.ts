@@ -6,6 +6,8 @@ import type { IntegerEncoding, ValueType } from './parquet-schema.ts';
 export interface ColumnStatistics {
   /** No leaf of the column has a value. A list or struct may still be more than null. */
   hasOnlyNulls: boolean;
+  /** The writer has counted no null in any leaf. */
+  hasNoNulls: boolean;
   /** Whether each leaf has a value. */
   filledLeaves: boolean[];
   /** Every value is the number 0, as a sum or count over no rows is. */
@@ -18,7 +20,7 @@ export interface ColumnStatistics {
 
 export function columnStatistics(footer: ParquetFooter): { rows: number; columns: Map<string, ColumnStatistics> } {
   const columns = new Map<string, ColumnStatistics>(
-    footer.columns.map(({ name }) => [name, { hasOnlyNulls: true, filledLeaves: [], hasOnlyZeros: true, magnitude: 0 }]),
+    footer.columns.map(({ name }) => [name, { hasOnlyNulls: true, hasNoNulls: true, filledLeaves: [], hasOnlyZeros: true, magnitude: 0 }]),
   );
   const leafIndexes = footer.columns.map(({ name }) => columns.get(name)!.filledLeaves.push(false) - 1);
   let rows = 0;
@@ -27,8 +29,9 @@ export function columnStatistics(footer: ParquetFooter): { rows: number; columns
     rows += group.rows;
     for (const [i, { name, integers, values }] of footer.columns.entries()) {
       const chunk = group.chunks[i]!;
-      if (group.rows === 0 || hasOnlyNulls(chunk, group.rows)) continue;
       const column = columns.get(name)!;
+      column.hasNoNulls &&= group.rows === 0 || chunk.nulls === 0;
+      if (group.rows === 0 || hasOnlyNulls(chunk, group.rows)) continue;
       column.hasOnlyNulls = false;
       column.filledLeaves[leafIndexes[i]!] = true;
       const bounds = [chunk.min, chunk.max];

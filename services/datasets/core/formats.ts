@@ -2,7 +2,7 @@ import type { InputFormat } from '../contract.ts';
 
 /**
  * How each input format is read. `text`: the file is decompressed and its byte-order mark removed. `cut`: where a file can be split between
- * instances. CSV can't be split, because a quoted value may contain line breaks.
+ * instances. A quoted value of CSV may contain line breaks, so it is split only where the planner has found a row (csv-row-start.ts).
  */
 const FORMATS: Record<InputFormat['kind'], { text: boolean; cut: 'lines' | 'records' | 'never' }> = {
   lines: { text: true, cut: 'lines' },

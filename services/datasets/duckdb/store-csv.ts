@@ -40,10 +40,10 @@ export async function storeCsv(
   );
   const typeChecks = columns.map(({ type, isNeeded, written }) => (written ? undefined : typeCheckOf(type, isNeeded === true)));
   let file: CsvFile | undefined;
-  for await (const { block, start, end, first, path: source } of pieces) {
+  for await (const { block, start, end, first, offset, path: source } of pieces) {
     if (first) {
       file?.end();
-      file = new CsvFile(source, formOf(source) ?? EMPTY_FORM, columns, typeChecks, table, counts, mismatches);
+      file = new CsvFile({ path: source, offset }, formOf(source) ?? EMPTY_FORM, columns, typeChecks, table, counts, mismatches);
     }
     file!.push(block, start, end);
     counts.bytesIn += end - start;
@@ -63,7 +63,7 @@ interface Mismatches {
 type TypeCheck = ((kinds: number) => boolean) | undefined;
 
 class CsvFile {
-  readonly #path: string;
+  readonly #locate: (row: number) => string;
   readonly #rows: CsvRows;
   readonly #width: number;
   /** Table columns that this file lacks: the index, and the constant to fill in. */
@@ -71,7 +71,7 @@ class CsvFile {
   #skip: number;
 
   constructor(
-    path: string,
+    { path, offset }: Pick<InputSlice, 'path' | 'offset'>,
     form: CsvForm,
     columns: readonly TableColumn[],
     typeChecks: readonly TypeCheck[],
@@ -79,8 +79,8 @@ class CsvFile {
     counts: InputCounts,
     mismatches: Mismatches,
   ) {
-    const { skip, header, columns: columnIndexes } = form;
-    this.#path = path;
+    const { skip, header, columns: columnIndexes } = offset ? { ...form, skip: 0, header: false } : form;
+    this.#locate = (row) => `${path}, row ${row}${offset ? ` after byte ${offset}` : ''}`;
     this.#width = columnIndexes.length;
     this.#skip = skip;
     const fixedValue = ({ name, isOfPath }: TableColumn): Uint8Array => (isOfPath ? Buffer.from(pathValue(path, name) ?? '') : NO_BYTES);
@@ -89,7 +89,7 @@ class CsvFile {
       const { cells, row } = this.#rows;
       if (row === 1 && header) return;
       const problem = rowProblem(cells, this.#width);
-      if (problem) throw new DatasetError('InputCorrupt', `${path}, row ${row}: ${problem}`);
+      if (problem) throw new DatasetError('InputCorrupt', `${this.#locate(row)}: ${problem}`);
       for (let i = 0; i < columnIndexes.length; i++) {
         const columnIndex = columnIndexes[i]!;
         const isEscaped = cells.escaped[i] !== 0;
@@ -97,8 +97,8 @@ class CsvFile {
         const [start, end] = isEscaped ? [0, cells.textEnd] : [cells.starts[i]!, cells.ends[i]!];
         const fits = typeChecks[columnIndex];
         if (fits && start < end && !fits(kindsOf(from, start, end)))
-          noteMismatch(mismatches, `${path}, row ${row}`, columns[columnIndex]!, from.subarray(start, end));
-        if (!table.add(columnIndex, from, start, end)) throw notUtf8(`${path}, row ${row},`);
+          noteMismatch(mismatches, this.#locate(row), columns[columnIndex]!, from.subarray(start, end));
+        if (!table.add(columnIndex, from, start, end)) throw notUtf8(`${this.#locate(row)},`);
       }
       for (const [columnIndex, value] of this.#missing) table.add(columnIndex, value, 0, value.length);
       table.endRow();
@@ -112,7 +112,7 @@ class CsvFile {
     if (this.#rows.push(block, start + skipped, end)) return;
     throw new DatasetError(
       'InputCorrupt',
-      `${this.#path}, row ${this.#rows.row + 1}: it is longer than ${ROW_BYTES_MAX >> 20} MiB; perhaps a quote is never closed`,
+      `${this.#locate(this.#rows.row + 1)}: it is longer than ${ROW_BYTES_MAX >> 20} MiB; perhaps a quote is never closed`,
     );
   }
 

@@ -40,6 +40,8 @@ export interface InputSlice {
   path: string;
   /** Set for the first piece of a range. No record continues from the piece before it. */
   first: boolean;
+  /** Where the range of a text file begins, if not at the file's start. */
+  offset?: number;
 }
 
 interface OpenRange {
@@ -193,7 +195,7 @@ export class FileInput {
     if (offset === 0)
       yield* checkedText(compression ? this.#decompress(range, compression.kind) : this.#read(range), this.#format.kind === 'lines');
     // A compressed file can only be read from its beginning, so the instance with offset 0 reads all of it.
-    else if (!compression) yield* this.#read(range);
+    else if (!compression) for await (const piece of this.#read(range)) yield { ...piece, offset };
   }
 
   get #isTable(): boolean {

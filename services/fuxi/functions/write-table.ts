@@ -44,7 +44,7 @@ export async function writeTable(
   const casts = columns.map(({ name, type }) => ({ name, from: typeSql(type), to: typeSql(storedType(type)) }));
   const metadata = `kv_metadata {${quoted(COLUMNS_KEY)}: encode(${quoted(JSON.stringify(columns))})}`;
   const groupRows = Math.min(GROUP_ROWS_MAX, VECTOR_ROWS * Math.max(1, Math.floor(GROUP_BYTES / rowBytes / VECTOR_ROWS)));
-  const options = `format parquet, row_group_size ${groupRows}, ${metadata}`;
+  const options = `format parquet, row_group_size ${groupRows}, ${metadata}${fieldIdsOption(columns)}`;
   try {
     const [[count] = []] = await runQuery(connection, `copy (${castQuery(rows, casts) ?? `from ${rows}`}) to ${quoted(path)} (${options})`);
     return Number(count);
@@ -52,6 +52,10 @@ export async function writeTable(
     throw hugeIntegerRefusal(error, columns) ?? error;
   }
 }
+
+/** Numbers the columns as a new SQL table does, so that such a table can take the file as it is. */
+const fieldIdsOption = (columns: readonly DeclaredColumn[]): string =>
+  `, field_ids {${columns.map(({ name }, i) => `${quoted(name)}: ${i + 1}`).join(', ')}}`;
 
 function hugeIntegerRefusal(error: unknown, columns: readonly DeclaredColumn[]): FuxiError | undefined {
   const [, value, index] = /Could not cast value (-?\d{39}) to DECIMAL\(38,0\)(?:.* source column c(\d+))?/.exec(String(error)) ?? [];

@@ -10,11 +10,13 @@ import { FileInput, type Storage } from '../../datasets/files/input-files.ts';
 import { asTableFiles } from '../../datasets/files/table-files.ts';
 import { inferParquetSchema } from '../../datasets/parquet/infer-parquet-schema.ts';
 import { detectFormat } from '../../datasets/schema/detect-format.ts';
+import { divideCsvFiles } from '../../datasets/schema/divide-csv.ts';
 import { inferTable } from '../../datasets/schema/infer-table.ts';
 import { FuxiError } from '../contract.ts';
 import { readTableSchema } from '../functions/read-schema.ts';
 import type { NameTables, SqlPlanner } from '../sql-contract.ts';
 import { sqlProblems } from './check-job.ts';
+import { countRows } from './count-rows.ts';
 import { describeQuery } from './describe-query.ts';
 import { readRowGroupSizes } from './inspect-files.ts';
 import { linkQueries } from './link-queries.ts';
@@ -55,6 +57,8 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
       return withConnection((connection) => readTableSchema(connection, asTableFiles(parquet, input, onFile), scratch));
     },
     rowGroups: (input, onFile) => readRowGroupSizes(asTableFiles(parquet, input, onFile)),
+    rowStarts: (input, reading, partBytes, onFile) => divideCsvFiles(asTableFiles(parquet, input, onFile), reading, partBytes),
+    countRows: (input, columns) => countRows(asTableFiles(parquet, input), columns),
     values: (splits, rowsMax) => readValues(parquet, splits, rowsMax),
     async analyze(query) {
       try {

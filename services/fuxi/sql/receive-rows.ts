@@ -1,4 +1,5 @@
 /** For a stage of a distributed query: fetches the rows that an upstream stage sent to this instance into local Parquet files, not into memory. */
+
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
@@ -8,6 +9,8 @@ import { nullColumnSql, pathListSql } from '../../datasets/duckdb/stored-files.t
 import { recycleBytes } from '../../pangu/client.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
 import { FuxiError, type ShuffleSource } from '../contract.ts';
+import { numbersIn } from '../core/plan/instance-ranges.ts';
+import { shareOf } from '../core/plan/stage-part.ts';
 import type { RunExtent } from '../core/records/shuffle-file.ts';
 import type { QueryStage, StageRead } from '../query-contract.ts';
 import { findPartitions, readExactly } from '../runner/find-run.ts';
@@ -21,10 +24,16 @@ type ReadStage = Extract<StageRead, { stage: string }>;
 const FETCH_BYTES = 1 << 20;
 
 /** @returns a query that selects the rows */
-export async function receiveRows(connection: DuckDBConnection, read: ReadStage, run: StageRun, directory: string): Promise<string> {
+export async function receiveRows(
+  connection: DuckDBConnection,
+  table: string,
+  read: ReadStage,
+  run: StageRun,
+  directory: string,
+): Promise<string> {
   const { order, services, counts } = run;
   const pangu = await services.pangu();
-  const { source, instances, partitions, isHashed = false } = upstreamReadOf(read, run);
+  const { source, instances, partitions, isHashed = false } = upstreamReadOf(table, read, run);
   const sources = listSources(source, order.instance).filter(({ instance }) => instances(instance));
   const files = await readSources(sources, ({ instance, path }, answered) =>
     withFile(pangu, path, async (file) => {
@@ -55,17 +64,25 @@ interface UpstreamRead {
   /** Whether this upstream instance can have rows for the reader. */
   instances(instance: number): boolean;
   partitions: number[];
-  /** Rows were partitioned by DuckDB's hash function. */
+  /** Rows were partitioned by DuckDB's hash function or sort keys. */
   isHashed?: boolean;
 }
 
 /** The upstream stage assigns rows to partitions by a hash of columns, or (`sends: 'own'`) its instance n writes only partition n. */
-function upstreamReadOf({ stage: name, rows }: ReadStage, { plan, stage, order: { input, instance } }: StageRun): UpstreamRead {
+function upstreamReadOf(
+  table: string,
+  { stage: name, rows }: ReadStage,
+  { plan, stage, order: { input, instance } }: StageRun,
+): UpstreamRead {
   const source = input.kind === 'shuffle' ? input.from.find(({ task }) => task === name) : undefined;
   if (!source) throw new FuxiError('InvalidJob', `the job has no pipe from ${name} to ${stage.name}`);
   const { sends } = plan.stages.find((each) => each.name === name)!;
-  if (rows === 'partition' && stage.instances === 'all')
-    return { source, instances: (each) => sends !== 'own' || each === instance, partitions: [instance], isHashed: sends !== 'own' };
+  if (rows === 'partition' && stage.instances === 'all') {
+    const share = shareOf(stage, instance);
+    const writers = [...(sends === 'own' ? [share] : []), ...(share.slice?.read === table ? [share.slice] : [])];
+    const instances = (writer: number): boolean => writers.every(({ from, to }) => writer >= from && writer < to);
+    return { source, instances, partitions: numbersIn([[share.from, share.to]]), isHashed: sends !== 'own' };
+  }
   return { source, instances: () => true, partitions: Array.from({ length: partitionCountOf(sends, plan.partitions) }, (_, i) => i) };
 }
 

@@ -6,18 +6,20 @@
  * `limit` depend on row order, so a stage with downstream readers runs single-threaded and always reads its input in the same order. The planner
  * keeps volatile functions such as `random` out of stages.
  */
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { MEMORY_SHARE, openDatabase } from '../../datasets/duckdb/database.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
-import { type AttemptCounts, FuxiError, type OneOutput, outputsOf, type QueryProgram } from '../contract.ts';
+import { type AttemptCounts, attemptPath, FuxiError, type OneOutput, outputsOf, type QueryProgram } from '../contract.ts';
+import { partOfTable, shareOf, tablesOfStage } from '../core/plan/stage-part.ts';
 import type { QueryPlan, QueryStage } from '../query-contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import { storageFailure } from '../runner/failures.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
-import { type OutputCounts, openAttemptFile } from '../runner/output.ts';
+import { type OutputCounts, openAttemptFile, withWriteErrors } from '../runner/output.ts';
 import { FilesOutput } from '../runner/output-files.ts';
 import { combineOutputs } from '../runner/output-several.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
@@ -53,24 +55,28 @@ export async function runStage(
   const directory = await mkdtemp(join(services.scratchDirectory, 'stage-'));
   const memoryMiB = Math.floor(assignment.resources.memoryMiB * MEMORY_SHARE);
   const database = await openDatabase({
-    threads: isLast ? Math.max(1, Math.floor(assignment.resources.cpu)) : 1,
+    // The instances that share a partition must compute the same rows from its other reads.
+    threads: isLast && !shareOf(stage, assignment.instance).slice ? Math.max(1, Math.floor(assignment.resources.cpu)) : 1,
     memoryMiB,
     directories: [directory],
     spillDirectory: join(directory, 'spills'),
-    settings: writeSettings(memoryMiB, plan.partitions),
+    settings: stage.writes ? {} : writeSettings(memoryMiB, plan.partitions),
   });
   const { connection } = database;
   const functions = await serveFunctionCalls(connection, plan.functions ?? [], services, log, directory);
-  await makeStageTables(connection, { plan, stage, order: assignment, services, counts, directory });
+  const run = { plan, stage, order: assignment, services, counts, directory };
+  if (!stage.writes) await makeStageTables(connection, run);
   const result = join(directory, 'result');
   const share = { partitions: plan.partitions, instance: assignment.instance, memoryMiB };
   const sent = isLast ? [] : await storePartitions(connection, stage, share, result).catch(functions.explain);
   const files: PanguFile[] = [];
   try {
     for (const each of isLast ? outputs : [output]) files.push(await openAttemptFile(pangu, each, assignment, services.node));
-    const written = isLast
-      ? await publishRows(connection, stage.sql, outputs, result, files).catch(functions.explain)
-      : await sendPartitions(files[0]!, sent);
+    const written = stage.writes
+      ? await writeTableFiles(connection, run, files[0]!)
+      : isLast
+        ? await publishRows(connection, stage.sql, outputs, result, files).catch(functions.explain)
+        : await sendPartitions(files[0]!, sent);
     // Only success needs this cleanup: after a failure, the whole container is removed.
     await functions.close();
     database.close();
@@ -80,6 +86,24 @@ export async function runStage(
     await Promise.allSettled(files.map((file) => file.abort())); // Best effort: the original error matters more.
     throw error;
   }
+}
+
+async function writeTableFiles(
+  connection: DuckDBConnection,
+  { plan, stage, order, services, counts, directory }: StageRun,
+  list: PanguFile,
+): Promise<OutputCounts> {
+  const { doTableWork } = await import('../../odps/tasks/do-table-work.ts');
+  const { files, sizes, instances } = partOfTable(tablesOfStage(plan, stage)[0]!, stage, order.instance);
+  const own = instances[0]!.map(([file]) => ({ path: files[file]!, size: sizes[file]! }));
+  const to = attemptPath(stage.writes!.directory, order.instance, order.attempt);
+  const written = await doTableWork(await services.pangu(), { connection, directory }, stage.writes!.work as never, own, to);
+  await withWriteErrors(list, () => list.write(Buffer.from(JSON.stringify(written))).then(() => list.close()));
+  counts.bytesIn = own.reduce((sum, { size }) => sum + size, 0);
+  return {
+    bytesOut: written.add.reduce((sum, { size }) => sum + size, 0),
+    recordsOut: written.add.reduce((sum, { rows }) => sum + rows, 0),
+  };
 }
 
 async function publishRows(

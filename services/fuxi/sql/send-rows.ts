@@ -2,6 +2,7 @@
  * Writes the shuffle output of one stage of a distributed query. DuckDB writes one Parquet file per partition, and these become the sections ("runs")
  * of one shuffle file, which is located and recomputed like the output of any other task.
  */
+
 import { open } from 'node:fs/promises';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
@@ -10,6 +11,7 @@ import type { PanguFile } from '../../pangu/contract.ts';
 import { encodeTail, type RunExtent } from '../core/records/shuffle-file.ts';
 import type { QueryStage } from '../query-contract.ts';
 import { type OutputCounts, withWriteErrors } from '../runner/output.ts';
+import { chooseQuery } from './choose-query.ts';
 import { partitionCountOf } from './receive-rows.ts';
 import { runQuery } from './run-query.ts';
 
@@ -39,34 +41,36 @@ interface StoredPartition {
 }
 
 /**
- * Writes the stage's rows to local Parquet files, one per partition. If the stage `sends` by a list of columns, their hash chooses a row's partition,
+ * Writes the stage's rows to local Parquet files, one per partition. If the stage `sends` by columns, these choose a row's partition,
  * and `path` is a directory. Otherwise all rows go to one partition: that with this instance's number (`own`), or partition 0.
  */
 export async function storePartitions(
   connection: DuckDBConnection,
-  { sql, sends }: QueryStage,
+  stage: QueryStage,
   { partitions, instance, memoryMiB }: { partitions: number; instance: number; memoryMiB: number },
   path: string,
 ): Promise<(StoredPartition | undefined)[]> {
+  const [sql, { sends }] = [await chooseQuery(connection, stage), stage];
   const stored = new Array<StoredPartition | undefined>(partitionCountOf(sends, partitions)).fill(undefined);
-  const options = `format parquet, ${COMPRESSION}, return_stats true, row_group_size ${rowGroupRows(memoryMiB, Array.isArray(sends) ? partitions : 1)}`;
-  const copy = Array.isArray(sends)
-    ? `copy (select *, ${await hashOf(connection, sql, sends)} % ${partitions} as ${PARTITION} from query(${quoted(sql)}))
+  const options = `format parquet, ${COMPRESSION}, return_stats true, row_group_size ${rowGroupRows(memoryMiB, typeof sends === 'object' ? partitions : 1)}`;
+  const copy =
+    typeof sends === 'object'
+      ? `copy (select *, ${await routingKey(connection, sql, sends)} % ${partitions} as ${PARTITION} from query(${quoted(sql)}))
        to ${quoted(path)} (${options}, partition_by (${PARTITION}))`
-    : `copy (from query(${quoted(sql)})) to ${quoted(path)} (${options})`;
+      : `copy (from query(${quoted(sql)})) to ${quoted(path)} (${options})`;
   for (const [file, rows, bytes] of await runQuery(connection, copy)) {
-    const partition = Array.isArray(sends) ? Number(/=(\d+)\/[^/]*$/.exec(String(file))![1]) : sends === 'own' ? instance : 0;
+    const partition = typeof sends === 'object' ? Number(/=(\d+)\/[^/]*$/.exec(String(file))![1]) : sends === 'own' ? instance : 0;
     if (stored[partition]) throw new Error(`DuckDB wrote two files for partition ${partition}`);
     if (Number(rows) > 0) stored[partition] = { path: String(file), bytes: Number(bytes), rows: Number(rows) };
   }
   return stored;
 }
 
-async function hashOf(connection: DuckDBConnection, sql: string, columns: readonly number[]): Promise<string> {
+async function routingKey(connection: DuckDBConnection, sql: string, sends: number[] | { column: number }): Promise<string> {
   const query = await connection.prepare(sql);
-  const names = columns.map((column) => quotedName(query.columnName(column)));
+  const names = ('column' in sends ? [sends.column] : sends).map((column) => quotedName(query.columnName(column)));
   query.destroySync();
-  return `hash(${names.join(', ')})`;
+  return 'column' in sends ? names[0]! : `hash(${names.join(', ')})`;
 }
 
 export async function sendPartitions(file: PanguFile, partitions: readonly (StoredPartition | undefined)[]): Promise<OutputCounts> {

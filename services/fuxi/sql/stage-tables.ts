@@ -31,7 +31,9 @@ export async function makeStageTables(connection: DuckDBConnection, run: StageRu
     await mkdir(tableDirectory);
     if ('stage' in read) {
       const fill = async () =>
-        void (await connection.run(`create temp view ${quotedName(name)} as ${await receiveRows(connection, read, run, tableDirectory)}`));
+        void (await connection.run(
+          `create temp view ${quotedName(name)} as ${await receiveRows(connection, name, read, run, tableDirectory)}`,
+        ));
       tables.push({ name, columns: read.columns, fill });
       continue;
     }

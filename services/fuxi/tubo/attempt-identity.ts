@@ -113,6 +113,7 @@ export class AttemptIdentities {
     const { cluster } = this.#options;
     const reads: string[] = [];
     const objects: string[] = [];
+    const directories = outputsOf<OneOutput>(output).map(({ directory }) => directory);
     const readFiles = (files: readonly string[]): void => {
       reads.push(...files.filter((path) => !isSharedDirectoryPath(path) && !isOssPath(path)));
       objects.push(...files.filter(isOssPath));
@@ -125,7 +126,10 @@ export class AttemptIdentities {
     for (const side of Object.values(sideInputs)) await readSplits(side, 0);
     if ('operator' in program && program.operator === 'query') {
       reads.push(program.plan);
-      readFiles(filesOfStage(await this.#readJson<QueryPlan>(program.plan), program.stage, instance));
+      const plan = await this.#readJson<QueryPlan>(program.plan);
+      readFiles(filesOfStage(plan, program.stage, instance));
+      const { writes } = plan.stages.find(({ name }) => name === program.stage) ?? {};
+      if (writes) directories.push(writes.directory);
     }
     if (input.kind === 'shuffle') reads.push(...input.from.map(({ directory }) => directory));
     if ('module' in program && program.module.startsWith('pangu://')) reads.push(program.module.replace(/#[^#]*$/, ''));
@@ -133,7 +137,7 @@ export class AttemptIdentities {
     const capabilities: Capability[] = resources.map((path) => ({ resource: `pangu://${cluster}${path}`, operations: ['read'] }));
     for (const resource of objectResources(objects, cluster)) capabilities.push({ resource, operations: ['read'] });
     const writes = [
-      ...outputsOf<OneOutput>(output).map(({ directory }) => attemptPath(directory, instance, attempt)),
+      ...directories.map((directory) => attemptPath(directory, instance, attempt)),
       ...copyPaths(program, attemptPath(taskDirectory(runId, task), instance, attempt)),
       ...(input.kind === 'shuffle' && input.ranges ? [input.ranges.directory] : []),
     ];

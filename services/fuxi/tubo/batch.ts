@@ -44,7 +44,7 @@ const VALUES_TEXT_MAX = 100;
 
 export interface BatchServices {
   pangu: PanguClient;
-  workflows: WorkflowPort;
+  workflows: Pick<WorkflowPort, 'signal'>;
   table: AttemptTable;
   assignments: Assignments;
   metrics?: AttemptMetrics;

@@ -32,6 +32,7 @@ import { deviceIds, GPU, withoutDevices } from '../core/node/devices.ts';
 import { NodeHealth } from '../core/node/node-health.ts';
 import { attributesOf, attributesOfServices, type ServicesUsage } from '../core/pool/registration.ts';
 import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
+import { STAGES_NODE_LABEL } from '../query-contract.ts';
 import { passedEnvironment } from '../runner/environment.ts';
 import { toEnvironment } from '../runner/messages.ts';
 import { Assignments } from './assignments.ts';
@@ -91,7 +92,12 @@ const EXAMPLES = fileURLToPath(new URL('../../../infra/examples', import.meta.ur
 /** `closed`: the addresses that sandboxed programs must not reach. */
 export async function startTubo(
   config: RoleConfig,
-  ports: { workflows: WorkflowPort; closed?: readonly ClosedAddress[]; log?: Logger; onCancel?: (batches: BatchSelector) => void },
+  ports: {
+    workflows: Pick<WorkflowPort, 'signal'>;
+    closed?: readonly ClosedAddress[];
+    log?: Logger;
+    onCancel?: (batches: BatchSelector) => void;
+  },
 ): Promise<Tubo> {
   const { cluster, node } = config;
   const dataDir = resolve(config.dataDir);
@@ -215,6 +221,7 @@ export async function startTubo(
           ...config.labels,
           ...CURRENT_NODE_LABEL,
           ...PROJECTS_NODE_LABEL,
+          ...STAGES_NODE_LABEL,
           ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}),
         };
         const attributes = { cpu, memoryMiB, ...attributesOf(virtual, labels) };

@@ -15,7 +15,8 @@ export const sizeOf = (bytes: number, smallBytesMax: number): QuerySize =>
 export const PART_BYTES = 256 << 20;
 /** A large query gets at least this many instances, even if it is large only because it needs much memory. */
 export const LARGE_PARTITIONS_MIN = 4;
-const PARTITIONS_MAX = 64;
+/** Each instance of a stage has a file open for each partition. */
+export const PARTITIONS_MAX = 2_048;
 
 /** How many instances share the work of a stage. */
 export const partitionsFor = (bytes: number, min = 1, partBytes = PART_BYTES): number =>

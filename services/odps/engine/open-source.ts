@@ -5,6 +5,7 @@ import {
   type analyzeQuery,
   asTableFiles,
   detectFormat,
+  divideCsvFiles,
   FileInput,
   type InputSlice,
   openTable,
@@ -32,6 +33,8 @@ export type QueryTable = (SourceTable | SparseTable) & {
   partitioned?: PartitionedFiles | undefined;
   /** Notices for the user about how the files are read. */
   notes?: readonly string[];
+  /** Set for CSV: for each file, the offsets of rows that divide it into parts of about this size. */
+  rowStarts?(partBytes: number): Promise<number[][]>;
   /** Set only for an OTS table: the number of items copied when the query was opened. */
   otsItems?: number;
 };
@@ -143,7 +146,13 @@ export async function openSource(
   }
   const pieces = withLimits(neededBlocks(), inputBytesMax, fetching);
   const opened = await openTable(connection, name, { kind: 'files', format: { kind: format }, pieces }, plan, analysis, directory);
-  return { ...opened!, source, partitioned, notes };
+  const rowStarts = (partBytes: number) =>
+    divideCsvFiles(
+      tableFiles.map((file, i) => (skipped.has(i) ? { ...file, size: 0 } : file)),
+      table,
+      partBytes,
+    );
+  return { ...opened!, source, partitioned, notes, ...(format === 'csv' && { rowStarts }) };
 }
 
 /** Enforces cancellation and the size limit while reading, because compressed files expand. */

@@ -65,10 +65,13 @@ function rangeOf(column: TableColumn, { column_statistics: all }: WrittenFile): 
   if (!found || !isOrdered(column.type)) return [];
   const [min, max, nulls] = ['min', 'max', 'null_count'].map((key) => findValue(found, key));
   // DuckDB sorts NaN as the greatest number, but omits it from these statistics.
-  const isKnown = min !== undefined && max !== undefined && max.length <= BOUND_LENGTH_MAX && findValue(found, 'has_nan') !== 'true';
+  return [[column.id, columnRange(Number(nulls), min, findValue(found, 'has_nan') === 'true' ? undefined : max)]];
+}
+
+export function columnRange(nulls: number, min: string | undefined, max: string | undefined): ColumnRange {
   // Postgres can't store the character NUL.
-  const isStorable = !`${min}${max}`.includes('\0');
-  return [[column.id, { nulls: Number(nulls), ...(isKnown && isStorable ? { min, max } : {}) }]];
+  const isStorable = min !== undefined && max !== undefined && max.length <= BOUND_LENGTH_MAX && !`${min}${max}`.includes('\0');
+  return { nulls, ...(isStorable && { min, max }) };
 }
 
 const findValue = <Value>(entries: readonly Entry<Value>[], key: string): Value | undefined =>

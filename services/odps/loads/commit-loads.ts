@@ -42,7 +42,7 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
     throw new SqlError('Conflict', `the columns of the table ${name} have changed while it was loaded`);
   refuseOverlap(name, loads);
 
-  const id = table?.id ?? randomUUID();
+  const id = table?.id ?? loads[0]!.newId ?? randomUUID();
   const kept = (table && rewritten?.add.filter((file) => !loads.some((load) => overlap(load.partition, file.partition)))) ?? [];
   const staged = [...kept, ...loads.flatMap(({ files }) => files)];
   const add = withTablePaths(id, staged);

@@ -8,6 +8,8 @@ export interface StagedLoad {
   /** The name in the catalogue. */
   table: string;
   owner: string;
+  /** The id for the table, if the load creates it and its files must be found there later. */
+  newId?: string;
   /** The layout for which the files were written. */
   layout: TableLayout;
   /** The layout that the table has before, if the load sets the types of provisional columns. */
@@ -28,6 +30,9 @@ export interface Manifest {
 }
 
 export const manifestPath = (directory: string): string => `${directory}/manifest.json`;
+
+/** Where a manifest is while tasks write its files, so that it can't be committed without them. */
+export const draftPath = (directory: string): string => `${directory}/draft.json`;
 
 /** One load in the change of the participant `tables`. `staged` is absent if the manifest is gone, as it is after the commit. */
 export interface LoadChange {

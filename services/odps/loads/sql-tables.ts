@@ -3,6 +3,7 @@
  * into the table (commit-loads.ts). So the files of a load that is never committed go away with the job's other private files.
  */
 
+import { randomUUID } from 'node:crypto';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Database } from '../../base/database.ts';
@@ -24,8 +25,12 @@ import { ownScratch } from '../own-scratch.ts';
 import { resolveJobQuery } from '../stages/resolve-job-query.ts';
 import { createFunctionStore } from '../store/function-store.ts';
 import { readTableAt } from '../store/read-table-at.ts';
-import { readTables } from '../store/read-tables.ts';
-import { type LoadChange, type Manifest, manifestPath, type StagedLoad } from './manifest.ts';
+import { readDefinition, readTables } from '../store/read-tables.ts';
+import { TABLES_DIRECTORY } from '../store/store-files.ts';
+import type { TableFile } from '../store/stored-table.ts';
+import { planTableWork, readWrittenFiles } from '../tasks/table-work.ts';
+import { adoptFiles } from './adopt-files.ts';
+import { draftPath, type LoadChange, type Manifest, manifestPath, type StagedLoad } from './manifest.ts';
 import { findLayout, type LoadPlan, planLoads, type Workspace } from './plan-load.ts';
 import { queryAfterLoads } from './query-after.ts';
 import { rewriteZeros, stageFiles } from './stage-files.ts';
@@ -64,21 +69,27 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
     return withWorkspace(await scratch.get(), new AbortController().signal, (workspace) => planLoads(workspace, loads, existing));
   }
 
-  async function stage(request: TableLoad, plan: LoadPlan, to: string, signal: AbortSignal): Promise<StagedLoad> {
-    const { rows, owner } = request;
+  /** @param filesIn gives the new files, or nothing if tasks have to write them */
+  async function stage(
+    request: TableLoad,
+    plan: LoadPlan & Pick<StagedLoad, 'newId'>,
+    to: string,
+    signal: AbortSignal,
+    filesIn = (workspace: Workspace): Promise<TableFile[] | undefined> =>
+      stageFiles(pangu, workspace, { rows: request.rows, plan, to }, signal),
+  ): Promise<TableFile[] | undefined> {
     await slots.take(1, signal);
     try {
       const [before] = plan.replaces ? await readTables(catalogue(), [plan.table]) : [];
-      const staged = await withWorkspace(await scratch.get(), signal, async (workspace) => ({
-        ...plan,
-        owner,
-        files: await stageFiles(pangu, workspace, { rows, plan, to }, signal),
+      const { files, ...zeros } = await withWorkspace(await scratch.get(), signal, async (workspace) => ({
+        files: await filesIn(workspace),
         ...(before &&
           isSameLayout(before, plan.replaces!) && { rewritten: await rewriteZeros(pangu, workspace, { before, plan, to }, signal) }),
       }));
+      const manifest: Manifest = { request, staged: { ...plan, owner: request.owner, files: files ?? [], ...zeros } };
       await pangu.mkdir(to, { recursive: true });
-      await pangu.writeFile(manifestPath(to), JSON.stringify({ request, staged } satisfies Manifest));
-      return staged;
+      await pangu.writeFile(files ? manifestPath(to) : draftPath(to), JSON.stringify(manifest));
+      return files;
     } finally {
       slots.release(1);
     }
@@ -126,10 +137,26 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
     load: (request, directory, signal) =>
       withJobErrors(async () => {
         const [planned] = await plan([request], await findLayout(catalogue(), request.destination));
-        const { table, files } = await stage(request, planned!, directory, signal);
-        return { table, directory, rows: files.reduce((sum, { rows }) => sum + rows, 0) };
+        return { table: planned!.table, directory, rows: rowsIn(await stage(request, planned!, directory, signal)) };
       }),
-
+    beginLoad: (request, directory, { mayMove, instances }, signal) =>
+      withJobErrors(async () => {
+        const { rows } = request;
+        const planned = (await plan([request], await findLayout(catalogue(), request.destination)))[0]!;
+        const [{ table }, newId] = [planned, randomUUID()];
+        const adopt = async (workspace: Workspace) => (mayMove ? adoptFiles(pangu, workspace, rows, planned) : undefined);
+        const files = await stage(request, { ...planned, newId }, directory, signal, adopt);
+        const loaded = { table, directory, rows: rowsIn(files) };
+        if (files) return { ...loaded, movesTo: `${TABLES_DIRECTORY}/${(await readDefinition(catalogue(), table))?.id ?? newId}` };
+        const units = rows.files.map((file) => [file]);
+        return { ...loaded, plan: planTableWork({ kind: 'load', columns: rows.columns, plan: planned }, units, instances, directory) };
+      }),
+    async finishLoad(load, outputs) {
+      const manifest: Manifest = JSON.parse(String(await pangu.readFile(draftPath(load.directory))));
+      manifest.staged.files = (await readWrittenFiles(pangu, outputs)).add;
+      await pangu.writeFile(manifestPath(load.directory), JSON.stringify(manifest));
+      return { ...load, rows: rowsIn(manifest.staged.files) };
+    },
     async change(loads) {
       const changes: LoadChange[] = [];
       for (const load of loads) {
@@ -156,6 +183,8 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       }),
   };
 }
+
+const rowsIn = (files: readonly TableFile[] = []): number => files.reduce((sum, { rows }) => sum + rows, 0);
 
 function destinationOf({ table, layout, partition }: StagedLoad): TableDestination {
   if (partition.length === 0) return { table };

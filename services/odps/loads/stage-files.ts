@@ -39,14 +39,18 @@ export async function stageFiles(
       signal.throwIfAborted();
       throw conversionError(error, paths, batch);
     });
-    const stored = written.map((file) => ({ ...file, path: `${to}/${newId()}` }));
-    await copyAll(written, ({ path }, i) =>
-      pipeline(createReadStream(path), pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' }), { signal }),
-    );
-    for (const file of stored) staged.push(file);
+    for (const file of await uploadFiles(pangu, written, to, signal)) staged.push(file);
     await rm(directory, { recursive: true });
   }
   return staged;
+}
+
+export async function uploadFiles(pangu: PanguClient, files: readonly TableFile[], to: string, signal: AbortSignal): Promise<TableFile[]> {
+  const stored = files.map((file) => ({ ...file, path: `${to}/${newId()}` }));
+  await copyAll(files, ({ path }, i) =>
+    pipeline(createReadStream(path), pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' }), { signal }),
+  );
+  return stored;
 }
 
 /** Writes those files of a table again that have values in the provisional columns which the plan replaces. */

@@ -17,5 +17,11 @@ export function withKeyColumns(input: Fragment, expressions: readonly Expression
   });
   if (added.length === 0) return { fragment: input, indexes };
   const existing = columnsOf(input, 'r');
-  return { fragment: combineFragments([input], selectFrom(input, new Map([...existing, ...added])), input.spread), indexes };
+  return {
+    fragment: {
+      ...combineFragments([input], selectFrom(input, new Map([...existing, ...added])), input.spread),
+      divisible: input.divisible,
+    },
+    indexes,
+  };
 }

@@ -13,10 +13,13 @@ export interface Fragment extends Rows {
   isQuickScan?: boolean;
   /** The upstream stage that sends exactly these rows, if no operator has been applied since. */
   sentBy?: StageDraft;
+  /** As in `QueryStage`. Operators drop both, unless they are known to keep them. */
+  divisible?: readonly string[];
+  unaggregated?: QueryStage['unaggregated'];
 }
 
 /** A stage that lacks only its final name and its output partitioning. */
-export interface StageDraft extends Pick<Fragment, 'reads' | 'ctes' | 'types' | 'spread' | 'size'> {
+export interface StageDraft extends Pick<Fragment, 'reads' | 'ctes' | 'types' | 'spread' | 'size' | 'divisible' | 'unaggregated'> {
   name: string;
   /** The stage's query, without its CTEs. `sends` says how its output is partitioned. */
   select: string;

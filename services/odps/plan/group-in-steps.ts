@@ -5,14 +5,15 @@
  * Partial results of distinct aggregates can't be merged. So their arguments become extra group keys of the first step, and the last step sees all
  * values. With several grouping sets, the first step produces rows for each set, and a column with SQL's `grouping()` tells the sets apart.
  */
+
 import { aggregateSql } from './aggregate-sql.ts';
 import { columnsIn, expressionSql, typeOf } from './expression-sql.ts';
 import { combineFragments, type Fragment, SINGLE_INSTANCE } from './fragment.ts';
 import { groupBySql, groupingColumns, groupingKeys } from './operator-sql.ts';
 import { isOrderIndependent, type PartialAggregate, partialAggregate } from './partial-aggregates.ts';
 import type { Aggregate, Grouping } from './plan-format.ts';
-import { column, type SelectItem, selectFrom } from './rows.ts';
-import { rowsAfterGrouping } from './sizes.ts';
+import { column, type Rows, type SelectItem, selectFrom } from './rows.ts';
+import { FEW_ROWS, rowsAfterGrouping } from './sizes.ts';
 import type { Stages } from './stages.ts';
 import { typeSql } from './type-sql.ts';
 
@@ -75,11 +76,27 @@ function firstStep(
   const columns = [...keys, ...setMarkers.map(([, each]) => each), ...found];
   const groupBy = groupBySql(keys, hasSeveralSets ? sets.map((set) => [...set, ...indexes.values()]) : sets);
   const size = groups.length > 0 ? rowsAfterGrouping(input.size) : 1;
+  // Counting the groups reads the input once more, which is cheap only for a scan.
+  const maySkip = input.isQuickScan !== undefined && input.ctes.size === 0 && size > FEW_ROWS && setMarkers.length === 0;
   return {
-    rows: combineFragments([input], selectFrom(rows, new Map(columns.entries()), groupBy), { kind: 'parts' }, size),
+    rows: {
+      ...combineFragments([input], selectFrom(rows, new Map(columns.entries()), groupBy), { kind: 'parts' }, size),
+      divisible: input.divisible,
+      unaggregated: maySkip ? withoutAggregating(rows, keys, found) : undefined,
+    },
     keys: [...groups.keys(), ...setMarkers.map(([index]) => index)],
     values: indexes,
     firstPartial: keys.length + setMarkers.length,
+  };
+}
+
+/** The first step for an instance whose rows are mostly in different groups. */
+function withoutAggregating(rows: Rows, keys: readonly SelectItem[], partials: PartialAggregate['first']): Fragment['unaggregated'] {
+  if (partials.some(({ ofRow }) => ofRow === undefined)) return undefined;
+  const columns = [...keys, ...partials.map(({ ofRow, type }) => ({ sql: `cast(${ofRow} as ${type})`, type }))];
+  return {
+    sql: selectFrom(rows, new Map(columns.entries())).sql,
+    groups: `select hash(${keys.map(({ sql }) => sql).join(', ')}) as hash from ${rows.sql} r`,
   };
 }
 

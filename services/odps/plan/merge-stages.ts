@@ -19,6 +19,7 @@ export function mergeStages(stages: readonly StageDraft[]): StageDraft[] {
     const { [only.name]: _, ...others } = only.reader.reads;
     remaining[only.index] = {
       ...only.reader,
+      divisible: [],
       reads: { ...stage.reads, ...others },
       ctes: new Map([...stage.ctes, [only.name, `(${stage.select})`], ...only.reader.ctes]),
     };

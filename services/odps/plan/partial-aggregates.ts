@@ -6,7 +6,8 @@ import { typeSql } from './type-sql.ts';
 
 /** An aggregate split into a partial step (`first`), run by each instance, and a final step (`last`) that merges the partial results. */
 export interface PartialAggregate {
-  first: SelectItem[];
+  /** `ofRow` gives the partial result of a single row, without aggregating. */
+  first: (SelectItem & { ofRow?: string })[];
   /** @param partials the columns of the first step */
   last(partials: readonly string[]): string;
 }
@@ -24,7 +25,7 @@ export function partialAggregate(aggregate: Aggregate): PartialAggregate | undef
   const { name, children, order_bys: order } = aggregate;
   if (order?.orders.length || children.length > 1) return undefined;
   const type = typeSql(aggregate.return_type);
-  const whole = { sql: aggregateSql(aggregate, column), type };
+  const whole = { sql: aggregateSql(aggregate, column), type, ofRow: resultOfRow(aggregate) };
   if (SELF_MERGING.has(name) || SUMS.has(name))
     return { first: [whole], last: ([partial]) => `cast(${SUMS.has(name) ? 'sum' : name}(${partial}) as ${type})` };
   if (FIRST.has(name)) {
@@ -40,14 +41,22 @@ export function partialAggregate(aggregate: Aggregate): PartialAggregate | undef
   return undefined;
 }
 
-function average({ children, filter }: Aggregate): PartialAggregate {
+function resultOfRow({ name, children: [child], filter }: Aggregate): string | undefined {
+  if (filter) return undefined;
+  const value = child && expressionSql(child, column);
+  if (COUNTS.has(name)) return value ? `(${value}) is not null` : '1';
+  return /^(sum|sum_no_overflow|min|max)$/.test(name) ? value : undefined;
+}
+
+function average(aggregate: Aggregate): PartialAggregate {
+  const { children, filter } = aggregate;
   const [value] = children;
   const filtered = filter ? ` filter (where ${expressionSql(filter, column)})` : '';
   const type = typeOf(value!);
   const sumType = /^(DOUBLE|FLOAT)$/.test(type) ? 'DOUBLE' : type.startsWith('DECIMAL') ? type.replace(/\d+/, '38') : 'HUGEINT';
   const first = [
-    { sql: `sum(${expressionSql(value!, column)})${filtered}`, type: sumType },
-    { sql: `count(${expressionSql(value!, column)})${filtered}`, type: 'BIGINT' },
+    { sql: `sum(${expressionSql(value!, column)})${filtered}`, type: sumType, ofRow: resultOfRow({ ...aggregate, name: 'sum' }) },
+    { sql: `count(${expressionSql(value!, column)})${filtered}`, type: 'BIGINT', ofRow: resultOfRow({ ...aggregate, name: 'count' }) },
   ];
   if (sumType === 'HUGEINT') return { first, last: ([sum, count]) => integerQuotient(`sum(${sum})`, `sum(${count})`) };
   // DuckDB averages decimals by dividing the unscaled integers. Otherwise 0.30 / 3 would be 0.09999999999999999.

@@ -3,6 +3,7 @@
  * Parquet, because only those scans can be serialised, and they accept an explicit cardinality, which drives the join order. A file without row
  * groups has no statistics, so DuckDB can't conclude that a condition is always false.
  */
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
@@ -11,7 +12,7 @@ import { type Planner, quoted, quotedName } from '../../datasets/client.ts';
 import type { TableColumn } from '../../datasets/contract.ts';
 import type { StageRead } from '../../fuxi/query-contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
-import { type SplitQuery, singleStage, splitPlan } from './split-plan.ts';
+import { type ResultParts, type SplitQuery, singleStage, splitPlan } from './split-plan.ts';
 
 export interface TableToPlan {
   name: string;
@@ -30,8 +31,7 @@ export interface QueryToPlan {
   partitions: number;
   /** User-defined functions that the query calls. They must be declared in the planner's DuckDB. */
   functions?: readonly string[];
-  /** Whether a single instance must produce the whole result. */
-  endsInOneInstance?: boolean;
+  result?: ResultParts;
 }
 
 export interface PlannedStages extends SplitQuery {
@@ -48,14 +48,14 @@ export async function planStages(planner: Planner, query: QueryToPlan): Promise<
       stubs.set(table.name, stub);
       await connection.run(`create temp view ${quotedName(table.name)} as ${stub.sql}`);
     }
-    const { sql, partitions, functions = [], endsInOneInstance = false } = query;
+    const { sql, partitions, functions = [], result } = query;
     const statement = await connection.prepare(sql);
     const columns = Array.from({ length: statement.columnCount }, (_, i) => ({
       name: statement.columnName(i),
       type: statement.columnType(i),
     }));
     const described = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)}, optimize := true)::varchar`);
-    const whole = { sql, columns: columns.map(({ name }) => name), tables: [...stubs.keys()], partitions, functions, endsInOneInstance };
+    const whole = { sql, columns: columns.map(({ name }) => name), tables: [...stubs.keys()], partitions, functions, result };
     const split = splitPlan(String(described.getRows()[0]![0]), {
       ...whole,
       tableOf: ({ function_data: data }) => [...stubs.values()].find(({ path }) => path === data?.files?.[0]),
@@ -95,7 +95,7 @@ async function problemOf(
 ): Promise<string | undefined> {
   const typesByStage = new Map<string, string>();
   try {
-    for (const { name, sql, reads } of stages) {
+    for (const { name, sql, reads, unaggregated } of stages) {
       for (const [table, read] of Object.entries(reads)) {
         const rows = emptyRows(read, tables);
         if ('stage' in read && typesByStage.get(read.stage) !== (await typesOf(connection, rows)))
@@ -103,6 +103,8 @@ async function problemOf(
         await connection.run(`create or replace temp view ${quotedName(table)} as ${rows}`);
       }
       typesByStage.set(name, await typesOf(connection, sql));
+      if (unaggregated && (await typesOf(connection, unaggregated.sql)) !== typesByStage.get(name))
+        return `the two forms of ${name} differ`;
     }
   } catch (error) {
     return `DuckDB refuses a stage: ${messageOf(error)}`;

@@ -1,6 +1,6 @@
 import type { Fragment } from './fragment.ts';
 import type { NeededColumns } from './plan-columns.ts';
-import type { Scan } from './plan-format.ts';
+import type { Operator, Scan } from './plan-format.ts';
 import type { Stages } from './stages.ts';
 
 export interface ScannedTable {
@@ -24,6 +24,8 @@ export interface SplitContext {
   tableOf(scan: Scan): ScannedTable | undefined;
   /** Notices about the parts that run in a single instance, and why. */
   notes: Set<string>;
+  /** The `order by` whose result may be in parts. */
+  sortedByRanges: Operator | undefined;
   /** The fragment of each CTE, by CTE index. */
   ctes: Map<number, Fragment>;
 }

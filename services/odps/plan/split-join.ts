@@ -23,7 +23,19 @@ export function splitJoin(join: Join, left: Fragment, right: Fragment, needed: R
   const sides: [Fragment, Fragment] =
     kind === r.spread.kind ? [l, r] : kind === 'whole' ? [context.stages.broadcast(l), r] : [l, context.stages.broadcast(r)];
   const spread = keepingOnly(spreadOf(join, sides[0].spread, sides[1].spread), needed);
-  return combineFragments(sides, joinRows(join, ...sides, needed), spread, sizeOf(join, ...sides));
+  return {
+    ...combineFragments(sides, joinRows(join, ...sides, needed), spread, sizeOf(join, ...sides)),
+    divisible: divisibleReads(join, ...sides),
+  };
+}
+
+/** A side may be divided if the other could be broadcast, and does not read the same rows. */
+function divisibleReads(join: Join, left: Fragment, right: Fragment): string[] {
+  const only = ({ divisible = [] }: Fragment, other: Fragment): string[] => divisible.filter((name) => !(name in other.reads));
+  return [
+    ...(RIGHT_BROADCASTABLE.has(join.join_type ?? 'INNER') ? only(left, right) : []),
+    ...(canBroadcastLeft(join) ? only(right, left) : []),
+  ];
 }
 
 /** Chooses a broadcast or a shuffle, so that rows that can match are in the same instance. */

@@ -16,6 +16,7 @@ import { parsePlan } from './parse-plan.ts';
 import { neededColumns } from './plan-columns.ts';
 import type { Scan } from './plan-format.ts';
 import { column } from './rows.ts';
+import { finalOrder } from './sort-by-ranges.ts';
 import type { ScannedTable, SplitContext } from './split-context.ts';
 import { splitOperator } from './split-operator.ts';
 import { Stages } from './stages.ts';
@@ -29,9 +30,11 @@ export interface PlannedQuery {
   tableOf(scan: Scan): Omit<ScannedTable, 'alias'> | undefined;
   partitions: number;
   functions?: readonly string[];
-  /** A single instance must produce the whole result. */
-  endsInOneInstance?: boolean;
+  result?: ResultParts;
 }
+
+/** How many instances may produce the result. @default one if it is ordered, and otherwise many */
+export type ResultParts = 'one' | 'many';
 
 export interface SplitQuery {
   stages: QueryStage[];
@@ -51,8 +54,9 @@ export function splitPlan(plan: string, query: PlannedQuery): SplitQuery {
       return table && { ...table, alias: `t${query.tables.indexOf(table.name) + 1}` };
     };
     const needed = neededColumns(root);
-    const result = splitOperator(root, { needed, partitions: query.partitions, stages, tableOf, notes, ctes: new Map() });
-    const last = lastStage(query.endsInOneInstance && result.spread.kind !== 'whole' ? stages.broadcast(result) : result, query, stages);
+    const sortedByRanges = query.result === 'many' ? finalOrder(root) : undefined;
+    const result = splitOperator(root, { needed, partitions: query.partitions, stages, tableOf, notes, ctes: new Map(), sortedByRanges });
+    const last = lastStage(query.result === 'one' && result.spread.kind !== 'whole' ? stages.broadcast(result) : result, query, stages);
     return { stages: mergeStages([...stages.drafts, last]).map(stageOf), notes: [...notes] };
   } catch (error) {
     if (!(error instanceof CannotSplit)) throw error;
@@ -64,8 +68,16 @@ export function singleStage({ sql, tables }: Pick<PlannedQuery, 'sql' | 'tables'
   return { name: 's1', instances: 'one', sql, reads: Object.fromEntries(tables.map((table) => [table, { table }])) };
 }
 
-function stageOf({ name, spread, select, ctes, reads, sends }: StageDraft): QueryStage {
-  return { name, instances: spread.kind === 'whole' ? 'one' : 'all', sql: withCtes(ctes, select), reads, ...(sends ? { sends } : {}) };
+function stageOf({ name, spread, select, ctes, reads, sends, divisible = [], unaggregated }: StageDraft): QueryStage {
+  return {
+    name,
+    instances: spread.kind === 'whole' ? 'one' : 'all',
+    sql: withCtes(ctes, select),
+    reads,
+    ...(sends ? { sends } : {}),
+    ...(divisible.length > 0 && { divisible: [...divisible] }),
+    ...(unaggregated && { unaggregated }),
+  };
 }
 
 function lastStage(result: Fragment, { columns }: PlannedQuery, stages: Stages): StageDraft {

@@ -3,6 +3,7 @@
  * partitioned across the instances (`parts`). An operator that needs equal keys in one instance first shuffles the rows by key (`stages.colocate`). A
  * fragment that only scans a table is marked `isQuickScan`, because running it again is cheaper than storing its rows.
  */
+
 import { withKeyColumns } from './computed-columns.ts';
 import { combineFragments, type Fragment, SINGLE_INSTANCE } from './fragment.ts';
 import { operatorRows, type UnaryOperator } from './operator-sql.ts';
@@ -10,6 +11,7 @@ import { comparesWholeRows } from './plan-columns.ts';
 import type { Expression } from './plan-format.ts';
 import { isSameExpression } from './same-expression.ts';
 import { FEW_ROWS, rowsAfterFilter, rowsAfterGrouping } from './sizes.ts';
+import { partitionByRanges } from './sort-by-ranges.ts';
 import type { SplitContext } from './split-context.ts';
 import { isPartitionedBy, keepingOnly, remapKeys } from './spread-keys.ts';
 import { rankLimit, topRanks } from './top-ranks.ts';
@@ -26,23 +28,27 @@ export function splitRowByRow(
   const isQuickScan = input.isQuickScan && operator.type !== 'LOGICAL_UNNEST';
   if (operator.type !== 'LOGICAL_PROJECTION') {
     const size = operator.type === 'LOGICAL_FILTER' ? rowsAfterFilter(input.size) : input.size;
-    return { ...combineFragments([input], rows, keepingOnly(input.spread, needed), size), isQuickScan };
+    return { ...combineFragments([input], rows, keepingOnly(input.spread, needed), size), isQuickScan, divisible: input.divisible };
   }
   const indexesOf = (index: number): number[] =>
     [...needed].filter((i) => {
       const expression = operator.expressions[i]!;
       return expression.expression_class === 'BOUND_REF' && expression.index === index;
     });
-  return { ...combineFragments([input], rows, remapKeys(input.spread, indexesOf)), isQuickScan };
+  return { ...combineFragments([input], rows, remapKeys(input.spread, indexesOf)), isQuickScan, divisible: input.divisible };
 }
 
 export function splitOrder(
   operator: OperatorOf<'LOGICAL_ORDER_BY'>,
   input: Fragment,
   needed: ReadonlySet<number>,
-  { stages, notes }: SplitContext,
+  { stages, notes, partitions, sortedByRanges }: SplitContext,
 ): Fragment {
-  if (input.spread.kind === 'parts' && input.size > FEW_ROWS) notes.add('the order of the rows: one instance sorts them');
+  if (input.spread.kind === 'parts' && input.size > FEW_ROWS) {
+    const ranges = operator === sortedByRanges && partitionByRanges(input, operator.orders, partitions, stages);
+    if (ranges) return combineFragments([ranges], operatorRows(operator, ranges, needed), ranges.spread);
+    notes.add('the order of the rows: one instance sorts them');
+  }
   const gathered = input.spread.kind === 'parts' ? stages.broadcast(input) : input;
   return combineFragments([gathered], operatorRows(operator, gathered, needed), SINGLE_INSTANCE);
 }

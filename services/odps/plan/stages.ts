@@ -40,6 +40,13 @@ export class Stages {
     return readFrom(stage, { kind: 'parts', keys: keys.map((key) => new Set([key])) });
   }
 
+  /** Sends each row to the partition whose number is in the column `key`. */
+  route(fragment: Fragment, key: number): Fragment {
+    const stage = this.#addStage(fragment);
+    stage.sends = { column: [...fragment.types.keys()].indexOf(key) };
+    return readFrom(stage, { kind: 'parts' });
+  }
+
   /** Brings rows with equal keys into one instance: by a shuffle, or by a broadcast if there are few rows. */
   colocate(fragment: Fragment, keys: readonly number[]): Fragment {
     return (fragment.size > FEW_ROWS && keys.length > 0 ? this.shuffle(fragment, keys) : undefined) ?? this.broadcast(fragment);
@@ -60,13 +67,14 @@ export class Stages {
     return readFrom(stage, fragment.spread);
   }
 
-  #addStage({ sql, types, reads, ctes, spread, size }: Fragment): StageDraft {
+  #addStage({ sql, types, reads, ctes, spread, size, divisible, unaggregated }: Fragment): StageDraft {
     const columns = [...types].map(([index, type]): [number, SelectItem] => [
       index,
       castTo({ sql: column(index), type }, exchangedType(type)),
     ]);
-    const select = selectRows(new Map(columns), `from ${sql} r`).sql.slice(1, -1);
-    const stage = { name: this.newStageName(), select, types, reads, ctes, spread, size };
+    const selectOf = (rows: string): string => selectRows(new Map(columns), `from ${rows} r`).sql.slice(1, -1);
+    const stage: StageDraft = { name: this.newStageName(), select: selectOf(sql), types, reads, ctes, spread, size, divisible };
+    if (unaggregated) stage.unaggregated = { ...unaggregated, sql: selectOf(unaggregated.sql) };
     this.drafts.push(stage);
     return stage;
   }
@@ -92,5 +100,6 @@ function readFrom(stage: StageDraft, spread: Spread): Fragment {
     reads: { [source]: { stage: name, rows, columns: columns.length > 0 ? columns : [{ name: 'nothing', type: 'BOOLEAN' }] } },
     ctes: new Map(),
     sentBy: stage,
+    divisible: rows === 'partition' ? [source] : [],
   };
 }

@@ -8,14 +8,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { analyzeWithViews, bindQuery, LocalFiles, openPlanner, type Planner, type Storage } from '../../datasets/client.ts';
-import { declareFunctions } from '../../fuxi/client.ts';
+import { balancedRanges, declareFunctions, instancesFor, workBytes } from '../../fuxi/client.ts';
 import type { CutTask, TaskQuery, TaskStages } from '../../fuxi/sql-contract.ts';
-import { partitionsFor } from '../core/query-size.ts';
+import { containerFor, isFasterInOne } from '../core/query-resources.ts';
+import { PARTITIONS_MAX } from '../core/query-size.ts';
 import { bytesRead, pruneInput } from '../engine/fill-tables.ts';
 import { openSource, type QueryTable, type SourceServices, separateEmpty } from '../engine/open-source.ts';
 import { dependsOnOrder } from './depends-on-order.ts';
 import { inlineViews } from './inline-views.ts';
-import { splitQuery } from './split-query.ts';
+import { type StagedQuery, splitQuery } from './split-query.ts';
+
+/** Lets a later stage have more instances than the scan, and helps to balance them. */
+const PARTITIONS_PER_INSTANCE = 2;
 
 export function createTaskCutter(storage: Storage, sharedDirectories: readonly string[]): CutTask {
   // `inputBytesMax` limits the input that a query streams when it runs. This query is only planned, so it needs no allowance.
@@ -53,15 +57,47 @@ async function cutTask(services: SourceServices, planner: Planner, request: Task
   await declareFunctions(connection, functions);
   const { mismatch, ...bound } = await bindQuery(connection, request, { tables, empty });
   if (mismatch) return singleInstance("it can't be planned from its inputs alone");
-  const reason = await dependsOnOrder(connection, inlineViews(request.sql, request.views ?? []));
-  if (reason) return singleInstance(reason);
 
   const query = { ...bound, tables, functions, planner: async () => planner };
-  const neededRowGroups = await pruneInput({ ...query, connection });
-  const partitions = partitionsFor(bytesRead(tables, neededRowGroups), 1, request.partBytes);
-  if (partitions === 1 && !request.wantsRowGroupPruning) return { notes: [] };
-  // Produce a single result file, as one instance would.
-  const endsInOneInstance = true;
-  const { plan, notes } = await splitQuery({ ...query, needed: async () => neededRowGroups }, partitions, endsInOneInstance);
-  return plan.stages.length > 1 || request.wantsRowGroupPruning ? { plan, notes } : { notes };
+  const { partBytes, capacity, allowsParts, wantsRowGroupPruning } = request;
+  const reason = await dependsOnOrder(connection, inlineViews(request.sql, request.views ?? []));
+  // Several threads would change the order too.
+  if (reason)
+    return { ...singleInstance(reason), size: capacity && containerFor(bytesRead(tables, new Map()), { ...capacity.largest, cpu: 1 }) };
+  const needed = await pruneInput({ ...query, connection });
+  const split = (partitions: number): Promise<StagedQuery> =>
+    splitQuery({ ...query, needed: async () => needed }, partitions, allowsParts ? 'many' : 'one');
+  const read = bytesRead(tables, needed);
+  const bytes = capacity
+    ? workBytes(
+        read,
+        [...needed.values()].reduce((sum, { rows }) => sum + rows, 0),
+      )
+    : read;
+  const instances = Math.min(PARTITIONS_MAX, instancesFor(bytes, partBytes, capacity?.slots ?? 1));
+  // One thread parses text and calls user-defined functions.
+  const isThreaded =
+    functions.length === 0 &&
+    bytesRead(
+      tables.filter(({ source }) => source.format === 'parquet'),
+      needed,
+    ) >
+      read / 2;
+  const size = capacity && containerFor(bytes, { ...capacity.largest, ...(functions.length > 0 && { cpu: 1 }) });
+  const inOne = async (notes: string[] = []): Promise<TaskStages> => ({
+    ...(wantsRowGroupPruning && { plan: (await split(1)).plan }),
+    size,
+    notes,
+  });
+  if (instances === 1) return inOne();
+
+  const { plan, notes } = await split(capacity ? Math.min(PARTITIONS_MAX, PARTITIONS_PER_INSTANCE * instances) : instances);
+  if (plan.stages.every((stage) => stage.instances === 'one')) return inOne(notes);
+  plan.partBytes = partBytes;
+  if (!capacity || !size) return { plan, notes };
+  const fitsInOne = bytes <= Math.max(partBytes, (size.memoryMiB * 2 ** 20) / 8);
+  if (fitsInOne && isFasterInOne(plan, bytes, Math.min(instances, capacity.slots), isThreaded ? size.cpu : 1)) return inOne();
+  const shares = balancedRanges(Array(plan.partitions).fill(1), plan.partitions / instances);
+  for (const stage of plan.stages) if (stage.instances === 'all' && stage.sends !== 'own') stage.shares = shares;
+  return { plan, notes, size: containerFor(bytes / instances, { cpu: 1, memoryMiB: capacity.slotMiB }) };
 }

@@ -1,4 +1,5 @@
 /** Runs queries that are too large for this process as a job of stages, through the workflow `odpsQuery`. */
+
 import { createWriteStream } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -8,17 +9,20 @@ import { newId } from '../../base/ids.ts';
 import { quoted } from '../../datasets/client.ts';
 import { queryTasks, signedJob } from '../../fuxi/client.ts';
 import type { JobProgress } from '../../fuxi/contract.ts';
-import { QUERIES_DIRECTORY } from '../../fuxi/query-contract.ts';
+import { partName } from '../../fuxi/contract.ts';
+import { QUERIES_DIRECTORY, type QueryPlan } from '../../fuxi/query-contract.ts';
 import type { Identity } from '../../kuafu/guard-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { StageProgress } from '../contract.ts';
-import { LARGE_PARTITIONS_MIN, partitionsFor } from '../core/query-size.ts';
+import { LARGE_PARTITIONS_MIN, PART_BYTES, partitionsFor } from '../core/query-size.ts';
+import type { WrittenFiles } from '../engine/changes/rewrite-file.ts';
 import type { OpenQuery } from '../engine/open-query.ts';
 import { notesOf, RESULT_TABLE } from '../engine/run-query.ts';
 import { type PlannedQuery, type QueryDocument, type QueryPort, queryDocumentSchema, stagesId } from '../query-contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
 import { toResultTypes, toStoredTypes } from './exact-result.ts';
 import { inlineParameters } from './inline-parameters.ts';
+import { type RewriteRequest, rewriteInTasks } from './rewrite-in-tasks.ts';
 import { type StagedQuery, splitQuery } from './split-query.ts';
 
 export interface StageServices {
@@ -43,6 +47,8 @@ export interface StageRunner {
   run(query: OpenQuery, request: QueryRequest, signal: AbortSignal): Promise<void>;
   /** Plans the job for the workflow with this `id`, which will run it. */
   plan(query: OpenQuery, id: string, wanted: QueryDocument): Promise<PlannedQuery>;
+  /** Errors: FuxiError. */
+  rewrite(query: OpenQuery, request: RewriteRequest, signal: AbortSignal): Promise<WrittenFiles>;
   /** Plans the stages that `run` would use, without running them. */
   describe(query: OpenQuery): Promise<StagedQuery>;
 }
@@ -64,7 +70,6 @@ async function partitionsOf(query: OpenQuery): Promise<number> {
 const newDirectory = (): string => `${QUERIES_DIRECTORY}/${newId()}`;
 
 export function createStageRunner({ cluster, pangu, workflows, identity }: StageServices): StageRunner {
-  /** Stores the plan in `directory`, where the instances find it. */
   const planJob = async (
     query: OpenQuery,
     wanted: QueryDocument,
@@ -73,17 +78,23 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
     const problem = await query.overLimit();
     if (problem) throw problem;
     const { plan, notes, columns } = await splitQuery(query, partitions);
+    // The minimum is there to save memory, so it is not coalesced.
+    if (partitions > LARGE_PARTITIONS_MIN) plan.partBytes = PART_BYTES;
     const last = plan.stages.at(-1)!;
     if (isReadHere) last.sql = toStoredTypes(last.sql, columns);
+    query.notes.push(...notes);
+    return { planned: { job: await jobOf(plan, wanted, id, directory), notes: notesOf(query) }, columns };
+  };
+
+  /** Stores the plan in `directory`, where the instances find it. */
+  const jobOf = async (plan: QueryPlan, wanted: QueryDocument, id: string, directory: string): Promise<PlannedQuery['job']> => {
     const path = `${directory}/plan.json`;
     await pangu.writeFile(path, JSON.stringify(plan), { parents: true });
-    query.notes.push(...notes);
     const { user, quotaGroup, priority, memoryMiB, destination, format, overwrite } = wanted;
     const result = { filePattern: destination, format, overwrite };
     const resources = { cpu: 1, memoryMiB };
     const job = { name: 'query', user, quotaGroup, priority, ...queryTasks(plan, `pangu://${cluster}${path}`, result, resources) };
-    const signed = identity ? signedJob(identity, job, { cluster, workflowId: stagesId(id) }) : job;
-    return { planned: { job: signed as PlannedQuery['job'], notes: notesOf(query) }, columns };
+    return (identity ? signedJob(identity, job, { cluster, workflowId: stagesId(id) }) : job) as PlannedQuery['job'];
   };
 
   const runJob = async (
@@ -119,6 +130,19 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
 
   return {
     describe: async (query) => splitQuery(query, await partitionsOf(query)),
+    rewrite(query, request, signal) {
+      const [id, directory] = [newId('query'), newDirectory()];
+      const destination = `pangu://${cluster}${directory}/result`;
+      const document = queryDocumentSchema.parse({ sql: request.sql, user: request.user, quotaGroup: query.quotaGroup, destination });
+      const run = async (plan: QueryPlan): Promise<string[]> => {
+        const planned = { job: await jobOf(plan, document, id, directory), notes: [] };
+        await (await (await workflows()).startQuery(id, { ...document, planned })).result(signal);
+        return Array.from({ length: plan.partitions }, (_, instance) => `${destination}/${partName(instance)}`);
+      };
+      return rewriteInTasks(pangu, query, request, { directory, run }, signal).finally(() =>
+        pangu.rm(directory, { recursive: true, force: true, skipTrash: true }),
+      );
+    },
     async plan(query, id, wanted) {
       return (await planJob(query, wanted, { id, directory: newDirectory(), partitions: partitionsFor(await query.bytes()) })).planned;
     },

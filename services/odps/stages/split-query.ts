@@ -3,6 +3,7 @@ import type { OpenQuery } from '../engine/open-query.ts';
 import { isOtsTable } from '../engine/open-source.ts';
 import { cannotBeJob } from '../ots/refusals.ts';
 import { planStages } from '../plan/plan-stages.ts';
+import type { ResultParts } from '../plan/split-plan.ts';
 import type { ResultColumn } from '../session-contract.ts';
 import { inlineViews } from './inline-views.ts';
 import { assignTables } from './table-plans.ts';
@@ -25,15 +26,15 @@ export async function splitQuery(
     planner,
   }: Pick<OpenQuery, 'sql' | 'views' | 'tables' | 'needed' | 'planner'> & { functions: SqlFunction[] },
   partitions: number,
-  endsInOneInstance = false,
+  result?: ResultParts,
 ): Promise<StagedQuery> {
   const otsTable = tables.find(isOtsTable);
   if (otsTable) throw cannotBeJob(otsTable.name);
-  const assigned = assignTables(tables, await needed(), partitions);
+  const assigned = await assignTables(tables, await needed(), partitions);
   const { stages, notes, columns } = await planStages(await planner(), {
     sql: inlineViews(sql, views),
     partitions,
-    endsInOneInstance,
+    result,
     functions: functions.map(({ name }) => name),
     tables: tables.map(({ name, columns }) => {
       const { rows, plan } = assigned.get(name)!;

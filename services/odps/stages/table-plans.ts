@@ -16,13 +16,17 @@ const SPLIT_BYTES_MIN = 16 << 20;
 /** Assumed size of a row in a text file. Only the join order depends on it. */
 const ROW_BYTES = 100;
 
-const TEXT_RANGE_BYTES = 16 << 20;
+const TEXT_RANGE_BYTES = 4 << 20;
 
-/** Splits a text file if each line is a row. CSV is not split, because a value can contain line breaks. */
-function textRanges({ format, files, sizes, reading }: TableSource, file: number): SizedRange[] {
+/** Splits a text file anywhere if each line is a row, and otherwise only at `rowStarts`. */
+function textRanges({ format, files, sizes, reading }: TableSource, file: number, rowStarts: readonly number[] = []): SizedRange[] {
   const size = sizes[file]!;
   const isWhole = format === 'csv' || reading.uncut?.includes(file) || compressionOf(files[file]!) || size === 0;
-  if (isWhole) return [{ range: [file, 0, size], bytes: size }];
+  if (isWhole)
+    return [0, ...rowStarts].map((start, i) => {
+      const bytes = (rowStarts[i] ?? size) - start;
+      return { range: [file, start, bytes], bytes };
+    });
   return Array.from({ length: Math.ceil(size / TEXT_RANGE_BYTES) }, (_, i): SizedRange => {
     const bytes = Math.min(TEXT_RANGE_BYTES, size - i * TEXT_RANGE_BYTES);
     return { range: [file, i * TEXT_RANGE_BYTES, bytes], bytes };
@@ -30,7 +34,11 @@ function textRanges({ format, files, sizes, reading }: TableSource, file: number
 }
 
 /** Assigns the tables' data to instances. For Parquet, only the row groups that the query needs are assigned. */
-export function assignTables(tables: readonly QueryTable[], needed: NeededByTable, partitions: number): Map<string, AssignedTable> {
+export async function assignTables(
+  tables: readonly QueryTable[],
+  needed: NeededByTable,
+  partitions: number,
+): Promise<Map<string, AssignedTable>> {
   // The largest table is always split, or all instances would do the same work.
   const largest = Math.max(0, ...tables.map(bytesOf));
   const assigned = new Map<string, AssignedTable>();
@@ -38,9 +46,11 @@ export function assignTables(tables: readonly QueryTable[], needed: NeededByTabl
     const { format, files, versions, sizes, reading, isStar, skipped } = table.source;
     const bytes = bytesOf(table);
     const parts = needed.get(table.name);
+    const count = bytes >= Math.min(largest, SPLIT_BYTES_MIN) ? partitions : 1;
+    const rowStarts = await table.rowStarts?.(bytes / count);
     const ranges = parts
       ? parts.rowGroups.map(({ file, group, bytes }): SizedRange => ({ range: [file, group, 1], bytes }))
-      : sizes.flatMap((_, i) => (skipped.has(i) ? [] : textRanges(table.source, i)));
+      : sizes.flatMap((_, i) => (skipped.has(i) ? [] : textRanges(table.source, i, rowStarts?.[i])));
     assigned.set(table.name, {
       rows: parts?.rows ?? bytes / ROW_BYTES,
       plan: {
@@ -50,7 +60,7 @@ export function assignTables(tables: readonly QueryTable[], needed: NeededByTabl
         sizes: [...sizes],
         table: { ...reading, columns: table.columns },
         ...(format === 'json' && isStar ? { isStar } : {}),
-        instances: assignRanges(ranges, bytes >= Math.min(largest, SPLIT_BYTES_MIN) ? partitions : 1),
+        instances: assignRanges(ranges, count),
       },
     });
   }

@@ -34,8 +34,8 @@ export class SessionStore {
     this.store = {
       ...shared,
       ...withTemporaryTables(current, this.#temporary),
-      store: async (id, files, signal) => {
-        const stored = await shared.store(id, files, signal);
+      store: async (id, files, signal, from) => {
+        const stored = await shared.store(id, files, signal, from);
         for (const { path } of stored) this.#unpublished.add(path);
         return stored;
       },

@@ -16,19 +16,22 @@ export function withTablePaths(tableId: string, files: readonly TableFile[]): Ta
   return files.map((file, i) => ({ ...file, path: `${TABLES_DIRECTORY}/${tableId}/${batch}-${String(i).padStart(6, '0')}.parquet` }));
 }
 
-/** Uploads local Parquet files to a table's directory in Pangu. They are invisible until a table version publishes them. */
+/** Uploads local Parquet files to a table's directory in Pangu, or moves files there. They are invisible until a table version publishes them. */
 export async function storeFiles(
-  { pangu, pending }: { pangu: Pick<PanguClient, 'createWriteStream'>; pending: PendingFiles },
+  { pangu, pending }: { pangu: Pick<PanguClient, 'createWriteStream' | 'rename'>; pending: PendingFiles },
   tableId: string,
   files: readonly TableFile[],
   signal: AbortSignal,
+  from?: 'pangu',
 ): Promise<TableFile[]> {
   const stored = withTablePaths(tableId, files);
   const paths = stored.map(({ path }) => path);
   await pending.add(paths);
   try {
     await inParallelUntilFailure(files.entries(), FILES_AT_ONCE, ([i, { path }]) =>
-      pipeline(createReadStream(path), pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' }), { signal }),
+      from === 'pangu'
+        ? pangu.rename(path, stored[i]!.path)
+        : pipeline(createReadStream(path), pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' }), { signal }),
     );
     signal.throwIfAborted();
     return stored;

@@ -53,8 +53,8 @@ export interface TableStore extends Catalogue {
   begin(isolation: IsolationLevel): Promise<Transaction>;
   /** A transaction that sees only the empty schema of temporary tables. It must not be committed. */
   beginTemporary(): Transaction;
-  /** Uploads local files for a table. They are invisible until `create` or `publish`, which must follow within hours. */
-  store(id: string, files: readonly TableFile[], signal: AbortSignal): Promise<TableFile[]>;
+  /** Uploads local files for a table, or moves those in Pangu. They are invisible until `create` or `publish`, which must follow within hours. */
+  store(id: string, files: readonly TableFile[], signal: AbortSignal, from?: 'pangu'): Promise<TableFile[]>;
   /** Keeps tables from being compacted, until the returned paths are discarded. */
   hold(names: readonly string[]): Promise<string[]>;
   isHeld(id: string): Promise<boolean>;
@@ -76,7 +76,7 @@ export function createTableStore(db: Database, pangu: PanguClient): TableStore {
     areCurrent: (tables) => areCurrent(db, tables),
     readAt: (name, choice) => readTableAt(db, name, choice),
     states: (id) => readVersions(db, id),
-    store: (id, files, signal) => storeFiles({ pangu, pending }, id, files, signal),
+    store: (id, files, signal, from) => storeFiles({ pangu, pending }, id, files, signal, from),
     hold: (names) => pending.hold(names),
     isHeld: (id) => isHeld(db, id),
     discard: (paths) => pending.discard(paths),

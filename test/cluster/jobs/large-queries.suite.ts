@@ -13,7 +13,7 @@ import { createSqlEngine } from '../../../services/odps/engine/engine.ts';
 import { ODPS_QUERY } from '../../../services/odps/query-contract.ts';
 import { createTableStore } from '../../../services/odps/store/table-store.ts';
 import { ossFilesService } from '../../../services/oss/files-contract.ts';
-import { joinAsAdmin, outputLines, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { joinAsAdmin, outputLines, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { feitian } from '../../infra/feitian.ts';
 import { askIn } from '../../services/odps/engine/engine-under-test.ts';
 
@@ -143,6 +143,11 @@ $$`;
             when matched and s.id % 7 = 0 then update set city = -s.id when not matched then insert values (s.id, 0, s.token)`,
         );
         expect(seen.at(-1)?.[0]).toMatchObject({ instances: 4 });
+        const jobs = test.temporal.workflow.list({ query: "FeitianJobName = 'query'" });
+        const stages = [];
+        for await (const { workflowId } of jobs)
+          stages.push(...Object.keys((await progressOf(test.temporal.workflow.getHandle(workflowId))).tasks));
+        expect(stages).toContain('rewrite');
         const merged = `(select id, if(id < 10, 0, if(id % 7 = 0, -id, city)), token from ${orders} where id < 10 or id % 1000 <> 1)`;
         const differences = `select count(*) as n from ((from staged except all ${merged}) union all (${merged} except all from staged))`;
         expect((await feitian(['sql', '--csv', '-e', `${differences}; drop table staged`, '--dir', test.dir])).stdout).toMatch(

@@ -102,6 +102,9 @@ export const taskControlSuite = (cluster: () => TestCluster) =>
         'instance 0 ran out of memory with 256 MiB; the next attempts get 512 MiB',
       ]);
       expect((await failureOf(limited)).message).toMatch(/"resources.memoryMiB", which is 200/);
+      const again = await start(task(1024), { files });
+      expect(Object.values((await resultOf(again)).tasks)).toMatchObject([{ failedAttempts: 0 }]);
+      expect(await why(again, 'size')).toEqual([expect.stringContaining('an earlier run needed that memory')]);
     });
 
     it('a task runs after publishing, and a retry of it publishes nothing again', async () => {

@@ -104,7 +104,7 @@ async function runSteps(workflowId: string, steps: Record<string, Step>, disturb
     Object.assign(stage.steps, { planTableJob: stage.steps.planJob });
     stage.steps.exchange = (words) => {
       if (words.want > 0) asked.push(words.task);
-      return createExchange(scheduler.master)(exchangeSchema.parse(words));
+      return createExchange(scheduler.master, () => {})(exchangeSchema.parse(words));
     };
     const handle = await stage.environment.client.workflow.start('fuxiJob', {
       taskQueue: FEITIAN_QUEUE,

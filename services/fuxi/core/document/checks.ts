@@ -14,7 +14,7 @@ export function checksTaskOf(task: Task, checks: Checks): Task {
   return { ...helperQueryOf(task, checksNameOf(task.name), checksQuery(task.name, checks)), checksOf: task.name };
 }
 
-function checksQuery(task: string, { unique, notNull = [], rowsMin, rowsMax, sql = [] }: Checks): string {
+export function checksQuery(task: string, { unique, notNull = [], rowsMin, rowsMax, sql = [] }: Checks): string {
   const table = quotedName(task);
   const rowCount = (name: string, condition: string): string =>
     `select ${quoted(`${name}: the number of rows is `)} || count(*) as problem from ${table} having count(*) ${condition}`;

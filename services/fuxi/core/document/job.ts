@@ -1,4 +1,5 @@
 /** The types of a parsed job: defaults are filled in, and the document's pipes have become the inputs and outputs of its tasks. */
+
 import type { Problem } from '../../../base/problems.ts';
 import type { InputFormat, TableFormat } from '../../../datasets/contract.ts';
 import {
@@ -11,6 +12,7 @@ import {
   type TableOptions,
 } from '../../contract.ts';
 import type { ColumnCondition, TableDestination } from '../../tables-contract.ts';
+import { isStepTable } from '../job-master/pipelines.ts';
 import type { TaskPublication } from '../plan/planned-job.ts';
 import type { ForEach } from './for-each.ts';
 import type { JobPrerequisites } from './run-fields.ts';
@@ -57,6 +59,8 @@ export type OneDestination =
 export interface FilesDestination extends Pick<TaskPublication, 'directory' | 'overwrite' | 'ending'> {
   kind: 'files';
   format?: TableFormat;
+  /** A result that would be one file may be several. */
+  parts?: true;
   /** A number of files, chosen by the hash of the key. Set only until `splitPartitions` has added a task that writes them. */
   partitions?: number;
 }
@@ -176,6 +180,12 @@ export function fileSourcesOf({ input, sideInputs = {}, tables = {} }: Task): Fi
 /** The output of a task that goes to a directory, which is published when the job ends. Undefined if it has none. */
 export const publishedOutput = ({ output }: Task): FilesDestination | undefined =>
   outputsOf<OneDestination>(output).find((one) => one.kind === 'files');
+
+/** Whether a result may be written by more instances than its document implies. Programs may read a directory's only file by its name. */
+export function allowsParts(task: Task): boolean {
+  const published = publishedOutput(task);
+  return !published || published.parts === true || isStepTable(published.directory);
+}
 
 /** The output of a task that another task reads, and its position among the outputs. */
 export function outputTo(

@@ -1,6 +1,7 @@
 import type { z } from 'zod';
 import type { TableFormat } from '../../../datasets/contract.ts';
 import type { QueryPlan, QueryStage } from '../../query-contract.ts';
+import { instancesOfStage, labelsOfPlan } from '../plan/stage-part.ts';
 import type { jobSchema } from './document-schema.ts';
 
 type Document = z.input<typeof jobSchema>;
@@ -22,14 +23,15 @@ export function upstreamStages({ reads }: QueryStage): { name: string; by: 'broa
 
 /** Builds the tasks and pipes of a job document that runs a query plan, with one task per stage. `path` is the plan's path in Pangu. */
 export function queryTasks(
-  { stages, partitions }: QueryPlan,
+  plan: QueryPlan,
   path: string,
   result: QueryDestination,
   resources: Task['resources'] = {},
 ): { tasks: Record<string, Task>; pipes: Pipe[] } {
-  const tasks = stages.map(({ name, instances }): [string, Task] => {
-    const run = { operator: 'query', options: { plan: path, stage: name } };
-    return [name, { run, instances: instances === 'all' ? partitions : 1, resources }];
+  const { stages } = plan;
+  const tasks = stages.map((stage): [string, Task] => {
+    const run = { operator: 'query', options: { plan: path, stage: stage.name } };
+    return [stage.name, { run, instances: instancesOfStage(plan, stage), resources, ...labelsOfPlan(plan) }];
   });
   const pipes = stages.flatMap((stage) =>
     upstreamStages(stage).map(

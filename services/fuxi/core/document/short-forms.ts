@@ -67,11 +67,12 @@ function partitionField(
 function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: string, refuse: ReportProblem): void {
   if (typeof given === 'string' && !ANY_PATH.test(given))
     return refuse(at, `must be a path such as /out/${task.name}. For a SQL table, write { "table": "${given}" }`);
-  const { path, table, partition, overwrite, ...rest } =
+  const { path, table, partition, overwrite, parts, ...rest } =
     typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
   if (table !== undefined) {
     if (rest.format || overwrite !== undefined)
       refuse(at, '"format" and "overwrite" are for a "path"; a table or its partition is always replaced');
+    if (parts !== undefined) refuse(`${at}.parts`, 'is for a "path"; a table is always written in parts');
     if (!writesTable(task.program)) refuse(at, `is a table, but ${task.name} ${NO_TABLE_OUTPUT}`);
     task.load = { table, ...partitionField(partition, at, refuse) };
     return;
@@ -83,5 +84,10 @@ function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: 
   const output = fileOutput(task, { filePattern: path!, overwrite: false, ...(format ? { format } : {}) }, at, refuseHere);
   // A copy replaces single files and not the directory, so it has no earlier parts.
   const replaces = overwrite ?? ('operator' in task.program && task.program.operator === 'copy' ? false : 'parts');
-  addOutput(task, { ...output, overwrite: replaces, ...(format ? { ending: EXTENSIONS[format] } : {}) }, at, refuseHere);
+  addOutput(
+    task,
+    { ...output, overwrite: replaces, ...(parts && { parts }), ...(format ? { ending: EXTENSIONS[format] } : {}) },
+    at,
+    refuseHere,
+  );
 }

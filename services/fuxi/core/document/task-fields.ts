@@ -44,6 +44,7 @@ export const outputSchema = z.union(
         path: pathSchema.optional(),
         format: tableFormatSchema.optional(),
         overwrite: z.boolean().optional(),
+        parts: z.boolean().optional(),
         table: sqlTableSchema.optional(),
         partition: partitionSchema.optional(),
       })

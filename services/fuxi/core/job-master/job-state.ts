@@ -2,6 +2,7 @@
  * The state of a JobMaster, which the job's workflow updates: progress, each instance's winning attempt, and checks of users' requests. A shard is
  * the part of a task that one TaskMaster runs. A repair reruns instances whose shuffle output was lost; a task's generation counts its repairs.
  */
+
 import {
   type Decision,
   type EarlierRun,
@@ -21,6 +22,7 @@ import { describeAwaitedJob } from '../document/run-fields.ts';
 import { predecessorsOf } from '../document/task-graph.ts';
 import { holdsInput } from '../plan/holds-input.ts';
 import type { FinishedTasks, PlannedJob, TaskOutcome, TaskPublication } from '../plan/planned-job.ts';
+import { startResources } from '../plan/start-resources.ts';
 import { withStages } from '../plan/task-stages.ts';
 import type { Skipping, StoredFiles } from '../reuse/kept-outputs.ts';
 import { joinUsedFiles } from '../reuse/used-files.ts';
@@ -109,7 +111,7 @@ export class JobState {
       const { instances, inputBytes, inputFiles } = planned.tasks[name]!;
       const declared = linkedJob.tasks[name];
       const after = [...new Set([...predecessorsOf(task), ...(declared ? predecessorsOf(declared) : [])])];
-      tasks[name] = { instances, after, inputBytes, inputFiles, program: describeProgram(task), resources: task.resources };
+      tasks[name] = { instances, after, inputBytes, inputFiles, program: describeProgram(task), resources: startResources(task, planned) };
       this.#reports.set(name, (this.#reports.get(name) ?? new Map()).set(-1, noProgress(instances, inputBytes)));
     }
     const tables = this.loads().map(({ task, destination }) => ({ task, table: describeDestination(destination) }));

@@ -5,6 +5,7 @@ import type {
   BatchRequest,
   FailedInstance,
   InstanceValues,
+  QueryProgram,
   SideInputs,
   TaskInput,
   TaskProgress,
@@ -13,9 +14,11 @@ import type {
 } from '../../contract.ts';
 import type { StoredInputs } from '../../inputs-contract.ts';
 import type { SqlProgram } from '../../query-contract.ts';
+import type { ContainerSize } from '../../sql-contract.ts';
 import type { Task } from '../document/job.ts';
 import type { JobLinks } from '../document/link-tables.ts';
 import type { KeptScope, Skipping, StoredFiles } from '../reuse/kept-outputs.ts';
+import type { NeededMemory } from './start-resources.ts';
 
 /** The input size and the data locality of each instance of a task, as planned. All lists are empty if the task reads no files. */
 export interface InstanceInputs {
@@ -37,8 +40,18 @@ export interface PlannedTask extends InstanceInputs {
   /** How the splits are read, if they are those of the table `input`. */
   table?: Omit<TaskInput & { kind: 'files' }, 'kind' | 'splits'>;
   sideInputs?: SideInputs;
-  /** The query with its views and functions, if it has any. */
-  query?: SqlProgram;
+  /** Replaces the task's program: a query with its views and functions, or a stage with its shares. */
+  query?: SqlProgram | QueryProgram;
+  /** Checks that need no attempt, because the counts in the files of their task have passed them. */
+  hasPassed?: true;
+  /** Some splits begin within a CSV file. */
+  dividesCsv?: true;
+  /** A stage whose instances are chosen again when its predecessors are done (stage-shares.ts). */
+  isSizedLate?: true;
+  /** The containers that suit the input of a query without `resources`. */
+  size?: ContainerSize;
+  /** For a task with more instances than one TaskMaster has containers: how many of them the cluster can run at once. */
+  slots?: number;
   /** In a signed job: the inputs that the signer's rights were checked for. */
   admitted?: string[];
   /** The task is planned when its predecessors are done, because its input depends on them. Until then `instances` is a guess. */
@@ -69,6 +82,7 @@ export interface PlannedJob {
   /** Hash of the document's tasks. A failed run keeps its files for a retry only if its plan has a digest. */
   digest?: string;
   links?: JobLinks;
+  neededMemory?: NeededMemory;
   /** Set if the output of any task is kept for later runs. */
   kept?: KeptScope;
   /** The stage tasks that replace an SQL task, by the name of that task (task-stages.ts). */

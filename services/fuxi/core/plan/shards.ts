@@ -1,4 +1,5 @@
 import type { Task } from '../document/job.ts';
+import { CONTAINERS_MAX } from '../task-master/container-wants.ts';
 import { ATTEMPTS_DEFAULT } from '../task-master/failure-policy.ts';
 
 export const INSTANCES_MAX = 100_000;
@@ -29,6 +30,10 @@ export const shardSizeOf = (task: Task, instances: number): number =>
   mayUseAllAttempts(task)
     ? Math.max(Math.ceil(instances / SHARDS_MAX), Math.floor(SHARD_INSTANCES_MAX / ATTEMPTS_DEFAULT / historyWeightOf(task)))
     : SHARD_INSTANCES_MAX;
+
+/** On a large cluster, shards are smaller, so that their TaskMasters together can hold all `slots`. */
+export const shardSizeToFill = (instances: number, slots = 1): number =>
+  Math.max(CONTAINERS_MAX, Math.ceil(instances / Math.min(SHARDS_AT_ONCE, Math.ceil(slots / CONTAINERS_MAX))));
 
 export function shardsOf(instances: number, sizeMax = SHARD_INSTANCES_MAX): { from: number; to: number }[] {
   const count = Math.ceil(instances / sizeMax);

@@ -14,6 +14,8 @@ export interface InputFile {
   splitBytes: number;
   /** The file can only be read from its beginning, for example because it is compressed, so it is a single split. */
   whole?: boolean;
+  /** Offsets at which such a file can be split after all. */
+  cuts?: readonly number[];
   /** The whole file is one record, even if it is empty. */
   record?: boolean;
   /** Nodes that store its chunks, by offset. */
@@ -68,6 +70,8 @@ export function instanceInputsOf(files: readonly Pick<InputFile, 'chunks'>[], in
 }
 
 function cutIntoRanges(file: InputFile, index: number): Range[] {
+  const { cuts = [], size } = file;
+  if (cuts.length > 0) return [0, ...cuts].map((offset, i) => [index, offset, (cuts[i] ?? size) - offset]);
   const ranges: Range[] = file.record && file.size === 0 ? [[index, 0, 0]] : [];
   const length = file.whole ? Math.max(1, file.size) : file.splitBytes;
   for (let offset = 0; offset < file.size; offset += length) ranges.push([index, offset, Math.min(length, file.size - offset)]);

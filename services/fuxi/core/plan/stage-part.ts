@@ -1,15 +1,26 @@
 /** Derives the input of each instance of a stage (one task of a distributed SQL query) from the query plan. */
+
 import type { QueryPlan, QueryStage, QueryTablePlan } from '../../query-contract.ts';
+import { STAGES_NODE_LABEL, type StageShare } from '../../query-contract.ts';
 import { inputFilesOf } from '../node/attempt-inputs.ts';
 import type { Range } from './splits.ts';
 
-/**
- * The part of a table that one instance reads. `table.instances` has the ranges of each part. A stage whose `instances` is `all` has one instance per
- * part; any other has a single instance, which reads all parts.
- */
-export function partOfTable(table: QueryTablePlan, { instances }: QueryStage, instance: number): QueryTablePlan {
-  const isDivided = instances === 'all' && table.instances.length > 1;
-  return { ...table, instances: [isDivided ? table.instances[instance]! : table.instances.flat()] };
+export const instancesOfStage = ({ partitions }: QueryPlan, { instances, shares }: QueryStage): number =>
+  instances === 'one' ? 1 : (shares?.length ?? partitions);
+
+export const shareOf = ({ shares }: QueryStage, instance: number): StageShare => shares?.[instance] ?? { from: instance, to: instance + 1 };
+
+export const labelsOfPlan = (
+  { partitions, stages }: QueryPlan,
+  labels?: Record<string, string>,
+): { labels?: Record<string, string> } | undefined =>
+  partitions > 1 || stages[0]?.writes ? { labels: { ...labels, ...STAGES_NODE_LABEL } } : labels && { labels };
+
+/** The part of a table that one instance reads. `table.instances` has the ranges of each partition. A stage with one instance reads all of them. */
+export function partOfTable(table: QueryTablePlan, stage: QueryStage, instance: number): QueryTablePlan {
+  const { from, to } = shareOf(stage, instance);
+  const isDivided = stage.instances === 'all' && table.instances.length > 1;
+  return { ...table, instances: [(isDivided ? table.instances.slice(from, to) : table.instances).flat()] };
 }
 
 export function tablesOfStage({ tables }: QueryPlan, { reads }: QueryStage): QueryTablePlan[] {
@@ -40,7 +51,7 @@ export function rangesOfPart(table: QueryTablePlan, stage: QueryStage, instance:
 export function stageProblem(plan: QueryPlan, name: string, instances: number | 'auto', sources: readonly string[]): string | undefined {
   const stage = plan.stages.find((each) => each.name === name);
   if (!stage) return 'there is no such stage';
-  const wanted = stage.instances === 'all' ? plan.partitions : 1;
+  const wanted = instancesOfStage(plan, stage);
   if (instances !== wanted) return `it needs ${wanted} instances, and not ${instances}`;
   for (const read of Object.values(stage.reads)) {
     if ('table' in read) {

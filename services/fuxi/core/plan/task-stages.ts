@@ -2,9 +2,11 @@
  * An SQL task with a large input runs as the stages of its query, such as `total.s1`, `total.s2` and `total`. This is decided when the job is
  * planned. The last stage keeps the name of the task, and writes its output.
  */
+
 import type { QueryPlan } from '../../query-contract.ts';
 import type { Job, OneDestination, Task } from '../document/job.ts';
 import { upstreamStages } from '../document/query-tasks.ts';
+import { instancesOfStage, labelsOfPlan } from './stage-part.ts';
 
 /** Returns a copy of the query plan in which each stage is renamed to its task name: `<task>.<stage>`, or `<task>` for the last. */
 export function withTaskNames(task: string, plan: QueryPlan): QueryPlan {
@@ -20,7 +22,8 @@ export function withTaskNames(task: string, plan: QueryPlan): QueryPlan {
 }
 
 /** Creates one task per stage. The plan's stages already have their task names; `path` is the plan's path in Pangu. */
-export function tasksOfStages({ stages, partitions }: QueryPlan, path: string, task: Task): Task[] {
+export function tasksOfStages(plan: QueryPlan, path: string, task: Task): Task[] {
+  const { stages } = plan;
   const { labels, resources, maxAttempts, backup, atOnce, timeoutMs, retryDelayMs, memoryMiBMax, when } = task;
   const inherited = Object.entries({ atOnce, timeoutMs, retryDelayMs, memoryMiBMax, when }).filter(([, value]) => value !== undefined);
   return stages.map((stage): Task => {
@@ -34,10 +37,10 @@ export function tasksOfStages({ stages, partitions }: QueryPlan, path: string, t
     return {
       name: stage.name,
       program: { operator: 'query', plan: path, stage: stage.name },
-      instances: stage.instances === 'all' ? partitions : 1,
+      instances: instancesOfStage(plan, stage),
       // Only the last stage uses several threads.
       resources: isLast ? resources : { ...resources, cpu: Math.min(1, resources.cpu) },
-      ...(labels ? { labels } : {}),
+      ...labelsOfPlan(plan, labels),
       maxAttempts,
       backup,
       ...Object.fromEntries(inherited),

@@ -3,12 +3,13 @@
  * job ends, its published files stay where they are, and an *index* lists the versions of all these files. A version is a digest of the bytes, so a
  * later run finds each file by its version, and notices if it is gone or was changed. An index can therefore be out of date, but never wrong.
  */
+
 import { FeitianError } from '../../../base/errors.ts';
 import { escapeSegment } from '../../../base/escape-segment.ts';
 import { type EarlierRun, JOBS_DIRECTORY, NO_WINNER, type TaskProgress, type Winners } from '../../contract.ts';
 import type { Job } from '../document/job.ts';
 import { numbersIn } from '../plan/instance-ranges.ts';
-import type { Fingerprints, PlannedTask, TaskOutcome } from '../plan/planned-job.ts';
+import type { Fingerprints, PlannedTask, TaskOutcome, TaskTable } from '../plan/planned-job.ts';
 import type { SharedFiles } from '../plan/task-settings.ts';
 
 export const KEPT_DIRECTORY = `${JOBS_DIRECTORY}/kept`;
@@ -127,6 +128,14 @@ export interface IndexRequest {
   tasks: TaskToKeep[];
   shared?: SharedFiles;
 }
+
+/** Records that publishing moves the files of a task's table to `destination`, so that later runs look for them there. */
+export const withMovedTable = (request: IndexRequest, { task, position }: TaskTable, destination: string): IndexRequest => ({
+  ...request,
+  tasks: request.tasks.map((each) =>
+    each.task === task ? { ...each, outputs: each.outputs.map((output, i) => (i === position ? { destination } : output)) } : each,
+  ),
+});
 
 export interface IndexedOutputs {
   /** By task: where later runs find its files. */

@@ -61,7 +61,7 @@ export interface TaskMasterOptions extends RetryRules {
   /** How many instances may fail without failing the task. @default 0 */
   failuresAllowed?: number | undefined;
   /** The memory of a container, and how far it may grow. @default it never grows */
-  memory?: { initialMiB: number; maxMiB?: number | undefined };
+  memory?: { initialMiB: number; maxMiB?: number | undefined; declaredMiB?: number | undefined };
   /** Whether the program is a query, and `mayFail` covers its errors. */
   queryMayFail?: boolean;
 }
@@ -106,7 +106,7 @@ export class TaskMaster {
   constructor(options: TaskMasterOptions, nowMs: number) {
     this.#options = options;
     this.#backup = options.backup;
-    this.#memory = new TaskMemory(options.memory?.initialMiB ?? 0, options.memory?.maxMiB);
+    this.#memory = new TaskMemory(options.memory?.initialMiB ?? 0, options.memory?.maxMiB, options.memory?.declaredMiB);
     const lastAttempt = (options.firstAttempt ?? 1) - 1;
     this.#instances = new Map(
       options.instances.map(({ index, bytes, preferred }) => [index, newInstance(index, bytes, preferred, lastAttempt)]),
@@ -251,12 +251,16 @@ export class TaskMaster {
     const [held, ...others] = this.#containers.values();
     const isClean = this.#doneCount === this.#instances.size && this.progress.failedAttempts + this.progress.backups === 0;
     const isSettled = this.#isUnannounced || this.#wants.isSettledAtOne;
-    return isClean && isSettled && others.length === 0 && !held?.isLeaving ? held?.container : undefined;
+    return isClean && isSettled && !this.hasFallenBack && others.length === 0 && !held?.isLeaving ? held?.container : undefined;
   }
 
   /** The memory of the containers that the task wants now. */
   get memoryMiB(): number {
     return this.#memory.currentMiB;
+  }
+
+  get hasFallenBack(): boolean {
+    return this.#memory.hasFallenBack;
   }
 
   get hasWaitingInstances(): boolean {

@@ -11,8 +11,12 @@ export class TaskMemory {
   /** The last size that FuxiMaster could grant. */
   #confirmedMiB: number;
   #maxMiB: number;
+  #declaredMiB: number | undefined;
+  /** The task has started with more than its document declares, and could not get it. */
+  hasFallenBack = false;
 
-  constructor(initialMiB: number, maxMiB = GROWTH_DEFAULT * initialMiB) {
+  constructor(initialMiB: number, maxMiB = GROWTH_DEFAULT * initialMiB, declaredMiB?: number) {
+    this.#declaredMiB = declaredMiB;
     this.#currentMiB = this.#confirmedMiB = initialMiB;
     this.#maxMiB = maxMiB;
   }
@@ -33,10 +37,14 @@ export class TaskMemory {
     this.#confirmedMiB = this.#currentMiB;
   }
 
-  /** Takes back the last growth for good, because no node is that large. @returns false if there is no unconfirmed growth */
+  /** No node is that large: takes back an unconfirmed growth for good, or else falls back to the document's size. @returns false if neither applies */
   shrink(): boolean {
-    if (this.#currentMiB === this.#confirmedMiB) return false;
-    this.#currentMiB = this.#maxMiB = this.#confirmedMiB;
+    if (this.#currentMiB !== this.#confirmedMiB) this.#currentMiB = this.#maxMiB = this.#confirmedMiB;
+    else if (this.#declaredMiB === undefined || this.hasFallenBack) return false;
+    else {
+      this.#currentMiB = this.#confirmedMiB = this.#declaredMiB;
+      this.hasFallenBack = true;
+    }
     return true;
   }
 }

@@ -15,7 +15,8 @@ import { resultColumns, saveRows } from '../save-result.ts';
 import { type ChangeAnswer, type ChangeContext, countRows, findWritableTable, type PreparedChange } from './context.ts';
 import { ACTION, actionsOf, columnsOfAction, matchingRowsQuery, type RowChange, valueColumn } from './matching-rows.ts';
 import { describeReturning, publishReturning } from './returning.ts';
-import { type Rewrite, rewriteFiles } from './rewrite-files.ts';
+import type { Rewrite } from './rewrite-file.ts';
+import { rewriteFiles } from './rewrite-files.ts';
 
 const CONFLICT_TRIES_MAX = 5;
 
@@ -62,12 +63,7 @@ async function changeMatchingRows(context: ChangeContext, change: RowChange, que
     if (action.kind === 'update') await checkValues(query.connection, rows, assigned);
     if (action.kind === 'update' || action.kind === 'delete') rewrites.push({ index, assigned });
   }
-  const { add, remove, rows, returned } = await rewriteFiles(
-    context.services,
-    query,
-    { table, rewrites, returns: 'returning' in change },
-    signal,
-  );
+  const { add, remove, rows, returned } = await rewriteFiles(context, query, { table, rewrites, returns: 'returning' in change }, signal);
   add.push(...(await context.services.store.store(table.id, inserted, signal)));
   const changed = rows + countRows(inserted);
   const result = await publishReturning(context, change, returned, signal, async () => {

@@ -1,92 +1,77 @@
-import { createWriteStream } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
-import { parquetQuery, quotedName } from '../../../datasets/client.ts';
+import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import { CARDINALITY_VIOLATION } from '../../core/sql-states.ts';
-import type { TableColumn } from '../../core/table-columns.ts';
+import type { ChangedFile } from '../../stages/rewrite-in-tasks.ts';
 import type { StoredTable, TableFile } from '../../store/stored-table.ts';
-import type { AssignedColumn } from '../check-values.ts';
-import type { OpenQuery, QueryServices } from '../open-query.ts';
+import { sizeOfFiles } from '../../tasks/table-work.ts';
+import type { OpenQuery } from '../open-query.ts';
 import { RESULT_TABLE } from '../run-query.ts';
-import { FILE_COLUMN, ROW_COLUMN, ROW_ID_COLUMNS } from '../target.ts';
-import { writeFiles } from '../write-files.ts';
-import { checkUnpublishedAge } from './context.ts';
+import { FILE_COLUMN, ROW_COLUMN } from '../target.ts';
+import { type ChangeContext, checkUnpublishedAge } from './context.ts';
 import { ACTION } from './matching-rows.ts';
+import { hasAction, isDeleted, type Rewrite, rewriteFile, type WrittenFiles } from './rewrite-file.ts';
 
 const [file, row] = [quotedName(FILE_COLUMN), quotedName(ROW_COLUMN)];
 const CHOSEN = quotedName('/chosen');
 
-/** An action on existing rows. `assigned` has the result columns with the new values, and is empty for a delete. */
-export interface Rewrite {
-  index: number;
-  assigned: readonly AssignedColumn[];
-}
-
-interface Rewritten {
-  /** Uploaded to Pangu, but not yet part of a table version. */
-  add: TableFile[];
+interface Rewritten extends WrittenFiles {
   remove: string[];
   rows: number;
-  /** With `returns`: uploaded files with only the changed rows. */
-  returned: TableFile[];
 }
 
 /**
  * The second step of `update`, `delete` and `merge`. The query's result has each matching row's file index and row number; this rewrites those files
- * one at a time, so a change of any size needs little disk space.
+ * one at a time, or in the tasks of a job if they are more than a query may read in this process.
  */
 export async function rewriteFiles(
-  { storage, store }: Pick<QueryServices, 'storage' | 'store'>,
-  { connection, directory }: OpenQuery,
+  { services: { storage, store, stages, inputBytesMax }, sql, user }: ChangeContext,
+  query: OpenQuery,
   { table, rewrites, returns }: { table: StoredTable; rewrites: readonly Rewrite[]; returns: boolean },
   signal: AbortSignal,
 ): Promise<Rewritten> {
+  const { connection } = query;
   // Sorting lets DuckDB skip the rows of other files. Stages deliver them in any order.
   await connection.run(`create temp table ${CHOSEN} as from ${RESULT_TABLE} where ${hasAction(rewrites)} order by ${file}`);
-  const isDeleted = hasAction(rewrites.filter(({ assigned }) => assigned.length === 0));
   const found = await connection.runAndReadAll(
-    `select ${file}::int, count(*)::int, count(distinct ${row})::int, count_if(${isDeleted})::int from ${CHOSEN} group by all order by all`,
+    `select ${file}::int, count(*)::int, count(distinct ${row})::int, count_if(${isDeleted(rewrites)})::int from ${CHOSEN} group by all order by all`,
   );
   const matches = found.getRows() as [file: number, rows: number, different: number, deleted: number][];
   if (matches.some(([, rows, distinctRows]) => rows > distinctRows))
     throw new SqlError('InvalidSql', 'a row gets several values', {
       details: { sqlState: CARDINALITY_VIOLATION, hint: 'Make sure that only one row of the source matches each row of the table.' },
     });
-  const save = async (query: string): Promise<TableFile[]> => {
-    const written = await writeFiles(connection, query, table, directory);
-    return store.store(table.id, written, signal).finally(() => Promise.all(written.map(({ path }) => rm(path))));
-  };
-  const local = join(directory, 'whole.parquet');
   const done: Rewritten = { add: [], remove: [], rows: 0, returned: [] };
-  const beginMs = Date.now();
+  const changed: ChangedFile[] = [];
   for (const [fileIndex, rows, , deleted] of matches) {
     const old = table.files[fileIndex]!;
     done.remove.push(old.path);
     done.rows += rows;
-    if (deleted === old.rows) {
-      done.returned.push(old);
-      continue;
-    }
-    await pipeline(storage.pangu.createReadStream(old.path), createWriteStream(local), { signal });
-    const oldRows = await parquetQuery(connection, [{ path: local, source: old.path }], [...table.columns, ...ROW_ID_COLUMNS]);
-    const newRows = `select ${table.columns.map((column) => newValue(column, rewrites))} from (${oldRows.query}) as old
-      left join (from ${CHOSEN} where ${file} = ${fileIndex}) as chosen on chosen.${row} = old.${row}`;
-    done.add.push(...(await save(`${newRows} where (${isDeleted}) is not true`)));
-    if (returns) done.returned.push(...(await save(`${newRows} where ${ACTION} is not null`)));
+    if (deleted === old.rows) done.returned.push(old);
+    else changed.push({ ...old, changes: `(select ${changedColumns(rewrites)} from ${CHOSEN} where ${file} = ${fileIndex})` });
   }
+  const record = ({ add, returned }: WrittenFiles): void => {
+    done.add.push(...add);
+    done.returned.push(...returned);
+  };
+  const work = { table: { columns: table.columns, partitionedBy: table.partitionedBy }, rewrites, returns };
+  const beginMs = Date.now();
+  if (changed.length > 1 && sizeOfFiles(changed) > inputBytesMax) {
+    const adopt = (files: TableFile[]) => store.store(table.id, files, signal, 'pangu');
+    record(await stages.rewrite(query, { sql, user: user.name, work, files: changed, adopt }, signal));
+  } else
+    for (const source of changed)
+      record(await rewriteFile(storage.pangu, query, work, source, (local) => store.store(table.id, local, signal), signal));
   checkUnpublishedAge(beginMs);
   return done;
 }
 
-const hasAction = (rewrites: readonly Rewrite[]): string =>
-  rewrites.length === 0 ? 'false' : `${ACTION} in (${rewrites.map(({ index }) => index)})`;
-
-function newValue(column: TableColumn, rewrites: readonly Rewrite[]): string {
-  const old = `old.${quotedName(column.name)}`;
-  const cases = rewrites.flatMap(({ index, assigned }) =>
-    assigned.filter(({ to }) => to === column).map(({ name }) => `when ${index} then cast(chosen.${quotedName(name)} as ${column.type})`),
-  );
-  return cases.length === 0 ? old : `case ${ACTION} ${cases.join(' ')} else ${old} end`;
-}
+/** The values get their columns' types, which Parquet stores exactly. */
+const changedColumns = (rewrites: readonly Rewrite[]): string[] => [
+  row,
+  ACTION,
+  ...rewrites.flatMap(({ index, assigned }) =>
+    assigned.map(
+      ({ name, to }) => `case when ${ACTION} = ${index} then cast(${quotedName(name)} as ${to.type}) end as ${quotedName(name)}`,
+    ),
+  ),
+];

@@ -38,7 +38,11 @@ async function startNode() {
   const table = new AttemptTable(attemptIndexIn(join(dir, 'attempts')));
   const args = [table, join(dir, 'logs'), (...asked: Parameters<LogAccess>) => mayRead(...asked)] as const;
   const handlers = { attempts: createAttempts(...args), log: createLog(args[1], args[2]), tail: createTail(...args) };
-  const server = await serve({ guard: 'none', address: LISTEN, implementations: [implement(tuboService, handlers)] });
+  const server = await serve({
+    guard: 'none',
+    address: LISTEN,
+    implementations: [implement(tuboService, { ...handlers, cancelBatch: async () => ({}), cancelRun: async () => ({}) })],
+  });
   const registration = await member.nuwa.register(TUBO_SERVICE, 'node-1', { address: server.address });
   return { table, stop: () => Promise.all([registration.unregister(), server.close({ graceMs: 0 })]) };
 }

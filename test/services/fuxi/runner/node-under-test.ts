@@ -84,13 +84,12 @@ export async function startNodeUnderTest(
   const dataDir = await mkdtemp(join(useSandbox ? '/var/tmp' : tmpdir(), 'feitian-test-tubo-'));
   if (useSandbox) await chmod(dataDir, 0o755);
   const told: NodeUnderTest['told'] = [];
-  const workflows: WorkflowPort = {
+  const workflows: Pick<WorkflowPort, 'signal'> = {
     async signal(workflowId, _runId, name, payload) {
       if (node.engineAway) throw new Error('the engine is away');
       told.push({ workflowId, name, payload: payload as PartialSignal });
       return 'sent';
     },
-    listRunning: async () => [],
   };
   const tubo = await startTubo({ ...tuboConfig(cluster, dataDir), sharedDirectories, useSandbox }, { workflows, log: silentLogger });
   const { pangu } = cluster;

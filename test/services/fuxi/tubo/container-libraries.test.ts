@@ -84,7 +84,7 @@ function start(fields: Partial<BatchRequest>, { sandbox, signal }: { sandbox?: S
     budgetMs: 600_000,
     ...fields,
   };
-  const workflows = { signal: async () => 'sent' as const, listRunning: async () => [] };
+  const workflows = { signal: async () => 'sent' as const };
   const assignments = new Assignments({ pangu, secrets: { read: async () => ({}) }, host: '127.0.0.1' });
   const services = { pangu, workflows, assignments, table: new AttemptTable(), logsDirectory, log: silentLogger };
   const control = { signal: signal ?? new AbortController().signal, heartbeat: () => {} };

@@ -33,7 +33,7 @@ describe('a node with two GPUs', () => {
   beforeAll(async () => {
     node = await startNodeUnderTest();
     const config = { ...tuboConfig(node.cluster, join(node.dataDir, 'gpus')), node: { id: 'n2', rack: 'r1' }, resources: withGpus(2, 8) };
-    tubo = await startTubo(config, { workflows: { signal: async () => 'sent', listRunning: async () => [] }, log: silentLogger });
+    tubo = await startTubo(config, { workflows: { signal: async () => 'sent' }, log: silentLogger });
   });
   afterAll(async () => {
     await tubo?.stop();

@@ -4,6 +4,7 @@ import { DefaultLogger } from '@temporalio/worker';
 import { expect, test } from 'vitest';
 import { type BatchRunner, KeptBatches } from '../../../../activities/fuxi/run/kept-batches.ts';
 import { createResumeBatch, createRunBatch } from '../../../../activities/fuxi/run/run-batch.ts';
+import type { BatchSelector } from '../../../../services/fuxi/attempt-contract.ts';
 import type { AttemptResult, BatchRequest, BatchResult, FuxiError } from '../../../../services/fuxi/contract.ts';
 import { ManualClock } from '../../../helpers/manual-clock.ts';
 
@@ -157,7 +158,7 @@ test('a batch without an activity is killed when its workflow cancels it', async
 
 const selector = { taskRunId: request.taskRunId, container: request.container.id, batch: request.batch };
 
-test.each([
+test.each<[string, { cancelled?: BatchSelector; session?: string; timeoutMs?: number }, number]>([
   ['runs undisturbed', {}, 4],
   ['has a neighbour that is cancelled', { cancelled: { ...selector, batch: 99 } }, 4],
   ['is cancelled', { cancelled: selector }, 60],
@@ -166,7 +167,10 @@ test.each([
   ['belongs to a workflow of an earlier release', { timeoutMs: 8_000 }, 60],
 ])('the heartbeats of a minute, if a batch %s', async (_, { cancelled, session = 's', timeoutMs = 30_000 }, expected) => {
   const [clock, world] = [new ManualClock(), { session: 's', sent: 0, tick() {} }];
-  const runner = { runBatch: (_, { heartbeat }) => new Promise(() => (world.tick = heartbeat)), liveSession: () => world.session };
+  const runner: BatchRunner = {
+    runBatch: (_, { heartbeat }) => new Promise(() => (world.tick = () => heartbeat({ done: 0, of: 1 }))),
+    liveSession: () => world.session,
+  };
   const batches = new KeptBatches(runner, async () => true, clock);
   if (cancelled) batches.expectCancellation(cancelled);
   batches.start(request, { info: { heartbeatTimeoutMs: timeoutMs }, heartbeat: () => world.sent++ });

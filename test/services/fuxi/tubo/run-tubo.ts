@@ -6,7 +6,7 @@ import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 /** A Tubo to be killed: starts one batch for each program and, when all run, prints the pids of their runners. */
 const config = JSON.parse(process.argv[2]!) as RoleConfig;
 const programs = JSON.parse(process.argv[3]!) as Program[];
-const tubo = await startTubo(config, { workflows: { signal: async () => 'sent', listRunning: async () => [] }, log: silentLogger });
+const tubo = await startTubo(config, { workflows: { signal: async () => 'sent' }, log: silentLogger });
 programs.forEach((program, i) => {
   const request: BatchRequest = {
     job: { workflowId: 'job', runId: 'run', name: 'job', user: 'tester' },

@@ -206,7 +206,7 @@ const forever = { signal: new AbortController().signal, heartbeat: () => {} };
 /** A second Tubo, on node n3. */
 async function startOther(dataDir: string): Promise<Tubo> {
   const config = { ...tuboConfig(node.cluster, dataDir), node: { id: 'n3', rack: 'r2' } };
-  return startTubo(config, { workflows: { signal: async () => 'sent', listRunning: async () => [] }, log: silentLogger });
+  return startTubo(config, { workflows: { signal: async () => 'sent' }, log: silentLogger });
 }
 
 /** What n3 has registered, or the code of the error. */
@@ -350,7 +350,7 @@ describe('Tubo', () => {
     const { startTubo } = await import('../../../../services/fuxi/tubo/server.ts');
     const { silentLogger } = await import('../../../../services/base/log.ts');
     const config = { ...tuboConfig(node.cluster, dataDir), node: { id: 'n3', rack: 'r2' } };
-    const tubo = await startTubo(config, { workflows: { signal: async () => 'sent', listRunning: async () => [] }, log: silentLogger });
+    const tubo = await startTubo(config, { workflows: { signal: async () => 'sent' }, log: silentLogger });
     const job = await node.job();
     const pidFile = join(dataDir, 'pid');
     const request = job.request({ task: 't', program: sh(`echo $$ > ${pidFile}; sleep 600`), container: 'c', node: 'n3' });

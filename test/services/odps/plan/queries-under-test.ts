@@ -31,6 +31,8 @@ export interface QueriesUnderTest {
   plan(sql: string, partitions?: number): Promise<SplitQuery>;
   /** Fails if the stages give another answer than DuckDB. */
   check(sql: string, partitions?: number): Promise<SplitQuery & { result: Result }>;
+  /** Fails unless the parts of the result, one after the other, have DuckDB's rows in its order. */
+  checkOrder(sql: string, partitions: number): Promise<SplitQuery & { result: Result }>;
   close(): Promise<void>;
 }
 
@@ -62,9 +64,9 @@ export async function openQueriesUnderTest(
     tables[name] = { files: paths, columns, isSmall };
     await connection.run(`create temp view ${quotedName(name)} as ${typedRows(paths, columns)}`);
   }
-  const plan = (sql: string, partitions = 3, rows = MANY_ROWS): Promise<SplitQuery> => {
+  const plan = (sql: string, partitions = 3, rows = MANY_ROWS, result?: 'many'): Promise<SplitQuery> => {
     const toPlan = Object.entries(tables).map(([name, { columns, isSmall }]) => ({ name, columns, isSmall, rows: isSmall ? 100 : rows }));
-    return planStages(planner, { sql, tables: toPlan, partitions, functions: functions.map(({ name }) => name) });
+    return planStages(planner, { sql, tables: toPlan, partitions, result, functions: functions.map(({ name }) => name) });
   };
   let runs = 0;
   const run = ({ stages }: SplitQuery, partitions: number): Promise<Result> =>
@@ -80,6 +82,12 @@ export async function openQueriesUnderTest(
       const ofFew = await plan(sql, partitions, FEW_ROWS);
       if (!isDeepStrictEqual(ofFew, split))
         deepStrictEqual({ sql, ofFewRows: asText(await run(ofFew, partitions)) }, { sql, ofFewRows: asText(expected) });
+      return { ...split, result };
+    },
+    async checkOrder(sql, partitions) {
+      const split = await plan(sql, partitions, MANY_ROWS, 'many');
+      const result = await run(split, partitions);
+      deepStrictEqual({ sql, rows: result.rows.map(String) }, { sql, rows: (await read(connection, sql)).rows.map(String) });
       return { ...split, result };
     },
     async close() {

@@ -1,0 +1,34 @@
+/** Sizes tasks by their input and by the cluster. A wrong size costs time, but never changes a row. */
+import type { Resources } from '../../contract.ts';
+import type { Capacity, ContainerSize } from '../../sql-contract.ts';
+
+export interface NodeUse extends ContainerSize {
+  cpuUsed: number;
+  memoryMiBUsed: number;
+}
+
+export const NO_CAPACITY: Capacity = { slots: 1, slotMiB: 0, largest: { cpu: 1, memoryMiB: 0 } };
+
+/** The slots include busy ones, so that the files of a result don't depend on what else runs. */
+export function capacityOf(nodes: readonly NodeUse[], { cpu, memoryMiB }: Pick<Resources, 'cpu' | 'memoryMiB'>): Capacity {
+  const slots = nodes.reduce((sum, node) => sum + Math.floor(Math.min(node.cpu / cpu, node.memoryMiB / memoryMiB)), 0);
+  if (slots === 0) return NO_CAPACITY;
+  const free = nodes.map((node) => ({
+    cpu: Math.max(1, Math.floor(node.cpu - node.cpuUsed)),
+    memoryMiB: node.memoryMiB - node.memoryMiBUsed,
+  }));
+  const [largest] = free.sort((a, b) => b.cpu - a.cpu || b.memoryMiB - a.memoryMiB);
+  return { slots, slotMiB: Math.min(...nodes.map((node) => node.memoryMiB / Math.max(1, node.cpu))), largest: largest! };
+}
+
+/** Parquet can store a row in a few bits, which still takes time to process. */
+export const workBytes = (bytes: number, rows: number): number => Math.max(bytes, 4 * rows);
+
+/** Less input takes about as long as the start of its container. */
+export const PART_BYTES_MIN = 8 << 20;
+
+/** Enough instances to fill the slots, and to keep each below `partBytes`. The last wave of instances fills the slots too. */
+export function instancesFor(bytes: number, partBytes: number, slots: number): number {
+  const needed = Math.max(1, Math.ceil(bytes / partBytes));
+  return Math.max(needed, Math.min(Math.ceil(needed / slots) * slots, Math.floor(bytes / PART_BYTES_MIN)));
+}

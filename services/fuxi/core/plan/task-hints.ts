@@ -1,0 +1,18 @@
+/** What the planner needs of a task's document beyond the parsed job. That can get no further fields, because submitters sign it. */
+import type { Checks } from '../document/task-fields.ts';
+
+export interface TaskHints {
+  /** The document gives neither CPU nor memory. */
+  isUnsized: boolean;
+  /** For the task that runs them. */
+  checks?: Checks | undefined;
+}
+
+type Specs = Record<string, { resources?: { cpu?: number; memoryMiB?: number }; checks?: Checks } | undefined>;
+
+/** A helper task, such as `totals.checks`, has the hints of its task. */
+export function hintsOf(document: unknown, name: string): TaskHints {
+  const [owner, helper] = name.split('.');
+  const { resources, checks } = (document as { tasks?: Specs }).tasks?.[owner!] ?? {};
+  return { isUnsized: (resources?.cpu ?? resources?.memoryMiB) === undefined, ...(helper === 'checks' && { checks }) };
+}

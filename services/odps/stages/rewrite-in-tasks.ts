@@ -1,0 +1,54 @@
+/** Rewrites the files of a large `update`, `delete` or `merge` in a job. Only the changes pass through this process. */
+import { createReadStream } from 'node:fs';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { quoted } from '../../datasets/client.ts';
+import type { QueryPlan } from '../../fuxi/query-contract.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import { LARGE_PARTITIONS_MIN, PART_BYTES, partitionsFor } from '../core/query-size.ts';
+import type { RowRewrite, WrittenFiles } from '../engine/changes/rewrite-file.ts';
+import type { Workspace } from '../loads/plan-load.ts';
+import type { TableFile } from '../store/stored-table.ts';
+import { type Files, planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
+
+export interface ChangedFile extends TableFile {
+  /** A query for its matching rows. */
+  changes: string;
+}
+
+export interface RewriteRequest {
+  sql: string;
+  user: string;
+  work: RowRewrite;
+  files: ChangedFile[];
+  /** Moves the new files out of the query's directory. */
+  adopt(files: TableFile[]): Promise<TableFile[]>;
+}
+
+/** Writing a byte takes much longer than reading it. */
+const REWRITE_BYTES = PART_BYTES / 4;
+
+/** @param job.run runs a plan, and returns the paths of its outputs */
+export async function rewriteInTasks(
+  pangu: PanguClient,
+  { connection, directory }: Workspace,
+  { work, files, adopt }: RewriteRequest,
+  job: { directory: string; run(plan: QueryPlan): Promise<string[]> },
+  signal: AbortSignal,
+): Promise<WrittenFiles> {
+  const [local, units] = [join(directory, 'changes.parquet'), [] as Files[]];
+  for (const [i, { path, size, changes }] of files.entries()) {
+    const uploaded = `${job.directory}/changes/${i}`;
+    await connection.run(`copy ${changes} to ${quoted(local)} (format parquet)`);
+    const bytes = createReadStream(local);
+    await pipeline(bytes, pangu.createWriteStream(uploaded, { parents: true }), { signal });
+    units.push([
+      { path, size },
+      { path: uploaded, size: bytes.bytesRead },
+    ]);
+  }
+  const instances = partitionsFor(sizeOfFiles(files), LARGE_PARTITIONS_MIN, REWRITE_BYTES);
+  const lists = await job.run(planTableWork({ kind: 'rewrite', ...work }, units, instances, job.directory));
+  const { add, returned } = await readWrittenFiles(pangu, lists);
+  return { add: await adopt(add), returned: await adopt(returned) };
+}

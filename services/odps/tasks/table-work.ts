@@ -1,0 +1,45 @@
+/** Plans the writing of many of a table's files as one stage, whose instances run do-table-work.ts. */
+import { inParallelUntilFailure } from '../../base/in-parallel.ts';
+import { balancedRanges } from '../../fuxi/client.ts';
+import type { QueryPlan } from '../../fuxi/query-contract.ts';
+import type { TableRows } from '../../fuxi/tables-contract.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import type { RowRewrite, WrittenFiles } from '../engine/changes/rewrite-file.ts';
+import type { LoadPlan } from '../loads/plan-load.ts';
+
+export type Files = TableRows['files'];
+
+export type TableWork =
+  | { kind: 'load'; columns: TableRows['columns']; plan: LoadPlan }
+  /** Each of the table's files is followed by one with its changes. */
+  | ({ kind: 'rewrite' } & RowRewrite);
+
+const LISTS_AT_ONCE = 16;
+
+export const sizeOfFiles = (files: Readonly<Files>): number => files.reduce((sum, { size }) => sum + size, 0);
+
+/** @param units the files, in groups that one instance must get together. Their order is kept. */
+export function planTableWork(work: TableWork, units: readonly Files[], instancesMax: number, directory: string): QueryPlan {
+  const files = units.flat();
+  let next = 0;
+  const instances = balancedRanges(units.map(sizeOfFiles), sizeOfFiles(files) / instancesMax).map(({ from, to }) =>
+    units
+      .slice(from, to)
+      .flat()
+      .map((): [number, number, number] => [next++, 0, 1]),
+  );
+  return {
+    partitions: instances.length,
+    tables: { files: { format: 'parquet', files: files.map(({ path }) => path), sizes: files.map(({ size }) => size), instances } },
+    stages: [{ name: work.kind, instances: 'all', sql: '', reads: { files: { table: 'files' } }, writes: { directory, work } }],
+  };
+}
+
+/** Joins the outputs of the instances. */
+export async function readWrittenFiles(pangu: PanguClient, lists: readonly string[]): Promise<WrittenFiles> {
+  const all: WrittenFiles[] = [];
+  await inParallelUntilFailure(lists.entries(), LISTS_AT_ONCE, async ([i, path]) => {
+    all[i] = JSON.parse(String(await pangu.readFile(path)));
+  });
+  return { add: all.flatMap(({ add }) => add), returned: all.flatMap(({ returned }) => returned) };
+}

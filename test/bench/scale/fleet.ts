@@ -1,0 +1,88 @@
+/** One job on 200 simulated nodes. Temporal's production servers, Nuwa, FuxiMaster and the workflows are real. */
+import { deepStrictEqual } from 'node:assert';
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
+import postgres from 'postgres';
+import { openCluster, progressOf, resultOf } from '../../helpers/cluster.ts';
+import type { BenchOptions, Row } from '../main.ts';
+import { figuresOf, msByPart } from '../parts-of-cluster.ts';
+
+const [RACKS, NODES, SLOTS] = [10, 20, 16];
+const INSTANCES = RACKS * NODES * SLOTS;
+
+export async function fleet({ quick, say }: Required<BenchOptions>): Promise<Row[]> {
+  const test = await openCluster({ nodes: 1, nuwaServers: 3, together: false }, true);
+  const sql = postgres(test.realTemporal!.databaseUrl);
+  const written = async (): Promise<number[]> =>
+    (await sql`select txid_current()::float8, (pg_current_wal_lsn() - '0/0')::float8`.values())[0]!;
+  const [racks, done, holdMs] = [[] as ChildProcess[], [] as number[], quick ? 60_000 : 600_000];
+  let started = 0;
+  const secondsUntil = async (isOver: () => Promise<unknown> | boolean): Promise<number> => {
+    const startMs = performance.now();
+    for (; !(await isOver()); await delay(500))
+      if (performance.now() - startMs > 600_000) throw new Error(`no progress after ${started} attempts`);
+    return (performance.now() - startMs) / 1_000;
+  };
+  try {
+    for (let i = 0; i < RACKS; i++) {
+      const settings = { info: test.cluster.info, rack: `simulated-${i}`, nodes: NODES, slots: SLOTS };
+      const rack = fork(new URL('simulated-rack.ts', import.meta.url), [JSON.stringify(settings)], {
+        detached: true,
+        execArgv: ['--import', 'tsx'],
+      });
+      racks.push(rack);
+      await once(rack, 'message', { signal: AbortSignal.timeout(120_000) });
+      rack.on('message', (message: { started?: number; done?: number[] }) => {
+        started += message.started ?? 0;
+        done.push(...(message.done ?? []));
+      });
+    }
+    const handle = await test.submit({
+      name: 'fleet',
+      tasks: { work: { run: { command: ['true'] }, instances: INSTANCES, labels: { simulated: 'yes' } } },
+    });
+    const failed = async (): Promise<number> => (await progressOf(handle)).tasks.work!.failedAttempts;
+    const startSeconds = await secondsUntil(() => started >= INSTANCES);
+    say(`${started} programs run after ${startSeconds.toFixed(0)} s`);
+    const before = await written();
+    const parts = await msByPart(test, holdMs, () => delay(holdMs));
+    const [writes, walBytes] = (await written()).map((value, i) => (value - before[i]!) / (holdMs / 1_000));
+    const steady = { attempts: started, 'lost attempts': await failed() };
+
+    racks.shift()!.kill('SIGKILL');
+    const noticeSeconds = await secondsUntil(async () => (await failed()) > steady['lost attempts']);
+    for (const rack of racks) rack.send('finish');
+    const endSeconds = await secondsUntil(() => handle.result());
+    const { work } = (await resultOf(handle)).tasks;
+    deepStrictEqual(
+      done.sort((a, b) => a - b),
+      [...Array(INSTANCES).keys()],
+    );
+    return [
+      {
+        what: `${RACKS * NODES} nodes with ${SLOTS} containers each, for ${holdMs / 60_000} min`,
+        figures: {
+          'seconds until all run': startSeconds,
+          ...steady,
+          "Temporal's write transactions a second": writes!,
+          'KiB of WAL a second': walBytes! / 1_024,
+          ...figuresOf('cores', parts),
+        },
+      },
+      {
+        what: `then a rack of ${NODES} is killed`,
+        figures: {
+          'seconds until the job shows it': noticeSeconds,
+          'seconds from the end of the programs to that of the job': endSeconds,
+          'lost attempts': work!.failedAttempts,
+          'instances done, each once': work!.done,
+        },
+      },
+    ];
+  } finally {
+    for (const rack of racks) rack.kill('SIGKILL');
+    await sql.end();
+    await test.stop();
+  }
+}

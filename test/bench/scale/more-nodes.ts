@@ -1,0 +1,42 @@
+/** Two cores stand in for many hosts: cgroups hold each node, and the worker, to the same small share of a core. It needs root on Linux. */
+import { existsSync } from 'node:fs';
+import { mkdir, rmdir, writeFile } from 'node:fs/promises';
+import { openCluster } from '../../helpers/cluster.ts';
+import type { BenchOptions, Row } from '../main.ts';
+import { median, runJob, storeTables } from './work.ts';
+
+/** Of each 100 ms. Eight nodes and the worker then leave a little for Temporal, Postgres and the masters. */
+const QUOTA_MICROSECONDS = 20_000;
+const IS_V1 = existsSync('/sys/fs/cgroup/cpu/cpu.cfs_quota_us');
+const QUERIES = ['filter', 'large join'];
+
+export async function moreNodes(options: Required<BenchOptions>): Promise<Row[]> {
+  const [eight, two] = [await secondsOn(8, options), await secondsOn(2, options)];
+  return QUERIES.map((query, i) => ({
+    what: `${query}, on nodes with a fifth of a core`,
+    figures: { 'seconds on 2': two[i]!, 'seconds on 8': eight[i]!, 'times as fast': two[i]! / eight[i]! },
+  }));
+}
+
+async function secondsOn(nodes: number, { rounds, scale, say }: Required<BenchOptions>): Promise<number[]> {
+  const test = await openCluster({ nodes, cpuPerNode: 1, memoryMiBPerNode: 2_048, together: false });
+  const groups = new Set<string>();
+  try {
+    await storeTables(test, scale);
+    for (const { role, node, pid } of test.cluster.info.processes) {
+      if (!node && role !== 'worker') continue;
+      const group = `/sys/fs/cgroup/${IS_V1 ? 'cpu/' : ''}feitian-bench-${node ?? role}`;
+      groups.add(group);
+      await mkdir(group, { recursive: true });
+      await writeFile(`${group}/${IS_V1 ? 'cpu.cfs_quota_us' : 'cpu.max'}`, `${QUOTA_MICROSECONDS}`);
+      await writeFile(`${group}/cgroup.procs`, `${pid}`);
+    }
+    const times = QUERIES.map((): number[] => []);
+    for (let round = 0; round < rounds; round++)
+      for (const [i, query] of QUERIES.entries()) times[i]!.push((await runJob(test, query, scale, say)).seconds);
+    return times.map(median);
+  } finally {
+    await test.stop();
+    for (const group of groups) await rmdir(group);
+  }
+}

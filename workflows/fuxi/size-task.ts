@@ -1,0 +1,52 @@
+/** Sizes a stage just before it runs, and tells the user about sizes that the document did not choose. */
+import { proxyActivities, workflowInfo } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { formatBytes, quantity } from '../../services/base/units.ts';
+import type { QueryProgram, TaskInput, TaskProgress } from '../../services/fuxi/contract.ts';
+import { allowsParts, type Task } from '../../services/fuxi/core/document/job.ts';
+import { startResources } from '../../services/fuxi/core/plan/start-resources.ts';
+import { STAGES_NODE_LABEL } from '../../services/fuxi/query-contract.ts';
+import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
+import type { TaskMasters } from './task-masters.ts';
+import { has } from './version.ts';
+
+const { sizeStage } = proxyActivities<Activities>(PLAN_OPTIONS);
+
+/** One instance needs several seconds to write this. */
+const LARGE_FILE_BYTES = 64 << 20;
+
+/** Each task that needs the nodes of this release records the marker, so that a rollback does not leave it waiting for them. */
+export const waitsForSize = (run: JobRun, { name, labels = {} }: Task): boolean =>
+  Object.keys(STAGES_NODE_LABEL).some((label) => label in labels) &&
+  has('sized-by-cluster') &&
+  run.planned!.tasks[name]!.isSizedLate === true;
+
+export async function sizeByInput(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
+  const { from } = masters.inputOf(task) as TaskInput & { kind: 'shuffle' };
+  const request = {
+    runId: workflowInfo().runId,
+    program: task.program as QueryProgram,
+    resources: startResources(task, run.planned!),
+    from,
+  };
+  const { sized, decisions } = await sizeStage.executeWithOptions({ summary: `plan ${task.name}: its instances` }, [request]);
+  for (const { rule, because } of decisions) run.state.note(task.name, rule, because, Date.now());
+  if (sized) run.addPlan({ tasks: { [task.name]: { ...run.planned!.tasks[task.name]!, facts: undefined, ...sized } } });
+  // The stage before has left its containers to the first exchange of this one, which a child workflow can't take over.
+  if (!run.runsInline(task.name) && masters.holdsIdleContainers) masters.releaseContainers();
+}
+
+export function explainResources({ planned, state }: JobRun, task: Task): void {
+  const { size, skipping } = planned!.tasks[task.name]!;
+  const { cpu, memoryMiB } = startResources(task, planned!);
+  if (memoryMiB === task.resources.memoryMiB || skipping?.reuse?.toRun.length === 0) return;
+  const reason = memoryMiB > (size?.memoryMiB ?? 0) ? 'an earlier run needed that memory' : 'that suits its input and the nodes';
+  state.note(task.name, 'size', `it starts with ${quantity(cpu, 'CPU')} and ${memoryMiB} MiB, because ${reason}`, Date.now());
+}
+
+export function noteLargeFile({ state }: JobRun, task: Task, { instances, bytesOut }: TaskProgress): void {
+  if ('sql' in task.program && task.instances === 'auto' && !allowsParts(task) && instances === 1 && bytesOut >= LARGE_FILE_BYTES)
+    state.endNotes.push(
+      `${task.name}: one instance wrote all ${formatBytes(bytesOut)} as one file; with "parts": true in its "output", several can`,
+    );
+}

@@ -1,0 +1,38 @@
+/** A large result whose files don't have the form of its SQL table is converted by one more task, `<task>.load`. */
+import { proxyActivities, workflowInfo } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { helperQueryOf } from '../../services/fuxi/core/document/helper-query.ts';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
+import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
+import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
+import { runTasks } from './run-tasks.ts';
+import type { TaskMasters } from './task-masters.ts';
+
+const { finishLoad } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
+
+export function writerOf({ linkedJob, state }: JobRun, source: string): Task {
+  const task = linkedJob.tasks[source]!;
+  const helper = helperQueryOf(task, `${source}.${state.isFinished(`${source}.load`) ? 'reload' : 'load'}`, '');
+  // What the task itself has got is known to fit the nodes and the quota.
+  return { ...helper, resources: { ...task.resources, cpu: Math.min(1, task.resources.cpu), virtual: {} }, output: { kind: 'table' } };
+}
+
+export async function runWriter(
+  run: JobRun,
+  masters: TaskMasters,
+  source: string,
+  { writing, ...loaded }: Awaited<ReturnType<Activities['loadTaskTable']>>,
+): Promise<LoadedTable> {
+  const { task, planned } = writing!;
+  const earlier = Object.hasOwn(run.planned!.stages ?? {}, source) ? run.planned!.stages![source]! : [run.job.tasks[source]!];
+  run.addPlan({ tasks: { [task.name]: planned }, stages: { [source]: [...earlier, { ...task, needs: [source] }] } });
+  // A new FuxiMaster asks only running jobs for their containers.
+  run.enter('running');
+  await runTasks(run, masters);
+  if (masters.holdsIdleContainers) masters.releaseContainers();
+  run.enter('publishing');
+  const written = { task: task.name, position: 0, winners: run.state.winners(task.name) };
+  return finishLoad.executeWithOptions({ summary: `list the new files of the table ${loaded.table}` }, [
+    { runId: workflowInfo().runId, loaded, written },
+  ]);
+}
