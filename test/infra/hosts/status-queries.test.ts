@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { migrateDatabase } from '../../../infra/database.ts';
 import { type OpenDatabase, openDatabase } from '../../../services/base/database.ts';
+import { countLastReplicas } from '../../../services/pangu/master/ops/count-last-replicas.ts';
 import { countReplicas } from '../../../services/pangu/master/replicas/count-replicas.ts';
 import { chunks, inodes, replicas } from '../../../services/pangu/tables.ts';
 import type { Anomaly } from '../../../services/shennong/contract.ts';
@@ -55,6 +56,12 @@ it('counts the replicas on running nodes, also of open chunks', async () => {
       );
     const found = (await countReplicas(db, up)).flatMap((group) => Array(group.chunks).fill(keyOf(group.nodes, group.isUnreplicated)));
     expect(found.sort()).toEqual(expected.sort());
+    const onlyOnA = files.filter(
+      ({ length, isDeleted, nodes }) =>
+        length > 0 && !isDeleted && nodes.includes('a') && !nodes.some((node) => node !== 'a' && up.includes(node)),
+    );
+    const context = { db, chunkServers: { list: () => up.map((id) => ({ id })) } };
+    expect(await countLastReplicas(context as never, { node: 'a' })).toEqual({ chunks: onlyOnA.length });
   }
 });
 

@@ -1,6 +1,9 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 
+/** Of a chunk `c`. The masters don't know the length of a log's open chunk. */
+export const MAY_HOLD_DATA = sql`(c.length > 0 or c.primary_node is not null and c.state = 'open')`;
+
 /**
  * Groups the chunks that hold data by their number of replicas on the nodes `up`, and those with one replica also by its node. `nodes` are those of
  * one chunk of the group. Unlike a repair, this includes chunks that are being written.
@@ -19,7 +22,7 @@ export function countReplicas(
       groups as (
         select min(c.id) as example, count(*)::int as chunks, i.replicas = 1 as "isUnreplicated"
         from pangu.chunks c join pangu.inodes i on i.id = c.file and i.deleted_at is null left join live on live.chunk = c.id
-        where c.length > 0 or c.primary_node is not null and c.state = 'open'
+        where ${MAY_HOLD_DATA}
         group by i.replicas = 1, live.replicas, case when live.replicas = 1 then live.node end
       )
       select chunks, "isUnreplicated", (select coalesce(json_agg(node order by node), '[]') from pangu.replicas
