@@ -35,14 +35,14 @@ import {
   type EndTask,
   fromEnvironment,
   type IdentityRenewal,
+  PROGRESS_MS,
+  progressMsMax,
   type Reusable,
   type RunnerEnvironment,
   type RunnerMessage,
 } from './messages.ts';
 import { readPrintedOutput } from './printed.ts';
 import type { RunnerServices } from './runner-services.ts';
-
-const PROGRESS_MS = 500;
 
 guardGroup();
 process.on('disconnect', killOwnGroup);
@@ -89,10 +89,7 @@ async function run(assignment: AttemptAssignment): Promise<void> {
   current = { order: assignment, log, startedAtMs: performance.now() };
   setProcessTrace(assignment.trace);
   if (assignment.identity) await useIdentity(assignment.identity);
-  const progress = setInterval(() => {
-    log.writeOthers();
-    sendToTubo({ kind: 'progress', ...counts });
-  }, PROGRESS_MS);
+  const stopReporting = reportProgress(assignment, counts, log);
   let message: RunnerMessage;
   try {
     if (!services || !given) {
@@ -112,10 +109,24 @@ async function run(assignment: AttemptAssignment): Promise<void> {
   } catch (error) {
     message = error instanceof NeedsNewRunner ? { kind: 'unfit' } : { kind: 'result', result: failureResult(error) };
   }
-  clearInterval(progress);
+  stopReporting();
   log.close();
   current = undefined;
   sendToTubo(message);
+}
+
+/** Reports less often while nothing is read, because waking many idle processes adds up. @returns a function that stops it */
+function reportProgress({ program }: AttemptAssignment, counts: InputCounts, log: AttemptLog): () => void {
+  let [waitMs, bytesIn] = [PROGRESS_MS, 0];
+  const report = (): void => {
+    log.writeOthers();
+    sendToTubo({ kind: 'progress', ...counts });
+    waitMs = counts.bytesIn > bytesIn ? PROGRESS_MS : Math.min(2 * waitMs, progressMsMax(program));
+    bytesIn = counts.bytesIn;
+    timer = setTimeout(report, waitMs);
+  };
+  let timer = setTimeout(report, waitMs);
+  return () => clearTimeout(timer);
 }
 
 async function endTask(): Promise<Reusable> {

@@ -1,6 +1,7 @@
 /** The messages between Tubo and the runner (the process that runs a container's attempts), as JSON over the runner's IPC channel. */
+
 import type { SecurityConfig } from '../../zhongkui/contract.ts';
-import type { AttemptResult, BatchRequest, InstanceValues } from '../contract.ts';
+import type { AttemptResult, BatchRequest, InstanceValues, Program } from '../contract.ts';
 
 /** Tubo → runner: run this attempt. Only one at a time: the next assignment comes after the result of the previous one. */
 export interface AttemptAssignment
@@ -132,3 +133,8 @@ export function fromEnvironment(env: NodeJS.ProcessEnv): RunnerEnvironment {
     ...(sandbox === undefined ? {} : { sandbox: JSON.parse(sandbox) as RunnerSandbox }),
   };
 }
+
+export const PROGRESS_MS = 500;
+
+/** The longest time between two `progress` messages. Each drains the runner's own pipe, to which commands and functions don't print. */
+export const progressMsMax = (program: Program): number => ('command' in program || 'function' in program ? 30_000 : PROGRESS_MS);

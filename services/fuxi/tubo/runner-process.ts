@@ -17,6 +17,7 @@ import { createMask } from '../../secrets/client.ts';
 import { type AttemptResult, FuxiError } from '../contract.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
 import type { AttemptAssignment, AttemptIdentity, EndTask, IdentityRenewal, Reusable, RunnerMessage } from '../runner/messages.ts';
+import { progressMsMax } from '../runner/messages.ts';
 import { addToLog, PrintedPipe } from './printed-pipe.ts';
 
 /** A runner normally starts in well under a second. On a host without free memory it may never start. */
@@ -32,8 +33,8 @@ const NO_MARKING_MIB_MIN = 256;
 /** After a runner has died, how long to wait for the other processes of its group to end. */
 const GROUP_ENDS_MS = 1_000;
 
-/** A runner reports progress every half second. If it is silent for this long, it is blocked, and is not draining its output pipe either. */
-const SILENT_MS = 3_000;
+/** If a runner's progress report is this late, it is blocked, and is not draining its output pipe either. */
+const SILENT_MS = 2_500;
 const DRAIN_INTERVAL_MS = 100;
 
 /** A runner that takes longer than this to end a task is replaced. It gives a function's process 10 s to end. */
@@ -154,7 +155,7 @@ export class RunnerProcess {
   run(assignment: AttemptAssignment, onProgress: RunningAttempt['onProgress']): Promise<AttemptResult | undefined> {
     return new Promise((resolve) => {
       const drain = (): void => {
-        const untilSilentMs = this.#lastMessageAtMs + SILENT_MS - performance.now();
+        const untilSilentMs = this.#lastMessageAtMs + progressMsMax(assignment.program) + SILENT_MS - performance.now();
         if (untilSilentMs <= 0) this.#copying ??= this.#copyPrinted(assignment).finally(() => (this.#copying = undefined));
         draining = setTimeout(drain, Math.max(DRAIN_INTERVAL_MS, untilSilentMs));
       };

@@ -49,6 +49,7 @@ export async function fleet({ quick, say }: Required<BenchOptions>): Promise<Row
     const parts = await msByPart(test, holdMs, () => delay(holdMs));
     const [writes, walBytes] = (await written()).map((value, i) => (value - before[i]!) / (holdMs / 1_000));
     const steady = { attempts: started, 'lost attempts': await failed() };
+    if (steady['lost attempts'] > 0) say(JSON.stringify(await handle.query('why')));
 
     racks.shift()!.kill('SIGKILL');
     const noticeSeconds = await secondsUntil(async () => (await failed()) > steady['lost attempts']);

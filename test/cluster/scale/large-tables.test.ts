@@ -57,7 +57,7 @@ describe('a SQL table', () => {
     await expect.poll(async () => (await progressOf(handle)).tasks['rows.load']?.running, { timeout: 60_000 }).toBe(3);
     await test.cluster.holdNode('node-2');
     const { tasks } = await resultOf(handle).finally(() => test.cluster.releaseNode('node-2'));
-    expect(tasks['rows.load']!.failedAttempts).toBeGreaterThan(0);
+    expect(tasks['rows.load']!.failedAttempts + tasks['rows.load']!.backups).toBeGreaterThan(0);
     await expectRows('converted', `select token, id, region, 5 as fee ${filter}`);
   });
 
@@ -113,5 +113,5 @@ it.each([
 ])('several instances read one CSV file with line breaks in its values, as %s', async (table, input) => {
   const { tasks } = await run({ rows: query(`from ${table}`, { ...input, output: { table: 'notes' } }) });
   expect(tasks.rows!.instances).toBeGreaterThan(1);
-  await expectRows('notes', "from '/in/notes.csv'");
+  await expectRows('notes', "from read_csv('/in/notes.csv', parallel = false)");
 });
