@@ -1,5 +1,4 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
-import { tryOr } from '../services/base/errors.ts';
 import { DATASOURCE } from './panels.ts';
 import { dataSource, FOLDER } from './write.ts';
 
@@ -79,5 +78,9 @@ function describeFailure(status: number): string {
 }
 
 function messageIn(text: string): string {
-  return tryOr(() => String((JSON.parse(text) as { message?: string }).message ?? text), text.slice(0, 200));
+  try {
+    return String((JSON.parse(text) as { message?: string }).message ?? text);
+  } catch {
+    return text.slice(0, 200);
+  }
 }

@@ -10,7 +10,7 @@ import { withMovedTable } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { indexOutputs, outputsToIndex, recordIndexed } from './job-kept.ts';
 import { lineageOf } from './job-lineage.ts';
-import { JOB_ACTIVITY_OPTIONS, type JobRun, tableOf } from './job-run.ts';
+import { JOB_ACTIVITY_OPTIONS, type JobRun, preparesTables, tableOf } from './job-run.ts';
 import { compareLoads, publishesLocally, publishLocally } from './old-histories.ts';
 import { runWriter, writerOf } from './table-writer.ts';
 import type { TaskMasters } from './task-masters.ts';
@@ -37,10 +37,6 @@ export async function publish(run: JobRun, masters: TaskMasters): Promise<void> 
   }
   run.state.markPublished(Date.now());
 }
-
-/** The retry of a run that has failed after publishing has nothing to prepare. */
-export const preparesTables = ({ state, planned }: JobRun): boolean =>
-  has('job-version-7') && state.loads().length > 0 && !planned!.finished?.isPublished;
 
 /** Writes the files of each SQL table, unless it has these rows already. The first activity also returns the containers, and the last indexes the outputs. */
 async function prepareTables(run: JobRun, masters: TaskMasters): Promise<[ComparedLoads, LoadedTable[]]> {

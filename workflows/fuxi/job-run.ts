@@ -137,6 +137,10 @@ export class JobRun {
   }
 }
 
+/** The retry of a run that has failed after publishing has nothing to prepare. */
+export const preparesTables = ({ state, planned }: JobRun): boolean =>
+  has('job-version-7') && state.loads().length > 0 && !planned!.finished?.isPublished;
+
 export const tableOf = (run: JobRun, task: string, winners = run.state.winners(task)): TaskTable => ({
   task,
   position: tablePositionOf(run.linkedJob.tasks[task]!),

@@ -10,12 +10,12 @@ import { messageOf } from '../../base/errors.ts';
 import { analyzeWithViews, bindQuery, LocalFiles, openPlanner, type Planner, type Storage } from '../../datasets/client.ts';
 import { balancedRanges, declareFunctions, instancesFor, workBytes } from '../../fuxi/client.ts';
 import type { CutTask, TaskQuery, TaskStages } from '../../fuxi/sql-contract.ts';
-import { containerFor, isFasterInOne } from '../core/query-resources.ts';
 import { PARTITIONS_MAX } from '../core/query-size.ts';
 import { bytesRead, pruneInput } from '../engine/fill-tables.ts';
 import { openSource, type QueryTable, type SourceServices, separateEmpty } from '../engine/open-source.ts';
 import { dependsOnOrder } from './depends-on-order.ts';
 import { inlineViews } from './inline-views.ts';
+import { containerFor, isFasterInOne } from './query-resources.ts';
 import { type StagedQuery, splitQuery } from './split-query.ts';
 
 /** Lets a later stage have more instances than the scan, and helps to balance them. */

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 
-/** Of a chunk `c`. The masters don't know the length of a log's open chunk. */
+/** A condition on the chunk `c`. The masters don't know the length of a log's open chunk. */
 export const MAY_HOLD_DATA = sql`(c.length > 0 or c.primary_node is not null and c.state = 'open')`;
 
 /**
