@@ -40,6 +40,8 @@ export async function prepareSql(
   const functions = await serveFunctionCalls(connection, program.functions ?? [], services, log, directory);
   const outputs = outputsOf<OneOutput>(assignment.output);
   const feedsShuffle = outputs.some(({ kind }) => kind === 'shuffle');
+  // A part of 0 bytes is not Parquet, and would keep other programs from reading its directory.
+  const isFurtherParquetPart = assignment.instance > 0 && outputs.some((each) => each.kind === 'files' && each.format === 'parquet');
 
   /** @returns whether the result has rows or known columns */
   const query = async (input: OpenInput, output: AttemptOutput, counts: InputCounts): Promise<boolean> => {
@@ -67,7 +69,7 @@ export async function prepareSql(
       await functions.close();
       database.close();
       await rm(directory, { recursive: true });
-      return !hasResult && outputs.some(isTable) && !feedsShuffle ? { hasNoFiles: true } : undefined;
+      return !hasResult && (outputs.some(isTable) || isFurtherParquetPart) && !feedsShuffle ? { hasNoFiles: true } : undefined;
     },
   };
 }

@@ -25,7 +25,8 @@ export function partitionByRanges(input: Fragment, orders: readonly Order[], par
     ({ type, null_order: nulls, expression }) =>
       `${expressionSql(expression, column)}, '${type === 'DESCENDING' ? 'DESC' : 'ASC'} ${nulls}'`,
   );
-  const key = `create_sort_key(${parts.join(', ')})`;
+  // The empty text makes the key a BLOB. DuckDB returns a short key of fixed length as a BIGINT.
+  const key = `create_sort_key(${parts.join(', ')}, '', 'ASC NULLS LAST')`;
   const rows = input.isQuickScan ? input : stages.materialize(input);
   const bounds = findBounds(rows, key, partitions, stages);
   // A binary search, with one subquery for each step.

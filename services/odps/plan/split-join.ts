@@ -58,7 +58,7 @@ function distributeSides(join: Join, left: Fragment, right: Fragment, context: S
   if (shuffled) return shuffled;
   if (mayBroadcastRight && (!mayBroadcastLeft || right.size <= left.size)) return [left, stages.broadcast(right)];
   if (mayBroadcastLeft) return [stages.broadcast(left), right];
-  notes.add('a join that returns unmatched rows has no equal columns: one instance joins all rows');
+  notes.add("a join that returns unmatched rows can't be partitioned by equal columns: one instance joins all rows");
   return [stages.broadcast(left), stages.broadcast(right)];
 }
 

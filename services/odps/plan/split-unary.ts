@@ -10,7 +10,7 @@ import { operatorRows, type UnaryOperator } from './operator-sql.ts';
 import { comparesWholeRows } from './plan-columns.ts';
 import type { Expression } from './plan-format.ts';
 import { isSameExpression } from './same-expression.ts';
-import { FEW_ROWS, rowsAfterFilter, rowsAfterGrouping } from './sizes.ts';
+import { FEW_RESULT_ROWS, FEW_ROWS, rowsAfterFilter, rowsAfterGrouping } from './sizes.ts';
 import { partitionByRanges } from './sort-by-ranges.ts';
 import type { SplitContext } from './split-context.ts';
 import { isPartitionedBy, keepingOnly, remapKeys } from './spread-keys.ts';
@@ -44,11 +44,11 @@ export function splitOrder(
   needed: ReadonlySet<number>,
   { stages, notes, partitions, sortedByRanges }: SplitContext,
 ): Fragment {
-  if (input.spread.kind === 'parts' && input.size > FEW_ROWS) {
-    const ranges = operator === sortedByRanges && partitionByRanges(input, operator.orders, partitions, stages);
-    if (ranges) return combineFragments([ranges], operatorRows(operator, ranges, needed), ranges.spread);
-    notes.add('the order of the rows: one instance sorts them');
+  if (input.spread.kind === 'parts' && operator === sortedByRanges && input.size > FEW_RESULT_ROWS) {
+    const ranges = partitionByRanges(input, operator.orders, partitions, stages);
+    return combineFragments([ranges], operatorRows(operator, ranges, needed), ranges.spread);
   }
+  if (input.spread.kind === 'parts' && input.size > FEW_ROWS) notes.add('the order of the rows: one instance sorts them');
   const gathered = input.spread.kind === 'parts' ? stages.broadcast(input) : input;
   return combineFragments([gathered], operatorRows(operator, gathered, needed), SINGLE_INSTANCE);
 }

@@ -80,6 +80,12 @@ it('a directory keeps its one file, and a note says so', async () => {
   expect(await test.pangu.glob('/out/one/*')).toHaveLength(1);
 });
 
+it('an instance without input publishes no Parquet file of 0 bytes', async () => {
+  await test.pangu.writeFile('/in/few.csv', 'a,b\n1,2\n');
+  await run({ rows: query('from input', { input: '/in/few.csv', instances: 3, output: '/out/few' }) });
+  expect((await test.pangu.glob('/out/few/*')).map(({ size }) => size > 0)).toEqual([true]);
+});
+
 it('"order by" gives ordered parts, which a later task and a SQL table keep in order', async () => {
   const { tasks, values } = await run({
     rows: query(`from ${EVENTS} order by token desc`, { ...SMALL, output: { path: '/out/sorted', parts: true } }),

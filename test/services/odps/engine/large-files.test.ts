@@ -51,10 +51,10 @@ test('instances share the lines of one JSON file', async () => {
   await expect(odps.ask("select count(*) from 'pangu://test/w/lines.json'")).rejects.toMatchObject({ code: 'Killed' });
   const { instances } = odps.large.pop()!.plan.tables['pangu://test/w/lines.json']!;
   expect(instances.flat().map((range) => range.map((bytes) => bytes / 2 ** 20))).toEqual([
-    [0, 0, 32],
-    [0, 32, 16],
-    [0, 48, 32],
-    [0, 80, 20],
+    [0, 0, 24],
+    [0, 24, 24],
+    [0, 48, 28],
+    [0, 76, 24],
   ]);
 });
 

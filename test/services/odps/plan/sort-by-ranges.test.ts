@@ -38,6 +38,8 @@ test.each([...Array(seeds(48, 8)).keys()])('a random order gives ordered parts, 
 test.each([
   'select id from t where id % 5000 = 4999 order by id',
   'select id from t where id % 5000 = 7 order by id',
+  'select "day" from t order by "day" desc',
+  'select (id - 600)::int as short from t order by short',
   'select id // 5000 as same from t order by same',
   'select id % 97 as k, sum(id) as total from t group by k order by total desc, k',
   'select a.id from t a join t b on a.id = b.id + 1 order by b.text, 1',
