@@ -40,12 +40,13 @@ export async function prepareSql(
   const functions = await serveFunctionCalls(connection, program.functions ?? [], services, log, directory);
   const outputs = outputsOf<OneOutput>(assignment.output);
   const feedsShuffle = outputs.some(({ kind }) => kind === 'shuffle');
-  // A part of 0 bytes is not Parquet, and would keep other programs from reading its directory.
-  const isFurtherParquetPart = assignment.instance > 0 && outputs.some((each) => each.kind === 'files' && each.format === 'parquet');
+  let isOneOfSeveral = false;
+  const isParquet = outputs.some((each) => each.kind === 'files' && each.format === 'parquet');
 
   /** @returns whether the result has rows or known columns */
   const query = async (input: OpenInput, output: AttemptOutput, counts: InputCounts): Promise<boolean> => {
     const planned = assignment.input.kind === 'files' ? await planInput(assignment.input, assignment.instance, services) : undefined;
+    isOneOfSeveral = planned !== undefined && planned.plan.instances.length > 1;
     if (planned && hasNoPart(planned)) return false;
     const sources = await sideSources(assignment, services);
     if (input.kind !== 'none') sources.push({ name: 'input', open: input, planned });
@@ -69,7 +70,8 @@ export async function prepareSql(
       await functions.close();
       database.close();
       await rm(directory, { recursive: true });
-      return !hasResult && (outputs.some(isTable) || isFurtherParquetPart) && !feedsShuffle ? { hasNoFiles: true } : undefined;
+      // A part of 0 bytes is not Parquet, and would keep other programs from reading its directory.
+      return !hasResult && (outputs.some(isTable) || (isParquet && isOneOfSeveral)) && !feedsShuffle ? { hasNoFiles: true } : undefined;
     },
   };
 }
