@@ -2,7 +2,7 @@
 
 export { valueKind } from './core/columns/function-values.ts';
 export { queryTasks } from './core/document/query-tasks.ts';
-export { instancesFor, workBytes } from './core/plan/capacity.ts';
+export { inputBytesFor, instancesFor, workBytes } from './core/plan/capacity.ts';
 export { balancedRanges } from './core/plan/stage-shares.ts';
 export { type QueryLimit, queryLimit } from './query-limit.ts';
 export { toJavaScript } from './runner/without-types.ts';

@@ -89,9 +89,12 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
 
   const { size, notes: cutNotes, ...cut } = await cutTask(services, { ...request, task }, planned);
   const tasks = cut.stages ? await planStageTasks(pangu, runId, cut.stages) : { [name]: planned };
+  let slots: number | undefined;
   for (const each of Object.values(tasks)) {
     if (size) each.size = size;
-    if (each.instances > CONTAINERS_MAX || each.isSizedLate) each.slots = (await findCapacity(services, task.resources)).slots;
+    if (each.instances <= CONTAINERS_MAX && !each.isSizedLate) continue;
+    slots ??= (await findCapacity(services, task.resources)).slots;
+    each.slots = slots;
   }
   // Workflows of earlier releases honour the labels of stages too.
   const stages = cut.stages ?? (planned.dividesCsv && [{ ...request.task, labels: { ...task.labels, ...STAGES_NODE_LABEL } }]);

@@ -1,5 +1,6 @@
 import { readSentBytes } from '../../../services/fuxi/client.ts';
 import { type QueryProgram, type Resources, type ShuffleSource, taskDirectory } from '../../../services/fuxi/contract.ts';
+import { inputBytesFor } from '../../../services/fuxi/core/plan/capacity.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { type SentBytes, type StageShares, shareOut } from '../../../services/fuxi/core/plan/stage-shares.ts';
 import type { QueryPlan } from '../../../services/fuxi/query-contract.ts';
@@ -21,9 +22,6 @@ interface SizedStage extends Pick<StageShares, 'decisions'> {
   sized?: Omit<PlannedTask, 'inputBytes' | 'inputFiles'>;
 }
 
-/** Hash tables take several times the size of their compressed rows. */
-const INPUT_SHARE_OF_MEMORY = 1 / 8;
-
 /** Chooses the instances of a query's stage from what the stages before it have written. Idempotent. Failures: StorageFailed. */
 export function createSizeStage(services: Pick<FuxiServices, 'pangu' | 'fuxiMaster'>) {
   const { pangu } = services;
@@ -41,7 +39,7 @@ export function createSizeStage(services: Pick<FuxiServices, 'pangu' | 'fuxiMast
         };
       sent[name] = bytes;
     }
-    const partBytes = Math.min(plan.partBytes!, resources.memoryMiB * 2 ** 20 * INPUT_SHARE_OF_MEMORY);
+    const partBytes = Math.min(plan.partBytes!, inputBytesFor(resources));
     const { shares, bytes, decisions } = shareOut(sent, stage, partBytes, (await findCapacity(services, resources)).slots);
     stage.shares = shares;
     const directory = taskDirectory(runId, stage.name);

@@ -12,8 +12,8 @@ import { type BatchHeartbeat, type BatchRequest, type BatchResult, FuxiError } f
 const POLL_MS = 1_000;
 /** A batch without an activity asks this rarely whether its workflow runs, since Temporal may be overloaded. */
 const ASK_AGAIN_MS = 15_000;
-/** Workflows of releases before 0.3 have no longer heartbeat timeout than this, and announce no cancellations. */
-const OLD_TIMEOUT_MS = 8_000;
+/** A workflow with a heartbeat timeout of at most this announces no cancellations, so only frequent heartbeats deliver them. */
+const SHORT_TIMEOUT_MS = 8_000;
 /** A session that is in doubt for this many polls has probably expired. */
 const DOUBTS_MAX = 3;
 
@@ -59,7 +59,7 @@ export class KeptBatches {
       const [nowMs, timeoutMs = 0] = [this.#clock.monotonicMs(), state.activity?.info.heartbeatTimeoutMs];
       // Nobody may be able to tell a node that has lost its session.
       const mayBeCancelled =
-        timeoutMs <= OLD_TIMEOUT_MS ||
+        timeoutMs <= SHORT_TIMEOUT_MS ||
         this.#isCancelled(request) ||
         this.#runner.liveSession() !== (state.session ??= this.#runner.liveSession());
       if (!mayBeCancelled && nowMs - sentAtMs < timeoutMs / 2) return;

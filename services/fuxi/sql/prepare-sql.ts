@@ -40,13 +40,10 @@ export async function prepareSql(
   const functions = await serveFunctionCalls(connection, program.functions ?? [], services, log, directory);
   const outputs = outputsOf<OneOutput>(assignment.output);
   const feedsShuffle = outputs.some(({ kind }) => kind === 'shuffle');
-  let isOneOfSeveral = false;
   const isParquet = outputs.some((each) => each.kind === 'files' && each.format === 'parquet');
 
   /** @returns whether the result has rows or known columns */
-  const query = async (input: OpenInput, output: AttemptOutput, counts: InputCounts): Promise<boolean> => {
-    const planned = assignment.input.kind === 'files' ? await planInput(assignment.input, assignment.instance, services) : undefined;
-    isOneOfSeveral = planned !== undefined && planned.plan.instances.length > 1;
+  const query = async (input: OpenInput, output: AttemptOutput, counts: InputCounts, planned?: PlannedInput): Promise<boolean> => {
     if (planned && hasNoPart(planned)) return false;
     const sources = await sideSources(assignment, services);
     if (input.kind !== 'none') sources.push({ name: 'input', open: input, planned });
@@ -65,13 +62,15 @@ export async function prepareSql(
   };
   return {
     async run(input, output, counts) {
-      const hasResult = await query(input, output, counts);
+      const planned = assignment.input.kind === 'files' ? await planInput(assignment.input, assignment.instance, services) : undefined;
+      const hasResult = await query(input, output, counts, planned);
       // No `finally` is needed: after a failure, the whole container is removed.
       await functions.close();
       database.close();
       await rm(directory, { recursive: true });
       // A part of 0 bytes is not Parquet, and would keep other programs from reading its directory.
-      return !hasResult && (outputs.some(isTable) || (isParquet && isOneOfSeveral)) && !feedsShuffle ? { hasNoFiles: true } : undefined;
+      const isParquetPart = isParquet && planned !== undefined && planned.plan.instances.length > 1;
+      return !hasResult && (outputs.some(isTable) || isParquetPart) && !feedsShuffle ? { hasNoFiles: true } : undefined;
     },
   };
 }

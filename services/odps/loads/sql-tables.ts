@@ -18,6 +18,7 @@ import { SqlError } from '../contract.ts';
 import { isSameLayout, partitionColumns } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
 import { jobTableName } from '../core/table-name.ts';
+import { countRows } from '../engine/changes/context.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
 import type { NameCatalogue } from '../engine/resolve-names.ts';
 import { interruptOn } from '../interrupt-on.ts';
@@ -137,7 +138,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
     load: (request, directory, signal) =>
       withJobErrors(async () => {
         const [planned] = await plan([request], await findLayout(catalogue(), request.destination));
-        return { table: planned!.table, directory, rows: rowsIn(await stage(request, planned!, directory, signal)) };
+        return { table: planned!.table, directory, rows: countRows((await stage(request, planned!, directory, signal))!) };
       }),
     beginLoad: (request, directory, { mayMove, instances }, signal) =>
       withJobErrors(async () => {
@@ -146,7 +147,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
         const [{ table }, newId] = [planned, randomUUID()];
         const adopt = async (workspace: Workspace) => (mayMove ? adoptFiles(pangu, workspace, rows, planned) : undefined);
         const files = await stage(request, { ...planned, newId }, directory, signal, adopt);
-        const loaded = { table, directory, rows: rowsIn(files) };
+        const loaded = { table, directory, rows: countRows(files ?? []) };
         if (files) return { ...loaded, movesTo: `${TABLES_DIRECTORY}/${(await readDefinition(catalogue(), table))?.id ?? newId}` };
         const units = rows.files.map((file) => [file]);
         return { ...loaded, plan: planTableWork({ kind: 'load', columns: rows.columns, plan: planned }, units, instances, directory) };
@@ -155,7 +156,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       const manifest: Manifest = JSON.parse(String(await pangu.readFile(draftPath(load.directory))));
       manifest.staged.files = (await readWrittenFiles(pangu, outputs)).add;
       await pangu.writeFile(manifestPath(load.directory), JSON.stringify(manifest));
-      return { ...load, rows: rowsIn(manifest.staged.files) };
+      return { ...load, rows: countRows(manifest.staged.files) };
     },
     async change(loads) {
       const changes: LoadChange[] = [];
@@ -183,8 +184,6 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       }),
   };
 }
-
-const rowsIn = (files: readonly TableFile[] = []): number => files.reduce((sum, { rows }) => sum + rows, 0);
 
 function destinationOf({ table, layout, partition }: StagedLoad): TableDestination {
   if (partition.length === 0) return { table };

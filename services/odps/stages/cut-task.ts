@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { analyzeWithViews, bindQuery, LocalFiles, openPlanner, type Planner, type Storage } from '../../datasets/client.ts';
-import { balancedRanges, declareFunctions, instancesFor, workBytes } from '../../fuxi/client.ts';
+import { balancedRanges, declareFunctions, inputBytesFor, instancesFor, workBytes } from '../../fuxi/client.ts';
 import type { CutTask, TaskQuery, TaskStages } from '../../fuxi/sql-contract.ts';
 import { PARTITIONS_MAX } from '../core/query-size.ts';
 import { bytesRead, pruneInput } from '../engine/fill-tables.ts';
@@ -95,7 +95,7 @@ async function cutTask(services: SourceServices, planner: Planner, request: Task
   if (plan.stages.every((stage) => stage.instances === 'one')) return inOne(notes);
   plan.partBytes = partBytes;
   if (!capacity || !size) return { plan, notes };
-  const fitsInOne = bytes <= Math.max(partBytes, (size.memoryMiB * 2 ** 20) / 8);
+  const fitsInOne = bytes <= Math.max(partBytes, inputBytesFor(size));
   if (fitsInOne && isFasterInOne(plan, bytes, Math.min(instances, capacity.slots), isThreaded ? size.cpu : 1)) return inOne();
   const shares = balancedRanges(Array(plan.partitions).fill(1), plan.partitions / instances);
   for (const stage of plan.stages) if (stage.instances === 'all' && stage.sends !== 'own') stage.shares = shares;

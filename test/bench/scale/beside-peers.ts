@@ -5,8 +5,9 @@ import { memoryOfProcess } from '../../../services/base/process.ts';
 import { openCluster } from '../../helpers/cluster.ts';
 import { untilQuiet } from '../host-load.ts';
 import type { BenchOptions, Row } from '../main.ts';
+import { median } from '../nuwa/rounds.ts';
 import { startPythonPeers } from '../peers/python-peers.ts';
-import { localFile, median, QUERIES, runJob, storeTables, withTables } from './work.ts';
+import { localFile, QUERIES, runJob, storeTables, withTables } from './work.ts';
 
 async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   await untilQuiet();

@@ -1,15 +1,18 @@
 /** One job on 200 simulated nodes. Temporal's production servers, Nuwa, FuxiMaster and the workflows are real. */
-import { deepStrictEqual } from 'node:assert';
+import { deepStrictEqual, ok } from 'node:assert';
 import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import postgres from 'postgres';
+import { within } from '../../../services/base/within.ts';
 import { openCluster, progressOf, resultOf } from '../../helpers/cluster.ts';
+import { eventually } from '../../helpers/eventually.ts';
 import type { BenchOptions, Row } from '../main.ts';
 import { figuresOf, msByPart } from '../parts-of-cluster.ts';
 
 const [RACKS, NODES, SLOTS] = [10, 20, 16];
 const INSTANCES = RACKS * NODES * SLOTS;
+const WAIT_MS_MAX = 600_000;
 
 export async function fleet({ quick, say }: Required<BenchOptions>): Promise<Row[]> {
   const test = await openCluster({ nodes: 1, nuwaServers: 3, together: false }, true);
@@ -18,10 +21,10 @@ export async function fleet({ quick, say }: Required<BenchOptions>): Promise<Row
     (await sql`select txid_current()::float8, (pg_current_wal_lsn() - '0/0')::float8`.values())[0]!;
   const [racks, done, holdMs] = [[] as ChildProcess[], [] as number[], quick ? 60_000 : 600_000];
   let started = 0;
-  const secondsUntil = async (isOver: () => Promise<unknown> | boolean): Promise<number> => {
+  const programs = new EventEmitter();
+  const secondsUntil = async (event: Promise<unknown>): Promise<number> => {
     const startMs = performance.now();
-    for (; !(await isOver()); await delay(500))
-      if (performance.now() - startMs > 600_000) throw new Error(`no progress after ${started} attempts`);
+    await within(WAIT_MS_MAX, event);
     return (performance.now() - startMs) / 1_000;
   };
   try {
@@ -35,15 +38,17 @@ export async function fleet({ quick, say }: Required<BenchOptions>): Promise<Row
       await once(rack, 'message', { signal: AbortSignal.timeout(120_000) });
       rack.on('message', (message: { started?: number; done?: number[] }) => {
         started += message.started ?? 0;
+        if (started >= INSTANCES) programs.emit('running');
         done.push(...(message.done ?? []));
       });
     }
+    const allRunning = once(programs, 'running');
     const handle = await test.submit({
       name: 'fleet',
       tasks: { work: { run: { command: ['true'] }, instances: INSTANCES, labels: { simulated: 'yes' } } },
     });
     const failed = async (): Promise<number> => (await progressOf(handle)).tasks.work!.failedAttempts;
-    const startSeconds = await secondsUntil(() => started >= INSTANCES);
+    const startSeconds = await secondsUntil(allRunning);
     say(`${started} programs run after ${startSeconds.toFixed(0)} s`);
     const before = await written();
     const parts = await msByPart(test, holdMs, () => delay(holdMs));
@@ -52,9 +57,9 @@ export async function fleet({ quick, say }: Required<BenchOptions>): Promise<Row
     if (steady['lost attempts'] > 0) say(JSON.stringify(await handle.query('why')));
 
     racks.shift()!.kill('SIGKILL');
-    const noticeSeconds = await secondsUntil(async () => (await failed()) > steady['lost attempts']);
+    const noticeSeconds = await secondsUntil(eventually(async () => ok((await failed()) > steady['lost attempts']), WAIT_MS_MAX, 500));
     for (const rack of racks) rack.send('finish');
-    const endSeconds = await secondsUntil(() => handle.result());
+    const endSeconds = await secondsUntil(handle.result());
     const { work } = (await resultOf(handle)).tasks;
     deepStrictEqual(
       done.sort((a, b) => a - b),

@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs';
 import { mkdir, rmdir, writeFile } from 'node:fs/promises';
 import { openCluster } from '../../helpers/cluster.ts';
 import type { BenchOptions, Row } from '../main.ts';
-import { median, runJob, storeTables } from './work.ts';
+import { median } from '../nuwa/rounds.ts';
+import { runJob, storeTables } from './work.ts';
 
-/** Of each 100 ms. Eight nodes and the worker then leave a little for Temporal, Postgres and the masters. */
+/** A cgroup may use this much CPU time in each period of 100 ms. Eight nodes and the worker then leave a little for Temporal, Postgres and the masters. */
 const QUOTA_MICROSECONDS = 20_000;
 const IS_V1 = existsSync('/sys/fs/cgroup/cpu/cpu.cfs_quota_us');
 const QUERIES = ['filter', 'large join'];

@@ -1,7 +1,9 @@
+import { ok } from 'node:assert';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { openCluster, processesOf } from '../../helpers/cluster.ts';
+import { eventually } from '../../helpers/eventually.ts';
 import type { BenchOptions, Row } from '../main.ts';
 import { figuresOf, msByPart } from '../parts-of-cluster.ts';
 
@@ -21,11 +23,12 @@ export async function sleepers({ rounds, quick }: Required<BenchOptions>): Promi
         name: 'sleep',
         tasks: { sleep: { run: { command: ['sh', '-c', `echo >>${started}; exec sleep 600`] }, instances: PROGRAMS } },
       });
-      while ((await attempts()) < PROGRAMS) await delay(500);
+      await eventually(async () => ok((await attempts()) >= PROGRAMS), 600_000, 500);
       await delay(SETTLE_MS);
       const parts = await msByPart(test, windowMs, () => delay(windowMs));
       const cancelledMs = performance.now();
       await handle.cancel();
+      // Only a parent is told when a process ends. A fixed interval keeps the measurement precise.
       while ((await processesOf(handle.workflowId)).length > 0) await delay(100);
       rows.push({
         what: `${PROGRAMS} sleeping programs, round ${round}`,

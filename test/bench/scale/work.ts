@@ -36,7 +36,6 @@ export const QUERIES: Record<string, string> = {
 export const withTables = (sql: string, nameOf: (table: string) => string): string =>
   sql.replace(/\{(\w+)\}/g, (_, table) => nameOf(table));
 export const localFile = (table: string, scale: number): string => join(PEERS_HOME, 'scale', `${table}-${scale}.parquet`);
-export const median = (values: number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1]!;
 
 /** Generates each table once, as a single file, and copies it to Pangu. */
 export async function storeTables({ pangu }: TestCluster, scale: number, tables = Object.keys(TABLES)): Promise<void> {

@@ -36,6 +36,7 @@ it('no attempt starts again when Temporal stalls for longer than the heartbeat t
   const handle = await startSleepers(2, 45);
   const { pid } = test.cluster.info.processes.find(({ role }) => role === 'temporal')!;
   process.kill(pid!, 'SIGSTOP');
+  // The stall must outlast the heartbeat timeout of 30 s, and a stopped server sends no event.
   await delay(40_000);
   process.kill(pid!, 'SIGCONT');
   expect((await resultOf(handle)).tasks.work).toMatchObject({ done: 2, failedAttempts: 0 });

@@ -24,6 +24,9 @@ export function capacityOf(nodes: readonly NodeUse[], { cpu, memoryMiB }: Pick<R
 /** Parquet can store a row in a few bits, which still takes time to process. */
 export const workBytes = (bytes: number, rows: number): number => Math.max(bytes, 4 * rows);
 
+/** The input that fits into a container. Hash tables take several times the size of their compressed rows. */
+export const inputBytesFor = ({ memoryMiB }: ContainerSize): number => (memoryMiB * 2 ** 20) / 8;
+
 /** Less input takes about as long as the start of its container. */
 export const PART_BYTES_MIN = 8 << 20;
 
