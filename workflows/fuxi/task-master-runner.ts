@@ -380,8 +380,8 @@ export class TaskMasterRunner {
       ...('function' in task.program && !this.master.hasWaitingInstances ? { isLast: true } : {}),
       budgetMs: BATCH_BUDGET_MS,
     };
-    const summary = this.#summary(batch);
-    const resume = () => resumeBatch.executeWithOptions({ summary, scheduleToStartTimeout: RESUME_TIMEOUT_MS }, [request]);
+    const [summary, scheduledAtMs] = [this.#summary(batch), Date.now()];
+    const resume = () => resumeBatch.executeWithOptions({ summary, scheduleToStartTimeout: RESUME_TIMEOUT_MS }, [request, scheduledAtMs]);
     try {
       const result: BatchResult = await scope.run(() =>
         runBatch.executeWithOptions({ summary }, [request]).catch((error) => resumeAfter(error, resume)),

@@ -42,6 +42,7 @@ export class KeptBatches {
   readonly #runner: BatchRunner;
   readonly #isRunning: (workflowId: string, runId: string) => Promise<boolean>;
   readonly #clock: Clock;
+  readonly #createdAtMs: number;
   readonly #batches = new Map<string, KeptBatch>();
   readonly #cancelled = new Set<string>();
 
@@ -49,6 +50,7 @@ export class KeptBatches {
     this.#runner = runner;
     this.#isRunning = isRunning;
     this.#clock = clock;
+    this.#createdAtMs = clock.nowMs();
   }
 
   start(request: BatchRequest, activity: KeptBatch['activity']): KeptBatch {
@@ -94,6 +96,11 @@ export class KeptBatches {
 
   find(request: BatchRequest): KeptBatch | undefined {
     return this.#batches.get(keyOf(request));
+  }
+
+  /** Whether `find` has each batch that has arrived since then. */
+  knowsAllSince(atMs: number): boolean {
+    return atMs >= Math.max(this.#createdAtMs, this.#clock.nowMs() - RESUME_TIMEOUT_MS);
   }
 
   /** Kills a batch that has lost its activity, as soon as it is clear that no other will come. */

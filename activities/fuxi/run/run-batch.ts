@@ -15,8 +15,10 @@ export function createRunBatch(batches: KeptBatches) {
 
 /** Takes up a batch whose activity has timed out. It never starts one. */
 export function createResumeBatch(batches: KeptBatches) {
-  return async function resumeBatch(request: BatchRequest): Promise<BatchResult> {
+  return async function resumeBatch(request: BatchRequest, scheduledAtMs = 0): Promise<BatchResult> {
     const batch = batches.find(request);
+    // An overloaded Temporal can record the start of an activity, and never deliver it. No attempt has run then, so none has failed.
+    if (!batch && batches.knowsAllSince(scheduledAtMs)) return { results: [] };
     if (!batch || batch.abort.signal.aborted) throw ApplicationFailure.nonRetryable('this Tubo does not run the batch', 'NodeLost');
     return await report(batches, batch);
   };

@@ -100,10 +100,8 @@ async function writeTableFiles(
   const written = await doTableWork(await services.pangu(), { connection, directory }, stage.writes!.work as never, own, to);
   await withWriteErrors(list, () => list.write(Buffer.from(JSON.stringify(written))).then(() => list.close()));
   counts.bytesIn = own.reduce((sum, { size }) => sum + size, 0);
-  return {
-    bytesOut: written.add.reduce((sum, { size }) => sum + size, 0),
-    recordsOut: written.add.reduce((sum, { rows }) => sum + rows, 0),
-  };
+  counts.recordsIn = written.add.reduce((sum, { rows }) => sum + rows, 0);
+  return { bytesOut: written.add.reduce((sum, { size }) => sum + size, 0), recordsOut: counts.recordsIn };
 }
 
 async function publishRows(
