@@ -120,6 +120,8 @@ export function createActivities(
     publishJob: createPublishJob(services),
     // The same under a name that older workers don't know. They would ignore `tables` and `ending`.
     publishOutputs: createPublishJob(services),
+    // Workers without this name would publish the manifests of a tree.
+    publishTrees: createPublishJob(services),
     cleanupJob: createCleanupJob(services),
     checkAfter: createCheckAfter(services),
     recordJob: createRecordJob(services),

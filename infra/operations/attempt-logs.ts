@@ -31,6 +31,8 @@ export interface Gaps {
 }
 
 export interface ListedAttempt extends Omit<AttemptLog, 'text'> {
+  /** The id of its job. Nodes of older versions give none. */
+  job?: string | undefined;
   runId: string;
   logBytes: number;
 }

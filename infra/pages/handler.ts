@@ -17,7 +17,7 @@ const PAGES: Record<PageName, Page> = { overview: overviewPage, job: jobPage, ca
 const ASSETS: Record<string, string> = { 'style.css': 'text/css', 'browser.js': 'text/javascript', 'icon.svg': 'image/svg+xml' };
 const HEADERS = {
   'content-type': 'text/html; charset=utf-8',
-  'content-security-policy': "default-src 'self'; object-src 'none'; base-uri 'none'; form-action 'self'",
+  'content-security-policy': "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; form-action 'self'",
 };
 
 /** @param authenticate is given behind the gate, and throws without a valid session */

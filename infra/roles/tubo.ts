@@ -13,6 +13,7 @@ import type { ReservedResources } from '../../services/dayu/agent/agent.ts';
 import { startDayuAgent } from '../../services/dayu/agent/server.ts';
 import { probeNode } from '../../services/ecs/probe-node.ts';
 import { tuboQueue } from '../../services/fuxi/contract.ts';
+import { NODE_GRACE_MS_MAX } from '../../services/fuxi/files-contract.ts';
 import { startTubo, type Tubo } from '../../services/fuxi/tubo/server.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 import { reportNodeMetrics } from '../../services/shennong/client.ts';
@@ -79,22 +80,30 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     // Batches pace their own heartbeats, and one that asks for a cancellation must not be held back.
     maxHeartbeatThrottleInterval: '1 second',
     defaultHeartbeatThrottleInterval: '1 second',
-    // When Tubo stops, it kills its containers at once. Then the activities only need to report that.
+    // When Tubo stops, it stops its attempts at once. The activities report that after the programs' grace periods.
     shutdownGraceTime: 0,
-    shutdownForceTime: '10 seconds',
+    shutdownForceTime: NODE_GRACE_MS_MAX + 10_000,
   });
   const running = runUntilStopped(worker, log);
   const stopReporting = reportNodeMetrics(config);
 
   let stopped: Promise<void> | undefined;
-  const stop = async (agentStopped: Promise<void>): Promise<void> => {
+  const stopPrograms = async (): Promise<void> => {
     if (worker.getState() === 'RUNNING') worker.shutdown();
+    await tubo.stopAttempts();
+  };
+  const stop = async (agentStopped: Promise<void>): Promise<void> => {
     // Services may need time to stop, independently of the worker.
-    await Promise.all([running, agentStopped]);
+    await Promise.all([stopPrograms(), running, agentStopped]);
     await tubo.stop();
     stopReporting();
     await workflows.close();
     await connection.close();
   };
-  return { address: tubo.address, stop: () => (stopped ??= stop(agent.detach())), end: () => (stopped ??= stop(agent.stop())) };
+  return {
+    address: tubo.address,
+    stopPrograms,
+    stop: () => (stopped ??= stop(agent.detach())),
+    end: () => (stopped ??= stop(agent.stop())),
+  };
 }

@@ -26,6 +26,8 @@ export interface ProcessSpec {
   restartSignal?: 'SIGTERM' | 'SIGINT';
   /** Processes with lower numbers are stopped first. */
   stopTier: number;
+  /** It is not killed sooner after its stop signal. */
+  stopMsMin?: number;
   /** On replacement, start the new process before the old one stops. The new one waits for the port, so that callers hardly notice. */
   startsBeside?: boolean;
   /** The Feitian build that the process runs, or that generated its configuration. Absent for Postgres and Temporal. */

@@ -38,7 +38,7 @@ export function roleUnit(roles: readonly RoleName[], unitOptions: UnitOptions): 
       `ExecStart=${commandLine([...unitOptions.feitian, 'run', ...roles])}`,
       'Restart=always',
       'RestartSec=1',
-      'TimeoutStopSec=30',
+      'TimeoutStopSec=45',
       '# A process that hangs is killed, and started again.',
       'WatchdogSec=90',
       'WatchdogSignal=SIGKILL',

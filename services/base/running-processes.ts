@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
+import { constants } from 'node:os';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { tryOr } from './errors.ts';
@@ -12,6 +13,9 @@ export interface RunningProcess {
   /** Process group id. */
   readonly group: number;
   readonly uid: number;
+  /** These two are known only on Linux. `handlesTerm`: it catches or ignores SIGTERM. */
+  readonly parent?: number;
+  readonly handlesTerm?: boolean;
   /** CPU time of the process and of its exited children. */
   readonly processorSeconds: number;
   /** Read on demand, because it is slower to get than all other fields. */
@@ -48,7 +52,17 @@ function readProcess(pid: number): RunningProcess {
     const fields = statFields(statLine.toString('latin1', 0, readSync(file, statLine)));
     // Fields 14 to 17: user and system time, of the process and of its children that have ended.
     const ticks = fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0);
-    return { pid, group: Number(fields[2]), uid, processorSeconds: ticks / TICKS_PER_SECOND, memoryKiB: () => memoryOfProcess(pid) };
+    // Fields 33 and 34 have a bit for each ignored and each caught signal.
+    const handlesTerm = ((Number(fields[30]) | Number(fields[31])) & (1 << (constants.signals.SIGTERM - 1))) !== 0;
+    return {
+      pid,
+      group: Number(fields[2]),
+      uid,
+      parent: Number(fields[1]),
+      handlesTerm,
+      processorSeconds: ticks / TICKS_PER_SECOND,
+      memoryKiB: () => memoryOfProcess(pid),
+    };
   } finally {
     closeSync(file);
   }

@@ -9,6 +9,9 @@ const canSandbox = process.platform === 'linux' && process.getuid?.() === 0;
 /** Linux's flag for a handle that only pins a file. It has no effect on a device, and does not wait for the writer of a pipe. */
 const O_PATH = 0o1000_0000;
 
+/** Flags that neither follow a link, nor wait for the writer of a pipe. */
+export const UNTRUSTED_READ = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+
 /** Calls `use` with a path that keeps naming the same file. @returns undefined if `realPath` is gone, has another kind, or leads through a link */
 export async function withPinned<T>(
   realPath: string,

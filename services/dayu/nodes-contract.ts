@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { HOUR_MS } from '../base/units.ts';
 
 /**
  * The documents, queries and results of the workflows `dayuExpand` and `dayuShrink`, which add nodes to a cluster and remove them. A node *joins* when its
@@ -27,10 +28,18 @@ export type Expand = z.output<typeof expandSchema>;
 
 /** The only argument of `dayuShrink`. */
 export const shrinkSchema = z.strictObject({
+  /** Running batches have this long to end before they are restarted on other nodes. */
+  waitMs: z
+    .int()
+    .min(0)
+    .max(23 * HOUR_MS, 'must be at most 23 hours')
+    .optional(),
   nodes: z.array(nodeName).min(1, 'must name at least one node').max(NODES_MAX),
   user: userName,
 });
 export type Shrink = z.output<typeof shrinkSchema>;
+
+export const SHRINK_WAIT_MS_DEFAULT = 60_000;
 
 /** Lock of `dayuShrink`, so that only one runs at a time: a node in Nuwa with the value `{ "workflowId", "runId" }`. */
 export const SHRINK_LOCK_PATH = '/dayu/shrink';

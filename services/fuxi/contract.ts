@@ -16,6 +16,7 @@ import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import type { LibraryRequest } from '../libraries/contract.ts';
 import type { SortOrder } from './core/document/sort-options.ts';
+import type { FileSettings, Rejected, Rest, SliceOrder } from './files-contract.ts';
 import { tailRequest, tailResponse } from './log-contract.ts';
 import type { SqlProgram } from './query-contract.ts';
 
@@ -171,9 +172,9 @@ export type OneOutput =
   | { kind: 'shuffle'; directory: string; partitions: number; by?: Shuffle; asIs?: true; verbatim?: true }
   /**
    * One file per attempt at `attemptPath(directory, …)`, published when the job is done. `format`: the table format, by default lines. `isTable`: the
-   * file is the task's table, which later tasks read. It is Parquet that keeps the exact column types, and is never published.
+   * file is the task's table, which later tasks read. It is Parquet that keeps the exact column types, and is never published. `isTree`: it is a manifest (files-contract.ts).
    */
-  | { kind: 'files'; directory: string; format?: TableFormat; isTable?: true };
+  | { kind: 'files'; directory: string; format?: TableFormat; isTable?: true; isTree?: true };
 
 export type Program =
   | CommandProgram
@@ -243,7 +244,7 @@ export interface Container {
   node: string;
 }
 
-export interface BatchRequest {
+export interface BatchRequest extends FileSettings {
   job: { workflowId: string; runId: string; name: string; user: string; quotaGroup?: string };
   task: string;
   /** The workflow that receives the `partial` signal. */
@@ -283,7 +284,7 @@ export interface BatchRequest {
   input: TaskInput;
   sideInputs?: SideInputs;
   output: TaskOutput;
-  attempts: { instance: number; attempt: number; backup: boolean }[];
+  attempts: ({ instance: number; attempt: number; backup: boolean } & SliceOrder)[];
   /** No other instance of the task waits, so a function's process ends with the last of these attempts. */
   isLast?: boolean;
   /** When the batch has run this long, attempts that have not started are returned to the TaskMaster by a `partial` signal. The running attempt continues. */
@@ -305,9 +306,18 @@ export interface WrittenTable {
   reading: TableReading;
 }
 
+export interface AttemptOutcome {
+  /** The program returned neither rows nor columns, so the attempt wrote no output files. */
+  hasNoFiles?: true;
+  /** The attempt has only added to its instance's journal. */
+  isSlice?: true;
+  /** It has used work of an attempt that may have failed, so not all reads of the program were observed. */
+  isResumed?: true;
+  rejected?: Rejected;
+}
+
 export type AttemptResult =
-  /** `hasNoFiles`: the program returned neither rows nor columns, so the attempt wrote no output files. */
-  | ({ instance: number; attempt: number; ok: true; hasNoFiles?: true; table?: WrittenTable } & AttemptCounts)
+  | ({ instance: number; attempt: number; ok: true; table?: WrittenTable; rest?: Rest | undefined } & AttemptCounts & AttemptOutcome)
   | {
       instance: number;
       attempt: number;
@@ -354,6 +364,8 @@ export interface PartialSignal extends BatchResult {
   released: number[];
   /** If set, the signal only says that the batch has begun or ended an install of libraries. */
   isInstalling?: boolean;
+  /** If set, the signal only says that the running attempt leaves these units to others. */
+  left?: { instance: number; attempt: number; rest: Rest };
 }
 
 /** The activity's heartbeat details: `done` attempts out of a total `of`. */
@@ -388,6 +400,7 @@ export const tuboService = defineService(TUBO_SERVICE, {
             attempt: z.number().int(),
             state: z.enum(['running', 'done', 'failed', 'killed']),
             pid: z.number().int().optional(),
+            job: z.string().optional(),
             startedAtMs: z.number(),
             logBytes: z.number().int(),
           }),
@@ -516,7 +529,7 @@ export interface JobPlan {
     { instances: number; after: string[]; inputBytes: number; inputFiles: number; program: string; resources: Resources }
   >;
   order: string[];
-  outputs: { task: string; directory: string; overwrite: boolean }[];
+  outputs: { task: string; directory: string; overwrite: boolean; isTree?: true }[];
   /** The SQL tables and partitions that tasks load, if there are any. */
   tables?: { task: string; table: string }[];
 }
@@ -541,6 +554,8 @@ export interface FailedInstance {
   instance: number;
   /** The first line of its last error. */
   message?: string;
+  /** Set if it has an output, which lacks only these rows or files. */
+  rejected?: Rejected;
 }
 
 /** The optional fields are absent if they would be empty. */

@@ -78,6 +78,8 @@ export interface JobTask {
   run: JobProgram;
   /** The name of an earlier task, a path, or an object with a `path` or a SQL `table`. */
   input?: string | JobInput;
+  /** More tables or files, by name. Each instance gets them whole: a function as arguments, and a command as `FEITIAN_INPUT_<NAME>`. */
+  inputs?: Record<string, string | JobInput>;
   /** A directory, or an object with a `path` or a SQL `table`. */
   output?: string | JobOutput;
   /** Nothing is published, and no later task starts, unless the task's rows pass these. */
@@ -86,7 +88,7 @@ export interface JobTask {
   types?: Record<string, Record<string, string>>;
   /** Puts the task's rows into the job's result, up to 16 KiB. @default false */
   result?: boolean;
-  /** Divides the input among many instances. A function is called for each batch of this many rows, or 65,536 with `true`. @default false */
+  /** Divides the input among many instances. A function is called for each batch of this many rows, or with `true` of 65,536 rows or 64 files. @default false */
   batches?: boolean | number;
   /** One instance for each item of a list, each combination of lists by name, or each row of the task with this name. */
   forEach?: string | JobValue[] | Record<string, JobValue[]>;
@@ -96,10 +98,12 @@ export interface JobTask {
   when?: 'published' | 'failed';
   /** The most instances that run at once. */
   atOnce?: number;
-  /** How many instances may fail without failing the job: a number, or a share such as `5%`. @default 0 */
+  /** How many instances, or files or rows of `batches`, may fail without failing the job: a number, or a share such as `5%`. @default 0 */
   mayFail?: number | string;
   /** Such as `90s` or `30m`: an attempt that runs longer is killed, and counts as failed. */
   timeout?: string;
+  /** The time from SIGTERM to SIGKILL when an attempt is stopped, up to `5m`. @default '10s' */
+  grace?: string;
   /** Whether the task is skipped if its program and inputs are unchanged. @default true for SQL without the clock or random numbers, and with `network: false` */
   cache?: boolean;
   /** Environment variables of the program. */
@@ -131,6 +135,8 @@ export interface JobTask {
 }
 
 export interface JobInput {
+  /** A path, a pattern or an earlier task. As the `input`, these files are rows of `name`, `size` and `path`; among the `inputs`, a directory. */
+  files?: string;
   /** Such as `/sales/*.csv` or `oss://bucket/sales`. */
   path?: string;
   table?: string;
@@ -142,6 +148,8 @@ export interface JobInput {
 }
 
 export interface JobOutput {
+  /** A directory in Pangu for the files that the program writes to `out`, or `FEITIAN_OUT`. */
+  files?: string;
   /** A directory in Pangu, or a prefix of objects. */
   path?: string;
   /** @default 'parquet' for a program that gives a table */

@@ -16,6 +16,8 @@ export interface ReadInput extends Omit<InputVersions, 'files'> {
 export interface PartNames {
   parts: number;
   ending: string;
+  /** Its files can have any names instead. */
+  isTree?: true | undefined;
 }
 
 export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' | 'programs'> {

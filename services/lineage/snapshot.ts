@@ -7,7 +7,7 @@ import { partName } from '../fuxi/contract.ts';
 import type { TableSelection } from '../fuxi/inputs-contract.ts';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
 import type { Output } from './contract.ts';
-import { isPath, rootOf } from './core/locations.ts';
+import { areOverlapping, isPath, rootOf } from './core/locations.ts';
 import type { PartNames } from './publish-contract.ts';
 import { overlaps, readRecords, type StoredRecord } from './read-records.ts';
 import type { FileVersion, InputSource, Storage } from './storage-contract.ts';
@@ -93,7 +93,9 @@ export class Snapshot {
       const matches = this.storage.pathMatcher(source);
       // A digit in the pattern's file name may select specific parts, such as `part-00003`. Otherwise testing the first part is enough.
       const allParts = /\d[^/]*$/.test(source.pattern);
-      return outputs.filter((output) => partPaths(output, { allParts }).some(matches));
+      return outputs.filter((output) =>
+        output.names?.isTree ? areOverlapping(rootOf(source), output.output.location) : partPaths(output, { allParts }).some(matches),
+      );
     };
   }
 

@@ -8,7 +8,7 @@ import type { NuwaClient } from '../nuwa/contract.ts';
 import { chunkServersAt } from './chunk-servers-at.ts';
 import { checkChunkBytes, checkOpenMode, checkReplicas } from './client/check-options.ts';
 import { clone } from './client/clone.ts';
-import { compactFileList, groupVersioned, PARTICIPANTS_MS_MAX, PUBLISH_MS_PER_FILE } from './client/compact-file-list.ts';
+import { compactFileList, groupVersioned, PARTICIPANTS_MS_MAX, PUBLISH_MS_PER_FILE, packTrees } from './client/compact-file-list.ts';
 import type { ClientContext } from './client/context.ts';
 import { FileWriter } from './client/file-writer.ts';
 import { glob } from './client/glob.ts';
@@ -271,20 +271,31 @@ class Client implements PanguClient {
   }
 
   async publish(publishId: string, publications: Publication[], changes: Readonly<Record<string, unknown>> = {}): Promise<void> {
-    const wanted = publications.map(({ directory, files, overwrite = false, useTrash = false, ending = '' }) => {
+    const wanted = publications.map(({ directory, files, overwrite = false, useTrash = false, ending = '', isTree = false }) => {
       const sources = files.map(({ from, name, version }) => ({ from: this.#path(from), name, version }));
       const unversioned = compactFileList(sources.flatMap(({ version, ...file }) => (version === undefined ? [file] : [])));
-      return { directory: this.#path(directory), files: unversioned, versioned: groupVersioned(sources), overwrite, useTrash, ending };
+      return {
+        directory: this.#path(directory),
+        files: unversioned,
+        versioned: groupVersioned(sources),
+        overwrite,
+        useTrash,
+        ending,
+        isTree,
+      };
     });
     const count = publications.reduce((sum, { files }) => sum + files.length, 0);
     const timeoutMs = MASTER_TIMEOUT_MS + count * PUBLISH_MS_PER_FILE;
-    const plain = wanted.flatMap(({ overwrite, versioned, ending: _, ...others }) =>
-      overwrite === 'parts' || versioned.length > 0 ? [] : [{ ...others, overwrite }],
+    const plain = wanted.flatMap(({ overwrite, versioned, ending: _, isTree, ...others }) =>
+      isTree || overwrite === 'parts' || versioned.length > 0 ? [] : [{ ...others, overwrite }],
     );
     if (plain.length === wanted.length && Object.keys(changes).length === 0) {
       await this.#masters.publish({ publishId, publications: plain }, { timeoutMs });
     } else {
-      const attachment = Buffer.from(JSON.stringify(changes));
+      const trees = wanted.map(({ isTree, versioned }) => (isTree ? versioned.splice(0) : []));
+      const attachment = Buffer.from(
+        JSON.stringify({ ...changes, ...(wanted.some(({ isTree }) => isTree) && { trees: packTrees(trees) }) }),
+      );
       await this.#masters.publishWith({ publishId, publications: wanted }, { attachment, timeoutMs: timeoutMs + PARTICIPANTS_MS_MAX });
     }
   }

@@ -227,6 +227,8 @@ export interface Publication {
   /** Replace an existing directory. `parts`: only if it holds nothing but files named `part-NNNNN`, with or without `ending`. @default false */
   overwrite?: boolean | 'parts';
   ending?: string;
+  /** Names may have subdirectories, and `parts` stands for the files of earlier trees (`isTreeVersion`). */
+  isTree?: boolean;
   /** Move the directory that is replaced to the trash. @default false: it is deleted */
   useTrash?: boolean;
 }

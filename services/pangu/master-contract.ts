@@ -210,7 +210,7 @@ export const masterService = defineService('pangu-master', {
       access: { operation: 'write', on: ({ publications }, cluster) => publicationResources(publications, cluster) },
     }),
     /**
-     * Like `publish`, and the participants' changes are in the same transaction. The attachment has them as JSON, by participant. This is a method
+     * Like `publish`, and the participants' changes are in the same transaction. The attachment has them as JSON, by participant, beside `trees` (`packTrees`). This is a method
      * of its own, because older masters would ignore new fields. Participants check no permissions, so the caller must be an administrator.
      */
     publishWith: idempotentMethod({
@@ -220,6 +220,7 @@ export const masterService = defineService('pangu-master', {
           publicationSchema.extend({
             overwrite: z.union([z.boolean(), z.literal('parts')]),
             ending: z.string().optional(),
+            isTree: z.boolean().optional(),
             versioned: z.array(versionedFilesSchema).optional(),
           }),
         ),

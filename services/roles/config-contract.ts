@@ -115,6 +115,8 @@ export interface RunningRole {
   address?: string;
   /** Resolves with a reason if this role can no longer work and its process should end. Absent if that can't happen. */
   exitReason?: Promise<string>;
+  /** Stops users' programs, which may take longer than the role's own stop is allowed to. */
+  stopPrograms?(): Promise<void>;
   /** Finishes running work, unregisters and closes. Safe to call twice. */
   stop(): Promise<void>;
   /** For a role that leaves processes running when it stops: stops the role and those processes. Safe to call twice. */

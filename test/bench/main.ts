@@ -18,7 +18,7 @@ export interface BenchOptions {
   rounds?: number;
   /** How much data, for benches that have a scale of their own. */
   scale?: number;
-  /** Replaces `test/bench/peers`. For `batch`, `functions`, `odps`, `pipelines` and `scale`, a Python environment. */
+  /** Replaces `test/bench/peers`. For `batch`, `files`, `functions`, `odps`, `pipelines` and `scale`, a Python environment. */
   peers?: string;
   /** Some parts of the bench, by name with commas between. */
   only?: string;
@@ -33,6 +33,7 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   batch: () => import('./batch.ts'),
   ecs: () => import('./ecs.ts'),
   faults: () => import('./faults.ts'),
+  files: () => import('./files.ts'),
   functions: () => import('./functions.ts'),
   gate: () => import('./gate.ts'),
   job: () => import('./job.ts'),

@@ -4,12 +4,14 @@
  * and the roles are stopped: by the launcher, or by an operator if `keeper` is `manual`. When the masters confirm that no data on the nodes is
  * needed, the nodes' entries and data are deleted. This second part is always completed, even after a cancellation.
  */
+
 import { ActivityCancellationType, CancellationScope, patched, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { NodeActivities } from '../../activities/index.ts';
 import { longStepMs } from '../../services/base/long-state.ts';
 import { parseShrink } from '../../services/dayu/core/nodes-documents.ts';
 import { NodesState } from '../../services/dayu/core/nodes-state.ts';
 import type { MoveStep, NodesResult, Shrink, ShrinkFacts } from '../../services/dayu/nodes-contract.ts';
+import { SHRINK_WAIT_MS_DEFAULT } from '../../services/dayu/nodes-contract.ts';
 import { tuboQueue } from '../../services/fuxi/contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { removeApplications } from './node-applications.ts';
@@ -17,8 +19,6 @@ import { longActivities, NodesRun, PANGU_MOVES_PATCH, shortActivities } from './
 
 /** Writers may continue with their open chunks on a draining node for this long. A chunk of 64 MiB takes seconds. */
 const OPEN_CHUNKS_MS = 15_000;
-/** Running batches have this long to end before they are restarted on other nodes. */
-const WORK_GRACE_MS = 60_000;
 /** Duration of the first calls of the activity that creates missing replicas; later calls are longer. */
 const REPAIR_STEP_MS = 60_000;
 
@@ -168,10 +168,10 @@ class ShrinkRun {
       retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
       cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED,
     });
-    await leaveTubo.executeWithOptions(
-      { summary: `wait up to ${WORK_GRACE_MS / 1000} s for jobs on ${node}, then move them to other nodes` },
-      [{ graceMs: WORK_GRACE_MS }],
-    );
+    const { waitMs = SHRINK_WAIT_MS_DEFAULT } = this.#shrink;
+    await leaveTubo.executeWithOptions({ summary: `wait up to ${waitMs / 1000} s for jobs on ${node}, then move them to other nodes` }, [
+      { graceMs: waitMs },
+    ]);
   }
 
   async #remove(id: string): Promise<void> {

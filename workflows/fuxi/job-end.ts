@@ -72,11 +72,11 @@ export async function cleanUp(
   if (cleaned?.isUnrecorded) await startReport(record, ParentClosePolicy.ABANDON);
 }
 
-/** The finished tasks to keep for a retry. Empty if there are none. */
+/** The finished tasks to keep for a retry. Without any, the others may still have saved work. */
 function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
   const { digest, tasks: planned = {} } = run.planned ?? {};
   const done = run.state.finishedTasks();
-  if (digest === undefined || Object.keys(done).length === 0) return {};
+  if (digest === undefined) return {};
   return {
     finished: {
       runId: workflowInfo().runId,

@@ -2,7 +2,7 @@
 
 import { workflowInfo } from '@temporalio/workflow';
 import { outputsOf } from '../../services/fuxi/contract.ts';
-import { type OneDestination, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
+import { type OneDestination, publishedOutput, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../services/fuxi/core/plan/planned-job.ts';
 import type { IndexedOutputs, IndexRequest, TaskToKeep } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { hasShuffle } from '../../services/fuxi/core/reuse/skipping.ts';
@@ -29,14 +29,15 @@ export function recordIndexed(run: JobRun, indexed: IndexedOutputs): void {
 
 function tasksToKeep({ planned, state, linkedJob }: JobRun): TaskToKeep[] {
   return Object.entries(state.finishedTasks()).flatMap(([task, { winners, failed, used, progress }]) => {
-    const { key, reuse, notes } = planned!.tasks[task]!.skipping ?? {};
+    const { key, reuse, calls, notes } = planned!.tasks[task]!.skipping ?? {};
     if (!key) return [];
     const outputs = outputsOf<OneDestination>(linkedJob.tasks[task]!.output).map((output) =>
-      output.kind === 'shuffle' ? null : output.kind === 'files' ? { destination: output.directory } : {},
+      output.kind === 'shuffle' ? null : output.kind === 'files' ? { [output.isTree ? 'tree' : 'destination']: output.directory } : {},
     );
     const counts = { instances: winners.instances, bytesOut: progress.bytesOut, recordsOut: progress.recordsOut };
     const optional = {
       ...(reuse && { reuse }),
+      ...(calls && { calls }),
       ...(notes && { notes }),
       ...(failed && { failed: failed.map(({ instance }) => instance) }),
     };
@@ -53,13 +54,13 @@ export async function outputsToKeep(run: JobRun): Promise<{ keep?: { directory: 
 }
 
 /**
- * The tasks whose private directories move to the kept directory. After publishing, only tasks with a table still have files to keep. After a
+ * The tasks whose private directories move to the kept directory. After publishing, only tasks with a table or attachments still have files to keep. After a
  * failure, tasks with a shuffle stay in place for the retry.
  */
 function tasksToMove({ indexed, linkedJob, state }: JobRun): string[] {
   return Object.keys(indexed?.files ?? {}).filter((name) => {
     const task = linkedJob.tasks[name]!;
-    return state.isPublished ? tablePositionOf(task) >= 0 : !hasShuffle(task);
+    return state.isPublished ? tablePositionOf(task) >= 0 || task.batchFiles || publishedOutput(task)?.isTree : !hasShuffle(task);
   });
 }
 

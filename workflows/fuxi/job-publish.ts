@@ -17,7 +17,7 @@ import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
 
 /** Publishing writes a table's files again if the table has changed meanwhile, so it can take as long as loading. */
-const { findEmptied, loadTaskTable, prepareTable, publishOutputs } = proxyActivities<Activities>({
+const { findEmptied, loadTaskTable, prepareTable, publishOutputs, publishTrees } = proxyActivities<Activities>({
   ...JOB_ACTIVITY_OPTIONS,
   startToCloseTimeout: '1 day',
 });
@@ -119,6 +119,7 @@ function commit(run: JobRun, compared: ComparedLoads, tables: LoadedTable[]): Pr
   const lineage = { ...lineageOf(run), loads: compared };
   const request = { runId: workflowInfo().runId, publications, lineage, ...(tables.length > 0 ? { tables } : {}) };
   return CancellationScope.nonCancellable(() => {
+    if (publications.some(({ isTree }) => isTree)) return publishTrees.executeWithOptions({ summary }, [request]);
     if (needsCurrentWorker(run.parsedJob) || publications.some(({ reused }) => reused))
       return publishOutputs.executeWithOptions({ summary }, [request]);
     return publishesLocally() ? publishLocally(request) : publishJob.executeWithOptions({ summary }, [request]);

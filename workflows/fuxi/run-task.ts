@@ -7,7 +7,7 @@ import { ApplicationFailure, condition, isCancellation, proxyActivities, workflo
 import type { Activities } from '../../activities/index.ts';
 import { attemptPath, type InstanceValues, NO_WINNER, outputDirectory, type Winners } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
-import { predecessorsOf, tableSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { plannedSourcesOf, predecessorsOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { numbersIn } from '../../services/fuxi/core/plan/instance-ranges.ts';
 import { planStep } from '../../services/fuxi/core/plan/plan-step.ts';
 import type { TaskOutcome, TaskPlan } from '../../services/fuxi/core/plan/planned-job.ts';
@@ -16,7 +16,13 @@ import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
 import { isSkipped, lastRunOf, winnersOfReuse } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
 import { noProgress } from '../../services/fuxi/core/task-master/progress.ts';
-import { concurrencyOf, failuresAllowed, joinFailures, tooManyFailures } from '../../services/fuxi/core/task-master/task-limits.ts';
+import {
+  concurrencyOf,
+  failuresAllowed,
+  joinFailures,
+  tooManyFailures,
+  whyTooManyRejected,
+} from '../../services/fuxi/core/task-master/task-limits.ts';
 import { joinWinners, replaceWinners, winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
 import { type JobRun, PLAN_OPTIONS, preparesTables, secretsOf, tableOf } from './job-run.ts';
 import { addLoadNotes, findsLoadNotesEarly } from './old-histories.ts';
@@ -53,7 +59,10 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   const newWinners = joinWinners(results.map((result) => result.winners));
   const winners = skipping?.reuse ? replaceWinners(winnersOfReuse(planned), newWinners, indexes) : newWinners;
   const failed = joinFailures(results.map((result) => result.failed ?? []));
-  const used = joinUsedFiles([...results, ...(skipping?.reuse ? [skipping.reuse] : [])].map((each) => each.used));
+  const recordsIn = results.reduce((sum, { progress }) => sum + progress.recordsIn, 0);
+  const tooMany = whyTooManyRejected(task, failed, { instances: planned.instances, recordsIn });
+  if (tooMany) throw ApplicationFailure.nonRetryable(`${task.name}: ${tooMany}`, 'ProgramFailed');
+  const used = joinUsedFiles([...results, skipping?.reuse ?? skipping?.calls ?? []].flat().map((each) => each.used));
   const outcome: TaskOutcome = { winners, used, ...(failed.length > 0 ? { failed } : {}) };
   const table = planned.instances === 1 ? results[0]?.table : undefined;
   if (table) run.smallTables.set(task.name, table);
@@ -105,7 +114,7 @@ function planInActivity(run: JobRun, task: Task): Promise<TaskPlan> {
       task,
       deferred: planned[task.name]!,
       shuffleSources: sources.map(({ name, output, instances, inputBytes }) => ({ name, output, instances, inputBytes })),
-      tables: Object.fromEntries(tableSourcesOf(task).map((name) => [name, tableOf(run, name)])),
+      tables: Object.fromEntries(plannedSourcesOf(task).map((name) => [name, tableOf(run, name)])),
       secrets: secretsOf(run),
       shared: run.sharedFiles,
       hints: { ...hintsOf(run.document, task.name), ...(!has('job-version-7') && { checks: undefined }) },
@@ -134,9 +143,10 @@ function startShards(run: JobRun, masters: TaskMasters, task: Task, toRun: numbe
   };
   // Each TaskMaster knows only the failures of its own shard.
   const countFailures = (result: TaskRunResult): TaskRunResult => {
-    failures += result.failed?.length ?? 0;
+    const failed = (result.failed ?? []).filter(({ rejected }) => !rejected);
+    failures += failed.length;
     if (failures <= allowed) return result;
-    const { instance, message } = result.failed?.[0] ?? {};
+    const { instance, message } = failed[0] ?? {};
     throw ApplicationFailure.nonRetryable(
       `${task.name}: ${tooManyFailures(allowed)}; instance ${instance} failed: ${message}`,
       'ProgramFailed',

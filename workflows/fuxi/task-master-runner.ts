@@ -69,6 +69,7 @@ export interface TaskMasterRunnerInput {
   /** This TaskMaster's share of the task's `atOnce`, and how many of the task's instances may fail. */
   atOnce?: number;
   failuresAllowed?: number;
+  slicesMax?: number;
   /** The gang restarts as one. Unset in tasks that an older version started. */
   restartsAsOne?: true;
   input: TaskInput;
@@ -147,6 +148,7 @@ export class TaskMasterRunner {
   #localExchanges = 0;
   /** Number of finished instances that the metric `instances` already includes. */
   #countedDone = 0;
+  #countedRetries = 0;
 
   constructor(input: TaskMasterRunnerInput, owner: TaskOwner) {
     const { task, instances } = input;
@@ -169,6 +171,7 @@ export class TaskMasterRunner {
         restartsAsOne: input.restartsAsOne === true,
         atOnce: input.atOnce,
         failuresAllowed: input.failuresAllowed,
+        slicesMax: input.slicesMax,
         retryDelayMs: task.retryDelayMs,
         memory: { initialMiB: task.resources.memoryMiB, maxMiB: task.memoryMiBMax, declaredMiB: input.declared?.memoryMiB },
         firstAttempt: input.firstAttempt,
@@ -203,9 +206,10 @@ export class TaskMasterRunner {
     return this.#batches.containerOf(batch) === container;
   }
 
-  onPartialResults({ batch, results, used, released, isInstalling }: PartialSignal): void {
+  onPartialResults({ batch, results, used, released, isInstalling, left }: PartialSignal): void {
     this.#recordUsed({ results, used });
-    if (isInstalling === undefined) this.#applyEvent(() => this.master.partial(batch, results, released, Date.now()));
+    if (left) this.#applyEvent(() => this.master.divide(batch, left, Date.now()));
+    else if (isInstalling === undefined) this.#applyEvent(() => this.master.partial(batch, results, released, Date.now()));
     else if (this.#batches.containerOf(batch)) this.#applyEvent(() => this.#setInstalling(batch, isInstalling));
   }
 
@@ -338,7 +342,11 @@ export class TaskMasterRunner {
   }
 
   #start(batch: Batch): void {
-    const retries = batch.attempts.filter(({ attempt, backup }) => attempt > this.#input.firstAttempt && !backup).length;
+    // Slices take attempt numbers too, so they can't show a retry.
+    const retries = this.#input.slicesMax
+      ? this.master.progress.failedAttempts - this.#countedRetries
+      : batch.attempts.filter(({ attempt, backup }) => attempt > this.#input.firstAttempt && !backup).length;
+    this.#countedRetries += retries;
     const backups = batch.attempts.filter(({ backup }) => backup).length;
     if (retries > 0) countMetric('retries', retries);
     if (backups > 0) countMetric('backups', backups);
@@ -485,6 +493,7 @@ export class TaskMasterRunner {
     const which = isOnly ? '' : ` #${first!.instance}${attempts.length > 1 ? ` and ${attempts.length - 1} more` : ''}`;
     const extra = [
       ...(first!.attempt > this.#input.firstAttempt ? [`attempt ${first!.attempt}`] : []),
+      ...(first!.slice ? [`slice ${first!.slice.from}–${first!.slice.to}`] : []),
       ...(first!.backup ? ['backup'] : []),
     ];
     return [`${task.name}${which} on ${container.node}`, ...extra].join(', ');

@@ -13,6 +13,7 @@ import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal 
 import { beginCountingTask } from './metrics.ts';
 import { exchangeOf, runStep } from './short-steps.ts';
 import { canInherit, type SpareContainer, shapeOf } from './spare-container.ts';
+import { withFiles } from './task-files.ts';
 import {
   EXCHANGE_OPTIONS,
   failedTaskOf,
@@ -82,7 +83,7 @@ export class TaskMasters {
     const settings = taskSettingsOf(runId, this.#run.job, task, planned, jobSecrets);
     if (task.when === 'failed') settings.env = { ...settings.env, ...this.#run.failureVariables };
     const resources = startResources(task, this.#run.planned!);
-    const input: TaskMasterRunnerInput = {
+    const input = withFiles(this.#run, task, {
       job: {
         workflowId,
         runId,
@@ -109,7 +110,7 @@ export class TaskMasters {
       ...(sideInputs ? { sideInputs } : {}),
       output: taskOutputOf(this.#plannedRun, task),
       paused: this.#run.state.isPaused(task.name),
-    };
+    });
     this.count++;
     try {
       const name = `${task.name}${suffix}`;

@@ -42,6 +42,7 @@ const PATCHES = {
   'backfill-is-planned': undefined,
   'lost-batches-are-left': undefined,
   'sized-by-cluster': undefined,
+  'tasks-on-files': undefined,
 } as const satisfies Record<string, Version | undefined>;
 type Patch = keyof typeof PATCHES;
 

@@ -11,6 +11,7 @@ import { countOf, valueNamesProblem, valuesOf } from '../../../services/fuxi/cor
 import { type Job, sqlTablesOf, type Task, tablePositionOf } from '../../../services/fuxi/core/document/job.ts';
 import { queryPathOf } from '../../../services/fuxi/core/document/link-tables.ts';
 import { ancestorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import { REJECTED_COLUMNS } from '../../../services/fuxi/files-contract.ts';
 import { findTableFiles, readTableFiles } from '../inputs/find-tables.ts';
 import { type ResolvedTask, resolveTask, tryResolveTask } from '../inputs/resolve-task.ts';
 import type { FuxiServices } from '../services.ts';
@@ -62,7 +63,7 @@ async function inputColumns(
   const { task } = resolved;
   const inputs: Record<string, Columns> = {};
   for (const [name, source] of Object.entries(task.tables ?? {})) {
-    if ('task' in source) inputs[name] = known.get(source.task);
+    if ('task' in source) inputs[name] = source.isRejected ? REJECTED_COLUMNS : known.get(source.task);
     else {
       const table = isSettled ? await readTableFiles(services, task, name, await findTableFiles(services, resolved, name)) : undefined;
       inputs[name] = table?.reading.isEmpty ? undefined : table?.reading.columns;

@@ -11,6 +11,7 @@ import type { FileSource } from '../../../services/fuxi/core/document/job.ts';
 import type { InputFile } from '../../../services/fuxi/core/plan/splits.ts';
 import { objectContentVersion } from '../../../services/oss/files-contract.ts';
 import { CHUNK_BYTES_DEFAULT, type FileStat, type PanguClient } from '../../../services/pangu/contract.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
 import { refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 
@@ -33,11 +34,16 @@ export interface PlannedFile extends InputFile {
 
 export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles' | 'sqlTables'>;
 
-/** Expands a task's file patterns when its job is planned. `withHidden` includes `.*` and `_*` files, for copy tasks. Failures: InputNotFound. */
-export async function findInput(services: InputServices, task: string, sources: FileSource[], withHidden = false): Promise<PlannedFile[]> {
+/** Expands a task's file patterns when its job is planned. `withHidden` includes `.*` and `_*` files. `withNodes` costs a call for each file. Failures: InputNotFound. */
+export async function findInput(
+  services: InputServices,
+  task: string,
+  sources: FileSource[],
+  { withHidden = false, withNodes = true } = {},
+): Promise<PlannedFile[]> {
   const files: PlannedFile[] = [];
   for (const { filePattern, splitBytes } of sources) {
-    const found = await find(services, filePattern).catch((error) => {
+    const found = await find(services, filePattern, withNodes).catch((error) => {
       throw hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG', 'NoSuchBucket')
         ? refuse('InputNotFound', `task ${task}: ${filePattern} can't be read: ${error.reason}`, { cause: error })
         : error;
@@ -62,22 +68,32 @@ export async function findInput(services: InputServices, task: string, sources: 
 }
 
 /** A pattern names objects in OSS, files in a directory that all nodes mount, or else files in Pangu. */
-function find({ pangu, sharedFiles, ossFiles }: InputServices, pattern: string): Promise<PlannedFile[]> {
+function find({ pangu, sharedFiles, ossFiles }: InputServices, pattern: string, withNodes: boolean): Promise<PlannedFile[]> {
   if (isOssPath(pattern)) return findInBucket(ossFiles, pattern);
-  return isSharedDirectoryPath(pattern) ? findShared(sharedFiles, pattern) : findInPangu(pangu, pattern);
+  return isSharedDirectoryPath(pattern) ? findShared(sharedFiles, pattern) : findInPangu(pangu, pattern, withNodes);
 }
 
-async function findInPangu(pangu: PanguClient, pattern: string): Promise<PlannedFile[]> {
-  return locateFiles(pangu, await withLogLengths(pangu, await findFiles(pangu, pattern)));
+async function findInPangu(pangu: PanguClient, pattern: string, withNodes: boolean): Promise<PlannedFile[]> {
+  const found = await withLogLengths(pangu, await withHeartbeats(() => findFiles(pangu, pattern)));
+  return withNodes ? locateFiles(pangu, found) : found.map((file) => plannedFileOf(file, []));
 }
+
+const plannedFileOf = ({ path, id, version, size, modifiedAtMs, chunkBytes }: FileStat, chunks: PlannedFile['chunks']): PlannedFile => ({
+  path,
+  size,
+  splitBytes: chunkBytes,
+  chunks,
+  version: id,
+  contentVersion: version,
+  changedAtMs: modifiedAtMs,
+});
 
 /** Adds the nodes that store each file. */
 export async function locateFiles(pangu: PanguClient, found: readonly FileStat[]): Promise<PlannedFile[]> {
   const files: PlannedFile[] = [];
-  await inParallel(found.entries(), LOCATE_CONCURRENCY, async ([i, { path, id, version, size, modifiedAtMs, chunkBytes }]) => {
-    const chunks = size > 0 ? await locateChunks(pangu, path) : [];
-    files[i] = { path, size, splitBytes: chunkBytes, chunks, version: id, contentVersion: version, changedAtMs: modifiedAtMs };
-    heartbeat(path);
+  await inParallel(found.entries(), LOCATE_CONCURRENCY, async ([i, file]) => {
+    files[i] = plannedFileOf(file, file.size > 0 ? await locateChunks(pangu, file.path) : []);
+    heartbeat(file.path);
   });
   return files;
 }

@@ -9,6 +9,7 @@ import type { TableSource, Task } from '../../../services/fuxi/core/document/job
 import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
+import { REJECTED_COLUMNS } from '../../../services/fuxi/files-contract.ts';
 import type { TableInput } from '../../../services/fuxi/sql-contract.ts';
 import type { StoredRows } from '../../../services/fuxi/tables-contract.ts';
 import { unfilledReading } from '../../../services/odps/core/provisional-columns.ts';
@@ -16,7 +17,7 @@ import { CHUNK_BYTES_DEFAULT } from '../../../services/pangu/contract.ts';
 import { asReadFailure, refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import { findInput, type InputServices, locateFiles, type PlannedFile, versionsOf } from './find-input.ts';
-import { outputFiles, reusedFiles } from './output-files.ts';
+import { outputFiles, rejectedFiles, reusedFiles } from './output-files.ts';
 import { loadsInto, replacesAll } from './pending-tables.ts';
 import type { ResolvedTask } from './resolve-task.ts';
 
@@ -101,6 +102,15 @@ export async function findTaskTable(
       throw asReadFailure(error, `the table of ${table.task}: `);
     });
   return { files, reading, format: 'parquet', notes: reading.notes ?? [] };
+}
+
+export async function findRejectedTable({ pangu }: Pick<FuxiServices, 'pangu'>, runId: string, table: TaskTable): Promise<FoundTable> {
+  return {
+    files: await locateFiles(pangu, await rejectedFiles(pangu, runId, table)),
+    reading: { columns: REJECTED_COLUMNS },
+    format: 'parquet',
+    notes: [],
+  };
 }
 
 /** The options for reading the table `name`, with the task's `types` for it. */

@@ -1,11 +1,13 @@
 /** Finds the files of a finished task: those that its attempts wrote, and those that it has taken from earlier runs (core/reuse/kept-outputs.ts). */
 
+import { posix } from 'node:path';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { isOssPath } from '../../../services/datasets/core/object-path.ts';
 import { attemptPath, NO_WINNER, outputDirectory, outputSubdirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { KeptFiles } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
+import { rejectedDirectory } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
 import { refuse } from '../failures.ts';
@@ -34,6 +36,19 @@ export async function outputFiles(pangu: PanguClient, runId: string, table: Task
     if (file === undefined) throw refuse('StorageFailed', `${task} has lost the output of instance ${instance}; run the job again`);
     return file ? [{ ...file, instance }] : [];
   }).flat();
+}
+
+/** The tables of rejected rows. An instance that has one is never skipped, so all are of this run or of the one that it retries. */
+export async function rejectedFiles(pangu: PanguClient, runId: string, { task, winners }: TaskTable): Promise<OutputFile[]> {
+  const newest = new Map<number, OutputFile & { attempt: number }>();
+  for (const file of await listFiles(pangu, rejectedDirectory(runId, task))) {
+    const [instance, attempt] = posix.basename(file.path).split('.').map(Number) as [number, number];
+    const winner = winningAttempt(winners, instance);
+    // The number of a winner without output files is not recorded.
+    if (file.state === 'closed' && (winner === NO_WINNER ? attempt > (newest.get(instance)?.attempt ?? 0) : attempt === winner))
+      newest.set(instance, { ...file, instance, attempt });
+  }
+  return [...newest.values()];
 }
 
 /** The file of each instance that was skipped, or null if it has none. Failures: KeptOutputLost. */

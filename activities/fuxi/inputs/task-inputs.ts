@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { engineFingerprint } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
@@ -15,6 +16,8 @@ import { needsViewTask, type ResolvedTask, resolveTask } from './resolve-task.ts
 export interface TaskInputs extends ResolvedTask {
   files: PlannedFile[];
   sideInputs: Record<string, PlannedFile[]>;
+  /** Those that are not the trees of earlier tasks. */
+  fileInputs: Record<string, PlannedFile[]>;
   /** The tables that are not those of earlier tasks. */
   tables: Record<string, TableFiles>;
   fingerprints: Fingerprints;
@@ -38,10 +41,16 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
       'InvalidJob',
       `the input of task ${name} has become a view since the job began, or the task has "when"; read that view in a SQL task`,
     );
-  const files = input.kind === 'files' ? await findInput(services, name, input.sources, isCopyTask(task)) : [];
+  const view = hasOwnProcess(task.program) && Object.keys(linked.tables ?? {}).find((port) => !task.tables![port]);
+  if (view) throw refuse('InvalidJob', `the input "${view}" of task ${name} is a view; read it in a SQL task, and name that task here`);
+  const files = input.kind === 'files' ? await findInput(services, name, input.sources, { withHidden: isCopyTask(task) }) : [];
   const sideInputs: TaskInputs['sideInputs'] = {};
   for (const [side, { sources }] of Object.entries(task.sideInputs ?? {})) sideInputs[side] = await findInput(services, name, sources);
 
+  const fileInputs: TaskInputs['fileInputs'] = {};
+  for (const [port, source] of Object.entries(task.fileInputs ?? {}))
+    if ('filePattern' in source)
+      fileInputs[port] = await findInput(services, name, [source], { withHidden: port !== 'input', withNodes: false });
   const hashes = new Map<string, ReturnType<typeof createHash>>();
   const add = (source: string, identity: unknown[]): void => {
     hashes.set(source, (hashes.get(source) ?? createHash('sha256')).update(JSON.stringify(identity)));
@@ -53,7 +62,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
       if (contentVersion === undefined) unversioned.add(pattern);
     }
   };
-  addFiles([files, ...Object.values(sideInputs)].flat());
+  addFiles([files, ...Object.values(sideInputs), ...Object.values(fileInputs)].flat());
   const tables: TaskInputs['tables'] = {};
   for (const [table, source] of Object.entries(task.tables ?? {})) {
     if ('task' in source) continue;
@@ -71,6 +80,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
     ...resolved,
     files,
     sideInputs,
+    fileInputs,
     tables,
     fingerprints: { ...Object.fromEntries(fingerprints), ...engineFingerprint(task) },
     unversioned: [...unversioned],
@@ -87,8 +97,8 @@ async function findProgramFile(pangu: PanguClient, path: string): Promise<FileId
     : { path, size: 0 };
 }
 
-export const allFilesOf = ({ files, sideInputs, tables }: TaskInputs): PlannedFile[] =>
-  [files, ...Object.values(sideInputs), ...Object.values(tables).map((table) => table.files)].flat();
+export const allFilesOf = ({ files, sideInputs, fileInputs, tables }: TaskInputs): PlannedFile[] =>
+  [files, ...Object.values(fileInputs), ...Object.values(sideInputs), ...Object.values(tables).map((table) => table.files)].flat();
 
 /** Hidden files don't count for skipping, so these notes are never taken from an earlier run. */
 export const hiddenFileNotes = (found: TaskInputs): string[] => [...new Set(allFilesOf(found).flatMap(({ note }) => note ?? []))];

@@ -5,7 +5,7 @@ import { makeArchive } from '../../../services/dayu/client.ts';
 import { inlineFilesPath } from '../../../services/fuxi/contract.ts';
 import { countOf } from '../../../services/fuxi/core/document/for-each.ts';
 import { type Job, shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
-import { tableSourcesOf, waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
+import { plannedSourcesOf, waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { JobControls } from '../../../services/fuxi/core/job-master/job-state.ts';
 import { onlySourceOf, readsStorage } from '../../../services/fuxi/core/plan/plan-step.ts';
 import type { FinishedTasks, PlannedJob, PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -139,7 +139,7 @@ async function planOrDefer(
   if (verdict?.kind === 'skipped') return { tasks: { [task.name]: verdict.plan } };
   const paired = sources.filter((each) => shuffleBetween(each, task.name) === 'one-to-one');
   const maySkip = verdict?.kind === 'undecided';
-  const isOnlyOrdered = !maySkip && !task.when && sources.length === 0 && tableSourcesOf(task).length === 0 && !readsStorage(task);
+  const isOnlyOrdered = !maySkip && !task.when && sources.length === 0 && plannedSourcesOf(task).length === 0 && !readsStorage(task);
   const isDeferred = (waitsForInput(task) && !isOnlyOrdered) || paired.some((each) => each.isDeferred);
   const isGuess = isDeferred && paired.length > 0;
   const readers = sources.length === 0 || stage || isGuess ? undefined : await planShuffle(services, runId, task, sources);

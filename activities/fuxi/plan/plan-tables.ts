@@ -1,4 +1,5 @@
 /** Part of planning a task: decides which rows of its tables, and which values of `forEach`, each instance gets. */
+
 import { heartbeat } from '@temporalio/activity';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
@@ -9,6 +10,7 @@ import { inlineValues } from '../../../services/fuxi/core/columns/sql-values.ts'
 import { unsupportedValueType } from '../../../services/fuxi/core/columns/value-types.ts';
 import { FOR_EACH_MAX, valueNamesProblem, valuesOf } from '../../../services/fuxi/core/document/for-each.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { publishedOutput } from '../../../services/fuxi/core/document/job.ts';
 import { fillCommand } from '../../../services/fuxi/core/document/placeholders.ts';
 import type { InstanceInputs, JobSecrets, PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { divideRows } from '../../../services/fuxi/core/plan/row-ranges.ts';
@@ -70,6 +72,13 @@ export async function planValues(
     return refuseValues(`has more than ${FOR_EACH_MAX} values or ${VALUES_MIB_MAX} MiB`);
   const problem = valueNamesProblem(Object.keys(values[0] ?? {}));
   if (problem) refuseValues(problem);
+  const { input: _, ...named }: Record<string, unknown> = {
+    ...task.tables,
+    ...task.fileInputs,
+    ...(publishedOutput(task)?.isTree && { out: true }),
+  };
+  const taken = 'function' in program && Object.keys(named).find((port) => values.some((each) => Object.hasOwn(each, port)));
+  if (taken) refuseValues(`has the name "${taken}", which another argument of the function has; rename it`);
   if (source && (await maskOf(services, source.secrets)).text(text) !== text)
     refuseValues('has the value of a secret, which would show in messages and process lists; give the task "secrets" instead');
   try {

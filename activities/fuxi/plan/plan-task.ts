@@ -20,19 +20,22 @@ import { hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/s
 import { CONTAINERS_MAX } from '../../../services/fuxi/core/task-master/container-wants.ts';
 import { STAGES_NODE_LABEL } from '../../../services/fuxi/query-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
 import { checkAdmitted } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
 import { type PlannedFile, versionsOf } from '../inputs/find-input.ts';
-import { type FoundTable, findTaskTable, optionsOf, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
+import { type FoundTable, findRejectedTable, findTaskTable, optionsOf, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
 import { storeInputVersions } from '../inputs/input-versions.ts';
 import { withPendingLoads } from '../inputs/pending-tables.ts';
 import { findTaskInputs, hiddenFileNotes, type TaskInputs } from '../inputs/task-inputs.ts';
+import type { KeptCalls } from '../reuse/kept-calls.ts';
 import type { JobSecrets } from '../run/read-rows.ts';
 import type { FuxiServices } from '../services.ts';
 import { cutTask } from './cut-task.ts';
 import { findCapacity } from './find-capacity.ts';
 import { withoutPassedChecks } from './plan-checks.ts';
 import { planCopy } from './plan-copy.ts';
+import { planFiles } from './plan-files.ts';
 import { inferTableSchema, planQuery } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
 import { planRowRanges, planValues, planValueTypes, wholeSplits } from './plan-tables.ts';
@@ -48,6 +51,8 @@ export interface TaskToPlan extends Partial<TaskHints> {
   admitted?: PlannedTask['admitted'] | undefined;
   /** Its inputs, if the caller has found them already. */
   found?: TaskInputs;
+  /** Set if the task has batches of files, and may be skipped. */
+  keptCalls?: KeptCalls | undefined;
   /** The tables of the earlier tasks that this one reads, and the job's secrets. */
   earlier?: { tables: Record<string, TaskTable>; secrets: JobSecrets };
 }
@@ -76,6 +81,7 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
     ...(stage
       ? { ...stage, ...(await storeInputsIfLarge(pangu, directory, stage)) }
       : await planInput(services, { ...request, task }, found.files, input)),
+    ...(task.fileInputs && (await withHeartbeats(() => planFiles(services, request, found)))),
     ...(values ? { instances: values.length, instanceValues: await storeIfLarge(pangu, `${directory}/values`, values) } : {}),
     ...(source ? planValueTypes(task, source) : {}),
     ...(sideInputs ? { sideInputs } : {}),
@@ -126,7 +132,9 @@ async function openTables(
   const tables: Record<string, FoundTable> = {};
   for (const [name, source] of Object.entries(task.tables ?? {})) {
     const table = (tables[name] =
-      'task' in source ? await tableOf(source.task) : await readTableFiles(services, task, name, found.tables[name]!));
+      'task' in source
+        ? await (source.isRejected ? findRejectedTable : findTaskTable)(services, runId, earlier!.tables[source.task]!)
+        : await readTableFiles(services, task, name, found.tables[name]!));
     const problem = refusedColumn(table.reading.columns, task.program);
     if (problem) throw refuse('InvalidJob', `the input of task ${task.name}: ${problem}`);
   }

@@ -90,11 +90,11 @@ const sanitizeForPostgres = <Value>(value: Value): Value =>
 
 const writtenFiles = (publications: readonly ComparedPublication[]): Written[] =>
   publications
-    .map(({ task, directory, winners, ending = '', keptVersion }) => ({
+    .map(({ task, directory, winners, ending = '', isTree, keptVersion }) => ({
       keptVersion,
       task,
       output: { location: plainPath(directory) },
-      names: { parts: winners.instances, ending },
+      names: { parts: winners.instances, ending, isTree },
     }))
     .filter(({ output }) => !UNRECORDED_DIRECTORIES.some((directory) => isWithin(output.location, directory)));
 

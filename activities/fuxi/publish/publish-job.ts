@@ -12,6 +12,7 @@ import { type PanguClient, PanguError, type Publication } from '../../../service
 import { withHeartbeats } from '../../heartbeats.ts';
 import { refuse } from '../failures.ts';
 import { reusedFiles } from '../inputs/output-files.ts';
+import { treeFiles } from '../inputs/tree-files.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { keptObjectsVersion } from '../reuse/kept-objects.ts';
 import type { FuxiServices } from '../services.ts';
@@ -90,13 +91,17 @@ const participantCode = (error: unknown): unknown => (error instanceof PanguErro
 /** An instance whose winning attempt has the number 0 has no file. A skipped instance has a kept file, and publishing fails if that has changed. */
 async function withFiles(pangu: PanguClient, runId: string, publication: TaskPublication): Promise<Required<Publication>> {
   const { task, directory, overwrite, useTrash, ending = '', winners } = publication;
+  if (publication.isTree) {
+    const files = (await treeFiles(pangu, runId, publication)).map(({ path, name, content }) => ({ from: path, name, version: content }));
+    return { directory, overwrite, useTrash: true, ending, files, isTree: true };
+  }
   const reused = await reusedFiles(pangu, runId, { ...publication, position: 0 });
   const files = Array.from({ length: winners.instances }, (_, instance): Publication['files'] => {
     const [name, attempt, kept] = [`${partName(instance)}${ending}`, winningAttempt(winners, instance), reused.get(instance)];
     if (kept) return [{ from: kept.path, name, version: kept.version }];
     return attempt === 0 ? [] : [{ from: attemptPath(taskDirectory(runId, task), instance, attempt), name }];
   });
-  return { directory, overwrite, useTrash: useTrash ?? false, ending, files: files.flat() };
+  return { directory, overwrite, useTrash: useTrash ?? false, ending, files: files.flat(), isTree: false };
 }
 
 function asObjects(runId: string, { directory, overwrite, ending, files }: Required<Publication>): PrefixPublication {

@@ -1,4 +1,5 @@
 /** Finds out how much of a task's kept output can be used: all of it, that of some instances, or none. */
+
 import { heartbeat } from '@temporalio/activity';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
@@ -11,11 +12,13 @@ import {
   recordsOfVersion,
   VERSION_LISTS_DIRECTORY,
 } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { TreeEntry } from '../../../services/fuxi/files-contract.ts';
 import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
 import { LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
 import { hasReplicas } from '../inputs/has-replicas.ts';
 import { findKeptFiles } from '../inputs/output-files.ts';
-import { storeIfLarge } from '../plan/store-plan.ts';
+import { TreeStock } from '../inputs/tree-files.ts';
+import { readStored, storeIfLarge } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
 import { keptObjectsVersion } from './kept-objects.ts';
 import { changedFiles, FILES, type TaskPrograms } from './program-hashes.ts';
@@ -101,10 +104,13 @@ async function readableInstances(pangu: PanguClient, { files, counts, failed = [
   const outputs = await Promise.all(files.outputs.flatMap((output, position) => (output ? [findKeptFiles(pangu, files, position)] : [])));
   const readable = new Map<number, FileStat[]>();
   const hasFailed = new Set(failed);
+  const destination = files.outputs[0]?.tree;
+  const stock = destination === undefined ? undefined : await TreeStock.list(pangu, { ...files, destination });
   const check = async (instance: number): Promise<void> => {
     if (hasFailed.has(instance) || !outputs.every((output) => output.has(instance))) return;
     const own = outputs.flatMap((output) => output.get(instance) ?? []);
     for (const file of own) if (file.size > 0 && !(await hasReplicas(pangu, file.path))) return;
+    if (stock && !stock.take(await readStored<TreeEntry[]>(pangu, own[0]!.path))) return;
     readable.set(instance, own);
     heartbeat();
   };

@@ -4,14 +4,18 @@
  */
 
 import { createHash, type Hash } from 'node:crypto';
+import { posix } from 'node:path';
 import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
 import { jobDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import { FAILED_JOBS_DIRECTORY, OLD_FAILED_DIRECTORY, VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { outdatedTasks } from '../../../services/fuxi/core/reuse/outdated-tasks.ts';
 import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { attachmentsIn, rejectedDirectory, SAVED_DIRECTORY } from '../../../services/fuxi/files-contract.ts';
+import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import type { InputServices } from '../inputs/find-input.ts';
 import { type TaskPrograms, withUsedFiles } from './program-hashes.ts';
@@ -21,13 +25,14 @@ import { changesSincePlan, examineTask } from './task-key.ts';
 const DESCRIPTION = 'finished.json';
 
 /**
- * Keeps the finished tasks of a failed run and removes its other files. Does nothing if there are none, or if this was already done. `finished` is
+ * Keeps the finished tasks of a failed run and removes its other files. The saved work of the others is kept too. Does nothing if there is neither, or if this was already done. `finished` is
  * absent if the run failed before its tasks began. If such a run is itself a retry, the tasks that it took over are kept.
  */
 export async function keepFinished(pangu: PanguClient, runId: string, finished?: FinishedTasks, shared?: SharedFiles): Promise<void> {
   const directory = jobDirectory(runId);
   try {
     if (finished) {
+      if (Object.keys(finished.done).length === 0) await pangu.stat(`${directory}/${SAVED_DIRECTORY}`);
       const planned = { ...finished.planned };
       for (const [name, { used }] of Object.entries(finished.done)) {
         const task = (planned[name] = structuredClone(planned[name]!));
@@ -36,7 +41,7 @@ export async function keepFinished(pangu: PanguClient, runId: string, finished?:
       }
       for await (const { path } of pangu.readdir(directory)) {
         const name = path.slice(path.lastIndexOf('/') + 1);
-        if (!Object.hasOwn(finished.done, name) && name !== VERSION_LISTS_DIRECTORY)
+        if (!Object.hasOwn(finished.done, name) && name !== VERSION_LISTS_DIRECTORY && name !== SAVED_DIRECTORY)
           await pangu.rm(path, { recursive: true, force: true, skipTrash: true });
       }
       await pangu.writeFile(`${directory}/${DESCRIPTION}`, JSON.stringify({ ...finished, planned }));
@@ -113,6 +118,7 @@ async function dropOutdated(
     changes.set(name, changesSincePlan(task, finished.planned[name]!, await examineTask(services, runId, task, programs[name]!)));
   }
   const outdated = outdatedTasks(job, changes);
+  await dropSavedWork(services.pangu, runId, job, finished, outdated);
   if (outdated.size === 0) return finished;
   const valid: FinishedTasks = {
     ...finished,
@@ -125,6 +131,26 @@ async function dropOutdated(
     await services.pangu.rm(taskDirectory(runId, name), { recursive: true, force: true, skipTrash: true });
   await services.pangu.writeFile(`${jobDirectory(runId)}/${DESCRIPTION}`, JSON.stringify(valid));
   return valid;
+}
+
+/** An unfinished task goes on from its saved work only if no task before it runs again. Its rejected rows are tried again. */
+async function dropSavedWork(
+  pangu: PanguClient,
+  runId: string,
+  job: Job,
+  { done }: FinishedTasks,
+  outdated: ReadonlyMap<string, string>,
+): Promise<void> {
+  const stays = (name: string): boolean => Object.hasOwn(done, name) && !outdated.has(name);
+  for (const { path } of await entriesOf(pangu, `${jobDirectory(runId)}/${SAVED_DIRECTORY}`)) {
+    const name = posix.basename(path);
+    if (stays(name)) continue;
+    const goesOn =
+      !outdated.has(name) && predecessorsOf(job.tasks[name]!).every(stays) && !(Array.isArray(job.fresh) && isFresh(job, name));
+    // The journals for the next run don't say which program has made them.
+    for (const each of goesOn ? [rejectedDirectory(runId, name), attachmentsIn(path, 'journals')] : [path])
+      await pangu.rm(each, { recursive: true, force: true, skipTrash: true });
+  }
 }
 
 async function readDescription(pangu: PanguClient, directory: string): Promise<FinishedTasks | undefined> {

@@ -1,4 +1,5 @@
 /** Keeps the output of a run's finished tasks for later runs (core/reuse/kept-outputs.ts), in two steps: before publishing, and in the clean-up. */
+
 import { activityInfo } from '@temporalio/activity';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
@@ -15,6 +16,8 @@ import {
   type TaskToKeep,
   VERSION_LISTS_DIRECTORY,
 } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { attachmentsIn, SAVED_DIRECTORY, savedDirectory } from '../../../services/fuxi/files-contract.ts';
+import { entriesOf } from '../../../services/pangu/client.ts';
 import { type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
@@ -63,7 +66,7 @@ async function entryOf(
   finished: TaskToKeep,
   shared?: SharedFiles,
 ): Promise<KeptTask | undefined> {
-  const { task, key, reuse, winners, outputs, used, ...facts } = finished;
+  const { task, key, reuse, calls, winners, outputs, used, ...facts } = finished;
   const instances = key.instances && (await readStored<string[]>(pangu, key.instances));
   const entry = {
     ...facts,
@@ -73,7 +76,7 @@ async function entryOf(
   if (isSkipped(finished)) return { ...entry, madeBy: reuse!.madeBy, files: earlier! };
 
   const files: KeptFiles = { directories: [], outputs: [] };
-  const directories = new Set([keptTaskDirectory(scope.directory, runId, task)]);
+  const directories = new Set([keptTaskDirectory(scope.directory, runId, task), ...(calls?.directories ?? [])]);
   for (const [position, output] of outputs.entries()) {
     const versions: (string | null)[] = Array(winners.instances).fill(null);
     for (const { instance, version, path } of output
@@ -102,8 +105,13 @@ export async function keepDirectories(
   tasks: readonly string[],
 ): Promise<string | undefined> {
   let problem: string | undefined;
+  const saved = new Set((await entriesOf(pangu, `${jobDirectory(runId)}/${SAVED_DIRECTORY}`)).map(({ path }) => path));
   for (const task of tasks) {
     try {
+      if (saved.has(savedDirectory(runId, task)))
+        await pangu
+          .rename(attachmentsIn(savedDirectory(runId, task)), attachmentsIn(taskDirectory(runId, task)))
+          .catch(ignoreCodes('ENOENT'));
       await markUsed(pangu, taskDirectory(runId, task));
       await pangu.rename(taskDirectory(runId, task), keptTaskDirectory(directory, runId, task)).catch(ignoreCodes('ENOENT'));
     } catch (error) {

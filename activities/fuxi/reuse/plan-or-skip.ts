@@ -6,6 +6,7 @@ import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { type KeptTask, type Skipping, VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { FRESH_RUN, hasShuffle, skipsByInstance, whyRunsAgain } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
 import { storeInputVersions } from '../inputs/input-versions.ts';
 import { isRepeatableQuery } from '../inputs/resolve-task.ts';
 import { hiddenFileNotes } from '../inputs/task-inputs.ts';
@@ -13,6 +14,7 @@ import { NO_INPUT, planTask, type TaskToPlan } from '../plan/plan-task.ts';
 import { storeIfLarge } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
 import { findUnchanged, reuseAll, reuseInstances } from './find-reusable.ts';
+import { findKeptCalls } from './kept-calls.ts';
 import { changesOf, type ExaminedTask, instanceKeys } from './task-key.ts';
 
 export interface SkippableTask extends TaskToPlan {
@@ -36,7 +38,10 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
   const kept = mayReuse ? await findUnchanged(services, keptRuns, examined) : undefined;
   if (kept) return { tasks: { [task.name]: await planSkipped(services, runId, task, examined, kept) } };
 
-  const plan = await planTask(services, { ...request, found });
+  const keptCalls = task.batchFiles
+    ? await withHeartbeats(() => findKeptCalls(services.pangu, mayReuse ? keptRuns : [], examined))
+    : undefined;
+  const plan = await planTask(services, { ...request, found, keptCalls });
   const planned = plan.tasks[task.name]!;
   const because = whyRuns(request);
   const hidden = hiddenFileNotes(found);
@@ -46,6 +51,10 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
   if (examined.unversioned.length > 0) return plan;
 
   skipping.key = { versions: examined.versions };
+  if (keptCalls?.claimed.files) {
+    skipping.calls = keptCalls.claimed;
+    skipping.because = `${because}; ${skipping.calls.files} of ${quantity(planned.inputFiles, 'file')} skipped: unchanged`;
+  }
   const keys = skipsByInstance(task) && !plan.stages ? await instanceKeys(services.pangu, found.task, planned, examined) : undefined;
   if (!keys) return plan;
   skipping.key.instances = await storeIfLarge(services.pangu, keysPath(runId, task), keys);

@@ -2,8 +2,15 @@
 
 import { readSplits } from '../../../services/datasets/client.ts';
 import type { InstanceValues } from '../../../services/fuxi/contract.ts';
-import { type FilesInput, programFiles, type TableSource, type Task } from '../../../services/fuxi/core/document/job.ts';
-import { tableSourcesOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import {
+  type FilesInput,
+  type FilesSource,
+  programFiles,
+  rejectedNameOf,
+  type TableSource,
+  type Task,
+} from '../../../services/fuxi/core/document/job.ts';
+import { rejectersOf, tableSourcesOf, treeSourcesOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { Fingerprints, PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { changedNames } from '../../../services/fuxi/core/reuse/skipping.ts';
@@ -12,7 +19,7 @@ import { isManifest } from '../../../services/fuxi/project-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
 import type { InputServices } from '../inputs/find-input.ts';
-import { contentHashOf, type OutputFile, outputFiles } from '../inputs/output-files.ts';
+import { contentHashOf, type OutputFile, outputFiles, rejectedFiles } from '../inputs/output-files.ts';
 import { findTaskInputs, type TaskInputs } from '../inputs/task-inputs.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { changesSince, type TaskPrograms, unhashedScripts, withoutFiles } from './program-hashes.ts';
@@ -35,6 +42,7 @@ export interface ExaminedTask {
   unversioned: string[];
 }
 
+const treeName = (task: string): string => `the files of ${task}`;
 const outputName = (task: string): string => `the output of ${task}`;
 
 /** Program files are no data, because the task's programs have more precise hashes of them. */
@@ -62,11 +70,16 @@ export async function examineTask(
   const sources: ExaminedTask['sources'] = {};
   if (!predecessors) return { found, sources, versions, programs, unversioned };
   const { tables, ranIn } = predecessors;
-  for (const source of new Set(tableSourcesOf(task))) {
-    const content = contentHashOf((sources[source] = await outputFiles(services.pangu, runId, tables[source]!)));
-    if (content === undefined) unversioned.push(outputName(source));
-    else versions[outputName(source)] = content;
-  }
+  const add = (name: string, files: OutputFile[]): void => {
+    const content = contentHashOf(files);
+    if (content === undefined) unversioned.push(name);
+    else versions[name] = content;
+  };
+  for (const source of new Set(tableSourcesOf(task)))
+    add(outputName(source), (sources[source] = await outputFiles(services.pangu, runId, tables[source]!)));
+  for (const source of treeSourcesOf(task))
+    add(treeName(source), await outputFiles(services.pangu, runId, { ...tables[source]!, position: 0 }));
+  for (const source of rejectersOf(task)) add(rejectedNameOf(source), await rejectedFiles(services.pangu, runId, tables[source]!));
   for (const needed of task.needs ?? []) versions[`the last run of ${needed}`] = ranIn[needed]!;
   return { found, sources, versions, programs, unversioned };
 }
@@ -98,9 +111,9 @@ export async function instanceKeys(
   { found, sources, ...examined }: ExaminedTask,
 ): Promise<string[] | undefined> {
   const versions = withoutFiles(examined.versions);
-  const { input, sideInputs = {}, tables: { input: inputTable, ...tables } = {}, forEach } = task;
+  const { input, tables: { input: inputTable } = {}, forEach } = task;
   const mainNames = namesOf([...(input.kind === 'files' ? [input] : []), ...(inputTable ? [inputTable] : [])]);
-  const sideNames = namesOf([...Object.values(sideInputs), ...Object.values(tables)]);
+  const sideNames = sharedInputNames(task);
   const hashSharedInputs = (own: string[], shared: string[]): string =>
     hashOf(Object.entries(versions).filter(([name]) => !own.includes(name) || shared.includes(name)));
   if (forEach) {
@@ -128,7 +141,22 @@ export async function instanceKeys(
 /** The names that these inputs have in `versions`. */
 const namesOf = (inputs: readonly (FilesInput | TableSource)[]): string[] =>
   inputs.flatMap((each) => {
-    if ('task' in each) return [outputName(each.task)];
+    if ('task' in each) return [(each.isRejected ? rejectedNameOf : outputName)(each.task)];
     if ('sqlTable' in each) return [`the table ${each.sqlTable}`];
     return ('sources' in each ? each.sources : each.files).map(({ filePattern }) => filePattern);
   });
+
+const nameOfFiles = (source: FilesSource): string => ('task' in source ? treeName(source.task) : source.filePattern);
+
+/** The names of the inputs that each call gets whole. */
+function sharedInputNames({
+  sideInputs = {},
+  tables: { input: _table, ...tables } = {},
+  fileInputs: { input: _files, ...files } = {},
+}: Task): string[] {
+  return [...namesOf([...Object.values(sideInputs), ...Object.values(tables)]), ...Object.values(files).map(nameOfFiles)];
+}
+
+/** The name of the files that are a task's rows, unless its calls also get them whole. */
+export const ownInputNames = (task: Task): string[] =>
+  [nameOfFiles(task.fileInputs!.input!)].filter((name) => !sharedInputNames(task).includes(name));

@@ -1,5 +1,9 @@
 /** Runs roles in this process until a signal arrives: opens the keys, starts the roles, serves metrics, and stops all in order. */
+
+import { succeeds } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';
+import { within } from '../../../services/base/within.ts';
+import { NODE_GRACE_MS_MAX } from '../../../services/fuxi/files-contract.ts';
 import { useProxy } from '../../../services/kuafu/client.ts';
 import { reportKuafu } from '../../../services/kuafu/report-metrics.ts';
 import type { RoleConfig, RunningRole } from '../../../services/roles/config-contract.ts';
@@ -50,6 +54,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   /** `why` is the reason if no signal caused the stop: a role failed to start, or ended by itself. It is printed last. */
   const stop = async (signal: string, why?: string): Promise<void> => {
     log.info({ signal }, 'role.stopping');
+    for (const role of running) if (role.stopPrograms) await succeeds(within(NODE_GRACE_MS_MAX + 3_000, role.stopPrograms()));
     setTimeout(() => {
       log.error({ afterMs: stopMsMax }, 'role.stop_timed_out');
       process.exit(1);

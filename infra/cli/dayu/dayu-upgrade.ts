@@ -7,12 +7,14 @@ import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts
 import { instancesOf } from '../../connect/dayu.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { awaitAttempts } from '../../operations/running-attempts.ts';
 import { areWorkflowsCompiled } from '../../temporal/workflow-bundle.ts';
 import { describeError, print, printJson, UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { VERSION } from '../../version.ts';
+import { waitForAttemptsOption } from '../shared/arguments.ts';
 import { stepLine } from '../shared/step-line.ts';
 import { verb } from '../shared/verb.ts';
 import { waitForServiceRecovery } from './service-recovery.ts';
@@ -23,6 +25,7 @@ const SERVICE_RECOVERY_MS_MAX = 120_000;
 
 interface UpgradeOptions extends VerbOptions {
   check?: true;
+  waitForJobs: number;
 }
 
 /** `feitian dayu upgrade`: a released name of `feitian upgrade`. */
@@ -35,6 +38,7 @@ export function registerUpgrade(dayu: Command): void {
     'feitian dayu upgrade --check',
   )
     .option('--check', 'change nothing: only check that this version can continue the workflows that are running; works with every cluster')
+    .addOption(waitForAttemptsOption())
     .addHelpText('after', '\nIf a process of this version does not become ready, the cluster goes back to the version that it ran before.')
     .answer(upgradeLocalCluster);
 }
@@ -42,7 +46,7 @@ export function registerUpgrade(dayu: Command): void {
 /** Checks that this version can replay the running workflows, then restarts a local cluster's processes with it. */
 export const upgradeLocalCluster = (options: UpgradeOptions): Promise<void> => untilInterrupted((signal) => upgrade(options, signal));
 
-async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal): Promise<void> {
+async function upgrade({ dir, json, check, waitForJobs }: UpgradeOptions, signal: AbortSignal): Promise<void> {
   const startedMs = performance.now();
   // With --json, text for people goes to standard error.
   const say = json ? console.error : print;
@@ -55,6 +59,7 @@ async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal
       return;
     }
     const oldVersion = running && upgradableVersion(running);
+    await withClusterConnection(dir, (connection) => awaitAttempts(connection, { waitForJobs, check }, say, signal));
     const workflows = await replayWorkflows(dir, say, signal);
     if (oldVersion !== undefined) {
       say('upgrading the cluster, one process after the other:');

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { shellWord } from '../../../services/base/shell-words.ts';
-import { NODES_WORKFLOWS } from '../../../services/dayu/nodes-contract.ts';
+import { NODES_WORKFLOWS, SHRINK_WAIT_MS_DEFAULT } from '../../../services/dayu/nodes-contract.ts';
 import { readMember, readRemoved } from '../../../services/hosts/client.ts';
 import { readMembership, removal } from '../../../services/hosts/membership.ts';
 import { assertNoUpgrade } from '../../../services/hosts/upgrade-record.ts';
@@ -10,15 +10,18 @@ import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { readHost } from '../../directory/host-file.ts';
 import { assertNothingOnlyOn } from '../../hosts/dead-host.ts';
+import { describeAttempts, INTERRUPTED, runningAttempts } from '../../operations/running-attempts.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
+import { formatMs } from '../../terminal/units.ts';
+import { waitForAttemptsOption } from '../shared/arguments.ts';
 import { requiresOption } from '../shared/requires-option.ts';
 import { startWorkflow } from '../shared/start-workflow.ts';
 import { verb } from '../shared/verb.ts';
 
-type Flags = VerbOptions & { dead?: boolean; force?: boolean };
+type Flags = VerbOptions & { dead?: boolean; force?: boolean; waitForJobs: number };
 
 const POLL_MS = 1_000;
 
@@ -32,6 +35,7 @@ export function register(program: Command): void {
   )
     .option('--dead', 'the host is down and will not return: make its replicas again from those on other hosts')
     .option('--force', 'with --dead: also if it has the only copy of some data, which is then lost')
+    .addOption(waitForAttemptsOption())
     .hook('preAction', requiresOption('--dead', '--force'))
     .run(onCluster, leave, ({ removed }) => `${removed} has left the cluster. "feitian status" shows what the cluster survives now.`);
 }
@@ -55,15 +59,26 @@ async function leave(connection: ClusterConnection, given: string | undefined, f
     );
   } else {
     if (!alive.has(name) && !member.isLeaving) throw new Error(`${name} is down. Start it, or add --dead if it will never return`);
-    await drain(connection, name, flags.dir);
+    const attempts = await runningAttempts(connection, [name]);
+    if (attempts.length > 0)
+      say(
+        describeAttempts(
+          `once the data has moved, these attempts have ${formatMs(flags.waitForJobs)} (--wait-for-jobs) to end. Then they ${INTERRUPTED}`,
+          attempts,
+        ),
+      );
+    await drain(connection, name, flags);
   }
   return { removed: name };
 }
 
 /** A shrink of the host's node ends with the host's removal (infra/worker/node-provider.ts). */
-async function drain({ nuwa }: ClusterConnection, name: string, dir: string): Promise<void> {
+async function drain({ nuwa }: ClusterConnection, name: string, { dir, waitForJobs }: Flags): Promise<void> {
   await withTemporal(dir, async (client) => {
-    const [id, document] = [`shrink-${name}`, { nodes: [name], user: (await callerIn(dir)).user }];
+    const [id, document] = [
+      `shrink-${name}`,
+      { nodes: [name], ...(waitForJobs !== SHRINK_WAIT_MS_DEFAULT && { waitMs: waitForJobs }), user: (await callerIn(dir)).user },
+    ];
     const handle = await startWorkflow(client, NODES_WORKFLOWS.shrink, id, document, {
       workflowIdConflictPolicy: 'USE_EXISTING',
       staticSummary: workflowSummary(NODES_WORKFLOWS.shrink, name),

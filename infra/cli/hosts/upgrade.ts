@@ -1,17 +1,19 @@
 import type { Client } from '@temporalio/client';
 import { type Command, Option } from 'commander';
+import { messageOf } from '../../../services/base/errors.ts';
 import { TRIAL_MS_DEFAULT, TRIAL_MS_MIN, UPGRADE_ID, UPGRADE_WORKFLOW } from '../../../services/hosts/upgrade-contract.ts';
 import { callerIn } from '../../connect/caller.ts';
-import { readClusterFile } from '../../connect/cluster.ts';
+import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
 import { type Temporal, withTemporal } from '../../connect/temporal.ts';
 import { controlOf, readHost } from '../../directory/host-file.ts';
 import { idOfProgram, installProgram } from '../../hosts/programs.ts';
+import { awaitAttempts } from '../../operations/running-attempts.ts';
 import { sendUpdate } from '../../temporal/follow-workflow.ts';
 import { hasEnded, runStatus, workflowInputOf } from '../../temporal/running-workflows.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { upgradeLocalCluster } from '../dayu/dayu-upgrade.ts';
-import { durationOption } from '../shared/arguments.ts';
+import { durationOption, waitForAttemptsOption } from '../shared/arguments.ts';
 import { startAndFollow, startWorkflow } from '../shared/start-workflow.ts';
 import { verb } from '../shared/verb.ts';
 import { followUpgrade, UPGRADE_WORK } from './upgrade-view.ts';
@@ -22,6 +24,7 @@ interface Flags extends VerbOptions {
   irreversible?: true;
   force?: true;
   timeout?: number;
+  waitForJobs: number;
 }
 
 export function register(program: Command): void {
@@ -43,6 +46,7 @@ export function register(program: Command): void {
     .addOption(
       durationOption('--timeout <time>', `on hosts: how long each may take to become healthy (default: ${TRIAL_MS_DEFAULT / 60_000}m)`),
     )
+    .addOption(waitForAttemptsOption())
     .addHelpText('after', '\nIf a host or process does not become healthy, the cluster goes back to the version that it ran before.')
     .answer(upgrade);
 }
@@ -60,6 +64,10 @@ async function upgrade(flags: Flags): Promise<void> {
   const start = async (client: Client): ReturnType<typeof startWorkflow> => {
     const { user } = await callerIn(dir);
     const document = { to: rollback ? 'previous' : await installHere(dir), user, check, irreversible, force, timeoutMs };
+    // A cluster that needs a rollback may be unable to answer.
+    await withClusterConnection(dir, (connection) => awaitAttempts(connection, flags, say)).catch((error) =>
+      say(`the running attempts are unknown: ${messageOf(error)}`),
+    );
     const staticSummary = `${check ? 'check the ' : ''}${rollback ? 'rollback' : 'upgrade'} of the cluster`;
     const handle = await startWorkflow(client, UPGRADE_WORKFLOW, UPGRADE_ID, document, { staticSummary });
     say(`this goes on after Ctrl-C; "feitian work watch ${UPGRADE_ID}" shows it again`);

@@ -51,6 +51,13 @@ export function durationOption(flags: string, description: string, defaultText?:
   return defaultText === undefined ? option : option.default(duration(defaultText), defaultText);
 }
 
+export const waitForAttemptsOption = (): Option =>
+  durationOption(
+    '--wait-for-jobs <time>',
+    'how long running attempts of jobs may take to end, before they are interrupted',
+    '1m',
+  ).argParser(duration);
+
 /** Validates a date with an optional time. */
 export function date(text: string): string {
   return Number.isNaN(localMsOf(text)) ? refuse('not a day such as 2026-01-31, or a time such as 2026-01-31T02:15.') : text;

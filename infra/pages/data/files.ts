@@ -1,4 +1,5 @@
 /** Lists a directory or file of Pangu, and shows the start of its data. */
+
 import { posix } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { ignoreCodes } from '../../../services/base/errors.ts';
@@ -9,6 +10,7 @@ import { formatBytes, formatTime } from '../../terminal/units.ts';
 import type { Viewer } from '../contract.ts';
 import { type Content, html } from '../html.ts';
 import { command, heading, hint, inRow, shorten, table, textBlock } from '../widgets.ts';
+import { gallery, imageTypeOf } from './images.ts';
 import { dataLink } from './links.ts';
 import { previewSql, ROWS_MAX } from './sql.ts';
 
@@ -39,7 +41,8 @@ export function renderFiles(viewer: Viewer, path: string): Promise<Content> {
     const entries = found.type === 'file' ? [found] : await firstEntries(pangu, path);
     const first = entries.find(({ path, size }) => size > 0 && (found.type === 'file' || !/^[._]/.test(posix.basename(path))));
     return [
-      first && (await preview(viewer, pangu, pathOf(first))),
+      await gallery(pangu, entries),
+      first && !imageTypeOf(first.path) && (await preview(viewer, pangu, pathOf(first))),
       inRow(heading('Files'), above),
       fileTable(path, entries) || hint('The directory is empty.'),
     ];

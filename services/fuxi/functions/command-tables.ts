@@ -1,7 +1,7 @@
 /** Converts tables for a command with `stdin` or `stdout`. Both pass through local files, so DuckDB holds no memory while the command runs. */
 
 import { closeSync, createReadStream, openSync, writeFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { chmod, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
 import { quoted } from '../../base/sql-quote.ts';
@@ -14,14 +14,16 @@ import { checkedText } from '../../datasets/files/text-pieces.ts';
 import { inferTable } from '../../datasets/schema/infer-table.ts';
 import type { TableFile } from '../../datasets/schema/samples.ts';
 import { FuxiError, type OneOutput, outputsOf } from '../contract.ts';
+import { inputVariableOf, seenTaskPath, taskPath } from '../files/local-files.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { AttemptOutput } from '../runner/output.ts';
 import type { ProgramOutcome, RunnerServices } from '../runner/runner-services.ts';
+import { namedTablesOf } from '../runner/side-inputs.ts';
 import { deliverResult } from '../sql/deliver-result.ts';
 import { runQuery } from '../sql/run-query.ts';
 import { withDatabase } from './attempt-database.ts';
 import { localTableFile } from './deliver-segments.ts';
-import { ALL_COLUMNS, fillInputView } from './open-input-table.ts';
+import { ALL_COLUMNS, fillInputView, sideSources, type TableSource } from './open-input-table.ts';
 import { planTableInput } from './planned-input.ts';
 import { declareColumns } from './write-table.ts';
 
@@ -46,16 +48,34 @@ export class CommandTables {
 
   /** @returns undefined if the input has no columns, and so no header either */
   async standardInput(format: TextFormat, open: OpenInput, counts: InputCounts): Promise<AsyncIterable<Uint8Array> | undefined> {
-    const { input, instance, resources } = this.#assignment;
+    const { input, instance } = this.#assignment;
     const planned = await planTableInput(input, instance, this.#services);
     if (open.kind === 'none') return undefined;
     const path = join(this.#directory, 'stdin');
-    return withDatabase(resources, this.#directory, async (connection) => {
-      if (!(await fillInputView(connection, { open, planned }, counts, this.#directory))) return undefined;
+    return (await this.#store({ open, planned }, format, counts, path)) ? createReadStream(path, { highWaterMark: 1 << 20 }) : undefined;
+  }
+
+  /** @returns the variables with their paths */
+  async storeNamedTables(format: TextFormat): Promise<Record<string, string>> {
+    const variables: Record<string, string> = {};
+    for (const source of await sideSources(namedTablesOf(this.#assignment), this.#services)) {
+      const name = `${source.name}.${format}`;
+      const path = join(this.#directory, name);
+      if (!(await this.#store(source, format, { bytesIn: 0, recordsIn: 0 }, path))) writeFileSync(path, '');
+      await chmod(path, 0o444);
+      await rename(path, taskPath(this.#services, 'tables', name));
+      variables[inputVariableOf(source.name)] = seenTaskPath(this.#assignment, this.#services, 'tables', name);
+    }
+    return variables;
+  }
+
+  #store({ open, planned }: Omit<TableSource, 'name'>, format: TextFormat, counts: InputCounts, path: string): Promise<boolean> {
+    return withDatabase(this.#assignment.resources, this.#directory, async (connection) => {
+      if (!(await fillInputView(connection, { open, planned }, counts, this.#directory))) return false;
       const input = await writableRows(connection, 'input', format);
       const [[rows] = []] = await runQuery(connection, `copy (from ${input}) to ${quoted(path)} (format ${format})`);
       counts.recordsIn = Number(rows);
-      return createReadStream(path, { highWaterMark: 1 << 20 });
+      return true;
     });
   }
 

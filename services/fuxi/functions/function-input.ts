@@ -19,6 +19,8 @@ import { describeRows, writeTable } from './write-table.ts';
 
 export interface FunctionInput {
   columns: InputColumn[];
+  rows: number;
+  bytes: number;
   pieces: AsyncIterator<LocalPiece> | Iterator<LocalPiece>;
 }
 
@@ -35,18 +37,22 @@ export interface InputContext {
 const PLAIN_TYPE =
   /^(BOOLEAN|U?(TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|FLOAT|DOUBLE|DECIMAL\(.*\)|VARCHAR|BLOB|UUID|JSON|DATE|TIME|TIMESTAMP(_NS| WITH TIME ZONE)?)$/;
 
+const NO_ROWS: FunctionInput = { columns: [], rows: 0, bytes: 0, pieces: [].values() };
+
 const isPlain = ({ type, isMixed, isWidened, isOfPath, isVirtual }: TableColumn): boolean =>
   !(isMixed || isWidened || isOfPath || isVirtual) && leavesOf(parseType(type)).every((leaf) => PLAIN_TYPE.test(typeSql(leaf)));
 
 export async function prepareInput(context: InputContext): Promise<FunctionInput> {
   const { program, planned, counts, directory } = context;
-  if (hasUnknownColumns(planned)) return { columns: [], pieces: [].values() };
+  if (hasUnknownColumns(planned)) return NO_ROWS;
   const columns = planned.plan.table?.columns ?? [];
   if (program.language === 'python' && planned.isParquet && columns.length > 0 && columns.every(isPlain)) {
     const pieces = await listPieces(planned, directory);
     if (!pieces.some(({ footer }) => hasCaseCollision(footer.columns)))
       return {
         columns: columns.map(({ name, key = name, type }) => ({ name, key, type: parseType(type) })),
+        rows: pieces.reduce((sum, { rows }) => sum + rows, 0),
+        bytes: pieces.reduce((sum, piece) => sum + bytesRead(piece), 0),
         pieces: localPieces(pieces, counts, directory),
       };
   }
@@ -67,7 +73,7 @@ async function convertInput({ program, open, planned, resources, counts, directo
   const path = join(directory, file);
   await mkdir(sources);
   const input = await withDatabase(resources, directory, async (connection): Promise<FunctionInput> => {
-    if (!(await fillInputView(connection, { open, planned }, counts, sources))) return { columns: [], pieces: [].values() };
+    if (!(await fillInputView(connection, { open, planned }, counts, sources))) return NO_ROWS;
     const described = await describeRows(connection, 'input');
     const refusal = refusedColumn(described, program);
     if (refusal) throw new FuxiError('InvalidJob', refusal);
@@ -77,7 +83,7 @@ async function convertInput({ program, open, planned, resources, counts, directo
     const shape = { columns, rowBytes: counts.recordsIn && counts.bytesIn / counts.recordsIn };
     const rows = program.language === 'python' ? await writeTable(connection, 'input', shape, path) : await writeLines();
     counts.recordsIn = rows;
-    return { columns, pieces: [{ file, source: 'the input', skip: 0, rows }].values() };
+    return { columns, rows, bytes: counts.bytesIn, pieces: [{ file, source: 'the input', skip: 0, rows }].values() };
   });
   await rm(sources, { recursive: true });
   return input;

@@ -3,8 +3,12 @@
  * sends a `CallRequest`. The process asks for the pieces of the input with `next`, and ends with `done` or `failed`. Rows pass through files.
  * After `{ kind: 'end' }`, the process ends as its language does, and answers `failed` for each error on the way.
  */
+
 import type { FuxiCode, InstanceValues } from '../contract.ts';
 import type { TypedColumn } from '../core/columns/column-type.ts';
+import type { FileRow } from '../files/local-files.ts';
+import type { Call } from '../files/run-units.ts';
+import type { Extent } from '../files-contract.ts';
 
 export interface CallRequest {
   /** The directory of the task's files, which `file` is relative to. */
@@ -18,7 +22,14 @@ export interface CallRequest {
   variables: Record<string, string>;
   /** The directory of the attempt's pieces and segments. */
   directory: string;
-  input?: { columns: InputColumn[]; batch?: BatchLimits };
+  input?: { columns: InputColumn[]; batch?: BatchLimits | undefined; files?: FileRow[] | undefined };
+  /** The named inputs. Each table has its pieces in the subdirectory `table-<name>`. */
+  tables: Record<string, InputColumn[]>;
+  directories: Record<string, string>;
+  out?: string | undefined;
+  hasTree: boolean;
+  /** The process answers at once, and then takes steps. */
+  hasSteps?: true;
   hasOutput: boolean;
   /** How long the process waits for work that the function has left running. */
   waitMsMax: number;
@@ -26,6 +37,18 @@ export interface CallRequest {
   metadataKey: string;
   /** The valid texts of the types that are stored as text, as regular expressions by type. */
   textPatterns: Readonly<Record<string, string>>;
+}
+
+/** With `batches`, the runner chooses each call (../files/run-units.ts). The answer to `finish` is the `CallResult`, and to `probe` its `unfinished`. */
+export type Step =
+  | { step: 'load' | 'probe' | 'finish' }
+  /** The record is appended to the file `calls`. */
+  | ({ step: 'call' } & Call)
+  | { step: 'replay'; records: Extent[] }
+  | { step: 'row'; row: number };
+
+export interface StepResult extends CallResult, Omit<Extent, 'path'> {
+  text: string;
 }
 
 export interface InputColumn extends TypedColumn {
@@ -74,6 +97,8 @@ export interface CallFailure {
   headline: string;
   stack?: string;
   isOutOfMemory?: boolean;
+  /** The process takes no further step. */
+  isEnding?: boolean;
 }
 
 /** Asks Python's fork server for the next process. It answers `forked`, or ends. */
@@ -82,4 +107,4 @@ export type ForkRequest = Pick<CallRequest, 'programDirectory' | 'file' | 'hasOu
 /** The fork server reports the exit of a task's process: a crash, or the answer to `{ kind: 'end' }`. */
 export type ForkAnswer = { kind: 'forked' } | { kind: 'exited'; exitCode: number | null; signal: string | null; canFork: boolean };
 
-export type CallAnswer = { kind: 'next' } | CallResult | CallFailure | ForkAnswer;
+export type CallAnswer = { kind: 'next'; table?: string | null } | CallResult | CallFailure | ForkAnswer;

@@ -1,4 +1,5 @@
 /** The runner's handle on the process that calls a user's function for all attempts of a task, or on the fork server that starts these (services/fuxi/functions/python/forks.py). */
+
 import { createInterface } from 'node:readline';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/errors.ts';
@@ -9,7 +10,7 @@ import { killLeftoverProcesses } from '../runner/end-leftovers.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
 import { ownPids } from '../runner/guard.ts';
 import type { FunctionInput } from './function-input.ts';
-import type { CallAnswer, CallFailure, CallRequest, CallResult, ForkRequest } from './function-messages.ts';
+import type { CallAnswer, CallFailure, CallRequest, CallResult, ForkRequest, Step } from './function-messages.ts';
 
 /** A long line keeps this many characters of its beginning, and of its end, where a headline has the file and line. */
 const LINE_KEPT = { start: 800, end: 200 };
@@ -65,22 +66,23 @@ export class FunctionProcess {
     return this.#canFork;
   }
 
-  async call(request: CallRequest, pieces: FunctionInput['pieces'] | undefined, log: AttemptLog): Promise<CallResult> {
+  /** Sends the request, or one of its steps. @param inputs by their names, with `input` */
+  async call(request: CallRequest, inputs: Record<string, FunctionInput>, log: AttemptLog, step?: Step): Promise<CallResult> {
     this.#log = log;
     try {
       this.#isCalling = true;
-      let answer = await this.#ask(request);
-      while (answer?.kind === 'next') answer = await this.#ask((await pieces?.next())?.value ?? null);
+      let answer = await this.#ask(step ?? request);
+      while (answer?.kind === 'next') answer = await this.#ask((await inputs[answer.table ?? 'input']?.pieces.next())?.value ?? null);
       this.#isCalling = false;
       const exit = answer ? undefined : await this.#exited;
       await readPendingOutput();
       if (!answer) throw crashFailure(exit!, log.tail, request.file);
-      this.#hasEnded ||= answer.kind === 'exited';
+      this.#hasEnded ||= answer.kind === 'exited' || (answer.kind === 'failed' && answer.isEnding === true);
       if (answer.kind === 'exited') throw crashFailure(answer, log.tail, request.file);
       if (answer.kind === 'failed') throw callFailure(answer, log);
       return answer as CallResult;
     } finally {
-      this.#log = undefined;
+      if (!request.hasSteps || step?.step === 'finish') this.#log = undefined;
     }
   }
 

@@ -87,11 +87,15 @@ export async function* fetchPieces(pieces: readonly InputPiece[], directory: str
       fetching.push(fetched);
     }
   };
-  for (fetchAhead(); fetching.length > 0; ) {
-    const piece = await fetching.shift()!;
-    bytesAhead -= piece.bytes;
-    fetchAhead();
-    yield piece;
+  try {
+    for (fetchAhead(); fetching.length > 0; ) {
+      const piece = await fetching.shift()!;
+      bytesAhead -= piece.bytes;
+      fetchAhead();
+      yield piece;
+    }
+  } finally {
+    await Promise.allSettled(fetching);
   }
 }
 

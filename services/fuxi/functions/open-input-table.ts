@@ -1,4 +1,5 @@
 /** Opens an instance's input as a table of DuckDB, for SQL and for the programs whose input DuckDB converts. */
+
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
@@ -9,8 +10,12 @@ import { openTable, type SourceTable } from '../../datasets/duckdb/source-tables
 import { nullColumnSql, rethrowWithSource } from '../../datasets/duckdb/stored-files.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { queryOfPieces, type StoredPiece } from '../../datasets/parquet/pieces-query.ts';
+import type { SideInputs } from '../contract.ts';
+import type { RunnerServices } from '../runner/runner-services.ts';
+import { readSideInput } from '../runner/side-inputs.ts';
 import { bytesRead, type FetchedPiece, fetchPieces, listPieces, rowsIn } from './input-pieces.ts';
 import type { PlannedInput } from './planned-input.ts';
+import { planInput } from './planned-input.ts';
 
 export interface TableSource {
   name: string;
@@ -18,6 +23,18 @@ export interface TableSource {
   /** Absent for a shuffle. */
   planned: PlannedInput | undefined;
 }
+
+export const sideSources = (
+  inputs: readonly [string, SideInputs[string]][],
+  services: RunnerServices,
+): Promise<(TableSource & { planned: PlannedInput })[]> =>
+  Promise.all(
+    inputs.map(async ([name, side]) => ({
+      name,
+      open: { kind: 'files', format: side.format, pieces: await readSideInput(side, services) } as const,
+      planned: await planInput(side, 0, services),
+    })),
+  );
 
 /** The analysis for a program that reads every column. */
 export const ALL_COLUMNS: QueryAnalysis = { columns: new Set(), isRowByRow: false, isStar: true };

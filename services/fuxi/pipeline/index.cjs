@@ -10,6 +10,13 @@ const ANY_PATH = /^(\/|(pangu|oss|file):\/\/)/;
 /** The fields of a task that a step does not have, with what replaces them. */
 const REPLACED_FIELDS = { run: 'another step', output: '.publish()', result: '.rows()', needs: 'await', when: 'await, or try and catch' };
 
+class Files {
+  /** @param source `{ files }`, with the `step` that writes them if there is one */
+  constructor(source) {
+    this.source = source;
+  }
+}
+
 class Table {
   /** @param source `{ step }`, or the `input` of a task */
   constructor(source) {
@@ -32,6 +39,12 @@ class Table {
     return values[0];
   }
 
+  files() {
+    const { step } = this.source;
+    const files = step?.fields.output?.files;
+    return files ? new Files({ step, files }) : refuse('.files() needs a step with an "output" such as { files: \'/models/latest\' }');
+  }
+
   async publish(output) {
     if (!output) refuse('.publish() needs a path, or an object with a "path" or a "table"');
     await queryAll('publish', this, { output: locationOf(output) }).job.result;
@@ -47,11 +60,19 @@ class Table {
 }
 
 class Step extends Table {
-  with({ name, input, forEach, ...fields }) {
+  rejected() {
+    const { step } = this.source;
+    if (!step.job.isOpen) refuse(`${step.name} has started already; call .rejected() before the next await`);
+    return new Step({ step: addStep('rejected', { run: { sql: 'from input' }, input: { step, isRejected: true } }, step.job) });
+  }
+
+  with({ name, input, inputs = {}, forEach, ...fields }) {
     const { step } = this.source;
     if (!step.job.isOpen) refuse(`${step.name} has started already; call .with() before the next await`);
-    for (const [field, instead] of Object.entries(REPLACED_FIELDS)) if (field in fields) refuse(`a step has no "${field}"; use ${instead}`);
+    for (const [field, instead] of Object.entries(REPLACED_FIELDS))
+      if (field in fields && !(field === 'output' && fields.output?.files)) refuse(`a step has no "${field}"; use ${instead}`);
     if (input !== undefined) step.input = sourceFor(step, input, 'input');
+    for (const [port, value] of Object.entries(inputs)) step.inputs = { ...step.inputs, [port]: sourceFor(step, value, port) };
     if (step.input?.step && step.run.command && !step.run.stdin) refuse(`${step.name} reads no table; give it "stdin": "csv" or "json"`);
     if (forEach instanceof Table || typeof forEach === 'string') step.forEach = sourceFor(step, forEach, 'forEach');
     else if (forEach !== undefined) fields.forEach = forEach;
@@ -83,12 +104,15 @@ function locationOf(location) {
 }
 
 function sourceOf({ source }) {
+  if (source.files) return source;
+  if (source.step?.fields.output?.files) refuse(`${source.step.name} gives files and no table; use .files()`);
   if (source.step && !source.step.givesTable) refuse(`${source.step.name} gives no table; give it "stdout": "csv" or "json"`);
   return source;
 }
 
 function sourceFor(reader, value, field) {
-  if (!(value instanceof Table)) refuse(`"${field}" of ${reader.name} must be a step, or a table such as table('/orders/*.csv')`);
+  if (!(value instanceof Table || value instanceof Files))
+    refuse(`"${field}" of ${reader.name} must be a step, or a table such as table('/orders/*.csv')`);
   if (value.source.step?.position >= reader.position) refuse(`${reader.name} can only read steps that were made before it`);
   return sourceOf(value);
 }
@@ -119,6 +143,9 @@ exports.table = (source) => {
     refuse(`table(${JSON.stringify(source)}) needs a path such as '/orders/*.csv', or a SQL table such as { table: 'orders' }`);
   return new Table(locationOf(input));
 };
+
+exports.files = (pattern) =>
+  ANY_PATH.test(pattern) ? new Files({ files: pattern }) : refuse(`files(${JSON.stringify(pattern)}) needs a path such as '/photos/*.jpg'`);
 
 exports.sql = (text, ...values) => {
   if (!Array.isArray(text?.raw)) refuse('sql is a template tag; write sql`select …`, without parentheses');

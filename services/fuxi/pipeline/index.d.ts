@@ -25,6 +25,13 @@ export type PipelineConfig = Partial<
   >
 >;
 
+declare const FILES: unique symbol;
+
+/** A reference to files that a program opens by itself. */
+export interface Files {
+  readonly [FILES]: true;
+}
+
 /** A reference to rows in the cluster. */
 export interface Table {
   /** Reads up to 1,000 rows and 16 KiB into the workflow. */
@@ -32,20 +39,27 @@ export interface Table {
   /** Reads the value of a table that has one row and one column. */
   value<Value = JobValue>(): Promise<Value>;
   /** Writes the rows to a directory, a prefix of objects, a SQL table or a partition. */
-  publish(output: string | JobOutput): Promise<void>;
+  publish(output: string | Omit<JobOutput, 'files'>): Promise<void>;
+  /** What a step with an `output` has written. */
+  files(): Files;
 }
 
 /** A task that is about to run. Other steps can read it at once, and `await` waits for its job. */
 export interface Step extends Table, PromiseLike<Table> {
   /** Adds options. Call it before the next `await`. */
   with(options: StepOptions): Step;
+  /** The rows or files that `mayFail` has let it go on without. Call it before the next `await`. */
+  rejected(): Step;
 }
 
 /** The fields of a task. */
-export interface StepOptions extends Omit<JobTask, 'run' | 'input' | 'output' | 'forEach' | 'result' | 'needs' | 'when'> {
+export interface StepOptions extends Omit<JobTask, 'run' | 'input' | 'inputs' | 'output' | 'forEach' | 'result' | 'needs' | 'when'> {
   /** The name of the task, which must be unique in the run. @default the program's name and a number, such as `score-1` */
   name?: string;
-  input?: Table;
+  input?: Table | Files;
+  inputs?: Record<string, Table | Files>;
+  /** The step publishes the files that it writes to `out`, and gives no table. */
+  output?: { files: string; overwrite?: boolean };
   forEach?: Table | JobValue[] | Record<string, JobValue[]>;
 }
 
@@ -53,6 +67,9 @@ export type SqlValue = string | number | bigint | boolean | null | Date | readon
 
 /** Files or objects by their path, or a SQL table as `{ table, partition }`. Each step reads them as they are when it starts. */
 export declare function table(source: string | JobInput): Table;
+
+/** As the `input` of a step, these files are its rows. Among its `inputs`, they are a directory. */
+export declare function files(pattern: string): Files;
 
 /** A query. An interpolated value is a table or a constant, and never SQL text. */
 export declare function sql(text: TemplateStringsArray, ...values: (Table | SqlValue)[]): Step;

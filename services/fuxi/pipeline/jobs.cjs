@@ -46,18 +46,19 @@ function configure(fields) {
   lastJob = undefined;
 }
 
-/** @param definition `run`, and optionally `input`, `fields` and the parts of a `query` */
-function addStep(program, definition) {
+/** @param definition `run`, and optionally `input`, `fields` and the parts of a `query`. @param openJobOfSource the job that it must be in */
+function addStep(program, definition, openJobOfSource) {
   if (++counts.steps > STEPS_MAX) refuse(`a run has at most ${STEPS_MAX} steps; use "forEach" for many values`);
   const label = program.toLowerCase().match(/[a-z0-9]\w{0,31}/)?.[0] ?? 'step';
   countsByLabel.set(label, (countsByLabel.get(label) ?? 0) + 1);
   const fits = lastJob?.isOpen && lastJob.steps.length < STEPS_IN_JOB_MAX && lastJob.scope === CancellationScope.current();
-  if (!fits) lastJob = openJob();
+  if (!fits && !openJobOfSource) lastJob = openJob();
+  const job = openJobOfSource ?? lastJob;
   const givesTable = !definition.run.command || definition.run.stdout !== undefined;
-  const step = { fields: {}, ...definition, givesTable, job: lastJob, position: counts.steps };
+  const step = { fields: {}, ...definition, givesTable, job, position: counts.steps };
   // With the hyphen, the name hides no SQL table from the queries of its job.
   nameStep(step, `${label}-${countsByLabel.get(label)}`);
-  lastJob.steps.push(step);
+  job.steps.push(step);
   return step;
 }
 
@@ -104,7 +105,12 @@ async function runJob(job) {
   job.isOpen = false;
   job.valueSources = [...valueSources];
   if (job.steps.length === 0) return undefined;
-  const read = job.steps.flatMap(({ input, forEach, query = [] }) => [input?.step, forEach?.step, ...query]);
+  const read = job.steps.flatMap(({ input, inputs = {}, forEach, query = [] }) => [
+    input?.step,
+    ...Object.values(inputs).map(({ step }) => step),
+    forEach?.step,
+    ...query,
+  ]);
   const earlierJobs = read.filter((step) => step?.job && step.job !== job).map((step) => step.job.result);
   await Promise.all(earlierJobs);
   const [{ name: first }] = job.steps;
@@ -128,12 +134,16 @@ function refuseAfterReset(step) {
 }
 
 function tasksOf(step) {
-  const { name, job, run, query, input, forEach, fields, givesTable } = step;
-  const inputOf = (source) => (!source.step ? source : source.step.job === job ? source.step.name : tablePathOf(source.step));
+  const { name, job, run, query, input, inputs, forEach, fields, givesTable } = step;
+  const inputOf = ({ step: from, isRejected, ...source }) => {
+    if (from?.job !== job) return from && !source.files ? tablePathOf(from) : source;
+    return source.files ? { files: from.name } : `${from.name}${isRejected ? '.rejected' : ''}`;
+  };
   const textOf = (part) => (typeof part === 'string' ? part : part.job === job ? quotedName(part.name) : quoted(tablePathOf(part)));
   const task = {
     run: query ? { sql: query.map(textOf).join(' ') } : run,
     ...(input && { input: inputOf(input) }),
+    ...(inputs && { inputs: Object.fromEntries(Object.entries(inputs).map(([port, source]) => [port, inputOf(source)])) }),
     ...(givesTable && { output: tablePathOf(step) }),
     ...fields,
   };

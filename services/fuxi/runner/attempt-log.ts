@@ -90,6 +90,11 @@ export class AttemptLog {
     if (this.#parts.length > 2) rmSync(this.#parts.shift()!, { force: true });
   }
 
+  /** Call before another run of a command, so that its failure does not quote an earlier one. */
+  clearTail(): void {
+    this.#tail = Buffer.alloc(0);
+  }
+
   /** The last bytes as text, starting at the beginning of a line if possible. For a program that has ended. */
   get tail(): string {
     this.#flush();

@@ -4,7 +4,17 @@
  */
 
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
-import { type AttemptCounts, type OneOutput, outputsOf, type Program, type QueryProgram, type WrittenTable } from '../contract.ts';
+import {
+  type AttemptCounts,
+  type OneOutput,
+  outputsOf,
+  type Program,
+  type QueryProgram,
+  type TaskOutput,
+  type WrittenTable,
+} from '../contract.ts';
+import { removeAttemptFiles } from '../files/local-files.ts';
+import { writeManifest } from '../files/tree-output.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { fetchShuffleInput } from './input-shuffle.ts';
 import { keepTable } from './last-table.ts';
@@ -41,12 +51,32 @@ export async function runAttempt(
   // A query stage does its own I/O, because it exchanges table rows instead of records.
   if ('operator' in program && program.operator === 'query')
     return (await import('../sql/run-stage.ts')).runStage(program, assignment, services, counts, log);
+  const [first, ...others] = outputsOf<OneOutput>(assignment.output);
+  const hasTree = first?.kind === 'files' && first.isTree;
+  const output: TaskOutput = others.length > 0 ? { kind: 'several', outputs: others } : { kind: 'none' };
+  const { tree, ...outcome } = await runProgram(program, hasTree ? { ...assignment, output, hasTree } : assignment, services, counts, log);
+  if (hasTree || assignment.fileInputs || assignment.sideInputs) await removeAttemptFiles(services);
+  return tree
+    ? { ...outcome, ...(await writeManifest(await openAttemptFile(await services.pangu(), first!, assignment, services.node), tree)) }
+    : outcome;
+}
+
+async function runProgram(
+  program: OtherProgram,
+  assignment: AttemptAssignment,
+  services: RunnerServices,
+  counts: InputCounts,
+  log: AttemptLog,
+): Promise<Omit<AttemptCounts, 'ms'> & ProgramOutcome> {
   const prepared = await prepare(program, assignment, services, log);
   return withInput(assignment, services, async (input) => {
     const output = await openOutput(assignment, services, prepared.combine);
     try {
       const outcome: ProgramOutcome = (await prepared.run(input, output, counts)) ?? {};
-      if (!outcome.hasNoFiles) return { ...counts, ...(await output.close()), ...outcome, ...(await smallTableOf(assignment, output)) };
+      // An attempt has all its output files or none, and a tree has a manifest.
+      if (outcome.tree) delete outcome.hasNoFiles;
+      if (!outcome.hasNoFiles && !outcome.isSlice)
+        return { ...counts, ...(await output.close()), ...outcome, ...(await smallTableOf(assignment, output)) };
       await output.abort();
       return { ...counts, bytesOut: 0, recordsOut: 0, ...outcome };
     } catch (error) {

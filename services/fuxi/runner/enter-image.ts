@@ -27,6 +27,7 @@ export const IMAGE_MOUNTS: { directories: [path: string, mode: number][]; files:
     ['/etc', 0o755],
     ['/feitian', 0o755],
     [WORK_IN_IMAGE, 0o755],
+    ['/feitian/task', 0o755],
     ['/feitian/node', 0o700],
     ['/feitian/node/root', 0o755],
   ],
@@ -42,7 +43,8 @@ ${UNWRAP_AND_EXEC}`;
 const ENTER = `root=$1 work=$2 tmp=$3 accounts=$4; shift 4
 mount --bind "$root" "$root" && mount -o remount,bind,ro "$root" && mount --rbind /dev "$root/dev" && mount --bind /proc "$root/proc" &&
 mount --bind "$accounts/passwd" "$root/etc/passwd" && mount --bind "$accounts/group" "$root/etc/group" &&
-mount --bind "$work" "$root${WORK_IN_IMAGE}" && mount --bind "$tmp" "$root/tmp" && mkfifo -m 644 "$tmp/entering" || exit 125
+mount --bind "$work" "$root${WORK_IN_IMAGE}" && mount --bind "$tmp" "$root/tmp" &&
+  mount --bind "$work/../task" "$root/feitian/task" && mkfifo -m 644 "$tmp/entering" || exit 125
 for file in /etc/hosts /etc/resolv.conf; do
   if [ -e "$file" ]; then mount --bind "$file" "$root$file" || exit 125; fi
 done

@@ -2,9 +2,11 @@
  * The environment variables of Tubo that are passed on to containers. Only listed variables are passed, because Tubo's environment contains
  * keys and addresses that programs must not see.
  */
+
 import { UTF8_LOCALE } from '../../base/locale.ts';
 import { wrapVariables } from '../../base/wrapped-variables.ts';
 import { accountVariables } from '../../sandbox/contract.ts';
+import { fileVariables } from '../files/local-files.ts';
 import type { AttemptAssignment } from './messages.ts';
 import type { RunnerServices } from './runner-services.ts';
 import { jobAccount } from './sandbox.ts';
@@ -48,6 +50,7 @@ export function programEnvironment(assignment: AttemptAssignment, services: Runn
   return {
     ...containerEnvironment(services),
     ...jobVariables(assignment),
+    ...fileVariables(assignment, services),
     TMPDIR: services.tmpDirectory,
     FEITIAN_JOB: assignment.job.workflowId,
     FEITIAN_TASK: assignment.task,

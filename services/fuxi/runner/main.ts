@@ -19,6 +19,7 @@ import type { FileInput, Storage } from '../../datasets/files/input-files.ts';
 import type { ObjectFiles } from '../../datasets/files/object-files.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { SHARED_MEMORY } from '../../sandbox/contract.ts';
+import type { Rest } from '../files-contract.ts';
 import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
 import { assertNoLateEmit } from './emit.ts';
@@ -40,6 +41,7 @@ import {
   type Reusable,
   type RunnerEnvironment,
   type RunnerMessage,
+  type Stopping,
 } from './messages.ts';
 import { readPrintedOutput } from './printed.ts';
 import type { RunnerServices } from './runner-services.ts';
@@ -57,6 +59,7 @@ let given: InitialFiles | undefined;
 let connecting: Promise<Storage> | undefined;
 let identity: RunnerIdentity | undefined;
 let isTlsEnabled = false;
+const control = { isStopping: false, leave: (rest: Rest): void => sendToTubo({ kind: 'rest', rest }) };
 const history = new RunnerHistory();
 const forkServer = new ForkServer(killOwnGroup);
 
@@ -70,10 +73,13 @@ const toLog = ((bytes: Uint8Array | string, encoding?: BufferEncoding | (() => v
 process.stdout.write = toLog;
 process.stderr.write = toLog;
 
-process.on('message', (message: AttemptAssignment | IdentityRenewal | EndTask) => {
+process.on('message', (message: AttemptAssignment | IdentityRenewal | EndTask | Stopping) => {
   if (!('kind' in message)) void run(message);
   else if (message.kind === 'identity') void useIdentity(message.identity);
-  else void endTask().then((reusable) => sendToTubo({ kind: 'taskEnded', reusable }));
+  else if (message.kind === 'stopping') {
+    control.isStopping = true;
+    sendToTubo(message);
+  } else void endTask().then((reusable) => sendToTubo({ kind: 'taskEnded', reusable }));
 });
 // An uncaught error may have damaged any state, so the attempt fails and this process ends.
 process.on('uncaughtException', (error) => {
@@ -193,6 +199,7 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
     node,
     history,
     forkServer,
+    control,
     workDirectory: process.cwd(),
     scratchDirectory: join(directory, 'scratch'),
     tmpDirectory: join(directory, 'tmp'),

@@ -2,17 +2,22 @@
 
 import type { SecurityConfig } from '../../zhongkui/contract.ts';
 import type { AttemptResult, BatchRequest, InstanceValues, Program } from '../contract.ts';
+import type { FileSettings, Rest, SliceOrder } from '../files-contract.ts';
 
 /** Tubo → runner: run this attempt. Only one at a time: the next assignment comes after the result of the previous one. */
 export interface AttemptAssignment
-  extends Pick<
-    BatchRequest,
-    'job' | 'task' | 'resources' | 'program' | 'input' | 'sideInputs' | 'output' | 'variables' | 'valueTypes' | 'timeoutMs' | 'isLast'
-  > {
+  extends FileSettings,
+    SliceOrder,
+    Pick<
+      BatchRequest,
+      'job' | 'task' | 'resources' | 'program' | 'input' | 'sideInputs' | 'output' | 'variables' | 'valueTypes' | 'timeoutMs' | 'isLast'
+    > {
   instance: number;
   attempt: number;
   /** What was unpacked in the working directory: the task's package, or (`sent`) the files that were uploaded with the job. */
   unpacked?: 'package' | 'sent';
+  /** Set by the runner, when it has taken the tree out of `output`. */
+  hasTree?: true;
   /** The image in which the command runs. */
   image?: ImageOfTask;
   /** Set if the command can't reach any network. */
@@ -50,12 +55,20 @@ export interface EndTask {
   kind: 'endTask';
 }
 
+/** Tubo → runner, before the program gets SIGTERM. The runner answers with the same message. */
+export interface Stopping {
+  kind: 'stopping';
+}
+
 /** What another task can reuse. */
 export type Reusable = 'nothing' | 'runner' | 'runner-and-files';
 
 /** Runner → Tubo. */
 export type RunnerMessage =
   | { kind: 'ready' }
+  | Stopping
+  /** The running attempt leaves these units to others. */
+  | { kind: 'rest'; rest: Rest }
   /** Sent about every half second while an attempt runs. */
   | { kind: 'progress'; bytesIn: number; recordsIn: number }
   /** `isTidy`: the working directory was restored for the next attempt. `isSpent`: the runner must not be reused for another task. */

@@ -2,10 +2,13 @@
  * Prepares a task's command for one attempt: converts its input to lines, and its output to key-value records or to plain bytes. If the next task is
  * a command that reads one-to-one, the output is *verbatim*: each line keeps all its bytes. With `stdin` or `stdout`, that side is a table.
  */
-import { basename } from 'node:path';
+
 import type { RecordFormat } from '../../datasets/contract.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import type { CommandProgram } from '../contract.ts';
+import type { CommandRuns } from '../files/command-caller.ts';
+import { fetchAllRows, readFileRows } from '../files/local-files.ts';
+import { TreeOutput } from '../files/tree-output.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { bytesOf, StdoutRecordParser, stdinFromFiles, stdinFromShuffle } from './command-streams.ts';
 import { programEnvironment } from './environment.ts';
@@ -16,9 +19,10 @@ import { OrderedOutput } from './output-ordered.ts';
 import { combineOutputs, outputPartsOf } from './output-several.ts';
 import { findCommand } from './program-files.ts';
 import { type CommandOptions, runCommand } from './run-command.ts';
-import type { PreparedProgram, RunnerServices } from './runner-services.ts';
+import type { PreparedProgram, ProgramOutcome, RunnerServices } from './runner-services.ts';
 import { sandboxOptionsOf } from './sandbox.ts';
-import { wholeFiles } from './whole-files.ts';
+import { namedTablesOf } from './side-inputs.ts';
+import { variablesOfFile, wholeFiles } from './whole-files.ts';
 
 export function prepareCommand(
   { command, stdin, stdout }: CommandProgram,
@@ -33,6 +37,7 @@ export function prepareCommand(
   const start = (input: CommandOptions['input'], extraEnv: Record<string, string>, onOutput: CommandOptions['onOutput']): Promise<void> => {
     const env = { ...programEnvironment(assignment, services), ...extraEnv };
     const { sandbox, forkServer, tmpDirectory, workDirectory } = services;
+    log.clearTail();
     return runCommand({
       command: found,
       directory: workDirectory,
@@ -47,24 +52,44 @@ export function prepareCommand(
   const tableFormat = assignment.output.kind === 'none' ? undefined : stdout;
   return {
     async run(input, output, counts) {
-      const tables =
-        stdin || tableFormat
-          ? await (await import('../functions/command-tables.ts')).CommandTables.create(assignment, services)
-          : undefined;
-      const runOnce = (input: CommandOptions['input'], extraEnv: Record<string, string> = {}): Promise<void> => {
-        const run: RunCommand = (onOutput) => start(input, extraEnv, onOutput);
-        return tableFormat ? tables!.capture(run) : writeRecords(run, output);
+      const usesTables = stdin || tableFormat || namedTablesOf(assignment).length > 0;
+      const tables = usesTables
+        ? await (await import('../functions/command-tables.ts')).CommandTables.create(assignment, services)
+        : undefined;
+      const named = await tables?.storeNamedTables(stdin ?? 'csv');
+      const runs: CommandRuns = {
+        start: (input, env, onOutput) => start(input, { ...named, ...env }, onOutput),
+        emit: (run) => (tableFormat ? tables!.capture(run) : writeRecords(run, output)),
       };
-      if (stdin) await runOnce(await tables!.standardInput(stdin, input, counts));
-      else if (input.kind !== 'files' || input.format.kind !== 'file') await runOnce(standardInput(input, counts, isOneToOne));
-      else
-        for await (const { path, pieces } of wholeFiles(input.pieces)) {
-          counts.recordsIn++;
-          await runOnce(bytesOf(pieces, counts), { FEITIAN_INPUT_NAME: basename(path), FEITIAN_INPUT_PATH: path });
-        }
-      const outcome = tableFormat && (await tables!.deliver(tableFormat, output));
+      const fileRows = await readFileRows(assignment, services);
+      const eachFile = input.kind === 'files' && input.format.kind === 'file' ? wholeFiles(input.pieces) : undefined;
+      const onFiles = () => import('../files/command-caller.ts');
+
+      const runOnAll = async (): Promise<ProgramOutcome> => {
+        const tree = assignment.hasTree && new TreeOutput(assignment, services);
+        const out = tree?.open();
+        const runOnce = (input: CommandOptions['input'], env = {}): Promise<void> =>
+          runs.emit((onOutput) => runs.start(input, { ...env, ...(out && { FEITIAN_OUT: out.seen }) }, onOutput));
+        if (fileRows) await runOnce((await onFiles()).tableOfFiles(await fetchAllRows(fileRows, services, counts), stdin!));
+        else if (stdin) await runOnce(await tables!.standardInput(stdin, input, counts));
+        else if (!eachFile) await runOnce(standardInput(input, counts, isOneToOne));
+        else
+          for await (const { path, pieces } of eachFile) {
+            counts.recordsIn++;
+            await runOnce(bytesOf(pieces, counts), variablesOfFile(path));
+          }
+        return tree ? { tree: await tree.upload(out!) } : {};
+      };
+
+      const context = { assignment, services, log, counts, runs };
+      const outcome = assignment.isDivided
+        ? await (await onFiles()).runOnBatches(context, fileRows!, stdin!)
+        : assignment.narrowing
+          ? await (await onFiles()).runOnEachFile(context, eachFile!)
+          : await runOnAll();
+      const delivered = tableFormat && !outcome.isSlice && (await tables!.deliver(tableFormat, output));
       await tables?.remove();
-      return outcome;
+      return { ...outcome, ...delivered };
     },
   };
 }

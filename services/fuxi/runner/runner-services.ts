@@ -2,7 +2,9 @@ import type { InputFormat, SplitsFile } from '../../datasets/contract.ts';
 import type { FileInput } from '../../datasets/files/input-files.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import type { AttemptOutcome } from '../contract.ts';
 import type { Combine } from '../core/records/combine.ts';
+import type { Rest, TreeEntry } from '../files-contract.ts';
 import type { RunningFunction } from '../functions/prepare-function.ts';
 import type { ForkServer } from './fork-server.ts';
 import type { RunnerHistory } from './history.ts';
@@ -22,6 +24,8 @@ export interface RunnerServices {
   function?: RunningFunction;
   /** The splits of the task's table inputs, by their path. */
   splits?: Map<string, SplitsFile>;
+  /** The runner's link to Tubo. `isStopping`: the program may have got SIGTERM. */
+  control?: { isStopping: boolean; leave(rest: Rest): void };
   node: string;
   workDirectory: string;
   scratchDirectory: string;
@@ -43,9 +47,9 @@ export interface PreparedProgram {
   run(input: OpenInput, output: AttemptOutput, counts: InputCounts): Promise<ProgramOutcome | undefined> | Promise<void>;
 }
 
-export interface ProgramOutcome {
-  /** The program returned neither rows nor columns, so its output files are removed. */
-  hasNoFiles?: true;
+export interface ProgramOutcome extends AttemptOutcome {
+  /** The files that it has uploaded, if the task has a tree. */
+  tree?: TreeEntry[];
   /** The number of rows, if they did not pass through the output. */
   recordsOut?: number;
 }

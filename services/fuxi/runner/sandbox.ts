@@ -1,9 +1,11 @@
 /** Starts a task's program inside the sandbox: as a separate user and, where the node allows it, in its own Linux namespaces. */
+
 import type { SpawnOptions } from 'node:child_process';
 import { chownSync, mkdirSync } from 'node:fs';
 import { UNWRAP_AND_EXEC } from '../../base/wrapped-variables.ts';
 import { type Account, dropPrivileges } from '../../sandbox/contract.ts';
 import { GPU } from '../core/node/devices.ts';
+import { taskPath } from '../files/local-files.ts';
 import { enterImage } from './enter-image.ts';
 import type { AttemptAssignment, ImageOfTask, RunnerSandbox } from './messages.ts';
 import type { RunnerServices } from './runner-services.ts';
@@ -55,13 +57,14 @@ export function sandboxed(
 }
 
 /** Permanently drops this process's privileges to the sandbox user, who gets the runner's own directories. */
-export function becomeUser(
-  { uid, gpuGroups = [] }: RunnerSandbox,
-  { scratchDirectory, directories }: RunnerServices,
-  hasGpu = false,
-): void {
+export function becomeUser({ uid, gpuGroups = [] }: RunnerSandbox, services: RunnerServices, hasGpu = false): void {
   if (process.getuid?.() === uid) return;
-  for (const directory of [scratchDirectory, directories.fetched]) {
+  for (const directory of [
+    services.scratchDirectory,
+    services.directories.fetched,
+    taskPath(services, 'files'),
+    taskPath(services, 'out'),
+  ]) {
     mkdirSync(directory, { recursive: true });
     chownSync(directory, uid, uid);
   }

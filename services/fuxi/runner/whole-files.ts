@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import type { InputSlice } from '../../datasets/files/input-files.ts';
 
 export interface WholeFile {
@@ -24,3 +25,5 @@ export async function* wholeFiles(all: AsyncIterable<InputSlice>): AsyncGenerato
     while (!ended) await advance();
   }
 }
+
+export const variablesOfFile = (path: string): Record<string, string> => ({ FEITIAN_INPUT_NAME: basename(path), FEITIAN_INPUT_PATH: path });

@@ -9,6 +9,7 @@ import { openDatabase } from '../../datasets/duckdb/database.ts';
 import { FuxiError } from '../contract.ts';
 import { filesSourceOf } from '../core/document/files-source.ts';
 import type { Job, TableSource, Task } from '../core/document/job.ts';
+import { mayReject, rejectedNameOf } from '../core/document/job.ts';
 import { type JobLinks, linkTables, queryPathOf, tasksNamed } from '../core/document/link-tables.ts';
 import type { LinkedJob, NamedTable, NameTables } from '../sql-contract.ts';
 
@@ -54,6 +55,8 @@ async function sourceOf(job: Job, task: Task, named: NamedTable, connection: Duc
   const [source, other] = tasksNamed(job, task, named.name);
   if (other !== undefined) throw new FuxiError('InvalidJob', `${named.name} could be the task ${source} or ${other}; rename one of them`);
   if (source !== undefined) return { task: source };
+  const rejecter = Object.values(job.tasks).find((each) => mayReject(each) && rejectedNameOf(each.name.toLowerCase()) === named.name);
+  if (rejecter) return { task: rejecter.name, isRejected: true };
   const isBuiltIn =
     /^(duckdb|pg|sqlite|pragma)_/.test(named.name) && !(await queryProblem(connection, `from ${quotedName(named.name)}`, false));
   return isBuiltIn ? undefined : { sqlTable: named.table, ...filters };

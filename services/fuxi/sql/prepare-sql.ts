@@ -14,13 +14,13 @@ import { FuxiError, type OneOutput, outputsOf } from '../contract.ts';
 import { inlineValues } from '../core/columns/sql-values.ts';
 import { openAttemptDatabase } from '../functions/attempt-database.ts';
 import type { TableSource } from '../functions/open-input-table.ts';
+import { sideSources } from '../functions/open-input-table.ts';
 import { isFirstOfEmptyInput, type PlannedInput, planInput } from '../functions/planned-input.ts';
 import type { SqlProgram } from '../query-contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { AttemptOutput } from '../runner/output.ts';
 import type { PreparedProgram, RunnerServices } from '../runner/runner-services.ts';
-import { readSideInput } from '../runner/side-inputs.ts';
 import { serveFunctionCalls } from '../sql-functions/call-functions.ts';
 import { deliverResult, isTable } from './deliver-result.ts';
 import { openQueryTables } from './query-tables.ts';
@@ -45,7 +45,7 @@ export async function prepareSql(
   /** @returns whether the result has rows or known columns */
   const query = async (input: OpenInput, output: AttemptOutput, counts: InputCounts, planned?: PlannedInput): Promise<boolean> => {
     if (planned && hasNoPart(planned)) return false;
-    const sources = await sideSources(assignment, services);
+    const sources: TableSource[] = await sideSources(Object.entries(assignment.sideInputs ?? {}), services);
     if (input.kind !== 'none') sources.push({ name: 'input', open: input, planned });
     const { tables, empty } = await openQueryTables(connection, sources, analysis, directory);
     const main = input.kind === 'none' ? undefined : [...tables, ...empty].find(({ name }) => name === 'input');
@@ -81,15 +81,6 @@ function hasNoPart(planned: PlannedInput): boolean {
   if (!plan.table || plan.instances.length <= 1) return false;
   if ((countsRows || plan.files.length === 0) && isFirstOfEmptyInput(planned)) return false;
   return ranges.length === 0 || (plan.table.columns.length === 0 && !planned.isParquet);
-}
-
-async function sideSources({ sideInputs = {} }: AttemptAssignment, services: RunnerServices): Promise<TableSource[]> {
-  const sources: TableSource[] = [];
-  for (const [name, side] of Object.entries(sideInputs)) {
-    const open = { kind: 'files', format: side.format, pieces: await readSideInput(side, services) } as const;
-    sources.push({ name, open, planned: await planInput(side, 0, services) });
-  }
-  return sources;
 }
 
 function assertNoProblem(problem: string | undefined): void {

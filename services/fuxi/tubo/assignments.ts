@@ -1,4 +1,5 @@
 /** Builds what a runner gets for one attempt: the batch's fields, the instance's values of `forEach`, and the program's variables and secrets. */
+
 import { hasCode } from '../../base/errors.ts';
 import { currentTrace } from '../../base/trace.ts';
 import { trustVariables } from '../../base/trust.ts';
@@ -7,10 +8,12 @@ import { readExisting, type Secrets } from '../../secrets/client.ts';
 import { type BatchRequest, FuxiError, type InstanceValues } from '../contract.ts';
 import { valueText } from '../core/document/for-each.ts';
 import { eachVariableOf, fillCommand } from '../core/document/placeholders.ts';
+import type { SliceOrder } from '../files-contract.ts';
 import { storageFailure } from '../runner/failures.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
+import type { Checkpoint, CheckpointStore } from './checkpoint-store.ts';
 import type { Container } from './container.ts';
-import { gangVariables } from './gang.ts';
+import { joinGang } from './gang.ts';
 import type { RunnerProcess } from './runner-process.ts';
 
 export interface AssignmentServices {
@@ -25,6 +28,7 @@ export interface AssignmentServices {
 export interface InstanceSettings {
   variables: Record<string, string>;
   values: InstanceValues | undefined;
+  checkpoint?: Checkpoint | undefined;
 }
 
 interface TaskSecrets {
@@ -47,22 +51,24 @@ export class Assignments {
     this.#services = services;
   }
 
-  /** Waits until the instance's gang has an address, if it has a gang. Errors: StorageFailed. */
+  /** Waits until the instance's gang has an address, if it has a gang. `store` is given if it may have a checkpoint. Errors: StorageFailed. */
   async settingsOf(
     request: BatchRequest,
     instance: number,
     devices: readonly string[] | undefined,
     signal: AbortSignal,
+    store?: CheckpointStore,
   ): Promise<InstanceSettings> {
     try {
       const values = await this.#valuesOf(request, instance);
+      const gang = await joinGang(request, instance, this.#services, signal, async () => store?.find());
       const variables = {
         ...request.variables,
         ...('function' in request.program ? {} : variablesOfValues(values)),
         ...(devices ? { CUDA_VISIBLE_DEVICES: devices.join(',') } : {}),
-        ...(await gangVariables(request, instance, this.#services, signal)),
+        ...gang.variables,
       };
-      return { variables, values };
+      return { variables, values, checkpoint: gang.checkpoint };
     } catch (error) {
       throw storageFailure(error, 'prepare the attempt');
     }
@@ -71,18 +77,19 @@ export class Assignments {
   /** Errors: SecretNotFound, StorageFailed. */
   async assign(
     request: BatchRequest,
-    attempt: Pick<AttemptAssignment, 'instance' | 'attempt' | 'logFile'>,
+    attempt: Pick<AttemptAssignment, 'instance' | 'attempt' | 'logFile' | 'saved' | keyof SliceOrder>,
     { variables, values }: InstanceSettings,
     { container, runner }: { container: Container; runner: RunnerProcess },
   ): Promise<AttemptAssignment> {
     const { job, task, resources, program, input, sideInputs, output, package: archive, programs, files, network } = request;
+    const { fileInputs, isDivided, narrowing } = request;
     const { image, libraryEnvironment } = container;
     const unpacked = archive !== undefined || container.hasOnlyProject ? 'package' : (programs ?? files) !== undefined ? 'sent' : undefined;
     const { variables: secrets, masked } = await this.#secretsOf(request, runner);
     const env = withSearchPaths({ ...request.env, ...secrets }, libraryEnvironment);
     const { caFile } = this.#services;
     return {
-      ...{ job, task, resources, input, output, ...attempt },
+      ...{ job, task, resources, input, output, fileInputs, isDivided, narrowing, ...attempt },
       program: values && 'command' in program ? { ...program, command: fillCommand(program.command, values) } : program,
       ...(sideInputs ? { sideInputs } : {}),
       ...(unpacked ? { unpacked } : {}),

@@ -4,6 +4,7 @@
  * node, because making one takes longer than a short attempt. The token must not outlive the attempt: Tubo revokes it when it kills the attempt, and
  * the workflow when it gives up the whole node. Both can compute its id (`tokenIdOf`).
  */
+
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import type { SplitsFile } from '../../datasets/contract.ts';
@@ -19,6 +20,7 @@ import { type AttemptId, attemptTokenParts } from '../attempt-contract.ts';
 import { attemptPath, type BatchRequest, type OneOutput, outputsOf, type Program, type TaskInput, taskDirectory } from '../contract.ts';
 import { coveringPaths, inputFilesOf } from '../core/node/attempt-inputs.ts';
 import { filesOfStage } from '../core/plan/stage-part.ts';
+import { type FileRows, fileRowsPath, savedDirectory } from '../files-contract.ts';
 import type { QueryPlan } from '../query-contract.ts';
 import type { AttemptIdentity } from '../runner/messages.ts';
 
@@ -107,7 +109,7 @@ export class AttemptIdentities {
   }
 
   async #capabilities(
-    { input, sideInputs = {}, output, program }: BatchRequest,
+    { input, sideInputs = {}, output, program, fileInputs, isDivided, narrowing }: BatchRequest,
     { runId, task, instance, attempt }: AttemptId,
   ): Promise<Capability[]> {
     const { cluster } = this.#options;
@@ -124,6 +126,11 @@ export class AttemptIdentities {
     };
     if (input.kind === 'files') await readSplits(input, input.isWhole ? 0 : instance);
     for (const side of Object.values(sideInputs)) await readSplits(side, 0);
+    if (fileInputs?.rows) {
+      const list = fileRowsPath(fileInputs.rows, isDivided === true, instance);
+      const { files, kept = [] } = await this.#readJson<FileRows>(list);
+      readFiles([list, ...files.map(({ path }) => path), ...kept.map(({ record }) => record.path)]);
+    }
     if ('operator' in program && program.operator === 'query') {
       reads.push(program.plan);
       const plan = await this.#readJson<QueryPlan>(program.plan);
@@ -136,7 +143,9 @@ export class AttemptIdentities {
     const resources = coveringPaths([...new Set(reads.map((path) => pathOf(pathResource(path, cluster))))], FILES_MAX);
     const capabilities: Capability[] = resources.map((path) => ({ resource: `pangu://${cluster}${path}`, operations: ['read'] }));
     for (const resource of objectResources(objects, cluster)) capabilities.push({ resource, operations: ['read'] });
+    const savesWork = isDivided || narrowing || outputsOf<OneOutput>(output).some((each) => each.kind === 'files' && each.isTree);
     const writes = [
+      ...(savesWork ? [savedDirectory(runId, task)] : []),
       ...directories.map((directory) => attemptPath(directory, instance, attempt)),
       ...copyPaths(program, attemptPath(taskDirectory(runId, task), instance, attempt)),
       ...(input.kind === 'shuffle' && input.ranges ? [input.ranges.directory] : []),

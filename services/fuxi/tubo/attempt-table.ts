@@ -6,7 +6,9 @@ export interface AttemptRow {
   instance: number;
   attempt: number;
   state: 'running' | 'done' | 'failed' | 'killed';
+  /** These two are set while it runs. `job` is the id of its workflow. */
   pid?: number;
+  job?: string;
   startedAtMs: number;
   owner: { user: string; quotaGroup: string | undefined };
 }
@@ -51,6 +53,7 @@ export class AttemptTable {
     this.#running.delete(row);
     row.state = state;
     delete row.pid;
+    delete row.job;
     // The row from `begin` already says `killed`, and a second one would look like another attempt to `begunSince`.
     if (state !== 'killed') this.#index?.add(row);
     this.#ended.push(row);

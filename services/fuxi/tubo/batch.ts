@@ -2,15 +2,15 @@
  * Runs a batch: several attempts, one after the other, in one container, with a result for each. If the batch runs longer than `budgetMs`, the
  * workflow signal `partial` sends the TaskMaster the results so far and returns the attempts that have not started; only the running one continues.
  *
- * When the batch's AbortSignal fires, the container's process group is killed at once, and its scratch files and incomplete output are removed. The
+ * When the batch's AbortSignal fires, the running program is warned and its process group is killed, and its scratch files and incomplete output are removed. The
  * running attempt's result then has the error code of the abort reason.
  */
+
 import { backoffMs } from '../../base/backoff.ts';
 import { systemClock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { createMask } from '../../secrets/client.ts';
 import {
   type AttemptResult,
   attemptPath,
@@ -26,27 +26,26 @@ import {
   type UsedFiles,
   type WorkflowPort,
 } from '../contract.ts';
-import { describeValues } from '../core/document/for-each.ts';
 import type { NodeHealth } from '../core/node/node-health.ts';
 import { joinUsedFiles } from '../core/reuse/used-files.ts';
+import type { Rest } from '../files-contract.ts';
 import { attemptFailure } from '../runner/failures.ts';
-import type { AttemptAssignment } from '../runner/messages.ts';
 import type { Assignments } from './assignments.ts';
 import type { AttemptIdentities, RunningIdentity } from './attempt-identity.ts';
+import { AttemptRun } from './attempt-run.ts';
 import { type AttemptTable, logFile } from './attempt-table.ts';
 import type { Container } from './container.ts';
+import type { NamedInputs } from './named-inputs.ts';
 import type { AttemptMetrics } from './report-metrics.ts';
 import type { RunnerProcess } from './runner-process.ts';
 
 const HEARTBEAT_MS = 1_000;
-/** Length of an instance's values of `forEach` in its failure message. */
-const VALUES_TEXT_MAX = 100;
-
 export interface BatchServices {
   pangu: PanguClient;
   workflows: Pick<WorkflowPort, 'signal'>;
   table: AttemptTable;
   assignments: Assignments;
+  namedInputs: NamedInputs;
   metrics?: AttemptMetrics;
   health?: NodeHealth;
   /** Absent if the cluster does not authenticate callers. */
@@ -71,7 +70,7 @@ export async function runBatchInContainer(
 ): Promise<BatchResult> {
   const batch = new Batch(request, container, control, services);
   const beat = setInterval(() => control.heartbeat(batch.state), HEARTBEAT_MS);
-  const kill = (): void => void container.kill();
+  const kill = (): void => batch.stop();
   control.signal.addEventListener('abort', kill);
   try {
     return await batch.run();
@@ -95,8 +94,9 @@ class Batch {
   /** Number of results that the TaskMaster has certainly received. */
   #delivered = 0;
   #sendingPartial: Promise<void> | undefined;
-  #reportingInstall: Promise<unknown> = Promise.resolve();
+  #reporting: Promise<unknown> = Promise.resolve();
   #runner: RunnerProcess | undefined;
+  #current: AttemptRun | undefined;
   /** Attempts without input or output share an identity (a key and token), because making one takes longer than a short attempt. */
   #sharedIdentity: RunningIdentity | undefined;
 
@@ -113,6 +113,11 @@ class Batch {
     const done = this.#results.length;
     const running = this.#running;
     return { done, of: done + (running ? 1 : 0) + this.#waiting.length, ...(running ? { running } : {}) };
+  }
+
+  stop(): void {
+    const { code, message } = this.#whyAborted();
+    if (!this.#current?.stop(new FuxiError(code, message))) void this.#container.kill();
   }
 
   async run(): Promise<BatchResult> {
@@ -133,29 +138,38 @@ class Batch {
     return { results: this.#results.slice(this.#delivered), used: this.#used[0] };
   }
 
-  async #attempt({ instance, attempt }: BatchRequest['attempts'][number]): Promise<AttemptResult> {
-    const { table, assignments, logsDirectory } = this.#services;
+  async #attempt({ instance, attempt, backup, ...order }: BatchRequest['attempts'][number]): Promise<AttemptResult> {
+    const { table, assignments, namedInputs, logsDirectory } = this.#services;
     const { job, task } = this.#request;
     const startedAtMs = Date.now();
     const attemptId = { runId: job.runId, task, instance, attempt };
     const row = table.begin({ ...attemptId, startedAtMs, owner: { user: job.user, quotaGroup: job.quotaGroup } });
+    row.job = job.workflowId;
     let result: AttemptResult | undefined;
     let identity: RunningIdentity | undefined;
+    const onRest = (rest: Rest): void => this.#report({ left: { instance, attempt, rest } });
+    const run = (this.#current = new AttemptRun(
+      this.#request,
+      { instance, attempt, backup, ...order },
+      { container: this.#container, pangu: this.#services.pangu, onRest },
+    ));
     try {
-      const settings = await assignments.settingsOf(this.#request, instance, this.#control.devices, this.#signal);
+      const settings = await assignments.settingsOf(this.#request, instance, this.#control.devices, this.#signal, run.earlierCheckpoints);
       while (!result) {
         this.#signal.throwIfAborted();
-        const runner = await this.#container.runner(this.#request, (isInstalling) => this.#reportInstall(isInstalling));
+        const runner = await this.#container.runner(this.#request, (isInstalling) => this.#report({ isInstalling }));
         row.pid = runner.pid;
         if (this.#signal.aborted) await runner.kill();
         this.#runner = runner;
+        const inputs = this.#container.taskPath('inputs');
+        await namedInputs.provide(this.#request, inputs, runner, this.#signal);
         identity ??=
           this.#sharedIdentity ??
           (await this.#services.identities?.begin(this.#request, attemptId, (renewed) => this.#runner?.renew(renewed)));
         if (!hasFiles(this.#request)) this.#sharedIdentity = identity;
         const file = logFile(logsDirectory, attemptId);
         await this.#container.prepareLog(file);
-        const assignment = await assignments.assign(this.#request, { instance, attempt, logFile: file }, settings, {
+        const assignment = await assignments.assign(this.#request, { instance, attempt, logFile: file, ...run.order }, settings, {
           container: this.#container,
           runner,
         });
@@ -163,14 +177,22 @@ class Batch {
           timeoutMs: this.#request.timeoutMs,
           isLast: this.#request.isLast && this.#waiting.length === 0 && !this.#sendingPartial,
         };
-        result = await this.#runIn(runner, { ...assignment, ...ending, identity: identity?.identity });
+        result = await run.runIn(
+          runner,
+          { ...assignment, ...ending, identity: identity?.identity },
+          settings.checkpoint,
+          ({ bytesIn, recordsIn }) => {
+            this.#running = { instance, attempt, bytesIn, recordsIn };
+          },
+        );
+        if (result?.ok && this.#container.uid === undefined) namedInputs.assertUnchanged(inputs, runner);
         if (!result) await this.#container.end();
       }
     } catch (error) {
       const failure = attemptFailure(error);
       result = { instance, attempt, ok: false, ms: Date.now() - startedAtMs, code: failure.code, message: failure.reason };
     }
-    if (result.ok) this.#used = [joinUsedFiles([...this.#used, this.#container.usedFiles()])];
+    if (result.ok) this.#used = [joinUsedFiles([...this.#used, result.isResumed ? undefined : this.#container.usedFiles()])];
     const aborted = this.#signal.aborted && !result.ok;
     if (identity !== this.#sharedIdentity) identity?.end(aborted);
     if (aborted) result = { instance, attempt, ok: false, ms: Date.now() - startedAtMs, ...this.#whyAborted() };
@@ -182,32 +204,6 @@ class Batch {
       this.#services.log.info({ workflowId: this.#request.taskWorkflowId, instance, attempt, code: result.code }, `attempt.${state}`);
     await this.#cleanUp(result);
     return result;
-  }
-
-  /** Runs an attempt within its task's time limit. @returns undefined if it needs a new runner */
-  async #runIn(runner: RunnerProcess, assignment: AttemptAssignment): Promise<AttemptResult | undefined> {
-    const { instance, attempt, values } = assignment;
-    const { timeoutMs } = this.#request;
-    let isLate = false;
-    const killLate = (): void => {
-      isLate = true;
-      void runner.kill();
-    };
-    const timer = timeoutMs === undefined ? undefined : setTimeout(killLate, timeoutMs);
-    const result = await runner.run(assignment, ({ bytesIn, recordsIn }) => {
-      this.#running = { instance, attempt, bytesIn, recordsIn };
-    });
-    clearTimeout(timer);
-    if (!result || result.ok) return result;
-    const late = { code: 'TimedOut', message: `the attempt did not end within the task's timeout of ${timeoutMs! / 1_000} s` } as const;
-    const { code, message } = isLate ? late : result;
-    const mask = createMask(assignment.masked ?? []);
-    // The values are masked before they are cut, because a part of a secret would not be recognized.
-    const suffix = values ? ` (with ${mask.text(describeValues(values)).slice(0, VALUES_TEXT_MAX)})` : '';
-    // Suggested types name columns, which come from the data.
-    const json = JSON.stringify(result.facts?.suggestion ?? '');
-    const facts = { ...result.facts, ...(mask.text(json) !== json && { suggestion: undefined }) };
-    return { ...result, code, facts, message: mask.text(message).replace(/$/m, () => suffix) };
   }
 
   #whyAborted(): { code: FuxiCode; message: string } {
@@ -230,14 +226,14 @@ class Batch {
     }
   }
 
-  /** The signals go out in order. A lost one is not sent again, since it only informs the user. */
-  #reportInstall(isInstalling: boolean): void {
+  /** The signals go out in order. A lost one is not sent again: it only informs the user, or the attempt's result repeats it. */
+  #report(news: Pick<PartialSignal, 'isInstalling' | 'left'>): void {
     const { workflows, log } = this.#services;
     const { container, batch, taskWorkflowId, taskRunId } = this.#request;
-    const partial: PartialSignal = { container: container.id, batch, results: [], released: [], isInstalling };
-    this.#reportingInstall = this.#reportingInstall
+    const partial: PartialSignal = { container: container.id, batch, results: [], released: [], ...news };
+    this.#reporting = this.#reporting
       .then(() => workflows.signal(taskWorkflowId, taskRunId, SIGNALS.partial, partial))
-      .catch((error) => log.warn({ error, taskWorkflowId }, 'install.untold'));
+      .catch((error) => log.warn({ error, taskWorkflowId }, 'news.untold'));
   }
 
   /** Sends `partial` until it is delivered or the batch ends. Undelivered results go into the batch's result; the TaskMaster ignores duplicates. */
@@ -261,5 +257,5 @@ class Batch {
   }
 }
 
-const hasFiles = ({ input, sideInputs, output }: BatchRequest): boolean =>
-  input.kind !== 'none' || sideInputs !== undefined || outputsOf<OneOutput>(output).length > 0;
+const hasFiles = ({ input, sideInputs, fileInputs, output }: BatchRequest): boolean =>
+  input.kind !== 'none' || (sideInputs ?? fileInputs) !== undefined || outputsOf<OneOutput>(output).length > 0;

@@ -3,6 +3,7 @@
  *
  *     containers/<id>/pid        the runner's pid and start time, so that a restarted Tubo can kill it
  *                     work/      working directory: the package, or the job's uploaded files and those of the program directories
+ *                     task/      input and output files, and checkpoints (see files/local-files.ts)
  *                     node_modules   a link to the task's Node.js libraries, also in work/
  *                     printed    a pipe: standard output and standard error of the runner (see runner/printed.ts)
  *                     scratch/   spills        tmp/   TMPDIR, and HOME in a sandbox        programs/   modules fetched from Pangu
@@ -15,6 +16,7 @@
  * - Inside a sandbox, a runner serves only one job, and a module shares none. After a function, it serves only functions with the same files: a process
  *   of the sandbox user is still alive then, so Tubo must not write into its directories.
  */
+
 import { chmod, chown, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
@@ -24,6 +26,7 @@ import type { ProvidedLibraries } from '../../libraries/contract.ts';
 import { killUser, writeAccounts } from '../../sandbox/client.ts';
 import { containerEnvEntry } from '../attempt-contract.ts';
 import type { BatchRequest, UsedFiles } from '../contract.ts';
+import { makeReadableDirectory, TASK_SUBDIRECTORIES, type TaskSubdirectory, taskPath } from '../files/local-files.ts';
 import { isManifest, type Manifest } from '../project-contract.ts';
 import { attemptFailure } from '../runner/failures.ts';
 import type { ImageOfTask, RunnerSandbox } from '../runner/messages.ts';
@@ -172,6 +175,7 @@ export class Container {
       for (const name of await readdir(directory)) await remove(join(directory, name));
     }
     for (const name of ['programs', 'node_modules']) await remove(join(this.directory, name));
+    for (const kind of TASK_SUBDIRECTORIES) makeReadableDirectory(this.taskPath(kind));
     // Treat modules as ES modules, unless their package says otherwise.
     await writeFile(join(this.directory, 'package.json'), '{ "type": "module" }');
     const { packages, programs, accessTimes = 'nothing' } = this.#options;
@@ -228,7 +232,8 @@ export class Container {
 
   async #giveToUser(): Promise<void> {
     if (!this.#options.sandbox) return;
-    for (const name of ['work', 'tmp', 'package.json']) await chownTree(this.#options.sandbox.uid, join(this.directory, name));
+    for (const name of ['work', 'tmp', 'task/checkpoint', 'package.json'])
+      await chownTree(this.#options.sandbox.uid, join(this.directory, name));
   }
 
   /** Makes the log's directory accessible to the container's user, because the programs open the log as that user. */
@@ -257,6 +262,10 @@ export class Container {
    */
   get libraryEnvironment(): Record<string, string> {
     return this.#libraries?.env ?? {};
+  }
+
+  taskPath(kind: TaskSubdirectory): string {
+    return taskPath({ workDirectory: join(this.directory, 'work') }, kind);
   }
 
   get uid(): number | undefined {

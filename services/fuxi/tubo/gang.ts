@@ -3,6 +3,7 @@
  * writes its address to the task's private directory, and the other nodes wait for that file. Each round has a new port, so that a leftover process
  * of an earlier round can't join.
  */
+
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
@@ -11,6 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreCodes, tryOr } from '../../base/errors.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { type BatchRequest, taskDirectory } from '../contract.ts';
+import type { Checkpoint } from './checkpoint-store.ts';
 
 const POLL_MS_MIN = 10;
 const POLL_MS_MAX = 500;
@@ -18,20 +20,25 @@ const POLL_MS_MAX = 500;
 interface Rendezvous {
   host: string;
   port: number;
+  checkpoint?: Checkpoint | undefined;
 }
 
-/** @param host the address under which other nodes reach this one */
-export async function gangVariables(
+/** Instance 0 also chooses the checkpoint for all. @param host the address under which other nodes reach this one */
+export async function joinGang(
   { job, task, gang }: BatchRequest,
   instance: number,
   { pangu, host }: { pangu: PanguClient; host: string },
   signal: AbortSignal,
-): Promise<Record<string, string>> {
-  if (!gang) return {};
+  findCheckpoint: () => Promise<Checkpoint | undefined>,
+): Promise<{ variables?: Record<string, string>; checkpoint?: Checkpoint | undefined }> {
+  if (!gang) return { checkpoint: await findCheckpoint() };
   const path = `${taskDirectory(job.runId, task)}/.gang-${gang.round}`;
-  const rendezvous = instance === 0 ? await announce(pangu, path, host) : await awaitAnnouncement(pangu, path, signal);
+  const rendezvous =
+    instance === 0
+      ? await announce(pangu, path, { host, checkpoint: await findCheckpoint() })
+      : await awaitAnnouncement(pangu, path, signal);
   const device = await interfaceOf(host);
-  return {
+  const variables = {
     RANK: `${instance}`,
     WORLD_SIZE: `${gang.size}`,
     LOCAL_RANK: '0',
@@ -40,6 +47,7 @@ export async function gangVariables(
     // By default, Gloo listens on the address of the host's name, which Debian and Ubuntu map to 127.0.1.1.
     ...(device ? { GLOO_SOCKET_IFNAME: device } : {}),
   };
+  return { variables, checkpoint: rendezvous.checkpoint };
 }
 
 /** The network interface that has this address. Behind NAT there is none. */
@@ -48,10 +56,10 @@ async function interfaceOf(host: string): Promise<string | undefined> {
   return Object.entries(networkInterfaces()).find(([, own]) => own?.some(({ address }) => wanted.includes(address)))?.[0];
 }
 
-async function announce(pangu: PanguClient, path: string, host: string): Promise<Rendezvous> {
+async function announce(pangu: PanguClient, path: string, given: Omit<Rendezvous, 'port'>): Promise<Rendezvous> {
   const server = createServer().listen(0);
   await once(server, 'listening');
-  const rendezvous = { host, port: (server.address() as AddressInfo).port };
+  const rendezvous = { ...given, port: (server.address() as AddressInfo).port };
   await once(server.close(), 'close');
   await pangu.writeFile(path, JSON.stringify(rendezvous), { parents: true });
   return rendezvous;

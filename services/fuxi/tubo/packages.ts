@@ -90,6 +90,11 @@ export class Packages {
     });
   }
 
+  /** A directory for one version of a file of a named input. The directory has the time of its last use, because containers link to the file. */
+  input(key: string, create: (directory: string) => Promise<void>): Promise<string> {
+    return this.#cached(`${shortHash(key)}.input`, undefined, create);
+  }
+
   /** Returns the unpacked image, which is shared read-only by the programs of all jobs. */
   async image(path: string): Promise<UnpackedImage> {
     return openImage(await this.#local('image', path));

@@ -41,20 +41,22 @@ export class PrintedPipe {
   }
 }
 
-/** Appends output that the runner did not read from its pipe to the attempt's log, or to the last part if the log continues in parts. */
-export async function addToLog(logFile: string, bytes: Uint8Array): Promise<void> {
+/** Appends output that the runner did not read from its pipe to the attempt's log, or to the last part if the log continues in parts. @param uid the sandbox user, who may append more */
+export async function addToLog(logFile: string, bytes: Uint8Array, uid?: number): Promise<void> {
   if (bytes.length === 0) return;
   const parts = (await readdir(endPartsDirectory(logFile)).catch(() => [])).map(Number);
-  if (parts.length === 0) return await append(logFile, bytes);
+  if (parts.length === 0) return await append(logFile, bytes, uid);
   const directory = endPartsDirectory(join(await realpath(dirname(logFile)), basename(logFile)));
   await withPinned(directory, 'directory', (pinned) => append(join(pinned, String(Math.max(...parts))), bytes));
 }
 
-async function append(path: string, bytes: Uint8Array): Promise<void> {
+async function append(path: string, bytes: Uint8Array, uid?: number): Promise<void> {
   const file = await openOwnFile(path);
   try {
     const found = await file.stat();
-    if (found.isFile() && found.nlink === 1) await file.appendFile(bytes);
+    if (!found.isFile() || found.nlink !== 1) return;
+    if (uid !== undefined) await file.chown(uid, uid);
+    await file.appendFile(bytes);
   } finally {
     await file.close();
   }

@@ -15,9 +15,10 @@ import { Slots } from '../../base/slots.ts';
 import { within } from '../../base/within.ts';
 import { createMask } from '../../secrets/client.ts';
 import { type AttemptResult, FuxiError } from '../contract.ts';
+import type { Rest } from '../files-contract.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
 import type { AttemptAssignment, AttemptIdentity, EndTask, IdentityRenewal, Reusable, RunnerMessage } from '../runner/messages.ts';
-import { progressMsMax } from '../runner/messages.ts';
+import { progressMsMax, type Stopping } from '../runner/messages.ts';
 import { addToLog, PrintedPipe } from './printed-pipe.ts';
 
 /** A runner normally starts in well under a second. On a host without free memory it may never start. */
@@ -70,7 +71,10 @@ export class RunnerProcess {
   isSpent = false;
   /** Gives a message if the kernel has killed the runner for using too much memory. */
   whyKilled: () => string | undefined = () => undefined;
+  /** Called when the running attempt leaves units to others. */
+  onRest: (rest: Rest) => void = () => {};
   readonly #child: ChildProcess;
+  #onStopping: (() => void) | undefined;
   #ended = false;
   #pending: RunningAttempt | undefined;
   #onTaskEnded: ((reusable: Reusable) => void) | undefined;
@@ -200,6 +204,15 @@ export class RunnerProcess {
     return read.length > 0;
   }
 
+  /** Resolves when the runner will save nothing more that its program returns. */
+  announceStop(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onStopping = resolve;
+      void this.exited.then(resolve);
+      this.#child.send({ kind: 'stopping' } satisfies Stopping, () => {});
+    });
+  }
+
   /** Sends a renewed identity for the running attempt. */
   renew(identity: AttemptIdentity): void {
     const message: IdentityRenewal = { kind: 'identity', identity };
@@ -217,6 +230,8 @@ export class RunnerProcess {
     this.#lastMessageAtMs = performance.now();
     if (message.kind === 'progress') this.#pending?.onProgress(message);
     else if (message.kind === 'taskEnded') this.#onTaskEnded?.(message.reusable);
+    else if (message.kind === 'rest') this.onRest(message.rest);
+    else if (message.kind === 'stopping') this.#onStopping?.();
     else if (message.kind === 'unfit') this.#settle(undefined);
     else if (message.kind === 'result') {
       this.isSpent = message.isSpent ?? true;

@@ -8,6 +8,7 @@ import { availableParallelism, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createLogger, type Logger } from '../../base/log.ts';
+import { connectObjects } from '../../datasets/client.ts';
 import { parseAddress } from '../../kuafu/client.ts';
 import { implement } from '../../kuafu/server.ts';
 import { Libraries } from '../../libraries/client.ts';
@@ -31,6 +32,7 @@ import {
 import { deviceIds, GPU, withoutDevices } from '../core/node/devices.ts';
 import { NodeHealth } from '../core/node/node-health.ts';
 import { attributesOf, attributesOfServices, type ServicesUsage } from '../core/pool/registration.ts';
+import { FILES_NODE_LABEL } from '../files-contract.ts';
 import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
 import { STAGES_NODE_LABEL } from '../query-contract.ts';
 import { passedEnvironment } from '../runner/environment.ts';
@@ -48,6 +50,7 @@ import { LeavingMarker } from './leaving.ts';
 import { removeLeftovers } from './leftovers.ts';
 import { createLogAccess } from './log-access.ts';
 import { recordLeaving, recordMembership } from './membership.ts';
+import { NamedInputs } from './named-inputs.ts';
 import { openGpus } from './open-gpus.ts';
 import { createAttempts } from './ops/attempts.ts';
 import { createLog } from './ops/log.ts';
@@ -74,6 +77,8 @@ export interface Tubo {
    * the node is unregistered. A repeated call, even after a restart, continues where the last one stopped.
    */
   leave(control: LeaveControl): Promise<void>;
+  /** Accepts no more batches, and stops the running ones. Their programs may take their grace periods. */
+  stopAttempts(): Promise<void>;
   /** Kills all containers, unregisters the node and closes. Safe to call twice. */
   stop(): Promise<void>;
 }
@@ -148,6 +153,11 @@ export async function startTubo(
           workflows: ports.workflows,
           table,
           assignments: new Assignments({ pangu, secrets: connectSecrets(kuafu, cluster), host: hostOf(address), caFile: config.caFile }),
+          namedInputs: new NamedInputs(
+            packages,
+            { pangu, objects: async () => connectObjects(kuafu, cluster) },
+            config.sharedDirectories ?? [],
+          ),
           metrics,
           health,
           identities,
@@ -222,6 +232,7 @@ export async function startTubo(
           ...CURRENT_NODE_LABEL,
           ...PROJECTS_NODE_LABEL,
           ...STAGES_NODE_LABEL,
+          ...FILES_NODE_LABEL,
           ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}),
         };
         const attributes = { cpu, memoryMiB, ...attributesOf(virtual, labels) };
@@ -286,6 +297,7 @@ export async function startTubo(
             updateRegistration();
           },
           leave,
+          stopAttempts: () => containers.stop('its Tubo is stopping'),
         };
       },
     };

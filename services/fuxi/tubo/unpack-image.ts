@@ -14,7 +14,7 @@ import { IMAGE_LIMITS, ImageTree, type TreeOptions } from './image-tree.ts';
 export type UnpackedImage = Pick<ImageOfTask, 'root' | 'environment'>;
 
 /** Increase this when the mount points change, so that a node unpacks its images again. */
-export const IMAGE_LAYOUT = 2;
+export const IMAGE_LAYOUT = 3;
 
 /** Tubo reads such a file for each task. */
 const ACCOUNT_FILE_BYTES_MAX = 4 * 2 ** 20;

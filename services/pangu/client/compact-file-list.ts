@@ -1,3 +1,5 @@
+import { gzipSync } from 'node:zlib';
+import { PanguError } from '../contract.ts';
 import type { ManyFiles, VersionedFiles } from '../master-contract.ts';
 
 interface Source {
@@ -35,4 +37,15 @@ export function groupVersioned(files: readonly (Source & { version?: string | un
     group.names.push([from.slice(directory.length), name, version]);
   }
   return [...groups.values()];
+}
+
+/** The other 24 MiB of a call are for the participants. */
+const TREES_BYTES_MAX = 40 << 20;
+
+/** The files of trees go into the attachment, because a request has room for only about 80,000. Errors: E2BIG. */
+export function packTrees(trees: readonly VersionedFiles[][]): string {
+  const packed = gzipSync(JSON.stringify(trees), { level: 1 }).toString('base64');
+  if (packed.length > TREES_BYTES_MAX)
+    throw new PanguError('E2BIG', 'these are too many names, or too long ones, for one transaction; divide the files among several jobs');
+  return packed;
 }

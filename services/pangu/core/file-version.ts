@@ -10,7 +10,7 @@ export interface Versioned {
   digest: string | null;
 }
 
-const CREATOR_EPOCH = 1;
+export const CREATOR_EPOCH = 1;
 
 /**
  * Implements `FileStat.version`. Every later writer raises the epoch, so a digest needs no invalidation, which masters of an earlier version would

@@ -44,8 +44,13 @@ export async function runJob(
 }
 
 /** A container is a child of a node's process, with all its descendants. Scanning all processes instead would slow the job. */
-const containerPeaksMiB = ({ cluster }: TestCluster): number[] =>
-  cluster.info.processes.filter(({ role }) => role === 'node').flatMap(({ pid }) => childrenOf(String(pid)).map(treePeakMiB));
+const runnersOf = ({ cluster }: TestCluster): string[] =>
+  cluster.info.processes.filter(({ role }) => role === 'node').flatMap(({ pid }) => childrenOf(String(pid)));
+
+export const containerPeaksMiB = (cluster: TestCluster): number[] => runnersOf(cluster).map(treePeakMiB);
+
+export const containerDirectories = (cluster: TestCluster): string[] =>
+  runnersOf(cluster).flatMap((pid) => /FEITIAN_CONTAINER_DIR=([^\0]+)/.exec(readProc(`${pid}/environ`))?.[1] ?? []);
 
 /** Adds the peak resident memory of each process, even if the peaks came at different times. */
 function treePeakMiB(pid: string): number {

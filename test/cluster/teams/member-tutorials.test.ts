@@ -32,8 +32,11 @@ afterAll(async () => {
 
 const inTeam = (text: string): string =>
   text
-    .replaceAll(/(?<=[ '"`]|pangu:\/\/local)\/(?=out\/|shop\/|orders|words\/|customers|sales\.csv|$)/gm, '/teams/sales/')
-    .replaceAll(/\b(city_shares|daily_sales|city_totals)\b|(?<=(?:table|view|into|update|from) )(sales|orders)\b/g, 'sales.$&')
+    .replaceAll(/(?<=[ '"`]|pangu:\/\/local)\/(?=digits\/|out\/|shop\/|orders|words\/|customers|sales\.csv|$)/gm, '/teams/sales/')
+    .replaceAll(
+      /\b(city_shares|daily_sales|city_totals)\b|(?<=(?:table|view|into|update|from) )(sales|orders)\b|(?<=(?:table:|from) )(samples|labels|unreadable)\b/g,
+      'sales.$&',
+    )
     .replace('--user "$(id -un)" --group default', '--user ann --group sales')
     .replace(/^.*# as the superuser$/m, '');
 
@@ -54,9 +57,18 @@ describe('a member', { timeout: 600_000 }, () => {
     ['first-job.md', 'Read a file and load a table'],
     ['first-job.md', 'From a Temporal client'],
     ['schedules.md', 'A nightly report'],
+    ['file-tasks.md', 'Label photos with a model'],
   ])('gets what %s shows in "%s"', async (name, title) => {
     const page = await open(name);
     expect(await page.section(title)).toContain(page.blocks(title, '').at(-1));
+  });
+
+  it('adds a damaged photo to those of file-tasks.md', async () => {
+    const [page, title] = [await open('file-tasks.md'), 'New files and bad files'];
+    const output = await page.section(title);
+    expect(output).toContain(page.blocks(title, '')[0]);
+    expect(output).toMatch(/^name\nnew\/torn.jpg$/m);
+    expect(await typed(page, "npx feitian sql --csv -e 'select count(*) from labels'")).toContain('300');
   });
 
   it("starts a job with Temporal's Python client", async () => {

@@ -101,7 +101,8 @@ const givesOnlyTables = (program: Program): boolean => writesTable(program) && !
 
 /** Gives `task` the table of the task `source`. */
 function addTable(task: Task, name: string, source: string, at: string, refuse: ReportProblem): void {
-  if (name !== 'input' && !('sql' in task.program)) return refuse(at, `must be "${task.name}:input"; only SQL reads several tables`);
+  if (name !== 'input' && !('sql' in task.program))
+    return refuse(at, `must be "${task.name}:input"; only SQL reads several tables by pipes, and other programs by "inputs"`);
   if (Object.hasOwn({ ...task.tables, ...task.sideInputs }, name) || (name === 'input' && task.input.kind !== 'none'))
     return refuse(at, `${task.name}:${name} already has a pipe, and takes only one table`);
   task.tables = { ...task.tables, [name]: { task: source } };
@@ -220,7 +221,7 @@ export function refuseClashingOutputs(document: UsableDocument, tasks: Record<st
     pipe && 'filePattern' in pipe.destination ? [{ path: pipe.destination.filePattern, at: `pipes[${i}].destination.filePattern` }] : [],
   );
   const short = Object.entries(document.tasks).flatMap(([name, { output }]) => {
-    const path = typeof output === 'string' ? output : output?.path;
+    const path = typeof output === 'string' ? output : (output?.path ?? output?.files);
     return path === undefined ? [] : [{ path, at: `tasks.${name}.output` }];
   });
   const seen: { directory: string; at: string }[] = [];

@@ -11,6 +11,7 @@ import {
   filesSchema,
   forEachSchema,
   inputSchema,
+  inputsSchema,
   mayFailSchema,
   mustBeOneOf,
   outputSchema,
@@ -83,6 +84,7 @@ const librariesSchema = z.union([requirementsSchema, z.boolean(), z.literal('aut
 export const taskSchema = z.strictObject({
   run: runSchema,
   input: inputSchema.optional(),
+  inputs: inputsSchema.optional(),
   output: outputSchema.optional(),
   checks: checksSchema.optional(),
   types: z.record(z.string(), tableOptionsSchema.shape.types.unwrap()).optional(),
@@ -94,6 +96,7 @@ export const taskSchema = z.strictObject({
   atOnce: z.int().min(1).optional(),
   mayFail: mayFailSchema.optional(),
   timeout: timeSchema.optional(),
+  grace: timeSchema.optional(),
   cache: z.boolean().optional(),
   env: envSchema.optional(),
   secrets: secretsSchema.optional(),

@@ -44,7 +44,9 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   const job: Job = { ...parsed.job, date: dateOf(localMsOf(date)), ...(due === undefined ? {} : { due: { at: due, timezone } }) };
   if (parameters.data) job.parameters = parameters.data as Record<string, string>;
   const variables = variablesOf(values);
-  for (const task of Object.values(job.tasks)) task.variables = variables;
+  const { FEITIAN_DATE: _date, FEITIAN_HOUR: _hour, ...undated } = variables;
+  // A program that could read the date would have to process all its files again each day.
+  for (const task of Object.values(job.tasks)) task.variables = task.batchFiles && task.cache ? undated : variables;
   if (!after) return { ok: true, job };
   const ambiguousIndex = schedule && isSeveralTimesADay(schedule.cron) ? after.jobs.findIndex((each) => !each.includes('@')) : -1;
   if (ambiguousIndex >= 0) {

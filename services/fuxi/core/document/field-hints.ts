@@ -24,7 +24,8 @@ const TASK_SYNONYMS: Readonly<Record<string, string>> = {
   'resources.cpu': 'cpu cpus',
   'resources.virtual.gpu': 'gpu gpus',
   checks: 'tests assertions expectations',
-  input: 'inputs source from',
+  input: 'source from',
+  grace: 'graceperiod terminationgraceperiodseconds stopgraceperiod',
   output: 'outputs destination to',
 };
 

@@ -42,8 +42,19 @@ export interface SqlTableSource {
   at?: { unit: 'VERSION' | 'TIMESTAMP'; wanted: string };
 }
 
+/** `isRejected`: the rows or files that the task has rejected, instead of its result. */
+export interface TaskTableSource {
+  task: string;
+  isRejected?: true;
+}
+
+export const rejectedNameOf = (task: string): string => `${task}.rejected`;
+
+/** Files that a program opens by itself: stored ones, or the tree of an earlier task. */
+export type FilesSource = { task: string } | FileSource;
+
 /** Where a table comes from. The format of files is detected if it is not given. */
-export type TableSource = { task: string } | SqlTableSource | { files: FileSource[]; format?: TableFormat; options?: TableOptions };
+export type TableSource = TaskTableSource | SqlTableSource | { files: FileSource[]; format?: TableFormat; options?: TableOptions };
 
 export type TaskSource = { kind: 'none' } | FilesInput | { kind: 'shuffle'; from: string[] };
 
@@ -56,7 +67,7 @@ export type OneDestination =
   /** The task's rows with their types, in the job's private directory: for later tasks, checks, the job's result, or a SQL table. */
   | { kind: 'table' };
 
-export interface FilesDestination extends Pick<TaskPublication, 'directory' | 'overwrite' | 'ending'> {
+export interface FilesDestination extends Pick<TaskPublication, 'directory' | 'overwrite' | 'ending' | 'isTree'> {
   kind: 'files';
   format?: TableFormat;
   /** A result that would be one file may be several. */
@@ -92,6 +103,10 @@ export interface Task {
   output: TaskDestination;
   /** The tables that the task reads, by the names that its program uses. `input` is its main input. */
   tables?: Record<string, TableSource>;
+  /** The files that its program gets on the local disk, by name. Those of `input` are its rows. */
+  fileInputs?: Record<string, FilesSource>;
+  /** The most files of `input` in one call. */
+  batchFiles?: number;
   /** Column types that are not inferred, by the name of a table of CSV or JSON files. */
   types?: Record<string, Record<string, string>>;
   /** The table `input` is divided among the instances. */
@@ -114,6 +129,7 @@ export interface Task {
   mayFail?: number | string;
   /** The time limit of one attempt. */
   timeoutMs?: number;
+  graceMs?: number;
   retryDelayMs?: number;
   /** The most memory that an attempt gets after earlier ones ran out of it. */
   memoryMiBMax?: number;
@@ -162,6 +178,15 @@ export type ParsedJob = { ok: true; job: Job } | { ok: false; problems: Problem[
 export const readsTables = (program: Program): boolean => 'sql' in program || 'function' in program || 'stdin' in program;
 export const writesTable = (program: Program): boolean => 'sql' in program || 'function' in program || 'stdout' in program;
 
+/** Whether the task's instances are divided by time. With a number of `instances`, each program sees its whole part. */
+export const isDivided = ({ isBatched, instances, gang, program, fileInputs }: Task): boolean =>
+  isBatched === true && instances === 'auto' && !gang && ('function' in program || fileInputs?.input !== undefined);
+
+/** Whether the task goes on without single rows or files. */
+export const mayReject = (task: Task): boolean =>
+  Number.parseFloat(`${task.mayFail}`) > 0 &&
+  (isDivided(task) || ('command' in task.program && task.input.kind === 'files' && task.input.format.kind === 'file'));
+
 /** Whether the task can read the files that came with its job. */
 export const needsFiles = ({ program, isSelfContained }: Task): boolean => !('operator' in program || isSelfContained);
 
@@ -172,9 +197,10 @@ export const sqlTablesOf = ({ tables = {} }: Task): [name: string, source: SqlTa
   Object.entries(tables).flatMap(([name, source]) => ('sqlTable' in source ? [[name, source]] : []));
 
 /** The patterns of all files that a task reads. */
-export function fileSourcesOf({ input, sideInputs = {}, tables = {} }: Task): FileSource[] {
+export function fileSourcesOf({ input, sideInputs = {}, tables = {}, fileInputs = {} }: Task): FileSource[] {
   const piped = [input, ...Object.values(sideInputs)].flatMap((each) => (each.kind === 'files' ? each.sources : []));
-  return [...piped, ...Object.values(tables).flatMap((table) => ('files' in table ? table.files : []))];
+  const local = Object.values(fileInputs).filter((source) => 'filePattern' in source);
+  return [...piped, ...local, ...Object.values(tables).flatMap((table) => ('files' in table ? table.files : []))];
 }
 
 /** The output of a task that goes to a directory, which is published when the job ends. Undefined if it has none. */

@@ -2,13 +2,15 @@
  * Expands the short forms of a task, `input`, `output` and `checks`, into the same inputs, outputs and tasks that pipes would give. The tables that
  * a query names are added later, by link-tables.ts, because only DuckDB can parse a query.
  */
+
 import type { ReportProblem } from '../../../base/problems.ts';
 import type { TableFormat } from '../../../datasets/contract.ts';
 import { mentionsDate } from '../schedule/job-dates.ts';
 import { checksTaskOf } from './checks.ts';
 import { addFiles, addOutput, fileOutput } from './connect-pipes.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
-import { readsTables, type TableSource, type Task, writesTable } from './job.ts';
+import { addFileInput, addTree, setFileBatches } from './file-fields.ts';
+import { readsTables, rejectedNameOf, type TableSource, type Task, writesTable } from './job.ts';
 import { ANY_PATH } from './task-fields.ts';
 
 const EXTENSIONS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
@@ -19,7 +21,10 @@ export const NO_TABLE_OUTPUT = 'gives no table; only "sql", "python", "typescrip
 export function expandShortForms(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
   for (const [name, spec] of Object.entries(document.tasks)) {
     const [task, at] = [tasks[name]!, `tasks.${name}`];
-    if (spec.input !== undefined) addInput(task, spec.input, Object.keys(document.tasks), `${at}.input`, refuse);
+    if (spec.input !== undefined) addInput(task, 'input', spec.input, Object.keys(document.tasks), `${at}.input`, refuse);
+    for (const [port, given] of Object.entries(spec.inputs ?? {}))
+      addInput(task, port, given, Object.keys(document.tasks), `${at}.inputs.${port}`, refuse);
+    setFileBatches(task, spec, at, refuse);
     if (spec.output !== undefined) addDestination(task, spec.output, `${at}.output`, refuse);
     for (const field of ['checks', 'result'] as const)
       if (spec[field] && !writesTable(task.program)) refuse(`${at}.${field}`, `needs rows, but ${name} ${NO_TABLE_OUTPUT}`);
@@ -30,10 +35,20 @@ export function expandShortForms(document: UsableDocument, tasks: Record<string,
   }
 }
 
-function addInput(task: Task, given: NonNullable<TaskSpec['input']>, names: string[], at: string, refuse: ReportProblem): void {
-  if (task.input.kind !== 'none' || task.tables?.input) return refuse(at, `a pipe already leads to ${task.name}:input; remove one of them`);
+function addInput(
+  task: Task,
+  port: string,
+  given: NonNullable<TaskSpec['input']>,
+  names: string[],
+  at: string,
+  refuse: ReportProblem,
+): void {
+  const isMain = port === 'input';
+  if ((isMain && task.input.kind !== 'none') || Object.hasOwn({ ...task.tables, ...task.sideInputs }, port))
+    return refuse(at, `a pipe already leads to ${task.name}:${port}; remove one of them`);
+  if (typeof given === 'object' && given.files !== undefined) return addFileInput(task, port, { ...given, files: given.files }, at, refuse);
   const setTable = (input: TableSource): void => {
-    if (readsTables(task.program)) task.tables = { ...task.tables, input };
+    if (readsTables(task.program) || !isMain) task.tables = { ...task.tables, [port]: input };
     else
       refuse(
         at,
@@ -41,6 +56,8 @@ function addInput(task: Task, given: NonNullable<TaskSpec['input']>, names: stri
       );
   };
   if (typeof given === 'string' && names.includes(given)) return setTable({ task: given });
+  const rejecter = names.find((name) => given === rejectedNameOf(name));
+  if (rejecter !== undefined) return setTable({ task: rejecter, isRejected: true });
   if (typeof given === 'string' && !ANY_PATH.test(given))
     return refuse(at, `there is no task "${given}"; the tasks are ${names.join(', ')}. For a SQL table, write { "table": "${given}" }`);
   const { path, table, partition, format, options } =
@@ -50,6 +67,10 @@ function addInput(task: Task, given: NonNullable<TaskSpec['input']>, names: stri
   if (partition) refuse(`${at}.partition`, PARTITION_OF_PATH);
   if (readsTables(task.program) && format === undefined)
     return setTable({ files: [{ filePattern: path! }], ...(options ? { options } : {}) });
+  if (!isMain)
+    return format === 'lines' || format === 'file'
+      ? refuse(`${at}.format`, 'must be that of a table; for other files, write { "files": … }')
+      : setTable({ files: [{ filePattern: path! }], ...(format && { format }), ...(options && { options }) });
   const source = { filePattern: path!, format: format ?? 'lines', ...(options ? { table: options } : {}) };
   addFiles(task, source, at, (_, message) => refuse(at, message));
 }
@@ -67,6 +88,8 @@ function partitionField(
 function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: string, refuse: ReportProblem): void {
   if (typeof given === 'string' && !ANY_PATH.test(given))
     return refuse(at, `must be a path such as /out/${task.name}. For a SQL table, write { "table": "${given}" }`);
+  if (typeof given === 'object' && given.files !== undefined)
+    return mentionsDate(given.files) ? refuse(at, NO_DATE) : addTree(task, { ...given, files: given.files }, at, refuse);
   const { path, table, partition, overwrite, parts, ...rest } =
     typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
   if (table !== undefined) {

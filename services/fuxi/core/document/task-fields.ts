@@ -20,20 +20,35 @@ const hasOneOf =
   (fields: object): boolean =>
     names.filter((name) => name in fields).length === 1;
 
+const ONE_LOCATION = 'must have either a "path" or a "table", or "files"';
+
 export const inputSchema = z.union(
   [
     z.string().min(1),
     z
       .strictObject({
         path: pathSchema.optional(),
+        files: z.string().min(1).optional(),
         table: sqlTableSchema.optional(),
         partition: partitionSchema.optional(),
         format: z.enum(['lines', 'file', ...TABLE_FORMATS], { error: mustBeOneOf(['lines', 'file', ...TABLE_FORMATS]) }).optional(),
         options: tableOptionsSchema.optional(),
       })
-      .refine(hasOneOf('path', 'table'), 'must have either a "path" or a "table"'),
+      .refine(hasOneOf('path', 'table', 'files'), ONE_LOCATION),
   ],
   { error: 'must be the name of a task, a path, { "path", "format"? } or { "table", "partition"? }' },
+);
+
+/** The names become parameters and variables. FEITIAN_INPUT_NAME and FEITIAN_INPUT_PATH have another meaning. */
+export const inputsSchema = z.record(
+  z
+    .string()
+    .regex(
+      /^(?!(input|out|name|path)$)[a-z][a-z0-9_]{0,63}$/,
+      'an input has a name of lowercase letters, digits and "_", other than "input", "out", "name" and "path"',
+    ),
+  inputSchema,
+  { error: (issue) => (issue.code === 'invalid_type' ? 'must be inputs by name; for a single one, write "input"' : undefined) },
 );
 
 export const outputSchema = z.union(
@@ -42,13 +57,14 @@ export const outputSchema = z.union(
     z
       .strictObject({
         path: pathSchema.optional(),
+        files: pathSchema.optional(),
         format: tableFormatSchema.optional(),
         overwrite: z.boolean().optional(),
         parts: z.boolean().optional(),
         table: sqlTableSchema.optional(),
         partition: partitionSchema.optional(),
       })
-      .refine(hasOneOf('path', 'table'), 'must have either a "path" or a "table"'),
+      .refine(hasOneOf('path', 'table', 'files'), ONE_LOCATION),
   ],
   { error: 'must be a path, { "path", "format"? } or { "table", "partition"? }' },
 );

@@ -1,8 +1,9 @@
 /** The dependency graph of a job's tasks: predecessors, topological order, and validation. */
+
 import type { ReportProblem } from '../../../base/problems.ts';
 import { outputsOf } from '../../contract.ts';
 import { findCycle, topologicalOrder } from './dag.ts';
-import { type OneDestination, type Task, writesTable } from './job.ts';
+import { mayReject, type OneDestination, publishedOutput, rejectedNameOf, type Task, writesTable } from './job.ts';
 import { NO_TABLE_OUTPUT } from './short-forms.ts';
 
 type Tasks = Readonly<Record<string, Task>>;
@@ -10,12 +11,21 @@ type Tasks = Readonly<Record<string, Task>>;
 /** The tasks whose tables a task reads, as input or as the values of `forEach`. */
 export function tableSourcesOf({ tables = {}, pendingLoads = [], forEach }: Task): string[] {
   return [...Object.values(tables), ...pendingLoads, ...(forEach ? [forEach] : [])].flatMap((source) =>
-    'task' in source ? [source.task] : [],
+    'task' in source && !('isRejected' in source) ? [source.task] : [],
   );
 }
 
+export const treeSourcesOf = ({ fileInputs = {} }: Task): string[] =>
+  Object.values(fileInputs).flatMap((source) => ('task' in source ? source.task : []));
+
+export const rejectersOf = ({ tables = {} }: Task): string[] =>
+  Object.values(tables).flatMap((source) => ('isRejected' in source ? source.task : []));
+
+/** The tasks that must be done before a task can be planned, because it reads their files. */
+export const plannedSourcesOf = (task: Task): string[] => [...tableSourcesOf(task), ...treeSourcesOf(task), ...rejectersOf(task)];
+
 /** The tasks whose output a task reads. */
-export const sourcesOf = (task: Task): string[] => [...(task.input.kind === 'shuffle' ? task.input.from : []), ...tableSourcesOf(task)];
+export const sourcesOf = (task: Task): string[] => [...(task.input.kind === 'shuffle' ? task.input.from : []), ...plannedSourcesOf(task)];
 
 /** The tasks that must be done before a task starts. */
 export const predecessorsOf = (task: Task): string[] => [
@@ -24,7 +34,7 @@ export const predecessorsOf = (task: Task): string[] => [
 
 /** Whether the task's input may not exist before other tasks have run. */
 export const waitsForInput = (task: Task): boolean =>
-  tableSourcesOf(task).length > 0 || task.needs !== undefined || task.when !== undefined;
+  plannedSourcesOf(task).length > 0 || task.needs !== undefined || task.when !== undefined;
 
 export function ancestorsOf(tasks: Tasks, name: string): Set<string> {
   const ancestors = new Set(predecessorsOf(tasks[name]!));
@@ -60,6 +70,13 @@ function refuseDependencies(tasks: Tasks, task: Task, refuse: ReportProblem): vo
     const source = find(name, at);
     if (source && !writesTable(source.program)) refuse(at, `reads ${name}, which ${NO_TABLE_OUTPUT}`);
   }
+  for (const name of treeSourcesOf(task)) {
+    const source = find(name, at);
+    if (source && !publishedOutput(source)?.isTree) refuse(at, `reads the files of ${name}, which has no "output" with "files"`);
+  }
+  for (const name of rejectersOf(task))
+    if (!mayReject(tasks[name]!))
+      refuse(at, `reads ${rejectedNameOf(name)}, but ${name} rejects nothing; that needs "mayFail" and "batches", and no "instances"`);
   for (const name of sourcesOf(task))
     if (task.when) refuse(`${at}.when`, `${task.name} can't read the task ${name} then; read the published path or table instead`);
     else if (tasks[name]?.when) refuse(at, `reads ${name}, which has "when" and so runs later`);
@@ -69,7 +86,7 @@ function refuseDependencies(tasks: Tasks, task: Task, refuse: ReportProblem): vo
   if (task.mayFail !== undefined && outputs.some(({ kind }) => kind === 'shuffle'))
     refuse(`${at}.mayFail`, "can't be combined with a shuffle, whose readers need every instance");
   if (task.forEach && task.input.kind === 'shuffle') refuse(`${at}.forEach`, "can't be combined with a shuffle as the input");
-  if (task.input.kind === 'none' && !task.tables?.input) {
+  if (task.input.kind === 'none' && !task.tables?.input && !task.fileInputs?.input) {
     if (task.isBatched) refuse(`${at}.batches`, 'needs an "input"');
     if ('stdin' in task.program) refuse(`${at}.run.stdin`, 'needs an "input"');
   }

@@ -36,7 +36,7 @@ export function describePipes({ tasks, order }: Job): PipeDescription[] {
   return order.flatMap((name) => [...pipesInto(tasks[name]!), ...pipesOutOf(tasks[name]!)]);
 }
 
-function pipesInto({ name, input, sideInputs, tables = {}, forEach }: Task): PipeDescription[] {
+function pipesInto({ name, input, sideInputs, tables = {}, fileInputs = {}, forEach }: Task): PipeDescription[] {
   const fromFiles = (port: string, sources: FileSource[], carries: string): PipeDescription[] =>
     sources.map(({ filePattern }) => ({ from: filePattern, to: `${name}:${port}`, carries }));
   const fromTable = ([port, source]: [string, TableSource]): PipeDescription[] =>
@@ -44,7 +44,8 @@ function pipesInto({ name, input, sideInputs, tables = {}, forEach }: Task): Pip
       ? fromFiles(port, source.files, source.format ?? 'table')
       : [
           {
-            from: 'task' in source ? `${source.task}:output` : `SQL table ${describeSqlTable(source)}`,
+            from:
+              'task' in source ? `${source.task}:${source.isRejected ? 'rejected' : 'output'}` : `SQL table ${describeSqlTable(source)}`,
             to: `${name}:${port}`,
             carries: 'table',
           },
@@ -54,6 +55,11 @@ function pipesInto({ name, input, sideInputs, tables = {}, forEach }: Task): Pip
       each.kind === 'files' ? fromFiles(port, each.sources, each.format.kind) : [],
     ),
     ...Object.entries(tables).flatMap(fromTable),
+    ...Object.entries(fileInputs).map(([port, source]) => ({
+      from: 'task' in source ? `${source.task}:output` : source.filePattern,
+      to: `${name}:${port}`,
+      carries: 'files',
+    })),
     ...(forEach && 'task' in forEach ? [{ from: `${forEach.task}:output`, to: name, carries: 'values of forEach' }] : []),
   ];
 }
@@ -62,7 +68,7 @@ function pipesOutOf({ name, output, load, isResult }: Task): PipeDescription[] {
   const from = `${name}:output`;
   const piped = outputsOf<OneDestination>(output).flatMap((one): PipeDescription[] => {
     if (one.kind === 'shuffle') return [{ from, to: `${one.to}:input`, carries: `${one.by ?? 'hash'} shuffle` }];
-    return one.kind === 'files' ? [{ from, to: one.directory, carries: one.format ?? 'lines' }] : [];
+    return one.kind === 'files' ? [{ from, to: one.directory, carries: one.isTree ? 'files' : (one.format ?? 'lines') }] : [];
   });
   return [
     ...piped,

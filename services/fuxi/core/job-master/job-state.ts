@@ -21,13 +21,13 @@ import { type Job, publishedOutput } from '../document/job.ts';
 import { describeAwaitedJob } from '../document/run-fields.ts';
 import { predecessorsOf } from '../document/task-graph.ts';
 import { holdsInput } from '../plan/holds-input.ts';
-import type { FinishedTasks, PlannedJob, TaskOutcome, TaskPublication } from '../plan/planned-job.ts';
+import type { EarlierOutput, FinishedTasks, PlannedJob, TaskOutcome, TaskPublication } from '../plan/planned-job.ts';
 import { startResources } from '../plan/start-resources.ts';
 import { withStages } from '../plan/task-stages.ts';
-import type { Skipping, StoredFiles } from '../reuse/kept-outputs.ts';
+import type { Skipping } from '../reuse/kept-outputs.ts';
 import { joinUsedFiles } from '../reuse/used-files.ts';
 import { noProgress, sumProgress } from '../task-master/progress.ts';
-import { describeFailures } from '../task-master/task-limits.ts';
+import { describeFailures, describeRejected } from '../task-master/task-limits.ts';
 import { BusyTime } from './busy-time.ts';
 import { describeDestination, describeProgram } from './describe-job.ts';
 
@@ -115,7 +115,12 @@ export class JobState {
       this.#reports.set(name, (this.#reports.get(name) ?? new Map()).set(-1, noProgress(instances, inputBytes)));
     }
     const tables = this.loads().map(({ task, destination }) => ({ task, table: describeDestination(destination) }));
-    const outputs = this.#outputs().map(({ task, directory, overwrite }) => ({ task, directory, overwrite: overwrite !== false }));
+    const outputs = this.#outputs().map(({ task, directory, overwrite, isTree }) => ({
+      task,
+      directory,
+      overwrite: overwrite !== false,
+      ...(isTree && { isTree }),
+    }));
     this.plan = { tasks, order: this.#job.order, outputs, ...(tables.length > 0 ? { tables } : {}) };
     this.#planned = planned;
     this.#notes = this.#job.order.flatMap((name) => {
@@ -244,9 +249,13 @@ export class JobState {
   }
 
   /** The files that a task takes from earlier runs, if there are any. */
-  reusedBy(task: string): { reused?: StoredFiles } {
-    const reuse = this.#planned?.tasks[task]?.skipping?.reuse;
-    return reuse ? { reused: reuse.files } : {};
+  reusedBy(task: string): EarlierOutput {
+    const { reuse, calls } = this.#planned?.tasks[task]?.skipping ?? {};
+    const output = this.#job.tasks[task] && publishedOutput(this.#job.tasks[task]);
+    return {
+      ...(reuse && { reused: reuse.files }),
+      ...(output?.isTree && { treePlaces: { destination: output.directory, directories: calls?.directories ?? [] } }),
+    };
   }
 
   generation(task: string): number {
@@ -287,7 +296,7 @@ export class JobState {
   publications(): TaskPublication[] {
     return this.#outputs().map((output) => ({
       ...output,
-      ...(output.overwrite && holdsInput(this.#declaredJob, output.directory) ? { useTrash: true } : {}),
+      ...(output.overwrite && (output.isTree || holdsInput(this.#declaredJob, output.directory)) ? { useTrash: true } : {}),
       winners: this.winners(output.task),
       ...this.reusedBy(output.task),
     }));
@@ -309,7 +318,9 @@ export class JobState {
     if (this.plan?.tables) progress.tables = this.plan.tables.map(({ table }) => table);
     if (this.isPublished && this.phase !== 'done') progress.isPublished = true;
     const failures = [...this.#outcomes].flatMap(([task, { failed = [] }]) =>
-      describeFailures(failed, this.winners(task).instances).map((note) => `${task}: ${note}`),
+      [...describeFailures(failed, this.winners(task).instances), ...describeRejected(this.#job.tasks[task]!, failed)].map(
+        (note) => `${task}: ${note}`,
+      ),
     );
     const restarts = [...new Set(this.conflicts)].map((conflict) => `${conflict}, so the job has started again`);
     const notes = [...this.startNotes, ...restarts, ...this.#notes, ...failures, ...this.endNotes];
@@ -325,9 +336,11 @@ export class JobState {
 
   result(): JobResult {
     const { tasks } = this.progress();
-    const outputs = this.#outputs().map(({ task, directory }) => ({
+    const outputs = this.#outputs().map(({ task, directory, isTree }) => ({
       directory,
-      files: tasks[task]!.instances - Object.values(this.winners(task).exceptions).filter((attempt) => attempt === NO_WINNER).length,
+      files: isTree
+        ? tasks[task]!.recordsOut
+        : tasks[task]!.instances - Object.values(this.winners(task).exceptions).filter((attempt) => attempt === NO_WINNER).length,
       bytes: tasks[task]!.bytesOut,
       records: tasks[task]!.recordsOut,
     }));
@@ -406,8 +419,8 @@ export class JobState {
 
   #outputs(): Omit<TaskPublication, 'winners'>[] {
     return this.#job.order.flatMap((task) => {
-      const { directory, overwrite = false, ending } = publishedOutput(this.#job.tasks[task]!) ?? {};
-      return directory === undefined ? [] : [{ task, directory, overwrite, ...(ending ? { ending } : {}) }];
+      const { directory, overwrite = false, ending, isTree } = publishedOutput(this.#job.tasks[task]!) ?? {};
+      return directory === undefined ? [] : [{ task, directory, overwrite, ...(ending ? { ending } : {}), ...(isTree && { isTree }) }];
     });
   }
 }

@@ -10,7 +10,12 @@ import type { PlannedTask } from './planned-job.ts';
 export function readsStorage(task: Task): boolean {
   const { input, sideInputs, tables = {} } = task;
   const hasStoredProgram = programFiles(task).length > 0;
-  return input.kind === 'files' || sideInputs !== undefined || hasStoredProgram || Object.values(tables).some((each) => !('task' in each));
+  return (
+    input.kind === 'files' ||
+    (sideInputs ?? task.fileInputs) !== undefined ||
+    hasStoredProgram ||
+    Object.values(tables).some((each) => !('task' in each))
+  );
 }
 
 /** The task whose table is the only input of `task`, if a single instance reads it whole. */
@@ -18,7 +23,7 @@ export function onlySourceOf(task: Task): string | undefined {
   const { tables: { input: table, ...others } = {}, input, program, forEach, isBatched, instances } = task;
   const isWhole = !('sql' in program) && !forEach && !isBatched && (instances === 'auto' || instances === 1);
   const isOnly = input.kind === 'none' && Object.keys(others).length === 0 && !readsStorage(task);
-  return table && 'task' in table && isWhole && isOnly ? table.task : undefined;
+  return table && 'task' in table && !table.isRejected && isWhole && isOnly ? table.task : undefined;
 }
 
 /** Gives the same plan as the activity `planDeferredTask`. Undefined if the task can't read the table, which that activity then reports. */

@@ -12,6 +12,7 @@ import type {
   UsedFiles,
   Winners,
 } from '../../contract.ts';
+import type { PlannedFiles } from '../../files-contract.ts';
 import type { StoredInputs } from '../../inputs-contract.ts';
 import type { SqlProgram } from '../../query-contract.ts';
 import type { ContainerSize } from '../../sql-contract.ts';
@@ -40,6 +41,7 @@ export interface PlannedTask extends InstanceInputs {
   /** How the splits are read, if they are those of the table `input`. */
   table?: Omit<TaskInput & { kind: 'files' }, 'kind' | 'splits'>;
   sideInputs?: SideInputs;
+  fileInputs?: PlannedFiles;
   /** Replaces the task's program: a query with its views and functions, or a stage with its shares. */
   query?: SqlProgram | QueryProgram;
   /** Checks that need no attempt, because the counts in the files of their task have passed them. */
@@ -94,12 +96,23 @@ export interface PlannedJob {
 /** The plan of one task: its own, and those of its stages if it has any. */
 export type TaskPlan = Pick<PlannedJob, 'tasks' | 'stages'>;
 
+/** What a task has taken from earlier runs. */
+export interface EarlierOutput {
+  reused?: StoredFiles;
+  /** For a tree: where the files of earlier calls are, if not in its own directory or in those of `reused`. */
+  treePlaces?: TreePlaces;
+}
+
+export interface TreePlaces {
+  destination: string;
+  directories: string[];
+}
+
 /** Locates the table of a finished task: its position among the task's outputs, and the attempts that wrote it. */
-export interface TaskTable {
+export interface TaskTable extends EarlierOutput {
   task: string;
   position: number;
   winners: Winners;
-  reused?: StoredFiles;
   /** The secrets whose values the rows may hold. */
   secrets?: JobSecrets;
 }
@@ -137,14 +150,14 @@ export interface FinishedTasks {
 }
 
 /** The winning attempts of a task, and the directory where their output is published. */
-export interface TaskPublication {
+export interface TaskPublication extends EarlierOutput {
   task: string;
   directory: string;
   /** `parts`: replace the directory only if it holds nothing but the parts that an earlier job wrote. */
   overwrite: boolean | 'parts';
   /** Appended to the names of the parts, such as `.csv`. */
   ending?: string;
+  isTree?: true;
   useTrash?: true;
   winners: Winners;
-  reused?: StoredFiles;
 }

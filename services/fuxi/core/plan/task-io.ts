@@ -45,6 +45,7 @@ const hasOneOutput = ({ program, output }: Task): boolean =>
 export function taskOutputOf({ runId, job, planned }: PlannedRun, task: Task): TaskOutput {
   const outputs = outputsOf<OneDestination>(task.output).map((output, position): OneOutput => {
     const directory = outputDirectory(runId, task.name, position);
+    if (output.kind === 'files' && output.isTree) return { kind: 'files', directory, isTree: true };
     if (output.kind === 'table' || (output.kind === 'files' && isStepTable(output.directory)))
       return { kind: 'files', directory, format: 'parquet', isTable: true };
     if (output.kind === 'files') return { kind: 'files', directory, ...(output.format ? { format: output.format } : {}) };

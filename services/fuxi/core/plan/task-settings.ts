@@ -1,5 +1,7 @@
 /** Combines a task with its plan into what its TaskMaster sends to the nodes. */
+
 import { type BatchRequest, CURRENT_NODE_LABEL, inlineFilesPath } from '../../contract.ts';
+import type { FileSettings } from '../../files-contract.ts';
 import { isManifest, PROJECTS_NODE_LABEL } from '../../project-contract.ts';
 import { type Job, needsFiles, publishedOutput, type Task, tablePositionOf } from '../document/job.ts';
 import type { PlannedTask } from './planned-job.ts';
@@ -7,7 +9,7 @@ import type { PlannedTask } from './planned-job.ts';
 /** The fields of a batch that a Tubo of version 0.1 would ignore. */
 export type TaskSettings = Pick<
   BatchRequest,
-  'files' | 'env' | 'secrets' | 'otherSecrets' | 'libraries' | 'instanceValues' | 'valueTypes' | 'timeoutMs'
+  'files' | 'env' | 'secrets' | 'otherSecrets' | 'libraries' | 'instanceValues' | 'valueTypes' | 'timeoutMs' | keyof FileSettings
 >;
 
 /** @param jobSecrets the names of the secrets of all tasks */
@@ -61,6 +63,6 @@ export const needsCurrentWorker = ({ files, fresh, tasks }: Job): boolean =>
   Object.values(tasks).some((task) => {
     const { tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, program } = task;
     const { overwrite, ending } = publishedOutput(task) ?? {};
-    const fields = [tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, ending];
+    const fields = [tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, ending, task.fileInputs];
     return fields.some((field) => field !== undefined) || overwrite === 'parts' || 'function' in program || 'stdout' in program;
   });

@@ -44,11 +44,17 @@ export function isAboutKeptFile(error: unknown): boolean {
 /** The version of an instance's file. Null if the instance gave no file, and false if it has to run. */
 export type KeptVersion = string | null | false;
 
+/** Where an output's files are published, or those that its manifests list. */
+interface KeptPlace {
+  destination?: string;
+  tree?: string;
+}
+
 export interface KeptFiles {
   /** The kept directories of the task that have these files. */
   directories: string[];
   /** By position among the task's outputs. A shuffle is not kept, and has null. */
-  outputs: ({ versions: KeptVersion[]; destination?: string } | null)[];
+  outputs: ((KeptPlace & { versions: KeptVersion[] }) | null)[];
 }
 
 /** The files, or the Pangu path of a JSON file that lists them. */
@@ -98,6 +104,8 @@ export interface Skipping extends Pick<KeptTask, 'notes'> {
   /** Absent while the task is deferred, and if an input has no version. Its output is kept under this key. */
   key?: TaskKey;
   reuse?: Reuse;
+  /** Set if it takes single calls from an earlier run. `directories` are the kept ones with their output files. */
+  calls?: Pick<TaskOutcome, 'used'> & { files: number; directories: string[] };
   /** For people, such as `runs again: clean.py changed`. Absent for a task's first run. */
   because?: string;
 }
@@ -115,11 +123,14 @@ export function winnersOfReuse({ instances, skipping }: PlannedTask): Winners {
 }
 
 /** A finished task whose output is to be kept. `outputs` is as in `KeptFiles`. */
-export interface TaskToKeep extends Pick<KeptTask, 'counts' | 'failed' | 'notes'>, Pick<Skipping, 'reuse'>, Pick<TaskOutcome, 'used'> {
+export interface TaskToKeep
+  extends Pick<KeptTask, 'counts' | 'failed' | 'notes'>,
+    Pick<Skipping, 'reuse' | 'calls'>,
+    Pick<TaskOutcome, 'used'> {
   task: string;
   key: TaskKey;
   winners: Winners;
-  outputs: ({ destination?: string } | null)[];
+  outputs: (KeptPlace | null)[];
 }
 
 export interface IndexRequest {

@@ -23,7 +23,15 @@ export const HOUR = 'its hour';
 export function definitionOf(task: Task, readsHour: boolean): Record<string, unknown> {
   const { name: _name, programs: _programs, package: _package, image: _image, cache: _cache, isSelfContained: _self, ...named } = task;
   const { resources: _resources, labels: _labels, backup: _backup, maxAttempts: _attempts, memoryMiBMax: _memory, ...placed } = named;
-  const { atOnce: _atOnce, mayFail: _mayFail, timeoutMs: _timeout, retryDelayMs: _delay, afterChecks: _checks, ...fields } = placed;
+  const {
+    atOnce: _atOnce,
+    mayFail: _mayFail,
+    timeoutMs: _timeout,
+    graceMs: _grace,
+    retryDelayMs: _delay,
+    afterChecks: _checks,
+    ...fields
+  } = placed;
   const { program, output, forEach, libraries, variables, ...others } = fields;
   const { FEITIAN_HOUR: _hour, ...daily } = variables ?? {};
   const outputs = outputsOf<OneDestination>(output).map((one) => ({ ...one, overwrite: undefined }));

@@ -1,7 +1,9 @@
 import type { Container } from '../../contract.ts';
+import type { SliceOrder } from '../../files-contract.ts';
+import type { Instance } from './instance.ts';
 
 /** One attempt of a batch: a list of attempts that one activity runs in turn in one container. `backup`: a speculative second attempt. */
-export interface Attempt {
+export interface Attempt extends SliceOrder {
   instance: number;
   attempt: number;
   backup: boolean;
@@ -16,6 +18,8 @@ export interface Batch {
 /** A running batch, with the state that its TaskMaster keeps. */
 export interface RunningBatch extends Batch {
   memoryMiB: number;
+  /** Set if the batch is the one attempt of this slice. */
+  slice?: Instance | undefined;
   /** The attempts without a result yet, in running order. */
   open: Attempt[];
   /** When the first attempt of `open` started, as far as the TaskMaster knows. */

@@ -1,11 +1,12 @@
+import type { UnitRange } from '../../files-contract.ts';
 /** The state that a TaskMaster keeps for one instance of its task. */
 export interface Instance {
   readonly index: number;
   readonly bytes: number;
   /** Nodes that store its input, nearest first. */
   readonly preferred: readonly string[];
-  /** `running`: an attempt is running. `awaiting-repair`: its input was lost and is being produced again. `done`: attempt `winner` succeeded. */
-  state: 'waiting' | 'running' | 'awaiting-repair' | 'done';
+  /** `running`: an attempt is running. `awaiting-repair`: its input was lost and is being produced again. `divided`: it waits for its slices. `done`: attempt `winner` succeeded. */
+  state: 'waiting' | 'running' | 'awaiting-repair' | 'divided' | 'done';
   /** Number of the newest attempt. Numbers are never reused. */
   lastAttempt: number;
   /** Running attempts, by number. */
@@ -19,7 +20,12 @@ export interface Instance {
   avoidUntilMs: Map<string, number>;
   notBeforeMs: number;
   winner?: number | undefined;
+  /** Set if this is only a slice of the instance `of`, whose index and attempt numbers it shares. It should take `ms`. */
+  slice?: UnitRange & { of: Instance; ms: number };
 }
+
+export const describeInstance = ({ index, slice }: Instance): string =>
+  `${slice ? `slice ${slice.from}–${slice.to} of ` : ''}instance ${index}`;
 
 interface LiveAttempt {
   batch: number;

@@ -44,14 +44,17 @@ export function countFailure({ instance, batch, result, kind }: FailedAttempt, r
       ? exhausted(`was interrupted ${times(instance.uncounted)}`)
       : { kind: 'retry', delayMs: 0 };
   if (++instance.counted >= rules.maxAttempts) return exhausted(`failed ${times(instance.counted)}`);
-  // The same message twice indicates a bug, unless the user expects transient failures, and has set a delay or raised `maxAttempts`.
-  const expectsFailures = rules.maxAttempts > ATTEMPTS_DEFAULT || rules.retryDelayMs !== undefined;
+  // The same message twice indicates a bug.
   const hasErrorText = result.code === 'ProgramFailed' && !factsOf(result).hasNoErrorText;
   const isRepeated = hasErrorText && normalizeMessage(result.message) === instance.lastFailure;
-  if (isRepeated && !expectsFailures && !hasMoreMemory && rules.has('same-failure-is-fatal'))
+  if (isRepeated && !expectsFailures(rules) && !hasMoreMemory && rules.has('same-failure-is-fatal'))
     return exhausted('failed twice in the same way');
   instance.lastFailure = normalizeMessage(result.message);
   return { kind: 'retry', delayMs: rules.retryDelayMs ?? retryDelayMs(instance.counted) };
 }
+
+/** A user who has set a delay or raised `maxAttempts` expects transient failures. */
+export const expectsFailures = (rules: Omit<RetryRules, 'has'>): boolean =>
+  rules.maxAttempts > ATTEMPTS_DEFAULT || rules.retryDelayMs !== undefined;
 
 const times = (n: number): string => (n === 1 ? 'once' : `${n} times`);

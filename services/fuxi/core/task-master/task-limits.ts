@@ -1,5 +1,8 @@
 /** Applies `atOnce` and `mayFail`, which limit a whole task, to the TaskMasters of its shards. */
-import type { FailedInstance } from '../../contract.ts';
+
+import { quantity } from '../../../base/units.ts';
+import type { FailedInstance, TaskProgress } from '../../contract.ts';
+import { rejectedNameOf, type Task } from '../document/job.ts';
 import { SHARDS_AT_ONCE } from '../plan/shards.ts';
 import { CONTAINERS_MAX } from './container-wants.ts';
 
@@ -22,12 +25,16 @@ export const joinFailures = (parts: readonly (readonly FailedInstance[])[]): Fai
   parts
     .flat()
     .sort((a, b) => a.instance - b.instance)
-    .map((failed, i) => (i < MESSAGES_MAX ? failed : { instance: failed.instance }));
+    .map((failed, i) => ({
+      ...(i < MESSAGES_MAX ? failed : { instance: failed.instance }),
+      ...(failed.rejected && { rejected: i < SHOWN_MAX ? failed.rejected : { ...failed.rejected, examples: [] } }),
+    }));
 
 const SHOWN_MAX = 10;
 
 /** Notes for the user about the instances that failed without failing their task. */
-export function describeFailures(failed: readonly FailedInstance[], instances: number): string[] {
+export function describeFailures(all: readonly FailedInstance[], instances: number): string[] {
+  const failed = all.filter(({ rejected }) => !rejected);
   if (failed.length === 0) return [];
   const more = failed.length > SHOWN_MAX ? ["the job's result lists the other instances"] : [];
   return [
@@ -35,4 +42,33 @@ export function describeFailures(failed: readonly FailedInstance[], instances: n
     ...failed.slice(0, SHOWN_MAX).map(({ instance, message }) => `instance ${instance}: ${message}`),
     ...more,
   ];
+}
+
+const rejectedIn = (failed: readonly FailedInstance[]): number => failed.reduce((sum, { rejected }) => sum + (rejected?.count ?? 0), 0);
+
+const examplesOf = (failed: readonly FailedInstance[]): string[] =>
+  failed.flatMap(({ rejected }) => rejected?.examples ?? []).slice(0, SHOWN_MAX);
+
+const describeCount = ({ tables }: Task, failed: readonly FailedInstance[]): string =>
+  quantity(rejectedIn(failed), tables?.input ? 'row' : 'file');
+
+export function describeRejected(task: Task, failed: readonly FailedInstance[]): string[] {
+  if (rejectedIn(failed) === 0) return [];
+  return [
+    `rejected ${describeCount(task, failed)}, as "mayFail" allows; later tasks can read the table ${rejectedNameOf(task.name)}`,
+    ...examplesOf(failed),
+  ];
+}
+
+/** `mayFail` counts rejected rows. For inputs other than `files`, it also allows that many instances to lose any number of theirs. */
+export function whyTooManyRejected(
+  task: Task,
+  failed: readonly FailedInstance[],
+  { instances, recordsIn }: Pick<TaskProgress, 'instances' | 'recordsIn'>,
+): string | undefined {
+  const [count, allowed] = [rejectedIn(failed), failuresAllowed(task.mayFail, recordsIn)];
+  if (count === 0 || (count <= allowed && failed.every(({ rejected }) => rejected))) return undefined;
+  if (!task.batchFiles && failed.length <= failuresAllowed(task.mayFail, instances)) return undefined;
+  if (count <= allowed) return tooManyFailures(failuresAllowed(task.mayFail, instances));
+  return [`${describeCount(task, failed)} failed, but "mayFail" allows ${allowed}`, ...examplesOf(failed)].join('\n');
 }

@@ -21,6 +21,7 @@ import {
   type FailedInstance,
   type FuxiCode,
   NO_WINNER,
+  type PartialSignal,
   type TaskProgress,
   type Winners,
   type WrittenTable,
@@ -34,11 +35,12 @@ import type { Decisions, TaskFailure } from './decisions.ts';
 import { factsOf } from './failure-facts.ts';
 import { AVOID_NODE_MS, failureKind, isQueryError } from './failure-policy.ts';
 import { Gang } from './gang.ts';
-import { type Instance, mayRunOn, newInstance, wakeTimesOf } from './instance.ts';
+import { describeInstance, type Instance, mayRunOn, newInstance, wakeTimesOf } from './instance.ts';
 import { NodeOutcomes } from './node-outcomes.ts';
 import { chooseInstances } from './placement.ts';
 import { noProgress } from './progress.ts';
 import { countFailure, type FailedAttempt, type RetryRules } from './retry-rules.ts';
+import { Slices } from './slices.ts';
 import { tooManyFailures } from './task-limits.ts';
 import { TaskMemory } from './task-memory.ts';
 import { expectedMs, noTimings, recordTiming } from './timings.ts';
@@ -64,6 +66,8 @@ export interface TaskMasterOptions extends RetryRules {
   memory?: { initialMiB: number; maxMiB?: number | undefined; declaredMiB?: number | undefined };
   /** Whether the program is a query, and `mayFail` covers its errors. */
   queryMayFail?: boolean;
+  /** How many slices it may make (slices.ts). @default 0 */
+  slicesMax?: number | undefined;
 }
 
 export type { Attempt, Batch } from './batch.ts';
@@ -98,6 +102,7 @@ export class TaskMaster {
   table: WrittenTable | undefined;
   readonly #memory: TaskMemory;
   readonly #gang: Gang | undefined;
+  readonly #slices: Slices;
   readonly #log = new DecisionLog();
   readonly failedInstances: FailedInstance[] = [];
   readonly progress: TaskProgress;
@@ -106,6 +111,7 @@ export class TaskMaster {
   constructor(options: TaskMasterOptions, nowMs: number) {
     this.#options = options;
     this.#backup = options.backup;
+    this.#slices = new Slices(options.slicesMax ?? 0);
     this.#memory = new TaskMemory(options.memory?.initialMiB ?? 0, options.memory?.maxMiB, options.memory?.declaredMiB);
     const lastAttempt = (options.firstAttempt ?? 1) - 1;
     this.#instances = new Map(
@@ -171,6 +177,15 @@ export class TaskMaster {
     batch.alone = batch.open.length <= 1;
   }
 
+  /** A running attempt leaves units to others. */
+  divide(batchId: number, { instance, attempt, rest }: NonNullable<PartialSignal['left']>, nowMs: number): void {
+    const batch = this.#batches.get(batchId);
+    if (!batch?.open.some((open) => open.instance === instance && open.attempt === attempt)) return;
+    const undivided = [...this.#instances.values()].filter((each) => each.state !== 'done' && !this.#slices.isDivided(each));
+    const because = this.#slices.cut(this.#instanceIn(batch, instance), rest, undivided.length);
+    if (because) this.#note(nowMs, 'divide', because);
+  }
+
   /** The batch ended with these results. Attempts without a result did not run. */
   finish(batchId: number, results: AttemptResult[], nowMs: number): void {
     const batch = this.#batches.get(batchId);
@@ -227,11 +242,11 @@ export class TaskMaster {
 
   /** Kills the running attempts of an instance, so that it starts again, elsewhere if possible. Does nothing if none runs. */
   retry(index: number, nowMs: number): void {
-    const instance = this.#instances.get(index);
-    if (instance?.state !== 'running') return;
+    const attempts = this.#work.flatMap((each) => (each.index === index && each.state === 'running' ? [...each.live.values()] : []));
+    if (attempts.length === 0) return;
     this.#gang?.interrupt();
-    const nodes = [...instance.live.values()].map(({ node }) => node);
-    for (const attempt of instance.live.values()) {
+    const nodes = attempts.map(({ node }) => node);
+    for (const attempt of attempts) {
       this.#batchesToCancel.push(attempt.batch);
       attempt.leavesNode = true;
     }
@@ -264,7 +279,16 @@ export class TaskMaster {
   }
 
   get hasWaitingInstances(): boolean {
-    return [...this.#instances.values()].some(({ state }) => state === 'waiting' || state === 'awaiting-repair');
+    return this.#work.some(({ state }) => state !== 'running' && state !== 'done');
+  }
+
+  /** All that can have attempts. */
+  get #work(): Instance[] {
+    return [...this.#instances.values(), ...this.#slices.open];
+  }
+
+  #instanceIn(batch: RunningBatch, index: number): Instance {
+    return batch.slice ?? this.#instances.get(index)!;
   }
 
   get winners(): Winners {
@@ -279,17 +303,19 @@ export class TaskMaster {
   decide(nowMs: number): Decisions {
     const wakeTimes: number[] = [];
     const start: Batch[] = [];
+    this.#slices.holdInstances();
     if (this.#gang && !this.#failure) this.#maybeStopGang(this.#gang, nowMs);
     const held = this.#paused || this.#waitsForRepair() || this.#gang?.state === 'stopping';
     if (!this.#failure && !held) {
       if (this.#gang) this.#startGang(this.#gang, nowMs, start, wakeTimes);
       else this.#startWaiting(nowMs, start, wakeTimes);
       this.#startBackups(nowMs, start, wakeTimes);
+      if (this.#options.slicesMax) this.#orderSlices(start);
     }
     const cancel = this.#batchesToCancel.splice(0);
     const lost = [...this.#lostInputs].map(([task, instances]) => ({ task, instances: [...instances].sort((a, b) => a - b) }));
     this.#lostInputs.clear();
-    this.progress.running = [...this.#instances.values()].filter((instance) => instance.state === 'running').length;
+    this.progress.running = this.#work.filter((instance) => instance.state === 'running').length;
     this.progress.containers = this.#containers.size;
 
     const decided: Decisions = { start, cancel, lost };
@@ -312,7 +338,7 @@ export class TaskMaster {
 
   #startWaiting(nowMs: number, start: Batch[], wakeTimes: number[]): void {
     let waiting: Instance[] = [];
-    for (const instance of this.#instances.values()) {
+    for (const instance of this.#work) {
       if (instance.state !== 'waiting') continue;
       wakeTimes.push(...wakeTimesOf(instance, nowMs));
       if (instance.notBeforeMs <= nowMs) waiting.push(instance);
@@ -328,6 +354,13 @@ export class TaskMaster {
       start.push(this.#begin(held, chosen, false, nowMs));
       waiting = waiting.filter((instance) => instance.state === 'waiting');
     }
+  }
+
+  #orderSlices(start: readonly Batch[]): void {
+    const waiting = [...this.#instances.values()].filter(({ state }) => state === 'waiting').length;
+    for (const { id, attempts } of start)
+      for (const attempt of attempts)
+        Object.assign(attempt, this.#slices.orderFor(this.#instanceIn(this.#batches.get(id)!, attempt.instance), waiting));
   }
 
   #isAtLimit(): boolean {
@@ -379,12 +412,13 @@ export class TaskMaster {
       );
       if (!idle || this.#isAtLimit()) continue;
       this.progress.backups++;
-      const usualMs = expectedMs(this.#timings, instance.bytes);
+      const usual = instance.slice
+        ? ''
+        : `${this.#doneCount} of ${this.#instances.size} are done and ${seconds(expectedMs(this.#timings, instance.bytes))} is usual, `;
       this.#note(
         nowMs,
         'backup',
-        `instance ${instance.index} has run ${seconds(nowMs - batch.openSinceMs)} on ${node}; ${this.#doneCount} of ${this.#instances.size} are done and ` +
-          `${seconds(usualMs)} is usual, limit ${seconds(limitMs)}; second attempt on ${idle.container.node}`,
+        `${describeInstance(instance)} has run ${seconds(nowMs - batch.openSinceMs)} on ${node}; ${usual}limit ${seconds(limitMs)}; second attempt on ${idle.container.node}`,
       );
       start.push(this.#begin(idle, [instance], true, nowMs));
     }
@@ -397,9 +431,9 @@ export class TaskMaster {
     const rule = { ...this.#backup, enabled: enabled || wasDefault };
     const view = { rule, instances: this.#instances.size, done: this.#doneCount, timings: this.#timings };
     const candidates = [...this.#batches.values()].flatMap((batch) => {
-      const instance = batch.alone && batch.open[0] ? this.#instances.get(batch.open[0].instance)! : undefined;
-      if (instance?.state !== 'running' || instance.live.size > 1) return [];
-      const limitMs = stragglerAgeMs(view, instance.bytes);
+      const instance = batch.alone && batch.open[0] ? this.#instanceIn(batch, batch.open[0].instance) : undefined;
+      if (instance?.state !== 'running' || instance.live.size > 1 || this.#slices.isDivided(instance)) return [];
+      const limitMs = instance.slice ? this.#slices.stragglerAgeMs(rule, instance.slice) : stragglerAgeMs(view, instance.bytes);
       return limitMs === undefined ? [] : [{ batch, instance, limitMs, overdue: nowMs - batch.openSinceMs >= limitMs }];
     });
     return candidates.length === 0 || enabled || !this.#options.has('no-unasked-backups') ? candidates : [];
@@ -410,7 +444,7 @@ export class TaskMaster {
     const id = this.#nextBatch++;
     const attempts = instances.map((instance) => {
       instance.state = 'running';
-      instance.lastAttempt++;
+      instance.lastAttempt = ++(instance.slice?.of ?? instance).lastAttempt;
       instance.live.set(instance.lastAttempt, { batch: id, node: held.container.node, generation: this.#generation });
       this.#nodes.addNode(held.container.node);
       return { instance: instance.index, attempt: instance.lastAttempt, backup };
@@ -425,18 +459,19 @@ export class TaskMaster {
       openSinceMs: nowMs,
       alone,
       memoryMiB: this.memoryMiB,
+      slice: instances.find(({ slice }) => slice),
     });
     return { id, container: held.container, attempts };
   }
 
   #askForContainers(nowMs: number, wakeTimes: number[], held: boolean): Decisions['exchange'] {
-    this.#isUnannounced &&= this.#batches.has(1);
+    this.#isUnannounced &&= this.#batches.has(1) && this.#slices.open.size === 0;
     if (this.#isUnannounced) return undefined;
     const containers = [...this.#containers.values()];
     const idle = containers.filter((held) => held.batch === undefined).map((held) => held.container);
     const leaving = containers.filter((held) => held.isLeaving && held.batch === undefined).map((held) => held.container);
     const busy = containers.length - idle.length;
-    const waiting = [...this.#instances.values()].filter((instance) => instance.state === 'waiting' && instance.notBeforeMs <= nowMs);
+    const waiting = this.#work.filter((instance) => instance.state === 'waiting' && instance.notBeforeMs <= nowMs);
     const stragglers = this.#backupCandidates(nowMs).flatMap(({ batch, overdue }) => (overdue ? [batch.container.node] : []));
     const avoid = this.#uselessNodes(waiting, stragglers, nowMs);
     const belowLimit = Math.max(0, (this.#options.atOnce ?? Number.POSITIVE_INFINITY) - busy);
@@ -466,9 +501,10 @@ export class TaskMaster {
   #settle(batch: RunningBatch, result: AttemptResult, nowMs: number): void {
     const position = batch.open.findIndex((open) => open.instance === result.instance && open.attempt === result.attempt);
     if (position < 0) return;
+    if (result.ok && result.rest) this.divide(batch.id, { ...result, rest: result.rest }, nowMs);
     batch.open.splice(position, 1);
     batch.openSinceMs = Math.min(nowMs, batch.openSinceMs + result.ms);
-    const instance = this.#instances.get(result.instance)!;
+    const instance = this.#instanceIn(batch, result.instance);
     const generation = instance.live.get(result.attempt)?.generation;
     instance.live.delete(result.attempt);
     if ((instance.state === 'done' || !result.ok) && result.ms > 0) this.progress.lostMs = (this.progress.lostMs ?? 0) + result.ms;
@@ -485,9 +521,11 @@ export class TaskMaster {
       return;
     }
 
-    this.#markDone(instance, result.hasNoFiles ? NO_WINNER : result.attempt);
+    if (result.isSlice) this.#slices.finish(instance, result);
+    else this.#markDone(instance, result.hasNoFiles ? NO_WINNER : result.attempt);
     if (instance.index === 0) this.table = result.table;
-    recordTiming(this.#timings, instance.bytes, result.ms);
+    if (result.rejected) this.failedInstances.push({ instance: instance.index, rejected: result.rejected });
+    if (!result.isSlice && !this.#slices.isDivided(instance)) recordTiming(this.#timings, instance.bytes, result.ms);
     this.#nodes.recordSuccess(batch.container.node);
     const { progress } = this;
     progress.bytesIn += result.bytesIn;
@@ -509,6 +547,8 @@ export class TaskMaster {
     instance.state = 'done';
     instance.winner = winner;
     this.progress.done = ++this.#doneCount;
+    for (const slice of this.#slices.of(instance)) for (const { batch } of slice.live.values()) this.#batchesToCancel.push(batch);
+    this.progress.recordsIn -= this.#slices.drop(instance);
   }
 
   #handleFailure(failure: FailedAttempt, nowMs: number): void {
@@ -534,7 +574,7 @@ export class TaskMaster {
     this.#note(
       nowMs,
       'retry',
-      `instance ${instance.index}, attempt ${result.attempt} on ${node}: ${result.message}; ` +
+      `${describeInstance(instance)}, attempt ${result.attempt} on ${node}: ${result.message}; ` +
         `${instance.counted} of ${maxAttempts} failures counted, ` +
         (kind === 'awaits-repair'
           ? 'waits until its lost input is produced again'
@@ -557,7 +597,8 @@ export class TaskMaster {
   }
 
   /** An instance has no attempts left. That fails the task, unless its program was the cause and `mayFail` allows it. */
-  #failInstance({ instance, result }: FailedAttempt, what: string, nowMs: number): void {
+  #failInstance({ instance: failed, result }: FailedAttempt, what: string, nowMs: number): void {
+    const instance = failed.slice?.of ?? failed;
     const { failuresAllowed = 0, queryMayFail, has } = this.#options;
     const [{ code, message }, facts] = [result, factsOf(result)];
     const isProgramsFault =
@@ -566,7 +607,8 @@ export class TaskMaster {
     if (this.failedInstances.length >= failuresAllowed)
       return this.giveUp(code, `${tooManyFailures(failuresAllowed)}; instance ${instance.index} ${what}`, facts);
     this.#markDone(instance, NO_WINNER);
-    this.progress.failed = this.failedInstances.push({
+    this.progress.failed = (this.progress.failed ?? 0) + 1;
+    this.failedInstances.push({
       instance: instance.index,
       message: message.split('\n', 1)[0]!.slice(0, FAILURE_TEXT_MAX),
     });
@@ -592,7 +634,7 @@ export class TaskMaster {
     const position = batch.open.findIndex((open) => open.instance === index);
     if (position < 0) return;
     const [open] = batch.open.splice(position, 1);
-    const instance = this.#instances.get(index)!;
+    const instance = this.#instanceIn(batch, index);
     if (instance.live.get(open!.attempt)?.leavesNode) instance.avoidUntilMs.set(batch.container.node, nowMs + AVOID_NODE_MS);
     instance.live.delete(open!.attempt);
     if (how === 'not begun' && instance.lastAttempt === open!.attempt) instance.lastAttempt--;

@@ -2,9 +2,9 @@
  * Calls a user's TypeScript or JavaScript function for each attempt of its task. It reads requests from file descriptor 3 and answers on 4, as JSON
  * lines (see function-messages.ts). The arguments are the URLs of `tsx/cjs/api` and `tsx/esm`.
  */
-import { closeSync, openSync, read, readSync, realpathSync, writeFileSync } from 'node:fs';
+
+import { read, realpathSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { StringDecoder } from 'node:string_decoder';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
@@ -13,14 +13,14 @@ import { textPatterns } from './encode.mjs';
 import { describe, Refusal, withSyntaxLocation } from './failures.mjs';
 import { awaitLateRows } from './late-rows.mjs';
 import { findTsconfig, hasTypeScript, isTypeScript, registerLoader } from './loader.mjs';
-import { startTracking, takeLateSettlement, trackCall } from './pending-work.mjs';
+import { hasPendingWork, startTracking, takeLateSettlement, trackCall } from './pending-work.mjs';
+import { rowAsJson, TableReader } from './reader.mjs';
+import { Recorder, replay } from './recorder.mjs';
 import { afterExitListeners, finishWork, runBeforeExit, watchListeners } from './shutdown.mjs';
 import { TableWriter, typeNameOf } from './writer.mjs';
 
 const [REQUESTS, ANSWERS] = [3, 4];
 const NEWLINE = 0x0a;
-/** Objects take several times the memory of their JSON, so a batch gets this share of its limit in JSON. */
-const JSON_SHARE = 0.25;
 /** The result has not changed, but it may be a copy of rows that have. */
 const LATE_PROMISE_WARNING = 'feitian: the function returned before its promises had settled; if rows are missing, await them\n';
 
@@ -45,7 +45,7 @@ async function answer(message) {
   send(message);
 }
 
-async function load({ programDirectory, file, name }) {
+async function load({ programDirectory, file, name }, inputs) {
   await useLoader(programDirectory, file);
   unfinished = watchListeners();
   startTracking(() => failAndEnd(new Refusal('the function waits for a promise that can never settle', 'ProgramFailed')));
@@ -62,7 +62,7 @@ async function load({ programDirectory, file, name }) {
     );
   }
   if (!/^class\b/.test(Function.prototype.toString.call(found))) return found;
-  const instance = new found();
+  const instance = Object.keys(inputs).length > 0 ? new found(inputs) : new found();
   if (typeof instance.run !== 'function') throw new Refusal(`the class ${name} of ${file} has no method run`, 'ProgramNotFound');
   return instance.run.bind(instance);
 }
@@ -77,41 +77,9 @@ async function useLoader(directory, file) {
   if (commonJs) await registerLoader({ commonJs, importHook: () => import(process.argv[3]) }, directory, file);
 }
 
-/** Yields the lines of the input, many at a time. The reads are synchronous, so that all pending work is the function's. */
-async function* readLines(directory) {
-  const block = Buffer.allocUnsafe(1 << 20);
-  for (;;) {
-    send({ kind: 'next' });
-    const piece = await receive();
-    if (!piece) return;
-    const [descriptor, decoder] = [openSync(join(directory, piece.file)), new StringDecoder()];
-    let rest = '';
-    for (let length = readSync(descriptor, block); length > 0; length = readSync(descriptor, block)) {
-      const lines = decoder.write(block.subarray(0, length)).split('\n');
-      lines[0] = rest + lines[0];
-      rest = lines.pop();
-      yield lines;
-    }
-    closeSync(descriptor);
-  }
-}
-
-/** Yields for each batch a function that takes its rows. So nothing here keeps them from the garbage collector. */
-async function* readBatches(directory, { columns, batch }) {
-  const decode = decoderOf({ kind: 'struct', fields: columns });
-  const rows = [];
-  let [bytes, isEmpty] = [0, true];
-  const add = (line) => rows.push(decode(JSON.parse(line)));
-  const take = () => rows.splice(0);
-  for await (const lines of readLines(directory))
-    for (const line of lines) {
-      add(line);
-      bytes += line.length;
-      if (!batch || (rows.length < batch.rows && bytes < batch.bytes * JSON_SHARE)) continue;
-      yield take;
-      [bytes, isEmpty] = [0, false];
-    }
-  if (!batch || rows.length > 0 || (isEmpty && batch.callsIfEmpty)) yield take;
+function nextPiece(table) {
+  send({ kind: 'next', table });
+  return receive();
 }
 
 const isRow = (value) =>
@@ -128,7 +96,7 @@ async function collect(pending, writer, last) {
     for (const item of result)
       if (isRow(item)) writer.add((last[0] = item));
       else await collect(item, writer, last);
-  } else if (writer instanceof TableWriter) {
+  } else if (!writer.drops) {
     const row = result.toJSON?.();
     if (!isRow(row))
       throw new Refusal(`the function returned a value of the type ${typeNameOf(result)}, instead of objects or arrays of them`);
@@ -143,33 +111,94 @@ let unfinished = () => [];
 /** Gives the result of the running attempt, if the function ends its process with the code 0. */
 let onExit;
 
+/** The request of one attempt. Its public methods are the steps of function-messages.ts. */
+class Attempt {
+  #request;
+  #reader;
+  #writer;
+  #values;
+  #droppedRows = 0;
+
+  constructor(request) {
+    const { directory, input, hasOutput } = request;
+    for (const name in variables) delete process.env[name];
+    variables = request.variables;
+    Object.assign(process.env, variables);
+    for (const [name, pattern] of Object.entries(request.textPatterns)) textPatterns.set(name, pattern);
+    this.#request = request;
+    this.#reader = input && new TableReader(directory, input, nextPiece);
+    this.#writer = hasOutput
+      ? new TableWriter(directory, input?.columns ?? [])
+      : { add: () => this.#droppedRows++, close: () => [], drops: true };
+  }
+
+  async load() {
+    const { directory, input, name, tables, directories, values, valueColumns = [] } = this.#request;
+    const inputs = { ...directories };
+    for (const [table, columns] of Object.entries(tables))
+      inputs[table] = await new TableReader(join(directory, `table-${table}`), { columns }, () => nextPiece(table)).firstBatch();
+    this.#values = {
+      ...values,
+      ...Object.fromEntries(valueColumns.map(({ name, type }) => [name, decoderOf(type)(values[name])])),
+      ...inputs,
+    };
+    call ??= await load(this.#request, inputs);
+    if (call.length > (input ? 2 : 1))
+      throw new Refusal(`${name} has ${call.length} parameters, but is called as ${name}(${input ? 'rows, ' : ''}values)`);
+  }
+
+  async call({ files, out, isRecorded, ...range }) {
+    const { directory, input, hasOutput, hasSteps, waitMsMax } = this.#request;
+    const recorder = hasOutput && isRecorded && new Recorder(this.#writer, join(directory, 'calls'));
+    if (out) process.env.FEITIAN_OUT = this.#values.out = out;
+    this.#droppedRows = 0;
+    onExit = () => {
+      if (input?.batch || hasSteps)
+        throw new Refusal('the function called process.exit(0), which would leave out later batches; return instead');
+      return { kind: 'done', segments: this.#writer.close(), droppedRows: this.#droppedRows, unfinished: ['called process.exit'] };
+    };
+    for await (const takeRows of files ? [() => files.splice(0)] : (this.#reader?.batches(range) ?? [undefined])) {
+      const last = [];
+      await trackCall(async () =>
+        collect(await afterMicrotasks(takeRows ? call(takeRows(), this.#values) : call(this.#values)), recorder || this.#writer, last),
+      );
+      if (hasOutput) await awaitLateRows(last, waitMsMax);
+    }
+    if (out && hasSteps) await finishWork({ waitMsMax, hasOutput: true });
+    return { ...(recorder ? recorder.flush() : { offset: 0, length: 0 }), droppedRows: this.#droppedRows };
+  }
+
+  replay({ records }) {
+    for (const record of records) replay({ ...record, path: join(this.#request.directory, record.path) }, this.#writer);
+  }
+
+  async row({ row }) {
+    return { text: rowAsJson((await this.#reader.firstBatch({ from: row, to: row + 1, keepsFrom: row }))[0]) };
+  }
+
+  probe() {
+    return { unfinished: hasPendingWork() ? ['pending work'] : unfinished() };
+  }
+
+  async finish() {
+    await this.#reader?.close();
+    await finishWork(this.#request);
+    if (takeLateSettlement() && this.#request.hasOutput) process.stderr.write(LATE_PROMISE_WARNING);
+    return { segments: this.#writer.close(), droppedRows: this.#droppedRows, unfinished: unfinished() };
+  }
+}
+
+let attempt;
+
 async function run(request) {
-  const { directory, input, valueColumns = [], hasOutput, waitMsMax } = request;
-  const decoded = valueColumns.map(({ name, type }) => [name, decoderOf(type)(request.values[name])]);
-  const values = { ...request.values, ...Object.fromEntries(decoded) };
-  for (const name in variables) delete process.env[name];
-  variables = request.variables;
-  Object.assign(process.env, variables);
-  for (const [name, pattern] of Object.entries(request.textPatterns)) textPatterns.set(name, pattern);
-  call ??= await load(request);
-  if (call.length > (input ? 2 : 1))
-    throw new Refusal(`${request.name} has ${call.length} parameters, but is called as ${request.name}(${input ? 'rows, ' : ''}values)`);
-  let droppedRows = 0;
-  const writer = hasOutput ? new TableWriter(directory, input?.columns ?? []) : { add: () => droppedRows++, close: () => [] };
-  const callOnce = async (takeRows) => {
-    const last = [];
-    await trackCall(async () => collect(await afterMicrotasks(takeRows ? call(takeRows(), values) : call(values)), writer, last));
-    if (hasOutput) await awaitLateRows(last, waitMsMax);
-  };
-  onExit = () => {
-    if (input?.batch) throw new Refusal('the function called process.exit(0), which would leave out later batches; return instead');
-    return { kind: 'done', segments: writer.close(), droppedRows, unfinished: ['called process.exit'] };
-  };
-  if (input) for await (const takeRows of readBatches(directory, input)) await callOnce(takeRows);
-  else await callOnce();
-  await finishWork(request);
-  if (takeLateSettlement() && hasOutput) process.stderr.write(LATE_PROMISE_WARNING);
-  return { kind: 'done', segments: writer.close(), droppedRows, unfinished: unfinished() };
+  if (request.step) return attempt[request.step](request);
+  programDirectory = realpathSync(resolve(workDirectory, request.programDirectory));
+  lastRequest = { ...request, programDirectory };
+  attempt = new Attempt(lastRequest);
+  if (request.hasSteps) return {};
+  await attempt.load();
+  await attempt.call({ files: request.input?.files, out: request.out });
+  return attempt.finish();
 }
 
 /** Work that needs no I/O is complete by then, so the rows don't depend on the order of microtasks. */
@@ -188,8 +217,11 @@ async function end(request) {
 const workDirectory = process.cwd();
 let programDirectory = workDirectory;
 /** An error outside the call may have damaged any state, so the process ends. It is killed, because `exit` would wait for a pending read. */
-const failAndEnd = (error) => answer(describe(error, programDirectory)).then(() => process.kill(process.pid, 'SIGKILL'));
+const failAndEnd = (error) =>
+  answer({ ...describe(error, programDirectory), isEnding: true }).then(() => process.kill(process.pid, 'SIGKILL'));
 process.on('uncaughtException', failAndEnd);
+// The first process of a namespace has no default action for a signal.
+if (process.pid === 1) process.on('SIGTERM', () => process.listenerCount('SIGTERM') === 1 && process.exit(143));
 afterExitListeners(
   (code) => code === 0 && onExit && send(onExit()),
   (error) => send(describe(error, programDirectory)),
@@ -198,9 +230,10 @@ process.setSourceMapsEnabled(true);
 await flushLog(); // Opens the streams, so that they don't count as work of the function.
 let lastRequest;
 for (let request = await receive(); request.kind !== 'end'; request = await receive()) {
-  programDirectory = realpathSync(resolve(workDirectory, request.programDirectory));
-  lastRequest = { ...request, programDirectory };
-  const result = await run(lastRequest).catch((error) => describe(error, programDirectory));
+  const result = await run(request).then(
+    (result) => ({ kind: 'done', ...result }),
+    (error) => describe(error, programDirectory),
+  );
   onExit = undefined;
   await nextTurn(); // Lets an unhandled rejection fail this attempt.
   await answer(result);

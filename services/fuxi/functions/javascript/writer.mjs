@@ -25,6 +25,8 @@ export class TableWriter {
   #directory;
   #inputTypes;
   #rows = [];
+  #rowsBytes = 0;
+  /** The size of the snapshot that is being taken. */
   #bytes = 0;
   #segments = [];
 
@@ -34,9 +36,19 @@ export class TableWriter {
   }
 
   add(row) {
-    this.#rows.push(this.#snapshotObject(row, undefined, 0));
-    this.#bytes += VALUE_BYTES;
-    if (this.#bytes >= ROWS_BYTES) this.#flush();
+    this.put(this.snapshot(row));
+  }
+
+  /** @returns a copy of plain values, and its estimated size */
+  snapshot(row) {
+    this.#bytes = VALUE_BYTES;
+    return [this.#snapshotObject(row, undefined, 0), this.#bytes];
+  }
+
+  put([row, bytes]) {
+    this.#rows.push(row);
+    this.#rowsBytes += bytes;
+    if (this.#rowsBytes >= ROWS_BYTES) this.#flush();
   }
 
   /** @returns the segments, for the runner */
@@ -82,7 +94,7 @@ export class TableWriter {
     let segment = this.#segments.at(-1);
     const earlierTypes = new Map(segment?.columns.map(({ name, type }) => [name, type]));
     const names = [...new Set([...earlierTypes.keys(), ...keysOf(this.#rows)])];
-    this.#bytes = 0;
+    this.#rowsBytes = 0;
     if (this.#rows.length === 0 || names.length === 0) return;
     const hintOf = (name) => [earlierTypes.get(name), this.#inputTypes.get(name)].find((type) => type && type.kind !== 'null') ?? NULL;
     const { type, encoded } = encodeFields(this.#rows.splice(0), names, hintOf);

@@ -1,5 +1,7 @@
 """Reads a function's input. The runner fetches it in pieces: local Parquet files, each with the range of rows to read."""
+import collections
 import datetime
+import json
 import os
 import re
 
@@ -15,6 +17,7 @@ READ_ROWS_MAX = 65_536
 READ_BYTES_MAX = 16 << 20
 FILE_BUFFER_BYTES = 1 << 20
 SAMPLE_ROWS = 64
+VALUE_TEXT_MAX = 10_000
 # Matches the intervals that a timedelta holds exactly: no months, less than 24 hours, and one sign.
 DURATION = re.compile(r'(?=(-?))(?:\1(\d{1,8}) days? ?)?(?:\1([01]\d|2[0-3]):(\d\d):(\d\d)(?:\.(\d+))?)?')
 
@@ -29,6 +32,8 @@ class TableReader:
             with naming_column(column['name']):
                 fields.append((column['name'], stored_type(column['type'])))
         self._schema = pa.schema(fields)
+        # For `between`: the batches still to read, those in memory, and the first row of these.
+        self._unread, self._held, self._first = None, collections.deque(), 0
 
     def whole(self):
         return self._table(list(self._read(READ_ROWS_MAX, READ_BYTES_MAX)))
@@ -36,9 +41,35 @@ class TableReader:
     def empty(self):
         return self._table([])
 
+    def from_rows(self, rows):
+        return pa.Table.from_pylist(rows, self._schema)
+
     def batches(self, rows_max, bytes_max):
+        return self._regroup(self._read(min(rows_max, READ_ROWS_MAX), min(bytes_max, READ_BYTES_MAX)), rows_max, bytes_max)
+
+    def between(self, start, end, keeps_from, rows_max, bytes_max):
+        """The batches of a range of rows. No later range begins before `keeps_from`."""
+        self._unread = self._unread or self._read(READ_ROWS_MAX, min(bytes_max, READ_BYTES_MAX))
+        return self._regroup(self._slices(start, end, keeps_from), rows_max, bytes_max)
+
+    def _slices(self, start, end, keeps_from):
+        position, index = self._first, 0
+        while position < end:
+            if index == len(self._held):
+                self._held.append(next(self._unread))
+            batch = self._held[index]
+            first, position = position, position + batch.num_rows
+            if position <= keeps_from:
+                self._held.popleft()
+                self._first = position
+            else:
+                index += 1
+            if position > start:
+                yield batch.slice(max(0, start - first), min(position, end) - max(start, first))
+
+    def _regroup(self, batches, rows_max, bytes_max):
         waiting, rows, size = [], 0, 0
-        for batch in self._read(min(rows_max, READ_ROWS_MAX), min(bytes_max, READ_BYTES_MAX)):
+        for batch in batches:
             while batch.num_rows > 0:
                 part = batch.slice(0, min(rows_max - rows, rows_within(bytes_max - size, batch.num_rows, batch.nbytes)))
                 batch = batch.slice(part.num_rows)
@@ -92,6 +123,19 @@ class TableReader:
             if convert and (natural := convert(table[index])) is not None:
                 table = table.set_column(index, column['name'], natural)
         return table
+
+
+def row_as_json(table):
+    """Values that JSON lacks become text, and long ones are cut."""
+
+    def plain(column):
+        try:
+            text = json.dumps(column[0].as_py(), default=str, ensure_ascii=False)
+        except (ValueError, OverflowError):  # Python lacks this date or time.
+            text = json.dumps(column.chunk(0).to_string(skip_new_lines=True).strip('[]'))
+        return json.loads(text, parse_constant=str) if len(text) <= VALUE_TEXT_MAX else f'{text[:VALUE_TEXT_MAX]}…'
+
+    return json.dumps(dict(zip(table.column_names, map(plain, table.columns))), ensure_ascii=False, separators=(',', ':'))
 
 
 def _rows_to_read(file, bytes_max):

@@ -4,12 +4,14 @@ function-messages.ts). This package is imported before the user's directory is o
 None of its files is imported later, because the runner removes them after the first task.
 """
 import faulthandler
+import functools
 import inspect
 import json
 import logging
 import os
 import sys
 from collections.abc import AsyncIterable, Iterable, Mapping
+from pathlib import Path
 
 from .failures import Refusal, describe
 from .forks import TASK_ENDED, fork_for_each_task
@@ -22,7 +24,8 @@ from .values import decode_values
 try:
     from . import arrays
     from .columns import scalar
-    from .reader import TableReader
+    from .reader import TableReader, row_as_json
+    from .recorder import Recorder, replay
     from .writer import TableWriter
 
     ARROW_PROBLEM = None
@@ -47,13 +50,13 @@ class Channel:
         self._answers.write(json.dumps(message).encode() + b'\n')
         self._answers.flush()
 
-    def next_piece(self):
-        self.send({'kind': 'next'})
+    def next_piece(self, table=None):
+        self.send({'kind': 'next', 'table': table})
         return self.receive()
 
 
-def load(directory, file, name):
-    """A class is constructed."""
+def load(directory, file, name, inputs):
+    """A class is constructed, with the named inputs that its __init__ has parameters for. Returns the function, and the names that it needs no more."""
     try:
         module = import_file(directory, file)
     except SystemExit as error:
@@ -65,12 +68,20 @@ def load(directory, file, name):
         own = [key for key, value in vars(module).items() if callable(value) and getattr(value, '__module__', None) == module.__name__]
         raise Refusal(f'{file} has no function or class "{name}"' + (f"; it has {', '.join(own)}" if own else ''), 'ProgramNotFound')
     if not inspect.isclass(found):
-        return found
-    check_signature(found, name, [], {})
-    instance = found()
+        return found, set()
+    taken = {key: inputs[key] for key in parameters_of(found) & inputs.keys()}
+    check_signature(found, name, [], taken)
+    instance = found(**taken)
     if not callable(instance):
         raise Refusal(f'the class {name} of {file} has no method __call__', 'ProgramNotFound')
-    return instance
+    return instance, taken.keys() - parameters_of(instance)
+
+
+def parameters_of(function):
+    try:
+        return set(inspect.signature(function).parameters)
+    except ValueError:
+        return set()
 
 
 def is_success(error):
@@ -119,52 +130,112 @@ class Server:
         self._directory = directory
         self._pid = os.getpid()
         self._function = None
+        self._taken = set()
         self._loop = None
         self._variables = {}
+        # The state of one attempt.
+        self._request = self._reader = self._writer = self._values = None
 
     def run(self, request):
+        if 'step' in request:
+            return getattr(self, f"_{request['step']}")(request) or {}
+        self._begin(request)
+        if request.get('hasSteps'):
+            return {}
+        self._load()
+        self._call_each(self._calls(request.get('input')), request.get('out'), self._writer)
+        return self._finish()
+
+    def _begin(self, request):
         for name in self._variables:
             os.environ.pop(name, None)
         self._variables = request['variables']
         os.environ.update(self._variables)
-        source, values = request.get('input'), decode_values(request['values'], request.get('valueColumns'))
-        if ARROW_PROBLEM and (source or request['hasOutput']):
+        source = request.get('input')
+        if ARROW_PROBLEM and (source or request['tables'] or request['hasOutput']):
             raise Refusal(ARROW_PROBLEM, 'ProgramNotFound')
-        if self._function is None:
-            self._function = load(self._directory, request['file'], request['name'])
-        check_signature(self._function, request['name'], ['table'] if source else [], values)
-        writer = Discarder()
+        self._request, self._values, self._writer = request, None, Discarder()
+        self._reader = source and TableReader(request['directory'], source['columns'], self._channel.next_piece)
         if request['hasOutput']:
             arrays.TEXT_PATTERNS.update(request['textPatterns'])
-            writer = TableWriter(request['directory'], source['columns'] if source else [], request['metadataKey'])
-        for arguments in self._calls(request['directory'], source):
+            self._writer = TableWriter(request['directory'], source['columns'] if source else [], request['metadataKey'])
+
+    def _load(self, _step=None):
+        if self._values is not None:
+            return
+        request = self._request
+        inputs = {name: Path(path) for name, path in request['directories'].items()}
+        for name in request['tables'].keys() - self._taken:
+            directory = os.path.join(request['directory'], f'table-{name}')
+            inputs[name] = TableReader(directory, request['tables'][name], functools.partial(self._channel.next_piece, name)).whole()
+        if self._function is None:
+            self._function, self._taken = load(self._directory, request['file'], request['name'], inputs)
+        self._values = decode_values(request['values'], request.get('valueColumns'))
+        self._values.update({name: inputs[name] for name in sorted(inputs.keys() - self._taken)}, **({'out': None} if request['hasTree'] else {}))
+        check_signature(self._function, request['name'], ['table'] if self._reader else [], self._values)
+
+    def _call(self, step):
+        tables = [self._reader.from_rows(step['files'])] if 'files' in step else self._between(step['from'], step['to'], step.get('keepsFrom', step['to']))
+        has_output = self._request['hasOutput']
+        with open(os.path.join(self._request['directory'], 'calls'), 'ab') as file:
+            offset = file.tell()
+            collector = Recorder(self._writer, file if step['isRecorded'] else None) if has_output else Discarder()
+            self._call_each(((table,) for table in tables), step.get('out'), collector)
+            if has_output and os.getpid() == self._pid:
+                collector.flush()
+            return {'offset': offset, 'length': file.tell() - offset, 'droppedRows': 0 if has_output else collector.rows}
+
+    def _replay(self, step):
+        for record in step['records']:
+            with open(os.path.join(self._request['directory'], record['path']), 'rb') as file:
+                replay(file, file.seek(record['offset']) + record['length'], self._writer, self._load)
+
+    def _row(self, step):
+        (table,) = self._between(step['row'], step['row'] + 1, step['row'])
+        return {'text': row_as_json(table)}
+
+    def _probe(self, _step):
+        """`main` adds the answer."""
+
+    def _finish(self, _step=None):
+        writer, self._reader, self._writer, self._values = self._writer, None, None, None
+        return {'segments': writer.close(), 'droppedRows': 0 if self._request['hasOutput'] else writer.rows}
+
+    def _between(self, start, end, keeps_from):
+        batch = self._request['input']['batch']
+        return self._reader.between(start, end, keeps_from, batch['rows'], batch['bytes'])
+
+    def _call_each(self, calls, out, writer):
+        if out:
+            os.environ['FEITIAN_OUT'], self._values['out'] = out, Path(out)
+        for arguments in calls:
             try:
-                self._collect(self._function(*arguments, **values), writer)
+                self._collect(self._function(*arguments, **self._values), writer)
             except SystemExit as error:
                 # It ends only this call, so that no batch is left out.
                 if not is_success(error) or os.getpid() != self._pid:
                     raise
-        segments = writer.close()
-        return {'kind': 'done', 'segments': segments, 'droppedRows': 0 if request['hasOutput'] else writer.rows}
 
     def unfinished(self):
         return ['a task of asyncio'] if self._loop and self._loop.has_tasks() else []
+
+    def open_file(self):
+        return getattr(self._writer, 'path', None)
 
     def close_loop(self):
         if self._loop:
             self._loop.close()
 
     def release(self):
-        self._function = self._loop = None
+        self._function = self._loop = self._values = None
 
-    def _calls(self, directory, source):
+    def _calls(self, source):
         if not source:
             yield ()
             return
-        reader = TableReader(directory, source['columns'], self._channel.next_piece)
-        batch = source.get('batch')
+        reader, batch = self._reader, source.get('batch')
         if not batch:
-            yield (reader.whole(),)
+            yield (reader.from_rows(source['files']) if 'files' in source else reader.whole(),)
             return
         is_empty = True
         for table in reader.batches(batch['rows'], batch['bytes']):
@@ -237,8 +308,9 @@ def main():
     server, shutdown = Server(channel, directory), Shutdown(directory, report)
     while request.get('kind') != 'end':
         try:
-            answer = server.run(request)
-            answer['unfinished'] = server.unfinished() + shutdown.unfinished()
+            answer = {'kind': 'done', **server.run(request)}
+            if 'segments' in answer or request.get('step') == 'probe':
+                answer['unfinished'] = server.unfinished() + shutdown.unfinished(server.open_file())
         except BaseException as error:
             if os.getpid() != pid:
                 raise  # A process that the function has forked is ending.

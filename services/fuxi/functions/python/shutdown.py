@@ -60,15 +60,16 @@ class Shutdown:
             frame = frame.f_back
         return bool(frame and not is_user_file(frame.f_code.co_filename, self._directory))
 
-    def unfinished(self) -> list[str]:
-        """Describes what only the end of the process would complete."""
+    def unfinished(self, own_file: str | None = None) -> list[str]:
+        """Describes what only the end of the process would complete. `own_file` is being written by the server."""
+        known = self._initial_files | ({(os.stat(own_file).st_dev, os.stat(own_file).st_ino)} if own_file else set())
         for handler in _log_handlers():
             with contextlib.suppress(OSError, ValueError):  # As in `logging.shutdown`.
                 handler.flush()
         processes = sys.modules['multiprocessing'].active_children() if 'multiprocessing.process' in sys.modules else []
         finalizers = [each.peek() for each in _finalizers() - self._initial_finalizers]
         return [
-            *(['a file that is open for writing'] if _written_files() - self._initial_files - _log_files() else []),
+            *(['a file that is open for writing'] if _written_files() - known - _log_files() else []),
             *(f'the thread {thread.name}' for thread in _working_threads()),
             *(f'the process {process.name}' for process in processes if not process.daemon),
             *(f"the atexit handler {getattr(handler, '__qualname__', type(handler).__name__)}" for handler in self._handlers),

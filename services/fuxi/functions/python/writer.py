@@ -42,23 +42,15 @@ def naming_column(name):
         raise Refusal(f'the column "{name}" has values that SQL can\'t hold ({error}); convert them, for example to str') from None
 
 
-class TableWriter:
-    def __init__(self, directory, input_columns, metadata_key):
-        self._directory = directory
-        self._input_types = {column['name']: column['type'] for column in input_columns}
-        self._metadata_key = metadata_key
-        # The types that earlier values have shown, by column. A batch without values must not change those of others.
-        self._shown_types = {}
-        self._rows = []
+class Collector:
+    """Takes what a function returns, and passes it on as plain values and Arrow arrays, to `put_row` and `put_columns` of a subclass."""
+
+    def __init__(self):
         self._snapshots = Snapshots()
-        self._segment = None
-        self._segments = []
-        # Empty dictionaries that came before any column was known.
-        self._empty_rows = 0
 
     def add_row(self, row):
         copy = dict(row)
-        size = VALUE_BYTES * (len(copy) + 1)
+        size, self._snapshots.bytes = VALUE_BYTES * (len(copy) + 1), 0
         for name, value in row.items():
             kind = type(value)
             if kind is str:
@@ -69,10 +61,7 @@ class TableWriter:
                 except (Unsupported, RecursionError):
                     with naming_column(name):  # Entering it for every value would be slow.
                         raise
-        self._rows.append(copy)
-        self._snapshots.bytes += size
-        if self._snapshots.bytes >= ROWS_BYTES:
-            self._flush_rows()
+        self.put_row(copy, size + self._snapshots.bytes)
 
     def add(self, value):
         """Adds a row or a table. Returns False for any other value."""
@@ -82,11 +71,46 @@ class TableWriter:
         batches = batches_of(value)
         if batches is None:
             return False
-        self._flush_rows()
         for columns in batches:
             if columns:
-                self._add_batch(columns, len(columns[0][1]))
+                self.put_columns([(name, self._plain(name, values)) for name, values in columns])
         return True
+
+    def _plain(self, name, values):
+        with naming_column(name):
+            values = values if isinstance(values, pa.Array) else series_values(values)
+            return self._snapshots.copy(values) if isinstance(values, list) else values
+
+
+class TableWriter(Collector):
+    def __init__(self, directory, input_columns, metadata_key):
+        super().__init__()
+        self._directory = directory
+        self._input_types = {column['name']: column['type'] for column in input_columns}
+        self._metadata_key = metadata_key
+        # The types that earlier values have shown, by column. A batch without values must not change those of others.
+        self._shown_types = {}
+        self._rows = []
+        self._rows_bytes = 0
+        self._segment = None
+        self._segments = []
+        # Empty dictionaries that came before any column was known.
+        self._empty_rows = 0
+
+    @property
+    def path(self):
+        """The file that is being written."""
+        return self._segment and self._segment.path
+
+    def put_row(self, row, size):
+        self._rows.append(row)
+        self._rows_bytes += size
+        if self._rows_bytes >= ROWS_BYTES:
+            self._flush_rows()
+
+    def put_columns(self, columns):
+        self._flush_rows()
+        self._add_batch(columns, len(columns[0][1]))
 
     def close(self):
         """Returns the segments, for the runner."""
@@ -97,7 +121,7 @@ class TableWriter:
         return self._segments
 
     def _flush_rows(self):
-        rows, self._rows, self._snapshots.bytes = self._rows, [], 0
+        rows, self._rows, self._rows_bytes = self._rows, [], 0
         if rows:
             names = list(rows[0])
             if len(set().union(*rows)) > len(names):
@@ -132,10 +156,6 @@ class TableWriter:
     def _convert(self, name, values, segment_type):
         earlier_type = self._shown_types.get(name, NULL)
         hint = self._input_types.get(name, NULL) if earlier_type == NULL else earlier_type
-        if not isinstance(values, (list, pa.Array)):
-            values = series_values(values)
-            if isinstance(values, list):
-                values = Snapshots().copy(values)
         if isinstance(values, list):
             return from_objects(values, hint)
         if segment_type != NULL and values.null_count == len(values):
@@ -166,7 +186,8 @@ class Segment:
         self.types = types
         self._file = file
         self._schema = schema
-        self._writer = pq.ParquetWriter(os.path.join(directory, file), schema, **WRITER_OPTIONS)
+        self.path = os.path.join(directory, file)
+        self._writer = pq.ParquetWriter(self.path, schema, **WRITER_OPTIONS)
         self._writer.add_key_value_metadata({metadata_key: json.dumps([{'name': name, 'type': each} for name, each in types.items()])})
         self._waiting = []
         self._waiting_bytes = 0

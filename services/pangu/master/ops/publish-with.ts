@@ -1,6 +1,8 @@
+import { gunzipSync } from 'node:zlib';
 import { FeitianError, tryOr } from '../../../base/errors.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
 import { PanguError } from '../../contract.ts';
+import type { VersionedFiles } from '../../master-contract.ts';
 import type { Participant } from '../../participant-contract.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { fenceDirectory } from '../tree/fence-directory.ts';
@@ -10,7 +12,14 @@ import { publish } from './publish.ts';
 
 /** Publishes directories, and commits the participants' changes in the same transaction. */
 export async function publishWith(context: MasterContext, request: Request<'publishWith'>, attachment: Uint8Array, owner: string) {
-  const changes = parseChanges(context, attachment);
+  const parsed = tryOr(() => Object.entries(JSON.parse(Buffer.from(attachment).toString())), undefined);
+  if (!parsed) throw new PanguError('EINVAL', 'the attachment is not a JSON object');
+  const { trees, ...others } = Object.fromEntries(parsed);
+  const changes = sortChanges(context, Object.entries(others));
+  if (typeof trees === 'string') {
+    const files: VersionedFiles[][] = JSON.parse(String(gunzipSync(Buffer.from(trees, 'base64'))));
+    for (const [i, publication] of request.publications.entries()) if (publication.isTree) publication.versioned = files[i];
+  }
   await publish(context, request, owner, async (tx) => {
     const preparing = { tx, serialize: () => lockTree(tx), fenceDirectory: (path: string) => fenceDirectory(tx, path) };
     const prepared: unknown[] = [];
@@ -26,9 +35,7 @@ export async function publishWith(context: MasterContext, request: Request<'publ
 }
 
 /** Sorts the changes by participant, so that all transactions take their locks in the same order. */
-function parseChanges({ participants = {} }: MasterContext, attachment: Uint8Array): { participant: Participant; change: unknown }[] {
-  const changes = tryOr(() => Object.entries(JSON.parse(Buffer.from(attachment).toString())), undefined);
-  if (!changes) throw new PanguError('EINVAL', 'the attachment is not a JSON object');
+function sortChanges({ participants = {} }: MasterContext, changes: [string, unknown][]): { participant: Participant; change: unknown }[] {
   const order = Object.keys(participants);
   return changes
     .sort(([a], [b]) => order.indexOf(a) - order.indexOf(b))

@@ -18,6 +18,7 @@ import { avoidCachedPlans, checkSource, findDirectory, moveAll } from '../tree/m
 import { lockQuotasForMove, lockTree } from '../tree/quotas.ts';
 import { moveToTrash } from '../tree/trash.ts';
 import { detachInode, insertDirectory, makeDirectories } from '../tree/tree.ts';
+import { checkOnlyTreeFiles, intoSubdirectories } from './publish-tree.ts';
 
 /** How long a `publishId` is remembered to detect retries: a month, because the caller may be a workflow that was paused. */
 const PUBLISH_KEEP_MS = 30 * 24 * 3600_000;
@@ -79,13 +80,18 @@ export async function publish(
         detached.push(existing);
       }
       // Checked after the removal, which takes the quota lock before any row lock.
-      if (existing && overwrite === 'parts') await checkOnlyParts(tx, existing, publications[i]!);
+      if (existing && overwrite === 'parts')
+        await (publications[i]!.isTree ? checkOnlyTreeFiles : checkOnlyParts)(tx, existing, publications[i]!);
       made.push(await insertDirectory(tx, parentOf(found[i]!, parsed, directory).id, parsed.names.at(-1)!, owner));
     }
     faultPoint('publish.made');
     await moveAll(
       tx,
-      moves.map(({ source, into, name }) => ({ source, parent: made[into]!, name })),
+      await intoSubdirectories(
+        tx,
+        moves.map(({ source, into, name }) => ({ source, parent: made[into]!, name })),
+        owner,
+      ),
     );
     await alsoCommit?.();
     return detached;
@@ -150,12 +156,12 @@ function checkPublications(publications: readonly Publication[], directories: re
   for (const publication of publications) {
     const { directory } = publication;
     const names = newNames(publication);
-    for (const name of names) checkName(name, directory);
+    for (const name of publication.isTree ? names.flatMap((each) => each.split('/')) : names) checkName(name, directory);
     if (new Set(names).size < names.length) throw new PanguError('EINVAL', `${directory} would contain a name twice`);
   }
   for (const [i, inner] of directories.entries()) {
     if (inner.names.length === 0) throw new PanguError('EINVAL', 'the root directory cannot be published');
-    for (const name of newNames(publications[i]!)) checkFilePath([...inner.names, name]);
+    for (const name of newNames(publications[i]!)) checkFilePath([...inner.names, ...name.split('/')]);
     const outer = directories.findIndex((other, j) => i !== j && isWithin(inner.names, other.names));
     if (outer >= 0) throw new PanguError('EINVAL', `${publications[i]!.directory} is inside ${publications[outer]!.directory}`);
   }

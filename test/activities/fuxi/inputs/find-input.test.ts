@@ -21,7 +21,7 @@ beforeAll(async () => {
 afterAll(() => rm(directory, { recursive: true }));
 
 const find = (filePattern: string, withHidden?: boolean): Promise<PlannedFile[]> =>
-  new MockActivityEnvironment().run(() => findInput(services, 'count', [{ filePattern }], withHidden));
+  new MockActivityEnvironment().run(() => findInput(services, 'count', [{ filePattern }], { withHidden }));
 const namesOf = (files: PlannedFile[]): string[] => files.map(({ path }) => path.slice(path.lastIndexOf('/') + 1)).sort();
 
 test('a directory or a pattern gives no hidden files, and the plan says which were left out', async () => {

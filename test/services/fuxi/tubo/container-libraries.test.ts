@@ -11,6 +11,7 @@ import { Assignments } from '../../../../services/fuxi/tubo/assignments.ts';
 import { AttemptTable, logFile } from '../../../../services/fuxi/tubo/attempt-table.ts';
 import { runBatchInContainer } from '../../../../services/fuxi/tubo/batch.ts';
 import { Container } from '../../../../services/fuxi/tubo/container.ts';
+import { NamedInputs } from '../../../../services/fuxi/tubo/named-inputs.ts';
 import { Packages } from '../../../../services/fuxi/tubo/packages.ts';
 import { openSandbox, type Sandbox } from '../../../../services/fuxi/tubo/sandbox.ts';
 import { Libraries } from '../../../../services/libraries/client.ts';
@@ -86,7 +87,15 @@ function start(fields: Partial<BatchRequest>, { sandbox, signal }: { sandbox?: S
   };
   const workflows = { signal: async () => 'sent' as const };
   const assignments = new Assignments({ pangu, secrets: { read: async () => ({}) }, host: '127.0.0.1' });
-  const services = { pangu, workflows, assignments, table: new AttemptTable(), logsDirectory, log: silentLogger };
+  const services = {
+    pangu,
+    workflows,
+    assignments,
+    namedInputs: new NamedInputs({} as never, { pangu } as never, []),
+    table: new AttemptTable(),
+    logsDirectory,
+    log: silentLogger,
+  };
   const control = { signal: signal ?? new AbortController().signal, heartbeat: () => {} };
   const file = logFile(logsDirectory, { runId, task: 't', instance: 0, attempt: 1 });
   const results = runBatchInContainer(request, container, control, services).then((batch) => batch.results);

@@ -182,7 +182,7 @@ test.each<[string, { cancelled?: BatchSelector; session?: string; timeoutMs?: nu
   expect(world.sent).toBe(expected);
 });
 
-it('a batch that Temporal has never delivered fails no attempt, unless an earlier Tubo may have run it', async () => {
+test('a batch that Temporal has never delivered fails no attempt, unless an earlier Tubo may have run it', async () => {
   const resume = createResumeBatch(new KeptBatches({} as never, async () => true));
   expect(await quiet().run(resume, request, Date.now())).toEqual({ results: [] });
   await expect(quiet().run(resume, request, Date.now() - 5_000)).rejects.toMatchObject({ type: 'NodeLost' });

@@ -1,0 +1,150 @@
+/** The calls of one attempt: prepares the function's inputs, lets its process call it, and delivers the result. */
+
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
+import { type FunctionProgram, type OneOutput, outputsOf } from '../contract.ts';
+import { parseType, TEXT_PATTERNS } from '../core/columns/column-type.ts';
+import { COLUMNS_KEY } from '../core/columns/merge-columns.ts';
+import { encodeValue } from '../core/columns/value-types.ts';
+import { fetchAllRows, readFileRows, seenTaskPath } from '../files/local-files.ts';
+import { runUnits } from '../files/run-units.ts';
+import { TreeOutput } from '../files/tree-output.ts';
+import { bytesOfFiles } from '../files-contract.ts';
+import type { AttemptLog } from '../runner/attempt-log.ts';
+import type { AttemptAssignment } from '../runner/messages.ts';
+import type { AttemptOutput } from '../runner/output.ts';
+import type { ProgramOutcome, RunnerServices } from '../runner/runner-services.ts';
+import { namedTablesOf } from '../runner/side-inputs.ts';
+import { deliverSegments } from './deliver-segments.ts';
+import { FunctionCaller } from './function-caller.ts';
+import { type FunctionInput, prepareInput } from './function-input.ts';
+import type { BatchLimits, CallRequest, InputColumn } from './function-messages.ts';
+import { sideSources } from './open-input-table.ts';
+import { isFirstOfEmptyInput, type PlannedInput } from './planned-input.ts';
+import type { RunningFunction } from './prepare-function.ts';
+import { seenByProgram } from './start-function.ts';
+
+/** The share of the container's memory for one batch of input. The function's copies of it and its result need several times as much. */
+const BATCH_SHARE = 1 / 16;
+/** How long the work that a function has left running may take, unless the task has a timeout. */
+const WAIT_MS_DEFAULT = 60_000;
+/** An instance of a table has at most this many units, since each costs a message and an entry in its journal. */
+const UNITS_MAX = 2_048;
+
+const FILE_COLUMNS: InputColumn[] = Object.entries({ name: 'VARCHAR', size: 'BIGINT', path: 'VARCHAR' }).map(([name, type]) => ({
+  name,
+  type: parseType(type),
+}));
+
+interface FunctionAttempt {
+  program: FunctionProgram;
+  assignment: AttemptAssignment;
+  services: RunnerServices;
+  log: AttemptLog;
+  running: RunningFunction;
+  variables: Record<string, string>;
+  planned: PlannedInput | undefined;
+  open: OpenInput;
+  output: AttemptOutput;
+  counts: InputCounts;
+}
+
+export async function callFunction(attempt: FunctionAttempt): Promise<ProgramOutcome> {
+  const { program, assignment, services, log, running, output, counts } = attempt;
+  const [startMs, outputs] = [performance.now(), outputsOf<OneOutput>(assignment.output)];
+  const directory = mkdtempSync(join(services.tmpDirectory, '.feitian-'));
+  const [inputs, fileRows] = [await prepareInputs(attempt, directory), await readFileRows(assignment, services)];
+  const request = requestOf(attempt, inputs, directory);
+  const caller = new FunctionCaller({ process: running.process, request, inputs, log, directory, isLast: assignment.isLast ?? false });
+  let outcome: ProgramOutcome;
+  try {
+    if (assignment.isDivided && (fileRows || inputs.input!.rows > 0)) {
+      const input = fileRows
+        ? { fileRows, bounds: fileRows.bounds, bytes: bytesOfFiles(fileRows.files) }
+        : { bounds: unitBounds(inputs.input!.rows, program.batchRows!), bytes: inputs.input!.bytes };
+      const setupMs = performance.now() - startMs;
+      await caller.begin();
+      outcome = await runUnits({ assignment, services, log, counts, caller, directory, input: { ...input, setupMs } });
+    } else {
+      const tree = assignment.hasTree && new TreeOutput(assignment, services);
+      const out = tree?.open();
+      if (fileRows) request.input!.files = await fetchAllRows(fileRows, services, counts);
+      const { droppedRows } = await caller.callOnce(out?.seen);
+      outcome = { ...(tree && { tree: await tree.upload(out!) }), ...(outputs.length === 0 && { recordsOut: droppedRows }) };
+    }
+  } catch (error) {
+    await caller.endAfterFailure();
+    throw error;
+  }
+  await inputs.input?.pieces.return?.();
+  const segments = outcome.isSlice ? [] : caller.segments;
+  if (segments.length > 0) await deliverSegments(segments, { outputs, output, resources: assignment.resources, directory });
+  // No `finally` is needed: after a failure, the whole container is removed.
+  rmSync(directory, { recursive: true });
+  return outputs.length > 0 && segments.length === 0 ? { ...outcome, hasNoFiles: true } : outcome;
+}
+
+async function prepareInputs(
+  { program, assignment, services, planned, open, counts }: FunctionAttempt,
+  directory: string,
+): Promise<Record<string, FunctionInput>> {
+  const inputs: Record<string, FunctionInput> = {};
+  const uncounted = () => ({ program, resources: assignment.resources, counts: { bytesIn: 0, recordsIn: 0 } });
+  if (planned && open.kind !== 'none')
+    inputs.input = await prepareInput({ ...uncounted(), ...(!assignment.isDivided && { counts }), open, planned, directory });
+  for (const { name, ...source } of await sideSources(namedTablesOf(assignment), services)) {
+    mkdirSync(join(directory, `table-${name}`));
+    inputs[name] = await prepareInput({ ...uncounted(), ...source, directory: join(directory, `table-${name}`) });
+  }
+  return inputs;
+}
+
+function requestOf(
+  { program, assignment, services, running, variables, planned }: FunctionAttempt,
+  { input, ...tables }: Record<string, FunctionInput>,
+  directory: string,
+): CallRequest {
+  const { fileInputs } = assignment;
+  return {
+    ...running.location,
+    ...valuesOfCall(assignment),
+    variables,
+    directory: seenByProgram(directory, services),
+    ...(input && { input: { columns: input.columns, batch: batchLimits(program, assignment, planned!, input) } }),
+    ...(fileInputs?.rows && { input: { columns: FILE_COLUMNS } }),
+    tables: Object.fromEntries(Object.entries(tables).map(([name, { columns }]) => [name, columns])),
+    directories: Object.fromEntries(
+      Object.keys(fileInputs?.named ?? {}).map((name) => [name, seenTaskPath(assignment, services, 'inputs', name)]),
+    ),
+    hasTree: assignment.hasTree === true,
+    hasOutput: assignment.output.kind !== 'none',
+    waitMsMax: assignment.timeoutMs ?? WAIT_MS_DEFAULT,
+    metadataKey: COLUMNS_KEY,
+    textPatterns: TEXT_PATTERNS,
+  };
+}
+
+function unitBounds(rows: number, batchRows: number): number[] {
+  const unitRows = batchRows * Math.ceil(rows / batchRows / UNITS_MAX);
+  return Array.from({ length: Math.ceil(rows / unitRows) + 1 }, (_, unit) => Math.min(rows, unit * unitRows));
+}
+
+function valuesOfCall({ values = {}, valueTypes }: AttemptAssignment): Pick<CallRequest, 'values' | 'valueColumns'> {
+  if (!valueTypes) return { values };
+  const valueColumns = Object.entries(valueTypes).map(([name, type]) => ({ name, type: parseType(type) }));
+  return { valueColumns, values: Object.fromEntries(valueColumns.map(({ name, type }) => [name, encodeValue(values[name]!, type)])) };
+}
+
+function batchLimits(
+  { batchRows }: FunctionProgram,
+  { resources, output }: AttemptAssignment,
+  planned: PlannedInput,
+  { columns }: FunctionInput,
+): BatchLimits | undefined {
+  if (batchRows === undefined) return undefined;
+  // Ranges of bytes don't show whether other instances have rows.
+  const mayBeOnlyCall = planned.countsRows ? isFirstOfEmptyInput(planned) : planned.part === 0;
+  const callsIfEmpty = mayBeOnlyCall && columns.length > 0 && output.kind !== 'none';
+  return { rows: batchRows, bytes: Math.floor(resources.memoryMiB * 2 ** 20 * BATCH_SHARE), callsIfEmpty };
+}

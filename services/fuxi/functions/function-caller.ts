@@ -1,0 +1,92 @@
+/** Sends a function's process the request of one attempt: as a whole, or in steps for `runUnits`. */
+
+import { basename, join } from 'node:path';
+import { joinExtents } from '../files/journal-file.ts';
+import type { Call, Caller } from '../files/run-units.ts';
+import type { Extent } from '../files-contract.ts';
+import type { AttemptLog } from '../runner/attempt-log.ts';
+import type { FunctionInput } from './function-input.ts';
+import type { CallRequest, CallResult, Segment, Step, StepResult } from './function-messages.ts';
+import type { FunctionProcess } from './function-process.ts';
+
+/** How long a process may take to end after a failure, whose report should not wait for threads that nobody will stop. */
+const FAILED_WAIT_MS = 2_000;
+
+interface Options {
+  process: FunctionProcess;
+  request: CallRequest;
+  inputs: Record<string, FunctionInput>;
+  log: AttemptLog;
+  directory: string;
+  /** No other instance waits, so the process ends with this attempt. */
+  isLast: boolean;
+}
+
+export class FunctionCaller implements Caller {
+  /** The result, after `callOnce` or `finish`. */
+  segments: Segment[] = [];
+  readonly #options: Options;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  async callOnce(out: string | undefined): Promise<CallResult> {
+    this.#options.request.out = out;
+    return this.#end(await this.#ask(), this.#options.isLast);
+  }
+
+  async begin(): Promise<void> {
+    this.#options.request.hasSteps = true;
+    await this.#ask();
+  }
+
+  async load(): Promise<void> {
+    await this.#ask({ step: 'load' });
+  }
+
+  async call(call: Call): ReturnType<Caller['call']> {
+    const { offset, length, droppedRows } = await this.#ask({ step: 'call', ...call });
+    return { record: { path: join(this.#options.directory, 'calls'), offset, length }, droppedRows };
+  }
+
+  async replay(records: readonly Extent[]): Promise<void> {
+    await this.#ask({ step: 'replay', records: joinExtents(records).map((record) => ({ ...record, path: basename(record.path) })) });
+  }
+
+  async describeRow(row: number): Promise<string> {
+    return (await this.#ask({ step: 'row', row })).text;
+  }
+
+  async hasUnfinishedWork(): Promise<boolean> {
+    return (await this.#ask({ step: 'probe' })).unfinished.length > 0;
+  }
+
+  async finish(isSlice: boolean): Promise<void> {
+    await this.#end(await this.#ask({ step: 'finish' }), this.#options.isLast && !isSlice);
+  }
+
+  hasCrashed(): boolean {
+    return this.#options.process.hasEnded;
+  }
+
+  /** The buffers of a script are written after an exception too. The caller reports the first error. */
+  async endAfterFailure(): Promise<void> {
+    const { process, request, log } = this.#options;
+    if (process.isIdle) await process.end({ ...request, waitMsMax: FAILED_WAIT_MS, unfinished: [] }, log).catch(() => {});
+  }
+
+  async #end(result: CallResult, isLast: boolean): Promise<CallResult> {
+    const [{ process, request, log }, { unfinished }] = [this.#options, result];
+    if (unfinished.length > 0 && !isLast)
+      log.write(Buffer.from(`feitian: the next instance gets a new process, because this one has ${unfinished.join(', ')}\n`));
+    if (unfinished.length > 0 || isLast) await process.end({ ...request, unfinished }, log);
+    this.segments = result.segments;
+    return result;
+  }
+
+  #ask(step?: Step): Promise<StepResult> {
+    const { process, request, inputs, log } = this.#options;
+    return process.call(request, inputs, log, step) as Promise<StepResult>;
+  }
+}

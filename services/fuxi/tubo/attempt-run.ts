@@ -1,0 +1,132 @@
+/** One attempt while a runner has it: its time limit, its checkpoints, and its end when it is told to stop. It may need several runners in turn. */
+
+import { succeeds } from '../../base/errors.ts';
+import type { InputCounts } from '../../datasets/files/open-input.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import { createMask } from '../../secrets/client.ts';
+import { type AttemptResult, type BatchRequest, FuxiError } from '../contract.ts';
+import { describeValues } from '../core/document/for-each.ts';
+import { hasOwnProcess } from '../core/document/task-options.ts';
+import { hasCheckpoints } from '../files/local-files.ts';
+import { type FileSettings, GRACE_MS_DEFAULT, NODE_GRACE_MS_MAX, type Rest, type SliceOrder } from '../files-contract.ts';
+import type { AttemptAssignment } from '../runner/messages.ts';
+import { type Checkpoint, CheckpointStore } from './checkpoint-store.ts';
+import { Checkpoints } from './checkpoints.ts';
+import type { Container } from './container.ts';
+import { addToLog } from './printed-pipe.ts';
+import type { RunnerProcess } from './runner-process.ts';
+import { warnPrograms } from './warn-programs.ts';
+
+/** Length of an instance's values of `forEach` in its failure message. */
+const VALUES_TEXT_MAX = 100;
+
+interface Surroundings {
+  container: Container;
+  pangu: PanguClient;
+  onRest(rest: Rest): void;
+}
+
+export class AttemptRun {
+  /** For the next runner. */
+  order: SliceOrder & Pick<FileSettings, 'saved'>;
+  readonly #request: BatchRequest;
+  readonly #surroundings: Surroundings;
+  readonly #store: CheckpointStore | undefined;
+  readonly #isBackup: boolean;
+  #runner: RunnerProcess | undefined;
+  #rest: Rest | undefined;
+  #stopped: FuxiError | undefined;
+
+  constructor(
+    request: BatchRequest,
+    { instance, attempt, backup, ...order }: BatchRequest['attempts'][number],
+    surroundings: Surroundings,
+  ) {
+    const { saved } = request;
+    this.#request = request;
+    this.#surroundings = surroundings;
+    this.#isBackup = backup;
+    this.order = { ...order, saved: saved && { ...saved, mayExist: saved.mayExist || attempt > 1 } };
+    if (hasCheckpoints(request)) this.#store = new CheckpointStore(surroundings.pangu, request, { instance, attempt });
+  }
+
+  get earlierCheckpoints(): CheckpointStore | undefined {
+    return this.order.saved?.mayExist ? this.#store : undefined;
+  }
+
+  /** The attempt fails with this reason, whatever its program does next. @returns false if no program runs */
+  stop(reason: FuxiError): boolean {
+    const [runner, { program, graceMs = GRACE_MS_DEFAULT }] = [this.#runner, this.#request];
+    if (!runner || this.#stopped) return runner !== undefined;
+    this.#stopped = reason;
+    const waitMs = reason.code === 'NodeLost' ? Math.min(graceMs, NODE_GRACE_MS_MAX) : graceMs;
+    if (hasOwnProcess(program)) void succeeds(warnPrograms(runner, this.#surroundings.container.uid, waitMs)).then(() => runner.kill());
+    else void runner.kill();
+    return true;
+  }
+
+  /** @returns undefined if the attempt needs a new runner */
+  async runIn(
+    runner: RunnerProcess,
+    assignment: AttemptAssignment,
+    checkpoint: Checkpoint | undefined,
+    onProgress: (counts: InputCounts) => void,
+  ): Promise<AttemptResult | undefined> {
+    const { instance, attempt, timeoutMs } = assignment;
+    const checkpoints = this.#checkpointsOf(assignment);
+    if (checkpoint) await checkpoints!.restore(checkpoint);
+    // A backup attempt would remove the checkpoints of the attempt that it races.
+    if (!this.#isBackup) checkpoints?.watch();
+    const late = (): unknown =>
+      this.stop(new FuxiError('TimedOut', `the attempt did not end within the task's timeout of ${timeoutMs! / 1_000} s`));
+    const timer = timeoutMs === undefined ? undefined : setTimeout(late, timeoutMs);
+    runner.onRest = (rest) => this.#leave(rest);
+    this.#runner = runner;
+    const result = await runner.run(assignment, onProgress);
+    this.#runner = undefined;
+    clearTimeout(timer);
+    if (this.#stopped || result?.ok === false) await runner.kill();
+    await checkpoints?.end();
+    if (this.#stopped)
+      return masked(
+        { instance, attempt, ok: false, ms: result?.ms ?? 0, code: this.#stopped.code, message: this.#stopped.reason },
+        assignment,
+      );
+    if (!result && this.order.saved) this.order.saved.mayExist = true;
+    if (!result?.ok) return result && masked(result, assignment);
+    return { ...result, ...(this.#rest && { rest: this.#rest }), ...(checkpoint && { isResumed: true }) };
+  }
+
+  #leave(rest: Rest): void {
+    this.#rest = rest;
+    this.order = { saved: this.order.saved, slice: { from: this.order.slice?.from ?? 0, to: rest.from } };
+    this.#surroundings.onRest(rest);
+  }
+
+  #checkpointsOf({ logFile, masked = [] }: AttemptAssignment): Checkpoints | undefined {
+    const { container } = this.#surroundings;
+    return (
+      this.#store &&
+      new Checkpoints({
+        store: this.#store,
+        directory: container.taskPath('checkpoint'),
+        uid: container.uid,
+        isGang: (this.#request.gang?.size ?? 1) > 1,
+        say: (line) => addToLog(logFile, Buffer.from(`feitian: ${createMask(masked).text(line)}\n`), container.uid).catch(() => {}),
+        refuse: (error) => {
+          if (!this.stop(error)) this.#stopped ??= error;
+        },
+      })
+    );
+  }
+}
+
+function masked(result: AttemptResult & { ok: false }, { values, masked = [] }: AttemptAssignment): AttemptResult {
+  const mask = createMask(masked);
+  // The values are masked before they are cut, because a part of a secret would not be recognized.
+  const suffix = values ? ` (with ${mask.text(describeValues(values)).slice(0, VALUES_TEXT_MAX)})` : '';
+  // Suggested types name columns, which come from the data.
+  const json = JSON.stringify(result.facts?.suggestion ?? '');
+  const facts = { ...result.facts, ...(mask.text(json) !== json && { suggestion: undefined }) };
+  return { ...result, facts, message: mask.text(result.message).replace(/$/m, () => suffix) };
+}

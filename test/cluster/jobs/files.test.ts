@@ -1,0 +1,218 @@
+/** Named inputs, files as rows, and files as output. */
+import { rm } from 'node:fs/promises';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { leftovers, openCluster, outputLines, type TestCluster } from '../../helpers/cluster.ts';
+import { fileJobs, SHOUT_FILES, SHOUTERS, shouted } from '../../helpers/file-jobs.ts';
+import { pipelines } from '../../helpers/pipelines.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
+import { RUN_SEED } from '../../helpers/seeds.ts';
+import { query, sh, shortJobs } from '../../helpers/short-jobs.ts';
+
+let test: TestCluster;
+const { run, start, fail, notes, put, exists } = shortJobs(() => test);
+const { callLog, putAll, readAll } = fileJobs(() => test);
+beforeAll(async () => {
+  test = await openCluster({ nodes: 2, cpuPerNode: 1 });
+});
+afterAll(() => test?.stop());
+
+const writes = (script: string, files: string, more = {}) => ({ run: sh(`cd "$FEITIAN_OUT"; ${script}`), output: { files }, ...more });
+const rowsOf = (table: string) => query(`from ${table} order by 1`, { result: true });
+
+describe.each(Object.entries(SHOUTERS))('%s', (name, program) => {
+  const job = (directory: string, more: object) => ({
+    shout: { run: program, input: { files: `${directory}/in/**/*.txt` }, output: { files: `${directory}/out` }, ...more },
+    rows: rowsOf('shout'),
+  });
+  const document = { name, files: SHOUT_FILES };
+
+  it('equals a plain loop after each random edit, and repeats only the batches of edited files', async () => {
+    const [random, calls] = [seededRandom(RUN_SEED), callLog()];
+    const files: Record<string, string> = { 'empty.txt': '', 'a "b", ü/[c].txt': 'odd' };
+    for (let i = 0; i < 20; i++) files[`${i % 3}/${i}.txt`] = `text ${random.int(5)}`;
+    const pick = (): string => Object.keys(files)[random.int(Object.keys(files).length)]!;
+    const write = (file: string, text: string) => put(`/${name}/in/${file}`, (files[file] = text));
+    const edits: [edit: (file: string) => Promise<unknown>, callsMax: number][] = [
+      [() => putAll(`/${name}/in`, files), 22],
+      [() => write('1/new.txt', 'new'), 1],
+      [async () => {}, 0],
+      [(file) => write(file, 'changed'), 3],
+      [(file) => test.pangu.rm(`/${name}/in/${file}`).then(() => delete files[file]), 2],
+      [(file) => test.pangu.rm(`/${name}/out/${file}`), 9],
+    ];
+    for (const [day, [edit, callsMax]] of edits.entries()) {
+      await edit(pick());
+      const { values, outputs } = await run(job(`/${name}`, { batches: 3, cache: true, env: calls.env }), {
+        ...document,
+        date: `2026-01-1${day}`,
+      });
+      expect({ files: await readAll(`/${name}/out`), rows: values!.rows }).toEqual(shouted(files));
+      expect(outputs[0]!.files).toBe(Object.keys(files).length);
+      expect(calls.takeNew().length).toBeLessThanOrEqual(callsMax);
+    }
+    expect(await leftovers(test.pangu)).toEqual(['/.fuxi/libraries']);
+  });
+
+  it('loses only the file that raises an error and the one that crashes, and tries them again in the next run', async () => {
+    const [directory, calls] = [`/${name}-bad`, callLog()];
+    const files = { 'a.txt': 'a', 'b.txt': 'bad', 'c.txt': 'c', 'd.txt': 'crash', 'e.txt': 'e' };
+    await putAll(`${directory}/in`, files);
+    const tasks = (mayFail: number) => ({
+      ...job(directory, { batches: 3, mayFail, cache: true, retry: { maxAttempts: 1 }, env: calls.env }),
+      lost: rowsOf('shout.rejected'),
+    });
+    const { values } = await run(tasks(2), document);
+    expect({ files: await readAll(`${directory}/out`), rows: values!.rows }).toEqual(shouted(files));
+    expect(values!.lost).toMatchObject([
+      { name: 'b.txt', error: expect.stringContaining('unreadable') },
+      { name: 'd.txt', error: expect.stringContaining('SIGKILL') },
+    ]);
+    await put(`${directory}/in/d.txt`, 'bad');
+    expect((await fail(tasks(1), document)).message).toContain('more files have failed than the 1 that "mayFail" allows, such as b.txt');
+    await putAll(`${directory}/in`, { 'b.txt': 'b', 'd.txt': 'd' });
+    calls.takeNew();
+    expect((await run(tasks(1), document)).values!.lost).toEqual([]);
+    expect(calls.takeNew()).toEqual(['b.txt', 'd.txt']);
+  });
+
+  it('gets all files in one call without "batches"', async () => {
+    await putAll('/whole/in', { 'a.txt': 'a', 'b/c.txt': 'c' });
+    await run(job('/whole', { env: callLog().env }), document);
+    expect(await readAll('/whole/out')).toEqual({ 'a.txt': 'A', 'b/c.txt': 'C' });
+  });
+});
+
+it('an edit of the program repeats all files, also after a run that has called none', async () => {
+  await putAll('/edit/in', { 'a.txt': 'a', 'b.txt': 'b' });
+  const shout = {
+    run: SHOUTERS.python,
+    input: { files: '/edit/in' },
+    output: { files: '/edit/out' },
+    batches: 1,
+    cache: true,
+    env: callLog().env,
+  };
+  await run({ shout }, { files: SHOUT_FILES });
+  await test.pangu.rm('/edit/in/b.txt');
+  await run({ shout }, { files: SHOUT_FILES });
+  await run({ shout }, { files: { ...SHOUT_FILES, 'shout.py': SHOUT_FILES['shout.py'].replace('text.upper()', 'text * 2') } });
+  expect(await readAll('/edit/out')).toEqual({ 'a.txt': 'aa' });
+});
+
+it('functions, commands and queries get named tables and files', async () => {
+  await put('/named/cities.csv', 'city,zip\nUlm,89073\n');
+  const tables = { cities: '/named/cities.csv', one: 'one' };
+  const task = (program: object) => ({ run: program, inputs: { ...tables, model: { files: 'train' } }, result: true });
+  const files = {
+    'use.py':
+      "class Use:\n def __init__(self, model, one): self.text = (model / 'sub/.w').read_text() + str(one['n'][0])\n def __call__(self, cities): return {'text': self.text + str(cities['city'][0])}",
+    'use.mjs':
+      "import fs from 'node:fs'; export class Use { constructor({ model }) { this.w = fs.readFileSync(model + '/sub/.w'); } run({ one, cities }) { return { text: this.w + one[0].n + cities[0].city }; } }",
+  };
+  const script =
+    'echo text; echo $(cat "$FEITIAN_INPUT_MODEL/sub/.w")$(tail -1 "$FEITIAN_INPUT_ONE")$(tail -1 "$FEITIAN_INPUT_CITIES" | cut -d, -f1)';
+  const { values } = await run(
+    {
+      one: query('select 1 as n'),
+      train: writes('mkdir sub; printf w > sub/.w', '/named/model'),
+      a: task({ python: 'use.py#Use' }),
+      b: task({ typescript: 'use.mjs#Use' }),
+      c: task(sh(script, { stdout: 'csv' })),
+      d: query("select 'w' || n || city as text from one, cities", { inputs: tables, result: true }),
+    },
+    { files },
+  );
+  expect(Object.values(values!)).toEqual(Array(4).fill([{ text: 'w1Ulm' }]));
+});
+
+it('a node fetches a named input once, and again after a program has changed it', async () => {
+  await put('/shared/w', 'weights');
+  const inputs = { model: { files: '/shared/w' } };
+  expect((await fail({ t: { run: sh('cd $FEITIAN_INPUT_MODEL; chmod +w w; echo x >> w'), inputs } })).message).toContain(
+    'has changed the input model/w',
+  );
+  await run({ t: { run: sh('cd $FEITIAN_INPUT_MODEL; echo $(cat w) $(ls -i w)'), inputs, instances: 8, output: '/shared-seen' } });
+  const seen = new Set(await outputLines(test.pangu, '/shared-seen'));
+  expect(seen.size).toBeLessThanOrEqual(2);
+  for (const line of seen) expect(line).toMatch(/^weights \d+ w$/);
+});
+
+it.each([
+  ['one name in two instances', 'echo > a', 'has the name "a" twice'],
+  ['a name as a file and a directory', '[ $FEITIAN_INSTANCE = 0 ] && echo > a || { mkdir a; echo > a/b; }', 'as a file and as a directory'],
+  ['a link', 'ln -s "$OLDPWD" a', 'links are not followed'],
+  ['a pipe', 'mkfifo a', 'not a regular file'],
+  ['a file past the limit', 'dd if=/dev/null of=a bs=1048576 seek=300000', 'at most 200'],
+])('an output with %s publishes nothing', async (_, script, message) => {
+  expect((await fail({ t: writes(script, '/refused', { instances: 2 }) })).message).toContain(message);
+  expect(await exists('/refused')).toBe(false);
+});
+
+it('files that no job has written are never replaced, also if they come while the job runs', async () => {
+  const calls = callLog();
+  await run({ t: writes('mkdir sub; echo > sub/a', '/mine') });
+  const failing = fail({ t: writes('echo >> $CALLS; while [ -e $CALLS ]; do sleep 0.1; done', '/mine', { env: calls.env }) });
+  await expect.poll(calls.all).toHaveLength(1);
+  await put('/mine/sub/notes', 'mine');
+  await rm(calls.path);
+  expect(await failing).toMatchObject({ type: 'OutputExists' });
+  expect((await fail({ t: writes('true', '/mine') })).message).toContain('/mine/sub/notes is not the output of a job');
+  expect(await readAll('/mine')).toEqual({ 'sub/a': '\n', 'sub/notes': 'mine' });
+});
+
+it('the files of a task are kept when a later one fails, and the page of the job shows them', async () => {
+  const tasks = (script: string) => ({
+    train: writes("echo '<svg/>' > '<b>.svg'", '/kept', { cache: true }),
+    use: { run: sh(script), inputs: { model: { files: 'train' } }, retry: { maxAttempts: 1 } },
+  });
+  await fail(tasks('false'));
+  const handle = await start(tasks('grep svg $FEITIAN_INPUT_MODEL/*'));
+  expect((await handle.result()).tasks.train.skipped).toBe(1);
+  expect(await readAll('/kept')).toEqual({ '<b>.svg': '<svg/>\n' });
+  const page = await (await fetch(`${test.cluster.info.pages}/job?id=${handle.workflowId}&section=files`)).text();
+  expect(page).toContain(`data:image/svg+xml;base64,${btoa('<svg/>\n')}`);
+  expect(page).not.toContain('<b>');
+});
+
+it('a command for each file loses only the damaged one', async () => {
+  await putAll('/each', { a: 'picture a', b: 'damaged', c: 'picture c' });
+  expect(
+    await notes({
+      t: { run: { command: ['grep', 'picture'] }, input: { path: '/each', format: 'file' }, mayFail: 1, output: '/each-out' },
+    }),
+  ).toMatch(/rejected 1 file.*\n.*\/each\/b: exit code 1/);
+  expect(await outputLines(test.pangu, '/each-out')).toEqual(['picture a', 'picture c']);
+});
+
+it.each([{ python: 'f.py#f' }, { typescript: 'f.mjs#f' }])('%o loses only the bad rows of a table', async (program) => {
+  const files = {
+    'f.py': "def f(table):\n for n in table['n'].to_pylist():\n  yield {'n': n}\n  assert n % 50000 != 7",
+    'f.mjs': "export function* f(rows) { for (const row of rows) { yield row; if (row.n % 50000 === 7) throw new Error('no'); } }",
+  };
+  const tasks = (mayFail: string) => ({
+    all: query('from range(150000) t(n)'),
+    f: { run: program, input: 'all', batches: 40_000, mayFail },
+    sum: query('select sum(n) as n from f', { result: true }),
+    lost: query('select row from f.rejected', { result: true }),
+  });
+  const { values } = await run(tasks('1%'), { files });
+  expect(values).toEqual({ sum: [{ n: 75_000 * 149_999 - 150_021 }], lost: [7, 50_007, 100_007].map((n) => ({ row: `{"n":${n}}` })) });
+  expect((await fail(tasks('0.001%'), { files })).message).toContain('3 rows failed, but "mayFail" allows 1');
+});
+
+it('a pipeline hands files from step to step', async () => {
+  const { write, succeed } = pipelines(() => test);
+  await putAll('/piped/in', { a: 'a', b: 'bad' });
+  await write('shout.py', SHOUT_FILES['shout.py']);
+  const code = `import { command, files, python } from 'feitian/pipeline';
+    export async function loud() {
+      const step = python('shout.py#shout', { input: files('/piped/in'), batches: 2, mayFail: 1, env: ${JSON.stringify(callLog().env)}, output: { files: '/piped/out' } });
+      const copy = (to, inputs) => command(['sh', '-c', 'cat $FEITIAN_INPUT_LOUD/a $FEITIAN_INPUT_LOST > $FEITIAN_OUT/all'], { inputs, output: { files: to } });
+      const inputs = { loud: step.files(), lost: step.rejected() };
+      await copy('/piped/same-job', inputs);
+      await copy('/piped/next-job', inputs);
+    }`;
+  await succeed('pipeline', 'run', await write('loud.ts', code));
+  for (const directory of ['same-job', 'next-job'])
+    expect((await readAll(`/piped/${directory}`)).all).toMatch(/^Aname,row,error\nb,,.*unreadable/);
+});

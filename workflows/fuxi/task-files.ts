@@ -1,0 +1,37 @@
+/** Completes the input of a TaskMaster for files, slices and checkpoints (files-contract.ts). */
+
+import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
+import { isDivided, type Task } from '../../services/fuxi/core/document/job.ts';
+import { hasOwnProcess } from '../../services/fuxi/core/document/task-options.ts';
+import { fileSettingsOf, needsFileNodes, workDirectoryOf } from '../../services/fuxi/core/plan/file-settings.ts';
+import { SLICES_MAX } from '../../services/fuxi/core/task-master/slices.ts';
+import { FILES_NODE_LABEL } from '../../services/fuxi/files-contract.ts';
+import type { JobRun } from './job-run.ts';
+import type { TaskMasterRunnerInput } from './task-master-runner.ts';
+import { has } from './version.ts';
+export function withFiles(run: JobRun, task: Task, input: TaskMasterRunnerInput): TaskMasterRunnerInput {
+  if (!hasOwnProcess(task.program)) return input;
+  const { runId, runStartTime } = workflowInfo();
+  const planned = run.planned!.tasks[task.name]!;
+  const saved = {
+    directory: workDirectoryOf(runId, task.name, planned),
+    runStartMs: runStartTime.getTime(),
+    mayExist: run.planned!.finished !== undefined,
+  };
+  const settings = { ...input.settings, saved };
+  if (!needsFileNodes(task) || !has('tasks-on-files')) return { ...input, settings };
+  if (task.fileInputs && !planned.fileInputs)
+    throw ApplicationFailure.nonRetryable(
+      `a worker of an older version has planned ${task.name} without its files; run the job again after the upgrade`,
+      'InvalidJob',
+    );
+  // Inline TaskMasters share one history.
+  const sharing = run.runsInline(task.name) ? Object.values(run.job.tasks).filter(isDivided).length : 1;
+  return {
+    ...input,
+    task: { ...input.task, labels: { ...input.task.labels, ...FILES_NODE_LABEL } },
+    settings: { ...settings, ...fileSettingsOf(task, planned) },
+    ...(isDivided(task) && task.atOnce !== 1 && { slicesMax: Math.floor(SLICES_MAX / sharing) }),
+    ...(task.batchFiles && { failuresAllowed: 0 }),
+  };
+}
