@@ -59,8 +59,8 @@ export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 
     while (large.length < rounds) large.push(await runBoth('large'));
     while (updates.length < 3) {
       for (let i = 0; i < 10; i++) await upload(`large/${nameOf(i)}`, `/large/new-${updates.length}/${i}.jpg`);
-      const { seconds, files, cpu } = await runJob(test, requirements, 'large', false);
-      say(`10 new images: ${seconds.toFixed(1)} s; CPU seconds: ${cpu.slice(0, 6).map(([part, each]) => `${part} ${each.toFixed(1)}`)}`);
+      const { seconds, files } = await runJob(test, requirements, 'large', false);
+      say(`10 new images: ${seconds.toFixed(1)} s`);
       strictEqual(files, counts.large + 10 * updates.push(seconds));
     }
     const [ours, theirs] = [median(large.map(({ seconds }) => seconds)), median(large.map(({ raySeconds }) => raySeconds))];

@@ -14,6 +14,8 @@ export interface ParsedPath {
 }
 
 const encoder = new TextEncoder();
+/** A UTF-16 unit takes at most 3 bytes, so a short text need not be encoded. */
+const isLongerThan = (text: string, bytes: number): boolean => 3 * text.length > bytes && encoder.encode(text).length > bytes;
 /** Half of a surrogate pair has no UTF-8 encoding, so writing it would change the name. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
@@ -28,7 +30,7 @@ export function parsePath(path: string, cluster?: string): ParsedPath {
     rest = url[2] === '' ? '/' : url[2]!;
   }
   if (!rest.startsWith('/')) throw new PanguError('EINVAL', `path "${path}" does not start with / or pangu://`);
-  if (encoder.encode(rest).length > PATH_BYTES_MAX) throw new PanguError('ENAMETOOLONG', `a path has more than ${PATH_BYTES_MAX} bytes`);
+  if (isLongerThan(rest, PATH_BYTES_MAX)) throw new PanguError('ENAMETOOLONG', `a path has more than ${PATH_BYTES_MAX} bytes`);
   const names = rest.slice(1).split('/');
   const directory = names.at(-1) === '';
   if (directory) names.pop();
@@ -42,7 +44,7 @@ export function checkName(name: string, path: string): void {
   if (name.includes('\0')) throw new PanguError('EINVAL', 'a name contains NUL');
   if (name.includes('/')) throw new PanguError('EINVAL', `name "${name}" contains a /`);
   if (LONE_SURROGATE.test(name)) throw new PanguError('EINVAL', 'a name is not well-formed Unicode');
-  if (encoder.encode(name).length > NAME_BYTES_MAX) throw new PanguError('ENAMETOOLONG', `a name has more than ${NAME_BYTES_MAX} bytes`);
+  if (isLongerThan(name, NAME_BYTES_MAX)) throw new PanguError('ENAMETOOLONG', `a name has more than ${NAME_BYTES_MAX} bytes`);
 }
 
 export function formatPath(names: readonly string[]): string {

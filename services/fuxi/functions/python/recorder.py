@@ -62,14 +62,14 @@ def _write(writer: TableWriter, rows: list[tuple[dict[str, Any], int]], columns:
         writer.put_columns(columns)
 
 
-def _compact(name: str, values: Any) -> Any:
+def _compact(name: str, values: object) -> object:
     """A slice of an array would be pickled with all its buffers."""
     with naming_column(name):
         return values if isinstance(values, list) else pa.concat_arrays([values])
 
 
 class _Pickler(pickle.Pickler):
-    def reducer_override(self, value: Any) -> Any:
+    def reducer_override(self, value: object) -> tuple[Any, ...]:
         """A subclass, such as a text of an HTML parser, may refer to much more than its value."""
         base: Any = next((each for each in (str, bytes, int, float) if isinstance(value, each)), None)
         return (base, base.__getnewargs__(value)) if base else NotImplemented
