@@ -1,6 +1,6 @@
 /** How a process that runs roles is started, in a local cluster and on a host. */
 
-import { NODE_GRACE_MS_MAX } from '../../services/fuxi/files-contract.ts';
+import { PROGRAMS_STOP_MS_MAX } from '../../services/fuxi/files-contract.ts';
 import type { RoleNeeds } from '../../services/roles/contract.ts';
 import type { ClusterLayout } from '../directory/layout.ts';
 import { type ProcessSpec, STOP_TIERS } from '../supervisor/process-run.ts';
@@ -41,7 +41,7 @@ export function commonSpec({ entry }: { entry: { command: string; args: readonly
     // At SIGTERM, Tubo leaves the deployed services running, so a full stop needs SIGINT.
     stopSignal: roles.includes('tubo') ? ('SIGINT' as const) : ('SIGTERM' as const),
     restartSignal: 'SIGTERM' as const,
-    ...(roles.includes('tubo') && { stopMsMin: NODE_GRACE_MS_MAX + 15_000 }),
+    ...(roles.includes('tubo') && { programsMsMax: PROGRAMS_STOP_MS_MAX }),
     // On replacement, the new process starts before the old one stops, and waits for its port.
     startsBeside: roles.length === 1 && roleOf(roles[0]!).endpoint?.tls === true,
     // A shared process stops in the latest tier of its roles. Within it, roles stop in reverse list order: users first, then what they use.

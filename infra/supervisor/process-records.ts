@@ -37,7 +37,7 @@ export const processSchema = z.object({
   stopSignal: signal,
   restartSignal: signal.optional(),
   stopTier: z.int(),
-  stopMsMin: z.number().optional(),
+  programsMsMax: z.number().optional(),
   startsBeside: z.boolean().optional(),
   build: z.string().optional(),
 });

@@ -26,8 +26,8 @@ export interface ProcessSpec {
   restartSignal?: 'SIGTERM' | 'SIGINT';
   /** Processes with lower numbers are stopped first. */
   stopTier: number;
-  /** It is not killed sooner after its stop signal. */
-  stopMsMin?: number;
+  /** Set if it runs users' programs: how long they may take to stop, before its own stop begins. */
+  programsMsMax?: number;
   /** On replacement, start the new process before the old one stops. The new one waits for the port, so that callers hardly notice. */
   startsBeside?: boolean;
   /** The Feitian build that the process runs, or that generated its configuration. Absent for Postgres and Temporal. */
@@ -45,7 +45,9 @@ export type ProcessMessage =
   /** The process is ready, except that the process it replaces still holds the port. */
   | { kind: 'waiting' }
   /** The process was told to stop, and is finishing its work. */
-  | { kind: 'leaving' };
+  | { kind: 'leaving' }
+  /** The answer to the launcher's only message, `{ kind: 'stopPrograms' }`. */
+  | { kind: 'programsStopped' };
 
 /** Startup timeout. A start normally takes seconds, and a minute on a heavily overloaded host. */
 const READY_MS_MAX = 300_000;
@@ -65,6 +67,8 @@ export interface ProcessRun {
   readonly ended: Promise<string>;
   /** Does nothing after the process has ended, because its pid may belong to another process by then. */
   signal(signal: NodeJS.Signals): void;
+  /** An adopted process has no channel for this. */
+  stopPrograms?(): Promise<unknown>;
 }
 
 /** Never rejects. If the process can't be started, the result is a run that has already ended. */
@@ -90,7 +94,20 @@ export async function spawnProcessRun(spec: ProcessSpec): Promise<ProcessRun> {
   const waiting = Promise.race([ready, messageFrom(child, 'waiting')]);
   waiting.catch(() => {});
   const leaving = messageFrom(child, 'leaving');
-  return { pid, startTime, ready, waiting, leaving, ended, signal: (signal) => void (pid && !hasExited && sendSignal(pid, signal)) };
+  const stopPrograms = (): Promise<unknown> => {
+    child.send({ kind: 'stopPrograms' }, () => {});
+    return Promise.race([messageFrom(child, 'programsStopped'), ended]);
+  };
+  return {
+    pid,
+    startTime,
+    ready,
+    waiting,
+    leaving,
+    ended,
+    stopPrograms,
+    signal: (signal) => void (pid && !hasExited && sendSignal(pid, signal)),
+  };
 }
 
 /** An adopted process (one that an earlier launcher started) is not our child and sends no exit event, so it is polled. */

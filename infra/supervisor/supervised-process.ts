@@ -74,7 +74,7 @@ export class SupervisedProcess {
     // Don't signal a run that is already stopping: a second signal would make it exit at once.
     if (run !== this.#stoppingRun) run?.signal(before.restartSignal ?? before.stopSignal);
     this.#stoppingRun = run;
-    const killTimer = setTimeout(() => run?.signal('SIGKILL'), Math.max(graceMs, before.stopMsMin ?? 0));
+    const killTimer = setTimeout(() => run?.signal('SIGKILL'), graceMs + (before.programsMsMax ?? 0));
     await this.until(() => this.run !== run || this.state === 'stopped');
     clearTimeout(killTimer);
     await this.run!.ready;
@@ -117,10 +117,7 @@ export class SupervisedProcess {
     const run = this.run;
     if (run?.pid) {
       run.signal(this.spec.stopSignal);
-      const endedInTime = await Promise.race([
-        run.ended.then(() => true),
-        delay(Math.max(graceMs, this.spec.stopMsMin ?? 0), false, { ref: false }),
-      ]);
+      const endedInTime = await Promise.race([run.ended.then(() => true), delay(graceMs, false, { ref: false })]);
       if (!endedInTime) {
         this.#log.warn({ graceMs }, 'process.killed_after_grace');
         await killProcessGroup(run.pid, run.startTime);

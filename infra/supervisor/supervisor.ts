@@ -2,6 +2,7 @@ import { dirname } from 'node:path';
 import { systemClock } from '../../services/base/clock.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
+import { within } from '../../services/base/within.ts';
 import type { ClusterInfo } from '../directory/cluster-file.ts';
 import { ClusterError } from '../errors.ts';
 import { limitLogs } from './limit-logs.ts';
@@ -132,6 +133,10 @@ export class Supervisor {
 
 /** Stops processes in the order of their `stopTier`, so that each stops before the services that it uses. */
 async function stopInTiers(processes: readonly SupervisedProcess[], graceMs: number): Promise<void> {
+  // Programs may save checkpoints, so they end while all storage is up, also where Tubo shares its process with a later tier.
+  const stopPrograms = ({ spec, state, run }: SupervisedProcess): unknown =>
+    spec.programsMsMax && state === 'ready' && run?.stopPrograms && within(spec.programsMsMax, run.stopPrograms());
+  await Promise.allSettled(processes.map(stopPrograms));
   const tiers = [...new Set(processes.map(({ spec }) => spec.stopTier))].sort((a, b) => a - b);
   for (const tier of tiers) {
     const ofTier = processes.filter(({ spec }) => spec.stopTier === tier);

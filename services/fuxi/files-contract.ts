@@ -20,6 +20,8 @@ export const LOCAL_BYTES_MAX = 200 * 2 ** 30;
 export const GRACE_MS_DEFAULT = 10_000;
 /** A node that stops can't wait longer, because its supervisor would kill it. */
 export const NODE_GRACE_MS_MAX = 30_000;
+/** That time, and a little to save the last checkpoints. */
+export const PROGRAMS_STOP_MS_MAX = NODE_GRACE_MS_MAX + 5_000;
 
 /** In a run's private directory. A retry takes it over, also for unfinished tasks. */
 export const SAVED_DIRECTORY = '.saved';

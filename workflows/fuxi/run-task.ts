@@ -59,7 +59,8 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   const newWinners = joinWinners(results.map((result) => result.winners));
   const winners = skipping?.reuse ? replaceWinners(winnersOfReuse(planned), newWinners, indexes) : newWinners;
   const failed = joinFailures(results.map((result) => result.failed ?? []));
-  const recordsIn = results.reduce((sum, { progress }) => sum + progress.recordsIn, 0);
+  // Skipped instances are taken to have as many rows as the others.
+  const recordsIn = results.reduce((sum, { progress }) => sum + progress.recordsIn, 0) * (planned.instances / indexes.length);
   const tooMany = whyTooManyRejected(task, failed, { instances: planned.instances, recordsIn });
   if (tooMany) throw ApplicationFailure.nonRetryable(`${task.name}: ${tooMany}`, 'ProgramFailed');
   const used = joinUsedFiles([...results, skipping?.reuse ?? skipping?.calls ?? []].flat().map((each) => each.used));

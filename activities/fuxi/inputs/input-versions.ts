@@ -24,12 +24,12 @@ export function inputVersionsOf(found: TaskInputs): InputVersions[] {
   const versionsByPattern = new Map(fileSourcesOf(task).map(({ filePattern }) => [filePattern, new Map<string, string | null>()]));
   for (const { pattern, path, contentVersion } of allFilesOf(found))
     if (pattern !== undefined) versionsByPattern.get(pattern)!.set(path, contentVersion ?? null);
-  const directories = Object.entries(found.fileInputs).flatMap(([port, files]) => (port === 'input' ? [] : files[0]!.pattern));
+  const opened = Object.values(found.fileInputs).map((files) => files[0]!.pattern);
   return [
     ...[...versionsByPattern].map(([pattern, versions]) => ({
       source: {
         pattern: withoutCluster(pattern),
-        ...((isCopyTask(task) || directories.includes(pattern)) && { withHidden: true as const }),
+        ...((isCopyTask(task) || opened.includes(pattern)) && { withHidden: true as const }),
       },
       files: [...versions],
     })),

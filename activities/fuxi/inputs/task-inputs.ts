@@ -16,7 +16,7 @@ import { needsViewTask, type ResolvedTask, resolveTask } from './resolve-task.ts
 export interface TaskInputs extends ResolvedTask {
   files: PlannedFile[];
   sideInputs: Record<string, PlannedFile[]>;
-  /** Those that are not the trees of earlier tasks. */
+  /** Those that are not the trees of earlier tasks, with their hidden files. */
   fileInputs: Record<string, PlannedFile[]>;
   /** The tables that are not those of earlier tasks. */
   tables: Record<string, TableFiles>;
@@ -49,8 +49,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
 
   const fileInputs: TaskInputs['fileInputs'] = {};
   for (const [port, source] of Object.entries(task.fileInputs ?? {}))
-    if ('filePattern' in source)
-      fileInputs[port] = await findInput(services, name, [source], { withHidden: port !== 'input', withNodes: false });
+    if ('filePattern' in source) fileInputs[port] = await findInput(services, name, [source], { withHidden: true, withNodes: false });
   const hashes = new Map<string, ReturnType<typeof createHash>>();
   const add = (source: string, identity: unknown[]): void => {
     hashes.set(source, (hashes.get(source) ?? createHash('sha256')).update(JSON.stringify(identity)));

@@ -1,7 +1,8 @@
-/** Part of planning a task: lists the files that its program gets on the local disk. Failures: InvalidJob, KeptOutputLost. */
+/** Part of planning a task: lists the files that its program gets on the local disk. Failures: InputNotFound, InvalidJob, KeptOutputLost. */
 
 import { newId } from '../../../services/base/ids.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
+import { type VisibleFiles, visibleFiles } from '../../../services/datasets/client.ts';
 import { taskDirectory } from '../../../services/fuxi/contract.ts';
 import { planFileBatches } from '../../../services/fuxi/core/plan/file-batches.ts';
 import { filesProblem, nameBelow } from '../../../services/fuxi/core/plan/file-names.ts';
@@ -24,8 +25,12 @@ export async function planFiles({ pangu }: FuxiServices, request: TaskToPlan, fo
   const fileInputs: PlannedFiles = { named: {} };
   const planned: Partial<PlannedTask> = { fileInputs };
   for (const [port, source] of Object.entries(task.fileInputs!)) {
-    const files =
-      'task' in source ? await treeFiles(pangu, runId, earlier!.tables[source.task]!) : found.fileInputs[port]!.map(namedFileOf);
+    const all = 'task' in source ? await treeFiles(pangu, runId, earlier!.tables[source.task]!) : found.fileInputs[port]!.map(namedFileOf);
+    const { visible: files, note }: VisibleFiles<NamedFile> =
+      port === 'input' && 'filePattern' in source ? visibleFiles(source.filePattern, all, { areTables: false }) : { visible: all };
+    if (files.length === 0 && all.length > 0)
+      throw refuse('InputNotFound', `task ${task.name}: its input has only hidden files, such as ${all[0]!.path}`);
+    if (note) planned.notes = [note];
     const batchFiles = port === 'input' ? task.batchFiles : undefined;
     const problem = filesProblem(files, !batchFiles);
     const advice = !batchFiles && !filesProblem(files) ? ', unless it is the "input" of a task with "batches"' : '';

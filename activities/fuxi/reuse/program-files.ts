@@ -61,7 +61,7 @@ export class ProgramFiles {
   /** @returns names for a message such as "… changed", or none if the task would see the same files */
   changedSince(earlier: string): string[] {
     const used = this.usedBy(earlier);
-    if (!used) return ['the list of its files'];
+    if (!used) return ['the list of its program files'];
     if (this.fingerprint(used) === earlier) return [];
     const shortHashes = earlier.split(' ')[3]!;
     const changed = this.#filesIn(used.ranges).filter(

@@ -3,7 +3,7 @@
 import { succeeds } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';
 import { within } from '../../../services/base/within.ts';
-import { NODE_GRACE_MS_MAX } from '../../../services/fuxi/files-contract.ts';
+import { PROGRAMS_STOP_MS_MAX } from '../../../services/fuxi/files-contract.ts';
 import { useProxy } from '../../../services/kuafu/client.ts';
 import { reportKuafu } from '../../../services/kuafu/report-metrics.ts';
 import type { RoleConfig, RunningRole } from '../../../services/roles/config-contract.ts';
@@ -51,10 +51,14 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
 
   const running: RunningRole[] = [];
   let metrics: MetricsEndpoint | undefined;
+  let programsStopped: Promise<unknown> | undefined;
+  const stopPrograms = (): Promise<unknown> =>
+    (programsStopped ??= succeeds(within(PROGRAMS_STOP_MS_MAX, Promise.all(running.map((role) => role.stopPrograms?.())))));
+  if (names.includes('tubo')) process.on('message', () => void stopPrograms().then(() => notifyLauncher({ kind: 'programsStopped' })));
   /** `why` is the reason if no signal caused the stop: a role failed to start, or ended by itself. It is printed last. */
   const stop = async (signal: string, why?: string): Promise<void> => {
     log.info({ signal }, 'role.stopping');
-    for (const role of running) if (role.stopPrograms) await succeeds(within(NODE_GRACE_MS_MAX + 3_000, role.stopPrograms()));
+    await stopPrograms();
     setTimeout(() => {
       log.error({ afterMs: stopMsMax }, 'role.stop_timed_out');
       process.exit(1);

@@ -32,8 +32,14 @@ export interface VisibleFiles<File> {
 }
 
 /** Leaves out the hidden ones among the files that a pattern has matched. */
-export function visibleFiles<File extends { path: string }>(pattern: string, found: readonly File[]): VisibleFiles<File> {
-  const isHidden = hiddenFileTest(pattern);
+export function visibleFiles<File extends { path: string }>(
+  pattern: string,
+  found: readonly File[],
+  { areTables = true } = {},
+): VisibleFiles<File> {
+  const test = hiddenFileTest(pattern);
+  // Outside tables an underscore means nothing, and cameras write names such as `_DSC0001.jpg`.
+  const isHidden = (path: string): boolean => test(areTables || BY_PRODUCT.test(path) ? path : path.replaceAll('/_', '/-'));
   const [visible, hidden] = [found.filter(({ path }) => !isHidden(path)), found.filter(({ path }) => isHidden(path))];
   if (hidden.length === 0) return { visible };
   const withData = hidden.find(({ path }) => !BY_PRODUCT.test(path));

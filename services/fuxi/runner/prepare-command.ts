@@ -9,6 +9,7 @@ import type { CommandProgram } from '../contract.ts';
 import type { CommandRuns } from '../files/command-caller.ts';
 import { fetchAllRows, readFileRows } from '../files/local-files.ts';
 import { TreeOutput } from '../files/tree-output.ts';
+import type { TreeEntry } from '../files-contract.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { bytesOf, StdoutRecordParser, stdinFromFiles, stdinFromShuffle } from './command-streams.ts';
 import { programEnvironment } from './environment.ts';
@@ -67,9 +68,12 @@ export function prepareCommand(
 
       const runOnAll = async (): Promise<ProgramOutcome> => {
         const tree = assignment.hasTree && new TreeOutput(assignment, services);
-        const out = tree?.open();
-        const runOnce = (input: CommandOptions['input'], env = {}): Promise<void> =>
-          runs.emit((onOutput) => runs.start(input, { ...env, ...(out && { FEITIAN_OUT: out.seen }) }, onOutput));
+        const entries: TreeEntry[][] = [];
+        const runOnce = async (input: CommandOptions['input'], env = {}): Promise<void> => {
+          const out = tree?.open();
+          await runs.emit((onOutput) => runs.start(input, { ...env, ...(out && { FEITIAN_OUT: out.seen }) }, onOutput));
+          if (out) entries.push(await tree!.upload(out));
+        };
         if (fileRows) await runOnce((await onFiles()).tableOfFiles(await fetchAllRows(fileRows, services, counts), stdin!));
         else if (stdin) await runOnce(await tables!.standardInput(stdin, input, counts));
         else if (!eachFile) await runOnce(standardInput(input, counts, isOneToOne));
@@ -78,7 +82,7 @@ export function prepareCommand(
             counts.recordsIn++;
             await runOnce(bytesOf(pieces, counts), variablesOfFile(path));
           }
-        return tree ? { tree: await tree.upload(out!) } : {};
+        return tree ? { tree: entries.flat() } : {};
       };
 
       const context = { assignment, services, log, counts, runs };

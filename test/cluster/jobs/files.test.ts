@@ -76,9 +76,9 @@ describe.each(Object.entries(SHOUTERS))('%s', (name, program) => {
   });
 
   it('gets all files in one call without "batches"', async () => {
-    await putAll('/whole/in', { 'a.txt': 'a', 'b/c.txt': 'c' });
+    await putAll('/whole/in', { '_a.txt': 'a', 'b/c.txt': 'c', '._a.txt': 'hidden' });
     await run(job('/whole', { env: callLog().env }), document);
-    expect(await readAll('/whole/out')).toEqual({ 'a.txt': 'A', 'b/c.txt': 'C' });
+    expect(await readAll('/whole/out')).toEqual({ '_a.txt': 'A', 'b/c.txt': 'C' });
   });
 });
 
@@ -215,4 +215,20 @@ it('a pipeline hands files from step to step', async () => {
   await succeed('pipeline', 'run', await write('loud.ts', code));
   for (const directory of ['same-job', 'next-job'])
     expect((await readAll(`/piped/${directory}`)).all).toMatch(/^Aname,row,error\nb,,.*unreadable/);
+});
+
+it('a program saves its checkpoint while the whole cluster stops', async () => {
+  const calls = callLog();
+  const script =
+    "cd $FEITIAN_CHECKPOINT; cat state && exit; trap 'sleep 2; echo saved > new; mv new state; exit' TERM; echo >> $CALLS; [ $FEITIAN_ATTEMPT != 1 ] || sleep 600";
+  const { workflowId } = await start({ t: { run: sh(script), env: calls.env, output: '/after-stop' } });
+  await expect.poll(calls.all).toHaveLength(1);
+  await test.cluster.stop();
+  const again = await openCluster({ dir: test.dir, nodes: 2, cpuPerNode: 1 });
+  try {
+    await again.temporal.workflow.result(workflowId);
+    expect(await outputLines(again.pangu, '/after-stop')).toEqual(['saved']);
+  } finally {
+    await again.stop();
+  }
 });

@@ -28,8 +28,8 @@ export function addTree(
   refuse: ReportProblem,
 ): void {
   const refuseHere: ReportProblem = (_, message) => refuse(`${at}.files`, message);
-  if (!hasOwnProcess(task.program)) return refuseHere(at, ONLY_PROGRAMS);
-  if (isOssPath(files)) return refuseHere(at, 'must be a directory in Pangu; to write objects, "bind" the bucket and use an S3 client');
+  if (!hasOwnProcess(task.program)) refuseHere(at, ONLY_PROGRAMS);
+  if (isOssPath(files)) refuseHere(at, 'must be a directory in Pangu; to write objects, "bind" the bucket and use an S3 client');
   for (const field of Object.keys(others)) refuse(`${at}.${field}`, 'is not for "files", which are published as they are');
   const { directory } = fileOutput({ ...task, program: { command: [] } }, { filePattern: files, overwrite: false }, at, refuseHere);
   addOutput(task, { kind: 'files', directory, overwrite: overwrite ?? 'parts', isTree: true }, at, refuseHere);

@@ -89,7 +89,9 @@ function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: 
   if (typeof given === 'string' && !ANY_PATH.test(given))
     return refuse(at, `must be a path such as /out/${task.name}. For a SQL table, write { "table": "${given}" }`);
   if (typeof given === 'object' && given.files !== undefined)
-    return mentionsDate(given.files) ? refuse(at, NO_DATE) : addTree(task, { ...given, files: given.files }, at, refuse);
+    return addTree(task, { ...given, files: given.files }, at, (path, message) =>
+      refuse(path, mentionsDate(given.files) ? NO_DATE : message),
+    );
   const { path, table, partition, overwrite, parts, ...rest } =
     typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
   if (table !== undefined) {

@@ -18,7 +18,9 @@ export function taskOrigins(
   const whyUntracked = (name: string): string | undefined => {
     const { inputs, skipping } = planned[name]!;
     if (!inputs) return 'an older version of Feitian has planned it';
-    if (done[name]?.failed) return 'some of its instances have failed, as "mayFail" allows';
+    const failed = done[name]?.failed;
+    if (failed)
+      return `some of its ${failed.every(({ rejected }) => rejected) ? 'rows or files' : 'instances'} have failed, as "mayFail" allows`;
     if (valuesFrom === 'many')
       return 'its pipeline has read values from too many tables to record them, or has gone on after a terminated step';
     return whyNeverSkipped(tasks[name]!, skipping !== undefined);

@@ -67,6 +67,6 @@ export function whyRunsAgain(
   const changes = earlier.map(changesOf);
   const unchanged = earlier.find((_, i) => changes[i]!.length === 0);
   if (unchanged && hasShuffle) return 'it is skipped only with the tasks that shuffles connect it with, before anything has run';
-  if (unchanged) return unchanged.failed ? 'some of its instances have failed' : 'its earlier output is gone or was changed';
+  if (unchanged) return unchanged.failed ? 'some of its work has failed' : 'its earlier output is gone or was changed';
   return changes[0] && describeChanges(changes[0]);
 }

@@ -43,7 +43,7 @@ describe('the hashes of programs', () => {
   it.each([
     [{ 'clean.py': 'edited' }, ['clean.py']],
     [{ 'other.py': 'edited', 'README.md': 'edited' }, []],
-    [{ 'new.py': '' }, ['the list of its files']],
+    [{ 'new.py': '' }, ['the list of its program files']],
     [{ 'rules.txt': 'another size' }, ['the size or mode of one of its files']],
     [{ 'shop.py': 'no longer empty' }, ['the size or mode of one of its files']],
   ])('after a task has read only clean.py, %j changes %j', async (edits, expected) => {
