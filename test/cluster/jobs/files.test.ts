@@ -1,7 +1,9 @@
 /** Named inputs, files as rows, and files as output. */
+
 import { rm } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { leftovers, openCluster, outputLines, type TestCluster } from '../../helpers/cluster.ts';
+import { clearTestDirectories, newTestDirectory } from '../../helpers/cluster-directories.ts';
 import { fileJobs, SHOUT_FILES, SHOUTERS, shouted } from '../../helpers/file-jobs.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
 import { seededRandom } from '../../helpers/seeded-random.ts';
@@ -12,9 +14,12 @@ let test: TestCluster;
 const { run, start, fail, notes, put, exists } = shortJobs(() => test);
 const { callLog, putAll, readAll } = fileJobs(() => test);
 beforeAll(async () => {
-  test = await openCluster({ nodes: 2, cpuPerNode: 1 });
+  test = await openCluster({ dir: await newTestDirectory(), nodes: 2, cpuPerNode: 1 });
 });
-afterAll(() => test?.stop());
+afterAll(async () => {
+  await test?.stop();
+  await clearTestDirectories();
+});
 
 const writes = (script: string, files: string, more = {}) => ({ run: sh(`cd "$FEITIAN_OUT"; ${script}`), output: { files }, ...more });
 const rowsOf = (table: string) => query(`from ${table} order by 1`, { result: true });
@@ -223,12 +228,8 @@ it('a program saves its checkpoint while the whole cluster stops', async () => {
     "cd $FEITIAN_CHECKPOINT; cat state && exit; trap 'sleep 2; echo saved > new; mv new state; exit' TERM; echo >> $CALLS; [ $FEITIAN_ATTEMPT != 1 ] || sleep 600";
   const { workflowId } = await start({ t: { run: sh(script), env: calls.env, output: '/after-stop' } });
   await expect.poll(calls.all).toHaveLength(1);
-  await test.cluster.stop();
-  const again = await openCluster({ dir: test.dir, nodes: 2, cpuPerNode: 1 });
-  try {
-    await again.temporal.workflow.result(workflowId);
-    expect(await outputLines(again.pangu, '/after-stop')).toEqual(['saved']);
-  } finally {
-    await again.stop();
-  }
+  await test.stop();
+  test = await openCluster({ dir: test.dir, nodes: 2, cpuPerNode: 1 });
+  await test.temporal.workflow.result(workflowId);
+  expect(await outputLines(test.pangu, '/after-stop')).toEqual(['saved']);
 });
