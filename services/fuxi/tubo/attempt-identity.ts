@@ -129,7 +129,11 @@ export class AttemptIdentities {
     if (fileInputs?.rows) {
       const list = fileRowsPath(fileInputs.rows, isDivided === true, instance);
       const { files, kept = [] } = await this.#readJson<FileRows>(list);
-      readFiles([list, ...files.map(({ path }) => path), ...kept.map(({ record }) => record.path)]);
+      const paths = files.map(({ path }) => path);
+      objects.push(...paths.filter(isOssPath));
+      // Each list is covered by itself, so that many shallow files don't widen the access to the job's private ones.
+      for (const each of [[list], paths.filter((path) => path.startsWith('/')), kept.map(({ record }) => record.path)])
+        reads.push(...coveringPaths(each, FILES_MAX / 4));
     }
     if ('operator' in program && program.operator === 'query') {
       reads.push(program.plan);

@@ -82,11 +82,15 @@ export class AttemptRun {
     const timer = timeoutMs === undefined ? undefined : setTimeout(late, timeoutMs);
     runner.onRest = (rest) => this.#leave(rest);
     this.#runner = runner;
-    const result = await runner.run(assignment, onProgress);
-    this.#runner = undefined;
-    clearTimeout(timer);
-    if (this.#stopped || result?.ok === false) await runner.kill();
-    await checkpoints?.end();
+    const running = runner.run(assignment, onProgress).then(async (result) => {
+      this.#runner = undefined;
+      clearTimeout(timer);
+      if (this.#stopped || result?.ok === false) await runner.kill();
+      await checkpoints?.end();
+      return result;
+    });
+    this.#surroundings.container.isNeededUntil = succeeds(running);
+    const result = await running;
     if (this.#stopped)
       return masked(
         { instance, attempt, ok: false, ms: result?.ms ?? 0, code: this.#stopped.code, message: this.#stopped.reason },

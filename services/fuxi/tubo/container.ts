@@ -62,6 +62,8 @@ export interface ContainerOptions {
 
 export class Container {
   readonly directory: string;
+  /** The directory stays until then, so that no checkpoint is saved while half of its files are removed. */
+  isNeededUntil: Promise<unknown> | undefined;
   readonly #options: ContainerOptions;
   #runner: RunnerProcess | undefined;
   #group: ControlGroup | undefined;
@@ -336,6 +338,7 @@ export class Container {
     await this.#group?.remove();
     this.#group = undefined;
     this.#releaseLibraries();
+    await this.isNeededUntil;
     await remove(this.directory);
   }
 
