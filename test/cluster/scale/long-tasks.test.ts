@@ -67,7 +67,6 @@ export async function* slow(rows) {
       const startMs = performance.now();
       const handle = await start(tasksOf(program, 1_200, { ...calls.env, CRASH: '1150' }), { files });
       const { tasks, values } = await resultOf(handle);
-      console.log(`${Math.round(performance.now() - startMs)} ms, ${calls.all().length - 1_200} rows twice`);
       expect(values!.total).toEqual([{ rows: 1_200, sum: 600 * 1_199 }]);
       expect(tasks).toMatchObject({ slow: { failedAttempts: 1, recordsIn: 1_200, recordsOut: 1_200 }, total: { skipped: 1 } });
       expect(calls.all().length).toBeLessThanOrEqual(1_320);
