@@ -1,8 +1,11 @@
 import { hasCode, ignoreCodes } from '../../base/errors.ts';
+import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import type { GlobOptions } from '../contract.ts';
 import { parseGlob } from '../core/glob-pattern.ts';
 import { childPath, compareBytewise } from '../core/path.ts';
 import { TRASH_PATH } from '../core/trash.ts';
+
+const DIRECTORIES_AT_ONCE = 16;
 
 export interface GlobEntry {
   path: string;
@@ -27,37 +30,44 @@ export async function glob<Entry extends GlobEntry>(
   { directories = false }: GlobOptions = {},
 ): Promise<Entry[]> {
   const segments = parseGlob(pattern, source.cluster);
+  const lastIndex = segments.length - 1;
   const found = new Map<string, Entry>();
 
-  /** Several `**` can lead to the same directory in many ways. */
-  const visited = new Set<string>();
+  /** The directories of the next depth, each with the segments that its entries may match. So each is read once, however many `**` lead to it. */
+  const next = new Map<string, Set<number>>();
 
-  const visit = async (directory: string, index: number): Promise<void> => {
-    const visiting = `${index} ${directory}`;
-    if (visited.has(visiting)) return;
-    visited.add(visiting);
-    const segment = segments[index]!;
-    const last = index === segments.length - 1;
-    if (segment.kind === 'literal') return visitLiteral(childPath(directory, segment.name), index);
-    if (segment.kind === 'deep' && !last) await visit(directory, index + 1);
-    for await (const entry of entriesOf(directory)) {
-      if (entry.path === TRASH_PATH) continue;
-      const name = entry.path.slice(entry.path.lastIndexOf('/') + 1);
-      if (segment.kind === 'deep') {
-        if (entry.type === 'directory') await visit(entry.path, index);
-        else if (last && entry.type === 'file') found.set(entry.path, entry);
-      } else if (segment.matches(name)) {
-        if (last && (directories || entry.type === 'file')) found.set(entry.path, entry);
-        else if (!last && entry.type !== 'file') await visit(entry.path, index + 1);
-      }
+  const enqueue = (directory: string, index: number): void => {
+    next.set(directory, (next.get(directory) ?? new Set<number>()).add(index));
+    if (segments[index]!.kind === 'deep' && index < lastIndex) enqueue(directory, index + 1);
+  };
+
+  const matchEntry = (entry: Entry, index: number): void => {
+    const [segment, last] = [segments[index]!, index === lastIndex];
+    if (segment.kind === 'deep') {
+      if (entry.type === 'directory') enqueue(entry.path, index);
+      else if (last && entry.type === 'file') found.set(entry.path, entry);
+    } else if (segment.kind !== 'literal' && segment.matches(entry.path.slice(entry.path.lastIndexOf('/') + 1))) {
+      if (last && (directories || entry.type === 'file')) found.set(entry.path, entry);
+      else if (!last && entry.type !== 'file') enqueue(entry.path, index + 1);
     }
   };
 
-  const visitLiteral = async (path: string, index: number): Promise<void> => {
-    if (index < segments.length - 1) return visit(path, index + 1);
+  const matchLiteral = async (path: string, index: number): Promise<void> => {
+    if (index < lastIndex) return enqueue(path, index + 1);
     // A literal segment of the pattern that does not exist is no error: nothing matches.
     const stat = await source.stat(path).catch(ignoreCodes('ENOENT', 'ENOTDIR'));
     if (stat && (directories || stat.type === 'file')) found.set(path, stat);
+  };
+
+  const visit = async ([directory, indexes]: [string, Set<number>]): Promise<void> => {
+    const wildcards: number[] = [];
+    for (const index of indexes) {
+      const segment = segments[index]!;
+      if (segment.kind === 'literal') await matchLiteral(childPath(directory, segment.name), index);
+      else wildcards.push(index);
+    }
+    if (wildcards.length === 0) return;
+    for await (const entry of entriesOf(directory)) if (entry.path !== TRASH_PATH) for (const index of wildcards) matchEntry(entry, index);
   };
 
   async function* entriesOf(directory: string): AsyncGenerator<Entry> {
@@ -68,6 +78,11 @@ export async function glob<Entry extends GlobEntry>(
     }
   }
 
-  await visit('/', 0);
+  enqueue('/', 0);
+  while (next.size > 0) {
+    const level = [...next];
+    next.clear();
+    await inParallelUntilFailure(level, DIRECTORIES_AT_ONCE, visit);
+  }
   return [...found.values()].sort((a, b) => compareBytewise(a.path, b.path));
 }
