@@ -55,7 +55,7 @@ export async function uploadPrograms(
     process.stderr.write(`feitian: ${warning}. If the task needs those files, add "project": "." to the document\n`);
   for (const note of notes) process.stderr.write(withNpxPrefix(`feitian: ${note}\n`));
   const names = [...archives.flatMap(({ names }) => names), ...images.map(({ file }) => basename(file))];
-  if (names.length > 0) process.stderr.write(`feitian: sending ${listNames(names)} with the job\n`);
+  if (names.length > 0) process.stderr.write(`feitian: sending ${listNames([...new Set(names)])} with the job\n`);
   const announce = (files: ProjectFile[]): void => {
     const size = formatBytes(files.reduce((sum, { bytes }) => sum + bytes, 0));
     process.stderr.write(
