@@ -31,11 +31,15 @@ export type Metrics<S extends MetricSpecs> = { readonly [Name in keyof S]: Metri
 
 /** The metrics of this process, for all its roles. */
 export const processRegistry = new Registry();
+
 /**
- * Measuring event loop lag wakes an idle process for each sample, and a host may run dozens of processes. At the library's default of 10 ms this
- * alone costs 0.2% of a core per process.
+ * Adds the metrics of Node.js itself. Measuring event loop lag wakes an idle process for each sample, which costs 0.1% of a core even at this
+ * interval. So only a process that can be scraped does it, and the runners of containers don't.
  */
-collectDefaultMetrics({ register: processRegistry, eventLoopMonitoringPrecision: 50 });
+export function collectRuntimeMetrics(): void {
+  if (!processRegistry.getSingleMetric('nodejs_version_info'))
+    collectDefaultMetrics({ register: processRegistry, eventLoopMonitoringPrecision: 50 });
+}
 
 /** Creates the declared metrics. Those that already exist are reused, so that several roles in one process share them. */
 export function createMetrics<const S extends MetricSpecs>(specs: S, registry: Registry = processRegistry): Metrics<S> {

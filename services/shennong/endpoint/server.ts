@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
-import { processRegistry } from '../../base/metrics.ts';
+import { collectRuntimeMetrics, processRegistry } from '../../base/metrics.ts';
 import { retryUntilSuccess } from '../../base/retry-until-success.ts';
 import type { Identity } from '../../kuafu/guard-contract.ts';
 import { connectNuwa } from '../../nuwa/client.ts';
@@ -43,6 +43,7 @@ const UNREGISTER_MS_MAX = 1_000;
 
 /** Serves `GET /metrics` for this process and registers the endpoint in Nuwa, in the background. Failures do not affect the process. */
 export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEndpoint {
+  collectRuntimeMetrics();
   const { log } = options;
   const stopping = new AbortController();
   let http: HttpServer | undefined;
