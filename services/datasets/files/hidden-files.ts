@@ -44,7 +44,7 @@ export function visibleFiles<File extends { path: string }>(
   if (hidden.length === 0) return { visible };
   const withData = hidden.find(({ path }) => !BY_PRODUCT.test(path));
   const leftOut = `${pattern} also matches hidden files, which are not read: ${hidden.length}, such as ${(withData ?? hidden[0]!).path}`;
-  return { visible, leftOut, ...(withData && { note: `${leftOut}; a pattern such as /_* or /.* reads them` }) };
+  return { visible, leftOut, ...(withData && { note: `${leftOut}; a pattern such as ${areTables ? '/_* or ' : ''}/.* reads them` }) };
 }
 
 /** The segment is also compared literally, so it need not be a valid glob. */
