@@ -20,6 +20,7 @@ import type { FileSettings, Rejected, Rest, SliceOrder } from './files-contract.
 import { tailRequest, tailResponse } from './log-contract.ts';
 import type { SqlProgram } from './query-contract.ts';
 
+export { connectionName } from '../connections/contract.ts';
 export { type TableOptions, tableOptionsSchema } from '../datasets/contract.ts';
 export { type LibraryRequest, requirementsSchema } from '../libraries/contract.ts';
 export { type Binding, bindingSchema, secretReference } from '../secrets/contract.ts';
@@ -237,6 +238,8 @@ export interface Resources {
   cpu: number;
   memoryMiB: number;
   virtual: Record<string, number>;
+  /** Each container holds one slot of each of these connections: their limits, by `<quota group>/<name>`. */
+  slots?: Record<string, number> | undefined;
 }
 
 export interface Container {
@@ -306,6 +309,14 @@ export interface WrittenTable {
   reading: TableReading;
 }
 
+/** What instance 0 of a task that uses a connection tells its job. */
+export interface AttemptReport {
+  notes?: string[];
+  /** The size of the source, if it can be read in parts. */
+  bytes?: number;
+  isIncremental?: boolean;
+}
+
 export interface AttemptOutcome {
   /** The program returned neither rows nor columns, so the attempt wrote no output files. */
   hasNoFiles?: true;
@@ -314,6 +325,7 @@ export interface AttemptOutcome {
   /** It has used work of an attempt that may have failed, so not all reads of the program were observed. */
   isResumed?: true;
   rejected?: Rejected;
+  report?: AttemptReport;
 }
 
 export type AttemptResult =

@@ -1,5 +1,7 @@
 /** The interface of the secret store for other modules: an RPC client for jobs, and direct access for roles that have the database. */
+
 import { hasCode } from '../base/errors.ts';
+import type { Connection } from '../connections/contract.ts';
 import { DAYU_MASTER_SERVICE } from '../dayu/contract.ts';
 import type { Implementation, KuafuClient, ServiceClient } from '../kuafu/contract.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
@@ -20,6 +22,7 @@ export interface Secrets {
   read(group: string, names: readonly string[]): Promise<Record<string, string>>;
   /** Stores the current credentials of the resources. For the worker, which checks `bindingPermissions`. Errors: UnknownResource, CannotBind. */
   bind(group: string, binding: Binding): Promise<Bound>;
+  connections(group: string): Promise<Connection[]>;
 }
 
 export const secretsClient = (kuafu: KuafuClient, cluster: string): ServiceClient<typeof secretsService> =>
@@ -32,6 +35,7 @@ export function connectSecrets(kuafu: KuafuClient, cluster: string): Secrets {
     missing: async (group, names) => (names.length === 0 ? [] : (await service.missing({ group, names: [...names] })).names),
     read: async (group, names) => (names.length === 0 ? {} : (await service.read({ group, names: [...names] })).values),
     bind: (group, binding) => service.bind({ group, binding }),
+    connections: async (group) => (await service.listConnections({ group })).connections,
   };
 }
 

@@ -1,13 +1,16 @@
 /**
  * The secret store. A secret is a named text that is stored encrypted. People set, list and remove secrets, and only the cluster's roles read values.
  *
- * A task refers to a secret by one of three kinds of *reference*:
+ * A task refers to a secret by one of four kinds of *reference*:
  * - `SHOP_TOKEN`: a secret of the job's quota group, or of the nearest group above it that has one;
  * - `app:shop:API_KEY`: a secret of an app, for its scheduled commands and its release command;
+ * - `connection:shop`: the URL of a connection, for the built-in tasks that use it;
  * - `bind:…`: the credentials of a binding. Only `bind` returns such a reference, and `secretReference` refuses it in a document.
  */
+
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
+import { connectionName, connectionSchema, SLOTS_MAX } from '../connections/contract.ts';
 import { defineService, idempotentMethod, method } from '../kuafu/contract.ts';
 import { resourceOf, rootResourceOf } from '../kuafu/resource-contract.ts';
 
@@ -117,6 +120,15 @@ export type SecretEntry = z.output<typeof entrySchema>;
 
 const referencesSchema = z.object({ group: groupName, names: z.array(z.string()) });
 
+const connectionChangeSchema = z.object({
+  group: groupName,
+  name: connectionName,
+  url: z.string().max(VALUE_BYTES_MAX).optional(),
+  database: bindingSchema.shape.database,
+  slots: z.int().min(1).max(SLOTS_MAX).optional(),
+});
+export type ConnectionChange = z.output<typeof connectionChangeSchema>;
+
 /** The role `dayu-master` serves these calls. */
 export const secretsService = defineService('secrets', {
   errors: SecretsError,
@@ -133,6 +145,23 @@ export const secretsService = defineService('secrets', {
     list: idempotentMethod({
       request: z.object({ group: groupName }),
       response: z.object({ secrets: z.array(entrySchema) }),
+      access: 'identified',
+    }),
+    /** Fields that are left out keep their values. `database` is one of RDS. Errors: InvalidSecret, TooManySecrets, UnknownResource. */
+    setConnection: idempotentMethod({
+      request: connectionChangeSchema,
+      response: connectionSchema,
+      access: { operation: 'write', on: groupResource },
+    }),
+    /** Errors: UnknownSecret. */
+    removeConnection: method({
+      request: z.object({ group: groupName, name: connectionName }),
+      access: { operation: 'write', on: groupResource },
+    }),
+    /** The connections that jobs of the group see. Needs `run` or `write` on the group. */
+    listConnections: idempotentMethod({
+      request: z.object({ group: groupName }),
+      response: z.object({ connections: z.array(connectionSchema) }),
       access: 'identified',
     }),
     missing: idempotentMethod({

@@ -4,6 +4,7 @@ import { implement, unavailableWhile } from '../kuafu/server.ts';
 import type { SecretsContext } from './context.ts';
 import { secretsService } from './contract.ts';
 import { bind } from './ops/bind.ts';
+import { listConnections, removeConnection, setConnection } from './ops/connections.ts';
 import { list, remove, set } from './ops/groups.ts';
 import { missing, read } from './ops/read.ts';
 
@@ -17,6 +18,9 @@ export function implementSecrets(context: SecretsContext): Implementation {
     set: handle(set),
     remove: handle(remove),
     list: handle(list),
+    setConnection: handle(setConnection),
+    removeConnection: handle(removeConnection),
+    listConnections: handle(listConnections),
     missing: handle(missing),
     read: handle(read),
     bind: handle(bind),

@@ -9,7 +9,7 @@ export const HOST_SUITES = ['hosts', 'host-faults', 'host-backup', 'host-upgrade
 
 export const SUITES = [
   ...(['quick', 'jobs', 'schedules', 'scale', 'sql', 'storage', 'coordination', 'services', 'databases', 'database-faults'] as const),
-  ...(['guests', 'security', 'teams', 'backup', 'operations', 'install'] as const),
+  ...(['connections', 'guests', 'security', 'teams', 'backup', 'operations', 'install'] as const),
   ...HOST_SUITES,
 ] as const;
 export type Suite = (typeof SUITES)[number];
@@ -22,6 +22,7 @@ export const isSuite = (name: string): name is Suite => (SUITES as readonly stri
  */
 const SUITES_BY_FOLDERS: Record<string, readonly Suite[]> = {
   'fuxi temporal operations': ['jobs', 'schedules', 'scale', 'sql', 'teams', 'install'],
+  connections: ['connections', 'jobs', 'security'],
   'libraries pages examples': ['jobs', 'services', 'install'],
   'lineage repair pipelines': ['schedules', 'jobs', 'teams', 'install'],
   'odps datasets': ['sql', 'jobs', 'teams', 'install'],

@@ -21,6 +21,7 @@ import { quantity } from '../../services/base/units.ts';
 import type { AttemptId } from '../../services/fuxi/attempt-contract.ts';
 import { RESUME_TIMEOUT_MS } from '../../services/fuxi/attempt-contract.ts';
 import {
+  type AttemptReport,
   type BatchResult,
   type Decision,
   type FailedInstance,
@@ -83,6 +84,7 @@ export interface TaskRunResult {
   /** The instances that failed as `mayFail` allows, if there are any. */
   failed?: FailedInstance[];
   table?: WrittenTable | undefined;
+  report?: AttemptReport | undefined;
   used?: UsedFiles | undefined;
   /** Set if attempts have run out of memory: what was enough. */
   grownMiB?: number;
@@ -130,6 +132,7 @@ export class TaskMasterRunner {
   readonly #installing = new Set<number>();
   /** The union of what the successful attempts have read, once there is one. */
   #used: (UsedFiles | undefined)[] = [];
+  #report: AttemptReport | undefined;
   #dirty = true;
   /** Attempts on lost nodes, which could not be killed. The next exchange revokes their tokens. */
   #toRevoke: AttemptId[] = [];
@@ -207,18 +210,19 @@ export class TaskMasterRunner {
   }
 
   onPartialResults({ batch, results, used, released, isInstalling, left }: PartialSignal): void {
-    this.#recordUsed({ results, used });
+    this.#recordResults({ results, used });
     if (left) this.#applyEvent(() => this.master.divide(batch, left, Date.now()));
     else if (isInstalling === undefined) this.#applyEvent(() => this.master.partial(batch, results, released, Date.now()));
     else if (this.#batches.containerOf(batch)) this.#applyEvent(() => this.#setInstalling(batch, isInstalling));
   }
 
-  #recordUsed({ results, used }: BatchResult): void {
+  #recordResults({ results, used }: BatchResult): void {
+    for (const result of results) if (result.ok && result.report) this.#report = result.report;
     if (results.some(({ ok }) => ok)) this.#used = [joinUsedFiles([...this.#used, used])];
   }
 
   #finishBatch({ id }: Batch, result: BatchResult): void {
-    this.#recordUsed(result);
+    this.#recordResults(result);
     this.master.finish(id, result.results, Date.now());
   }
 
@@ -310,6 +314,7 @@ export class TaskMasterRunner {
       winners,
       table,
       used: this.#used[0],
+      report: this.#report,
       ...(this.master.memoryMiB > this.#input.task.resources.memoryMiB && { grownMiB: this.master.memoryMiB }),
       ...(failed.length > 0 ? { failed: joinFailures([failed]) } : {}),
       progress: { ...progress, finishedAtMs: Date.now() },

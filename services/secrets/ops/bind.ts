@@ -31,7 +31,11 @@ export async function bind(
 }
 
 /** The URL for the database's owner, who exists in no other database. */
-async function databaseUrl({ nuwa }: SecretsContext, name: string, { routerHost: host, databasesHaveTls }: Endpoints): Promise<string> {
+export async function databaseUrl(
+  { nuwa }: SecretsContext,
+  name: string,
+  { routerHost: host, databasesHaveTls }: Endpoints,
+): Promise<string> {
   const database = await new DatabaseRecords(nuwa).find(name);
   if (!database) throw new SecretsError('UnknownResource', `there is no database ${name}; see: feitian rds ls`);
   if (host === undefined)

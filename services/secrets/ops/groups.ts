@@ -64,21 +64,27 @@ export async function remove(
   return {};
 }
 
-export async function list(
+export async function list(context: SecretsContext, request: { group: string }, caller: Caller): Promise<{ secrets: SecretEntry[] }> {
+  return { secrets: await listVisible(context, request, caller, ownSecrets) };
+}
+
+/** The entries of a group and of those above it, the nearest one for each name. */
+export async function listVisible<Entry extends SecretEntry>(
   { cluster, db, store }: SecretsContext,
   request: { group: string },
   caller: Caller,
-): Promise<{ secrets: SecretEntry[] }> {
+  listOwn: (store: SecretStore, tx: Queryable, group: string) => Promise<Entry[]>,
+): Promise<Entry[]> {
   const resource = groupResource(request, cluster);
   if (!callerMay(caller, 'run', resource) && !callerMay(caller, 'write', resource))
     throw new KuafuError('PermissionDenied', `${caller.name} may neither run nor write ${resource}`);
-  const nearest = new Map<string, SecretEntry>();
+  const nearest = new Map<string, Entry>();
   for (const group of visibleGroups(request.group).reverse())
-    for (const secret of await ownSecrets(store, db, group)) nearest.set(secret.name, secret);
-  return { secrets: [...nearest.values()].sort((a, b) => (a.name < b.name ? -1 : 1)) };
+    for (const secret of await listOwn(store, db, group)) nearest.set(secret.name, secret);
+  return [...nearest.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** A group's secrets without the credentials of its bindings. */
+/** A group's secrets without its connections and the credentials of its bindings. */
 async function ownSecrets(store: SecretStore, tx: Queryable, group: string): Promise<SecretEntry[]> {
   return (await store.list(tx, [groupOwner(group)]))
     .filter(({ name }) => secretName.safeParse(name).success)

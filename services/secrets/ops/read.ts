@@ -1,8 +1,10 @@
 /** The RPC methods `missing` and `read`, which resolve a job's references to the secrets of quota groups, apps and bindings. */
+
 import type { SecretsContext } from '../context.ts';
 import { parseAppReference, secretReference } from '../contract.ts';
 import { groupOwner, visibleGroups } from '../core/owners.ts';
 import { unknownSecrets, unreadableSecret } from '../core/read-errors.ts';
+import { isConnectionReference, urlOfConnection } from './connections.ts';
 
 interface References {
   group: string;
@@ -22,7 +24,7 @@ export async function read(context: SecretsContext, request: References): Promis
   const values: Record<string, string> = {};
   for (const [name, value] of found) {
     if (value === undefined) throw unreadableSecret(name);
-    values[name] = value;
+    values[name] = isConnectionReference(name) ? await urlOfConnection(context, name, value) : value;
   }
   return { values };
 }

@@ -2,6 +2,7 @@
 
 import type { ReportProblem } from '../../../base/problems.ts';
 import { isOssPath } from '../../../datasets/core/object-path.ts';
+import { isOutsidePath } from '../../../datasets/core/outside-path.ts';
 import { LOCAL_FILES_MAX } from '../../files-contract.ts';
 import { addOutput, fileOutput } from './connect-pipes.ts';
 import type { TaskSpec } from './document-schema.ts';
@@ -18,7 +19,7 @@ export function addFileInput(task: Task, port: string, { files, ...others }: { f
   for (const field of Object.keys(others)) refuse(`${at}.${field}`, 'is not for "files", which the program gets as they are');
   if (port === 'input' && !readsTables(task.program))
     refuse(at, 'is a table of files; give the command "stdin": "csv" or "json", or name the files in "inputs" to get a directory');
-  task.fileInputs = { ...task.fileInputs, [port]: ANY_PATH.test(files) ? { filePattern: files } : { task: files } };
+  task.fileInputs = { ...task.fileInputs, [port]: ANY_PATH.test(files) || isOutsidePath(files) ? { filePattern: files } : { task: files } };
 }
 
 export function addTree(

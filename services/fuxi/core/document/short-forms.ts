@@ -8,6 +8,7 @@ import type { TableFormat } from '../../../datasets/contract.ts';
 import { mentionsDate } from '../schedule/job-dates.ts';
 import { checksTaskOf } from './checks.ts';
 import { addFiles, addOutput, fileOutput } from './connect-pipes.ts';
+import { withOutsidePath } from './connection-fields.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import { addFileInput, addTree, setFileBatches } from './file-fields.ts';
 import { readsTables, rejectedNameOf, type TableSource, type Task, writesTable } from './job.ts';
@@ -21,9 +22,10 @@ export const NO_TABLE_OUTPUT = 'gives no table; only "sql", "python", "typescrip
 export function expandShortForms(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
   for (const [name, spec] of Object.entries(document.tasks)) {
     const [task, at] = [tasks[name]!, `tasks.${name}`];
-    if (spec.input !== undefined) addInput(task, 'input', spec.input, Object.keys(document.tasks), `${at}.input`, refuse);
+    if (spec.input !== undefined)
+      addInput(task, 'input', withOutsidePath(document, spec.input), Object.keys(document.tasks), `${at}.input`, refuse);
     for (const [port, given] of Object.entries(spec.inputs ?? {}))
-      addInput(task, port, given, Object.keys(document.tasks), `${at}.inputs.${port}`, refuse);
+      addInput(task, port, withOutsidePath(document, given), Object.keys(document.tasks), `${at}.inputs.${port}`, refuse);
     setFileBatches(task, spec, at, refuse);
     if (spec.output !== undefined) addDestination(task, spec.output, `${at}.output`, refuse);
     for (const field of ['checks', 'result'] as const)

@@ -1,7 +1,8 @@
 /** The schemas of a task's short forms (`input`, `output`, `checks`, `forEach`) and of what it gives to its program (`env`, `secrets`, `files`). */
+
 import { z } from 'zod';
 import { TABLE_FORMATS, tableOptionsSchema } from '../../../datasets/contract.ts';
-import { type JsonValue, secretReference } from '../../contract.ts';
+import { connectionName, type JsonValue, secretReference } from '../../contract.ts';
 
 export const mustBeOneOf = (names: readonly string[]): string => `must be "${names.slice(0, -1).join('", "')}" or "${names.at(-1)}"`;
 export const tableFormatSchema = z.enum(TABLE_FORMATS, { error: mustBeOneOf(TABLE_FORMATS) });
@@ -27,7 +28,8 @@ export const inputSchema = z.union(
     z.string().min(1),
     z
       .strictObject({
-        path: pathSchema.optional(),
+        connection: connectionName.optional(),
+        path: z.string().min(1).optional(),
         files: z.string().min(1).optional(),
         table: sqlTableSchema.optional(),
         partition: partitionSchema.optional(),
