@@ -6,6 +6,7 @@
 import type { Queryable } from '../../services/base/database.ts';
 import { ignoreCodes } from '../../services/base/errors.ts';
 import { isOssPath, parseObjectPath } from '../../services/datasets/core/object-path.ts';
+import { parseOutsidePath } from '../../services/datasets/core/outside-path.ts';
 import { isSharedDirectoryPath, pathOnNode } from '../../services/datasets/core/shared-path.ts';
 import { findFiles } from '../../services/datasets/files/find-files.ts';
 import { findObjects } from '../../services/datasets/files/find-objects.ts';
@@ -14,7 +15,7 @@ import { patternMatcher } from '../../services/datasets/files/pattern-matcher.ts
 import { fileSelector } from '../../services/fuxi/core/plan/table-partitions.ts';
 import type { FileVersion, PatternSource } from '../../services/fuxi/inputs-contract.ts';
 import { resourceOf } from '../../services/kuafu/resource-contract.ts';
-import { isPath } from '../../services/lineage/core/locations.ts';
+import { isDatabasePath, isOfConnection, isPath } from '../../services/lineage/core/locations.ts';
 import type { Storage } from '../../services/lineage/storage-contract.ts';
 import { functionAt, jobTableName } from '../../services/odps/core/table-name.ts';
 import { lockTable, readDefinitionText, readPreviousVersion, readTableMetadata, storedRows } from '../../services/odps/loads/table-rows.ts';
@@ -26,6 +27,7 @@ import { lockBucket } from '../../services/oss/files/participant.ts';
 import { keyResource, objectContentVersion } from '../../services/oss/files-contract.ts';
 import { pathResource, patternBelow } from '../../services/pangu/client.ts';
 import { fileFinder } from '../../services/pangu/master/tree/file-finder.ts';
+import { groupResource } from '../../services/secrets/contract.ts';
 
 const ignoreMissing = ignoreCodes('ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG', 'NoSuchBucket');
 
@@ -34,6 +36,7 @@ const hiddenFileMatcher = ({ pattern, withHidden }: PatternSource): ((path: stri
   withHidden ? () => false : hiddenFileTest(pattern);
 
 async function findFileVersions(db: Queryable, pattern: string): Promise<FileVersion[]> {
+  if (isDatabasePath(pattern)) return [];
   if (isOssPath(pattern))
     return (await findObjects(objectLister(db), pattern)).map((object) => [object.path, objectContentVersion(object)]);
   return (await findFiles(fileFinder(db), pattern)).map(({ path, version }) => [path, version ?? null]);
@@ -69,6 +72,7 @@ export const lineageStorage: Storage = {
   partitionFileSelector: fileSelector,
   tableName: jobTableName,
   permissionResources(location, cluster) {
+    if (isOfConnection(location)) return [groupResource(parseOutsidePath(location), cluster)];
     const udf = functionAt(location);
     if (!isPath(location)) return udf === undefined ? tableResources(location, cluster) : [functionResource(udf, cluster)];
     if (isSharedDirectoryPath(location)) return [resourceOf('fuxi', cluster, 'files', ...pathOnNode(location).split('/').filter(Boolean))];

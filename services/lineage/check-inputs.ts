@@ -4,13 +4,14 @@ import { type FileVersion, type InputSource, isStepTable } from '../fuxi/inputs-
 import type { Output, Reason } from './contract.ts';
 import { changedParts, deletedParts, expiredColumn } from './core/deletions.ts';
 import { compareFiles } from './core/freshness.ts';
-import { areOverlapping, belongsTo, isPath, outputName, sourceName } from './core/locations.ts';
+import { areOverlapping, belongsTo, isDatabasePath, isPath, outputName, sourceName } from './core/locations.ts';
 import type { StoredInput, StoredRecord } from './read-records.ts';
 import type { Snapshot } from './snapshot.ts';
 
 export async function inputReasons(snapshot: Snapshot, record: StoredRecord, input: StoredInput): Promise<Reason[]> {
   const { source, root, version, fileList, unversioned } = input;
   const subject = sourceName(source);
+  if (isDatabasePath(root)) return [];
   if (root.startsWith('file:')) return [{ kind: 'unversioned', subject }];
   const present = await snapshot.currentInput(source);
   if (present.version === version) return unversioned === null ? [] : [{ kind: 'unversioned', subject: unversioned }];

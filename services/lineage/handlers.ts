@@ -5,6 +5,7 @@ import type { CallContext, Implementation } from '../kuafu/contract.ts';
 import { implement, unavailableWhile } from '../kuafu/server.ts';
 import type { LineageContext } from './context.ts';
 import { LineageError, lineageService } from './contract.ts';
+import { isOfConnection } from './core/locations.ts';
 import { describe } from './ops/describe.ts';
 import { readersOf } from './ops/readers-of.ts';
 import { recordsOfJob } from './ops/records-of-job.ts';
@@ -20,7 +21,9 @@ export function implementLineage(db: Database, storage: Storage, cluster: string
     <Request, Reply>(op: (context: LineageContext, request: Request) => Promise<Reply>) =>
     async (request: Request, { caller }: CallContext): Promise<Reply> => {
       const mayRead = memoize((location: string) =>
-        tryOr(() => storage.permissionResources(location, cluster), []).some((resource) => caller.refusal('read', resource) === undefined),
+        tryOr(() => storage.permissionResources(location, cluster), []).some(
+          (resource) => caller.refusal(isOfConnection(location) ? 'run' : 'read', resource) === undefined,
+        ),
       );
       const reply = await guard(() => withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, mayRead }, request)))(request);
       if (Buffer.byteLength(JSON.stringify(reply)) > REPLY_BYTES_MAX)

@@ -35,6 +35,6 @@ export interface Storage {
   partitionFileSelector(table: PartitionedRows): (selection: TableSelection) => PartitionedRows['files'];
   /** The name of a table in the catalogue. */
   tableName(written: string): string;
-  /** The Zhongkui resources that guard a location. The right to read any one of them is enough. */
+  /** The Zhongkui resources that guard a location. The right to read any one of them is enough; a connection's path needs `run`. */
   permissionResources(location: string, cluster: string): string[];
 }

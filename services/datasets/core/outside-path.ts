@@ -9,7 +9,8 @@ export const isOutsidePath = (path: string): boolean => path.startsWith('s3://')
 
 export const outsidePath = ({ group, connection, key }: OutsideObject): string => `s3://${connection}@${encodeURIComponent(group)}/${key}`;
 
+/** Also parses the `database://` paths of lineage. */
 export function parseOutsidePath(path: string): OutsideObject {
-  const [, connection = '', group = '', key = ''] = /^s3:\/\/([^@/]*)@([^/]*)\/?(.*)$/s.exec(path) ?? [];
+  const [, connection = '', group = '', key = ''] = /^\w+:\/\/([^@/]*)@([^/]*)\/?(.*)$/s.exec(path) ?? [];
   return { group: decodeURIComponent(group), connection, key };
 }

@@ -76,10 +76,8 @@ process.stderr.write = toLog;
 process.on('message', (message: AttemptAssignment | IdentityRenewal | EndTask | Stopping) => {
   if (!('kind' in message)) void run(message);
   else if (message.kind === 'identity') void useIdentity(message.identity);
-  else if (message.kind === 'stopping') {
-    control.isStopping = true;
-    sendToTubo(message);
-  } else void endTask().then((reusable) => sendToTubo({ kind: 'taskEnded', reusable }));
+  else if (message.kind === 'stopping') void stop().then(() => sendToTubo(message));
+  else void endTask().then((reusable) => sendToTubo({ kind: 'taskEnded', reusable }));
 });
 // An uncaught error may have damaged any state, so the attempt fails and this process ends.
 process.on('uncaughtException', (error) => {
@@ -133,6 +131,11 @@ function reportProgress({ program }: AttemptAssignment, counts: InputCounts, log
   };
   let timer = setTimeout(report, waitMs);
   return () => clearTimeout(timer);
+}
+
+async function stop(): Promise<void> {
+  control.isStopping = true;
+  await services?.onStop?.().catch(() => {}); // the process is about to be killed anyway
 }
 
 async function endTask(): Promise<Reusable> {

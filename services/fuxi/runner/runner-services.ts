@@ -26,6 +26,8 @@ export interface RunnerServices {
   splits?: Map<string, SplitsFile>;
   /** The runner's link to Tubo. `isStopping`: the program may have got SIGTERM. */
   control?: { isStopping: boolean; leave(rest: Rest): void };
+  /** Runs before Tubo stops the attempt. */
+  onStop?: (() => Promise<void>) | undefined;
   node: string;
   workDirectory: string;
   scratchDirectory: string;

@@ -147,7 +147,9 @@ export class AttemptIdentities {
     const resources = coveringPaths([...new Set(reads.map((path) => pathOf(pathResource(path, cluster))))], FILES_MAX);
     const capabilities: Capability[] = resources.map((path) => ({ resource: `pangu://${cluster}${path}`, operations: ['read'] }));
     for (const resource of objectResources(objects, cluster)) capabilities.push({ resource, operations: ['read'] });
-    const savesWork = isDivided || narrowing || outputsOf<OneOutput>(output).some((each) => each.kind === 'files' && each.isTree);
+    const savesState = ('operator' in program && 'connection' in program) || 'hasCursor' in program;
+    const savesWork =
+      savesState || isDivided || narrowing || outputsOf<OneOutput>(output).some((each) => each.kind === 'files' && each.isTree);
     const writes = [
       ...(savesWork ? [savedDirectory(runId, task)] : []),
       ...directories.map((directory) => attemptPath(directory, instance, attempt)),

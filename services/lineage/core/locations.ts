@@ -1,8 +1,13 @@
-/** A *location* is a path in Pangu, an `oss://` or `file://` path, or the name of a SQL table. */
+/** A *location* is a path in Pangu, an `oss://`, `file://`, `s3://` or `database://` path, or the name of a SQL table. */
 import type { Output } from '../contract.ts';
 import type { InputSource } from '../storage-contract.ts';
 
-export const isPath = (location: string): boolean => /^(\/|[a-z]+:\/\/)/.test(location);
+export const isPath = (location: string): boolean => /^(\/|[a-z][a-z0-9]*:\/\/)/.test(location);
+
+/** A table or query in the database of a connection. It has no versions, so an output is fresh as of its read. */
+export const isDatabasePath = (location: string): boolean => location.startsWith('database://');
+
+export const isOfConnection = (location: string): boolean => isDatabasePath(location) || location.startsWith('s3://');
 
 /** Records don't have the cluster's name, so that a path has one spelling. */
 export const withoutCluster = (path: string): string => path.replace(/^pangu:\/\/[^/]*\/?/, '/');
