@@ -47,6 +47,17 @@ export const groupStateSchema = z.object({
 });
 export type GroupState = z.infer<typeof groupStateSchema>;
 
+/** The slots that one workflow holds of a connection. */
+const heldSlotsSchema = z.object({
+  connection: z.string(),
+  taskWorkflowId: z.string(),
+  quotaGroup: z.string(),
+  slots: z.int(),
+  /** False if only a node's lease holds them, as while a program is being stopped. */
+  isGranted: z.boolean(),
+});
+export type HeldSlots = z.infer<typeof heldSlotsSchema>;
+
 /** Explains the scheduling state of one TaskMaster of a job. */
 export const explanationSchema = z.object({
   taskWorkflowId: z.string(),
@@ -59,6 +70,8 @@ export const explanationSchema = z.object({
   place: z.number().int().optional(),
   /** The TaskMasters with the most containers on the nodes that are large enough. */
   holders: z.array(z.object({ taskWorkflowId: z.string(), containers: z.number().int() })).optional(),
+  /** Set instead of all other details if the request waits for slots. */
+  slotHolders: z.array(heldSlotsSchema).optional(),
   /** The first 20 of the `beforeCount` requests that hold containers on those nodes or are ahead in the queue. Absent if this one can never start. */
   before: z.array(z.object({ taskWorkflowId: z.string(), task: z.string().optional() })).optional(),
   beforeCount: z.number().int().optional(),

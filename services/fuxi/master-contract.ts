@@ -9,6 +9,7 @@ const resourcesSchema = z.object({
   cpu: z.number().positive(),
   memoryMiB: z.number().positive(),
   virtual: z.record(z.string(), z.number().nonnegative()).default({}),
+  slots: z.record(z.string().includes('/'), z.int().positive()).optional(),
 });
 const containerSchema = z.object({ id: z.string(), node: z.string() });
 const grantSchema = z.object({

@@ -41,6 +41,7 @@ import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { withPackableGpus } from '../../services/fuxi/core/node/devices.ts';
 import type { InstanceInputs } from '../../services/fuxi/core/plan/planned-job.ts';
 import type { TaskSettings } from '../../services/fuxi/core/plan/task-settings.ts';
+import { SLOTS_NODE_LABEL } from '../../services/fuxi/core/pool/registration.ts';
 import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
 import { BATCH_BUDGET_MS } from '../../services/fuxi/core/task-master/batching.ts';
 import type { TaskFailure } from '../../services/fuxi/core/task-master/decisions.ts';
@@ -390,7 +391,7 @@ export class TaskMasterRunner {
       ...(sideInputs ? { sideInputs } : {}),
       output,
       attempts: batch.attempts,
-      ...('function' in task.program && !this.master.hasWaitingInstances ? { isLast: true } : {}),
+      ...(('function' in task.program || task.resources.slots) && !this.master.hasWaitingInstances ? { isLast: true } : {}),
       budgetMs: BATCH_BUDGET_MS,
     };
     const [summary, scheduledAtMs] = [this.#summary(batch), Date.now()];
@@ -452,6 +453,7 @@ export class TaskMasterRunner {
       ...(job.startedAtMs === undefined ? {} : { jobStartedAtMs: job.startedAtMs }),
       resources: this.#resources,
       ...(task.labels ? { labels: task.labels } : {}),
+      ...(task.resources.slots ? { labels: { ...task.labels, ...SLOTS_NODE_LABEL } } : {}),
       ...(task.gang ? { gang: true } : {}),
       ...(has('short-steps') ? { grantInReply: true } : {}),
       ...exchanged,

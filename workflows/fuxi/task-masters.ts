@@ -168,6 +168,11 @@ export class TaskMasters {
       const container = has('quick-steps') && runner.master.spare;
       if (container) this.#spare = { container, holder, shape: shapeOf(input), grantedAtMs: runner.grantedAtMs ?? inherited!.grantedAtMs };
       else this.#ended.push(holder);
+      // Other jobs may wait for the slots, and the next task may be sized by the free ones.
+      if (input.task.resources.slots) {
+        this.releaseContainers();
+        await this.pendingReleases.at(-1);
+      }
     }
   }
 

@@ -44,7 +44,7 @@ export function groupTable(groups: readonly GroupState[]): string {
 /** Says why each request waits. `takenBackMs`: the time until preemption frees a container. `expectedMs`: the estimated wait in the queue. */
 export function describeRequests(requests: readonly (Explanation & { expectedMs?: number })[]): string {
   return requests
-    .map(({ taskWorkflowId, task, want, why, holders = [], expectedMs, takenBackMs }) => {
+    .map(({ taskWorkflowId, task, want, why, holders = [], slotHolders = [], expectedMs, takenBackMs }) => {
       const name = task ?? taskWorkflowId;
       // FuxiMaster is not told when a later task inherits a single container.
       const user = want === 1 && task !== undefined ? `${task} or a later task` : name;
@@ -52,6 +52,8 @@ export function describeRequests(requests: readonly (Explanation & { expectedMs?
       const lines = [`${name}: ${why}`];
       if (holders.length > 0)
         lines.push(`  held by ${holders.map((holder) => `${holder.taskWorkflowId} (${holder.containers})`).join(', ')}`);
+      for (const { connection, slots, taskWorkflowId: holder, isGranted } of slotHolders)
+        lines.push(`  ${holder} holds ${slots} of ${connection}${isGranted ? '' : ', until its programs have ended'}`);
       if (takenBackMs !== undefined) lines.push(`  next container in about ${formatMs(takenBackMs)} or less`);
       if (expectedMs !== undefined)
         lines.push(`  next container in about ${formatMs(expectedMs)}, if what is before it goes on as fast as until now`);

@@ -15,6 +15,7 @@ import { fuxiMasterService } from '../master-contract.ts';
 import { storedDrains, storedGroups } from '../settings-contract.ts';
 import { recover } from './background/recover.ts';
 import { SWEEP_INTERVAL_MS, sweep } from './background/sweep.ts';
+import { watchLeases } from './background/watch-leases.ts';
 import { watchNodes } from './background/watch-nodes.ts';
 import { watchRuns } from './background/watch-runs.ts';
 import { watchSettings } from './background/watch-settings.ts';
@@ -127,11 +128,13 @@ async function beginTerm(epoch: number, address: string, nuwa: NuwaClient, ports
   const watching = { nuwa, log, signal };
   const groups = await watchSettings(storedGroups, (all) => master.handle({ kind: 'groups', groups: all }), watching);
   const drained = await watchSettings(storedDrains, (all) => master.handle({ kind: 'drained', nodes: all }), watching);
+  const leases = await watchLeases(master, watching);
   const nodes = await watchNodes({ master, nuwa, log, signal });
   const registration = await nuwa.register(FUXI_MASTER_SERVICE, newId('fm'), { address, pid: process.pid });
   const loops = Promise.all([
     groups.ended,
     drained.ended,
+    leases.ended,
     nodes.ended,
     recover({ master, workflows, ...timing, log, signal }),
     sweep({ master, workflows, ...timing, log, signal, intervalMs: sweepIntervalMs }),

@@ -45,7 +45,7 @@ import type { MonitoredContainer } from './watch-use.ts';
 /** The next batch usually arrives within a few round trips to Temporal. A runner that is idle for longer is stopped. */
 const IDLE_MS = 30_000;
 /** A function may hold much memory, and any program may hold secrets. These stay only until the next batch of their task would have come. */
-const SHORT_IDLE_MS = 3_000;
+export const SHORT_IDLE_MS = 3_000;
 
 export interface ContainerOptions {
   directory: string;
@@ -294,14 +294,18 @@ export class Container {
     return this.#runner?.isTidy ?? false;
   }
 
+  get hasRunner(): boolean {
+    return this.#runner?.alive ?? false;
+  }
+
   /** Call when a batch has ended. If no other batch comes soon, the container is ended, and `ended` is called. */
-  rest(ended: () => void): void {
+  rest(ended: () => void, idleMs?: number): void {
     // A batch can end before it has asked for a runner. The earlier timer would then kill a later batch.
     this.#stopWaiting();
     const last = this.#lastRequest;
     this.#idleTimer = setTimeout(
       () => void this.#endIdle().then(ended),
-      last && (last.secrets || 'function' in last.program) ? SHORT_IDLE_MS : IDLE_MS,
+      idleMs ?? (last && (last.secrets || 'function' in last.program) ? SHORT_IDLE_MS : IDLE_MS),
     );
     this.#idleTimer.unref();
   }

@@ -1,12 +1,14 @@
 import { basename, dirname } from 'node:path';
 import { systemClock } from '../../base/clock.ts';
+import type { NuwaClient } from '../../nuwa/contract.ts';
 import { type BatchRequest, type BatchResult, FuxiError } from '../contract.ts';
 import { chooseDevices, type DeviceShares, GPU } from '../core/node/devices.ts';
 import { type BatchControl, type BatchServices, runBatchInContainer } from './batch.ts';
-import type { Container } from './container.ts';
+import { type Container, SHORT_IDLE_MS } from './container.ts';
+import { SlotLease } from './slot-lease.ts';
 import type { MonitoredContainer } from './watch-use.ts';
 
-/** How often `idle` calls its `onWaiting`. */
+/** How often `idle` calls its `onWaiting`, and a batch that waits for slots its `heartbeat`. */
 const POLL_MS = 1_000;
 const DEVICES_POLL_MS = 100;
 
@@ -14,6 +16,8 @@ interface ContainerEntry {
   container: Container;
   /** The GPUs that its processes may use, and the task that they were chosen for. */
   devices?: { task: string; shares: DeviceShares };
+  /** Set while its processes may use a connection. */
+  lease?: SlotLease;
   batch?: { abort: (reason: FuxiError) => void; ended: Promise<unknown> };
 }
 
@@ -25,11 +29,13 @@ export class Containers {
   readonly #create: (id: string) => Container;
   readonly #services: BatchServices;
   readonly #deviceIds: readonly string[];
+  readonly #nuwa: NuwaClient;
   readonly #entries = new Map<string, ContainerEntry>();
   /** If set, new batches are rejected with this reason. */
   #refusal: string | undefined;
 
-  constructor(create: (id: string) => Container, services: BatchServices, deviceIds: readonly string[] = []) {
+  constructor(create: (id: string) => Container, services: BatchServices, deviceIds: readonly string[], nuwa?: NuwaClient) {
+    this.#nuwa = nuwa!;
     this.#deviceIds = deviceIds;
     this.#create = create;
     this.#services = services;
@@ -48,16 +54,51 @@ export class Containers {
     const batchAbort = new AbortController();
     const signal = AbortSignal.any([control.signal, batchAbort.signal]);
     const run = (devices?: string[]) => runBatchInContainer(request, entry.container, { ...control, signal, devices }, this.#services);
-    const running =
+    const claimAndRun = () =>
       entry.devices || request.resources.virtual[GPU] ? this.#claimDevices(entry, request, { ...control, signal }).then(run) : run();
+    const running = request.resources.slots ? this.#withSlots(entry, request, { ...control, signal }, claimAndRun) : claimAndRun();
     const batch = { abort: (reason: FuxiError) => batchAbort.abort(reason), ended: running };
     entry.batch = batch;
     try {
       return await running;
     } finally {
       delete entry.batch;
-      entry.container.rest(() => this.#forget(entry));
+      this.#rest(entry, request.isLast);
     }
+  }
+
+  async #withSlots(
+    entry: ContainerEntry,
+    request: BatchRequest,
+    control: BatchControl,
+    run: () => Promise<BatchResult>,
+  ): Promise<BatchResult> {
+    entry.lease ??= new SlotLease(request, { nuwa: this.#nuwa, log: this.#services.log, onLost: () => this.#killForLostLease(entry) });
+    const beat = setInterval(() => control.heartbeat({ done: 0, of: request.attempts.length }), POLL_MS);
+    await entry.lease.acquire(control.signal);
+    clearInterval(beat);
+    const result = await run();
+    // Built-in operators close their connections. A user's code, which a query can call too, may keep one until its process ends.
+    if ('operator' in request.program && request.program.operator !== 'query') await this.#releaseSlots(entry);
+    return result;
+  }
+
+  #killForLostLease(entry: ContainerEntry): void {
+    delete entry.lease;
+    entry.batch?.abort(new FuxiError('NodeLost', 'its node could not renew the lease on its slots in Nuwa'));
+    void entry.container.kill();
+  }
+
+  async #releaseSlots(entry: ContainerEntry): Promise<void> {
+    const { lease } = entry;
+    delete entry.lease;
+    await lease?.release();
+  }
+
+  /** Others may wait for a container's slots, so it keeps them only for a runner that expects another batch. */
+  #rest(entry: ContainerEntry, isLast = false): void {
+    const { container, lease } = entry;
+    container.rest(() => this.#forget(entry), lease && (container.hasRunner && !isLast ? SHORT_IDLE_MS : 0));
   }
 
   /**
@@ -96,17 +137,19 @@ export class Containers {
     const ending = (entry.devices = { task: '', shares: devices!.shares });
     await container.end();
     if (entry.devices === ending) delete entry.devices;
-    if (!entry.batch) container.rest(() => this.#forget(entry));
+    if (!entry.batch) this.#rest(entry);
   }
 
   #forget(entry: ContainerEntry): void {
-    for (const [id, each] of this.#entries) if (each === entry && !entry.batch) this.#entries.delete(id);
+    if (entry.batch) return;
+    void this.#releaseSlots(entry);
+    for (const [id, each] of this.#entries) if (each === entry) this.#entries.delete(id);
   }
 
   /** Finds a container whose idle runner this batch can reuse, and removes its entry, so that the caller can store it under the new id. */
   #takeOver(request: BatchRequest): ContainerEntry | undefined {
     for (const [id, entry] of this.#entries) {
-      if (entry.batch || !entry.container.canTakeOver(request)) continue;
+      if (entry.batch || entry.lease || !entry.container.canTakeOver(request)) continue;
       this.#entries.delete(id);
       return entry;
     }
@@ -146,10 +189,12 @@ export class Containers {
   async stop(reason: string): Promise<void> {
     this.#refusal ??= 'this Tubo is stopping';
     await Promise.all(
-      [...this.#entries.values()].map(async ({ container, batch }) => {
+      [...this.#entries.values()].map(async (entry) => {
+        const { container, batch } = entry;
         batch?.abort(new FuxiError('NodeLost', reason));
         await batch?.ended.catch(() => {});
         await container.end();
+        await this.#releaseSlots(entry);
       }),
     );
   }

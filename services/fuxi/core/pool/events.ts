@@ -18,9 +18,11 @@ import { assertNever } from '../../../base/assert.ts';
 import type { Container } from '../../contract.ts';
 import type { GroupSettings } from '../../groups-contract.ts';
 import type { ContainersLostSignal, exchangeSchema, GiveBackSignal, GrantSignal } from '../../master-contract.ts';
+import type { SlotHolder } from '../../slots-contract.ts';
 import { containerOrigin } from './container-id.ts';
 import { loadOf } from './groups.ts';
 import { dequeue, updateQueue } from './queues.ts';
+import { areSlotsGranted } from './slots.ts';
 import {
   addContainer,
   changeDrained,
@@ -48,6 +50,8 @@ export type PoolEvent =
   | { kind: 'groups'; groups: [string, GroupSettings][] }
   /** All nodes that operators have drained, with the reasons. */
   | { kind: 'drained'; nodes: [string, string][] }
+  /** Leases of nodes on slots, by path. One without a holder has ended. */
+  | { kind: 'leases'; changes: [string, SlotHolder | undefined][] }
   | { kind: 'exchange'; exchange: FullExchange }
   /** A workflow run has ended, with all its TaskMasters. */
   | { kind: 'gone'; taskMaster: TaskMasterRun }
@@ -73,6 +77,9 @@ export function applyPoolEvent(pool: Pool, event: PoolEvent): PoolEffect[] {
       return vacateNodes(pool, pool.nodes.values());
     case 'drained':
       return vacateNodes(pool, changeDrained(pool, event.nodes));
+    case 'leases':
+      for (const [path, holder] of event.changes) pool.slots.setLease(path, holder);
+      return [];
     case 'exchange':
       return handleExchange(pool, event.exchange);
     case 'gone':
@@ -157,6 +164,8 @@ function maybeAdopt(pool: Pool, requester: Requester, { id, node }: Container): 
   const origin = containerOrigin(id);
   if (origin && origin.incarnation !== nodeState.incarnation) return `the Tubo of ${node} restarted`;
   if (origin && origin.epoch === pool.epoch) return `${id} was taken back`;
+  // Two gangs with more containers than slots could each start a part of their instances, and wait for the rest forever.
+  if (pool.serial > 0 && areSlotsGranted(pool, requester)) return 'its slots were granted to another task after FuxiMaster restarted';
   addContainer(pool, { id, node, requester: requester.key, resources: requester.resources, load: requester.load, grant: 0, age: 0 });
   return undefined;
 }
@@ -177,6 +186,7 @@ function ensureRequester(pool: Pool, exchange: FullExchange): Requester {
       grants: 0,
       turn: ++pool.turn,
       passedOver: 0,
+      slotsPassedOver: 0,
       killed: 0,
       kept: [],
       askAtMs: 0,

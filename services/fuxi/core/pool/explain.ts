@@ -2,15 +2,16 @@
  * Answers "why does my job wait?" and "what would I get if I submitted this?" from the pool (FuxiMaster's scheduling state). In the answers, `place`
  * is the position in the queue, `before` lists the requests that are ahead or hold the containers, and "taken back" means preempted.
  */
-import type { Explanation, Forecast } from '../../groups-contract.ts';
+import type { Explanation, Forecast, HeldSlots } from '../../groups-contract.ts';
 import { applyPoolEvent, type FullExchange } from './events.ts';
 import { constraintsOf, missingContainersOf, waitingRequesters } from './queues.ts';
 import { fits } from './resources.ts';
 import { schedule } from './schedule.ts';
 import { nodeAllows } from './shapes.ts';
+import { awaitedConnections, parseConnection, waitsForSlots } from './slots.ts';
 import { changeGroups, createPool, type Pool, putNode, type Requester, requesterKey, restoreRequester } from './state.ts';
 import { awaitsPreemption, GRACE_MS } from './take-back.ts';
-import { whyNeverFits, whyWaiting } from './why.ts';
+import { whyNeverFits, whyNoSlots, whyWaiting } from './why.ts';
 
 /** Maximum number of container holders listed in an explanation. */
 const HOLDERS_MAX = 5;
@@ -26,6 +27,8 @@ export function explainJob(pool: Pool, workflowId: string): Explanation[] {
       const summary = { taskWorkflowId, task, want, held: containers.size };
       const position = waiting.indexOf(requester);
       if (position < 0) return summary;
+      if (waitsForSlots(pool, requester))
+        return { ...summary, why: whyWaiting(pool, requester, position + 1), slotHolders: slotHoldersOf(pool, requester) };
       const counts = holdersOf(pool, requester);
       const answer = { ...summary, why: whyWaiting(pool, requester, position + 1), place: position + 1, holders: largestHolders(counts) };
       if (whyNeverFits(pool, requester) !== undefined) return answer;
@@ -43,6 +46,23 @@ export function explainJob(pool: Pool, workflowId: string): Explanation[] {
         containers: [...counts.values()].reduce((sum, count) => sum + count, 0),
       };
     });
+}
+
+/** Counts the slots that each workflow holds of the connections that this requester waits for. */
+function slotHoldersOf(pool: Pool, requester: Requester): HeldSlots[] {
+  const sums = new Map<string, HeldSlots>();
+  for (const connection of awaitedConnections(pool, requester))
+    for (const { container, taskWorkflowId, quotaGroup } of pool.slots.holdersOf(connection)) {
+      const holder = {
+        connection: parseConnection(connection).name,
+        taskWorkflowId,
+        quotaGroup,
+        isGranted: pool.containers.has(container),
+      };
+      const key = JSON.stringify(holder);
+      sums.set(key, { ...holder, slots: (sums.get(key)?.slots ?? 0) + 1 });
+    }
+  return [...sums.values()].sort((a, b) => b.slots - a.slots);
 }
 
 /** Counts the containers that each other requester holds on the nodes that this requester could use. */
@@ -83,7 +103,8 @@ export function forecast(pool: Pool, exchanges: readonly FullExchange[], nowMs: 
     const requester = copy.requesters.get(requesterKey(exchange))!;
     const grantedNow = requester.containers.size;
     if (missingContainersOf(requester) === 0) return { now: grantedNow, takenBack: 0 };
-    const why = grantedNow > 0 ? 'the rest waits for free capacity' : whyWaiting(copy, requester, waiting.indexOf(requester) + 1);
+    const rest = waitsForSlots(copy, requester) ? whyNoSlots(copy, requester) : 'waits for free capacity';
+    const why = grantedNow > 0 ? `the rest ${rest}` : whyWaiting(copy, requester, waiting.indexOf(requester) + 1);
     return { now: grantedNow, takenBack: preempted, why };
   });
 }
@@ -95,6 +116,7 @@ function copyOf(pool: Pool): Pool {
   copy.turn = pool.turn;
   changeGroups(copy, pool.groups.settings);
   copy.drained = pool.drained;
+  for (const [path, holder] of pool.slots.leases) copy.slots.setLease(path, holder);
   for (const { id, rack, incarnation, capacity, labels, leaving, reported } of pool.nodes.values())
     putNode(copy, {
       id,

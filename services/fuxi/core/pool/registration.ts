@@ -16,6 +16,12 @@ const LABEL = 'label.';
 /** Prefix of the attributes with the resources that services use on the node. */
 const SERVICES = 'services.';
 
+/**
+ * A request with slots asks for this label. FuxiMaster derives it from the attribute `enforcesSlots`, so no node has it if either its Tubo or
+ * FuxiMaster is of a version that would ignore slots.
+ */
+export const SLOTS_NODE_LABEL = { 'feitian.slots': 'yes' };
+
 export function attributesOf(
   virtual: Readonly<Record<string, number>>,
   labels: Readonly<Record<string, string>>,
@@ -49,7 +55,7 @@ export function nodeOfRegistration({ instance, node, rack, attributes }: TuboReg
   if (typeof cpu !== 'number' || !(cpu > 0)) return 'its attribute cpu is not a number above 0';
   if (typeof memoryMiB !== 'number' || !(memoryMiB > 0)) return 'its attribute memoryMiB is not a number above 0';
   const virtual: Record<string, number> = {};
-  const labels: Record<string, string> = {};
+  const labels: Record<string, string> = attributes.enforcesSlots === true ? { ...SLOTS_NODE_LABEL } : {};
   for (const [name, value] of Object.entries(attributes)) {
     if (name.startsWith(VIRTUAL) && typeof value === 'number') virtual[name.slice(VIRTUAL.length)] = value;
     if (name.startsWith(LABEL)) labels[name.slice(LABEL.length)] = String(value);

@@ -4,7 +4,7 @@
  * node is skipped, so that small requests can backfill the gaps. That could starve a large request. So once `PASSED_OVER_MAX` containers have gone to
  * requests behind it, a node is reserved (*kept*) for it until it fits there; other nodes are *open*. A request that needs most of its group's
  * maximum quota could starve too, so the group reserves quota for it, by granting nothing to others. A *gang* is a task that needs all its containers
- * at once. Quotas count a container's resources as its `load`.
+ * at once. Quotas count a container's resources as its `load`. A request that waits for slots (slots.ts) reserves no node or quota, and preempts nothing.
  *
  * Containers with the highest `age` are preempted first. One that replaces a preempted container (counted in `killed`) gets a negative age.
  */
@@ -24,6 +24,7 @@ import {
 } from './queues.ts';
 import { fits, TOLERANCE } from './resources.ts';
 import { isSchedulable } from './shapes.ts';
+import { recordSlotGrant, waitsForSlots } from './slots.ts';
 import {
   addContainer,
   epochName,
@@ -78,7 +79,7 @@ export function schedule(pool: Pool, nowMs: number): { effects: PoolEffect[]; wa
     countPassedOver(requester, granted);
     if (mayKeepNode(pool, requester)) maybeKeepNode(pool, requester);
   }
-  for (const { queues } of pool.groups.groups) for (const queue of queues.values()) maybeReserveQuota(queue, granted);
+  for (const { queues } of pool.groups.groups) for (const queue of queues.values()) maybeReserveQuota(pool, queue, granted);
   const preemption = runPreemption(pool, stuck, nowMs);
   const grants = [...granted].map(([requester, containers]): PoolEffect => {
     const { taskWorkflowId, taskRunId, task } = requester;
@@ -86,8 +87,18 @@ export function schedule(pool: Pool, nowMs: number): { effects: PoolEffect[]; wa
     const signal = { epoch: epochName(pool), number, containers, memoryMiB: requester.resources.memoryMiB, task };
     return { kind: 'grant', to: { taskWorkflowId, taskRunId, task }, signal };
   });
-  const wakeAtMs = isIndexing ? nowMs : Math.min(preemption.wakeAtMs ?? Number.POSITIVE_INFINITY, ...localityWaits.values());
+  const wakeAtMs =
+    isIndexing || hasUselessReservation(pool)
+      ? nowMs
+      : Math.min(preemption.wakeAtMs ?? Number.POSITIVE_INFINITY, ...localityWaits.values());
   return { effects: [...grants, ...preemption.effects], wakeAtMs: wakeAtMs === Number.POSITIVE_INFINITY ? undefined : wakeAtMs };
+}
+
+/** Whether a grant has just taken the slots of a request for which nodes or quota are reserved. The next call frees them. */
+function hasUselessReservation(pool: Pool): boolean {
+  for (const requester of pool.keeping) if (waitsForSlots(pool, requester)) return true;
+  for (const { quotaReservedFor } of pool.groups.groups) if (quotaReservedFor && waitsForSlots(pool, quotaReservedFor)) return true;
+  return false;
 }
 
 function countPassedOver(requester: Requester, granted: Granted, within?: Group): void {
@@ -101,11 +112,11 @@ function countPassedOver(requester: Requester, granted: Granted, within?: Group)
 function useKeptNodes(pool: Pool, granted: Granted): void {
   for (const requester of pool.keeping) {
     while (
-      mayHaveMore(requester) &&
+      mayHaveMore(pool, requester) &&
       grantTo(pool, requester, granted, (other) => keptNode(other) ?? (other.gang ? openNode(pool, other) : undefined))
     );
     // Kept nodes stay reserved until all preempted containers are back. Otherwise other requests would take the first ones, and starve a gang.
-    const isKept = mayHaveMore(requester) && (requester.passedOver >= PASSED_OVER_MAX || awaitsPreemption(pool, requester));
+    const isKept = mayHaveMore(pool, requester) && (requester.passedOver >= PASSED_OVER_MAX || awaitsPreemption(pool, requester));
     for (const node of requester.kept) if (!isKept || !isSchedulable(node) || requester.avoid.includes(node.id)) stopKeeping(pool, node);
   }
 }
@@ -145,8 +156,9 @@ function maybeKeepNode(pool: Pool, requester: Requester): void {
 // ---- groups that reserve quota for a request ----
 
 /** If the head of a queue is blocked by a group's maximum and was passed over too often, that group stops granting to later requests. */
-function maybeReserveQuota({ group, load, requesters }: RequestQueue, granted: Granted): void {
-  const requester = requesters[0]!;
+function maybeReserveQuota(pool: Pool, { group, load, requesters }: RequestQueue, granted: Granted): void {
+  const requester = requesters.find((each) => !waitsForSlots(pool, each));
+  if (!requester) return;
   const grantSize = grantSizeOf(requester);
   const groupAtMaximum = group.path.find((ancestor) => !ancestor.mayHave(load, grantSize));
   if (!groupAtMaximum || groupAtMaximum.quotaReservedFor || !group.path.every((ancestor) => ancestor.couldHave(load, grantSize))) return;
@@ -154,11 +166,13 @@ function maybeReserveQuota({ group, load, requesters }: RequestQueue, granted: G
   if (requester.passedOver >= PASSED_OVER_MAX) groupAtMaximum.quotaReservedFor = requester;
 }
 
-/** A group stops reserving quota once the request has its containers or has been withdrawn. */
-function endQuotaReservations({ groups }: Pool): void {
-  for (const group of groups.groups)
-    if (group.quotaReservedFor && (!group.quotaReservedFor.queue || group.quotaReservedFor.passedOver < PASSED_OVER_MAX))
+/** A group stops reserving quota once the request has its containers, has been withdrawn, or waits for slots. */
+function endQuotaReservations(pool: Pool): void {
+  for (const group of pool.groups.groups) {
+    const requester = group.quotaReservedFor;
+    if (requester && (!requester.queue || requester.passedOver < PASSED_OVER_MAX || waitsForSlots(pool, requester)))
       group.quotaReservedFor = undefined;
+  }
 }
 
 // ---- all other nodes ----
@@ -172,7 +186,7 @@ function useOpenNodes(pool: Pool, granted: Granted, localityWaits: LocalityWaits
     );
     const next = firstOf(openQueues);
     if (!next) return;
-    // Skip a request that avoids the free nodes, waits for locality, or is a gang that doesn't fit. Later ones may fit.
+    // Skip a request that avoids the free nodes, waits for locality or slots, or is a gang that doesn't fit. Later ones may fit.
     if (!grantTo(pool, next.queue.requesters[next.skipped]!, granted, (requester) => nodeOrWait(pool, requester, localityWaits, nowMs)))
       next.skipped++;
   }
@@ -272,10 +286,11 @@ function containersOn({ key }: Requester, node: NodeAllocations): number {
 
 // ---- requests ----
 
-const mayHaveMore = (requester: Requester): boolean =>
+const mayHaveMore = (pool: Pool, requester: Requester): boolean =>
   missingContainersOf(requester) > 0 &&
   mayGrow(requester.group, requester.load, grantSizeOf(requester)) &&
-  !blockingReservationOf(requester);
+  !blockingReservationOf(requester) &&
+  !waitsForSlots(pool, requester);
 
 /** Grants one container, or all missing ones to a gang. @returns false if they don't fit */
 function grantTo(
@@ -284,6 +299,7 @@ function grantTo(
   granted: Granted,
   choose: (requester: Requester) => NodeAllocations | undefined,
 ): boolean {
+  if (waitsForSlots(pool, requester)) return false;
   const given: Container[] = [];
   const missing = grantSizeOf(requester);
   if (missing > 1 && !mayGrow(requester.group, requester.load, missing)) return false;
@@ -302,6 +318,7 @@ function grantTo(
     addContainer(pool, { id, node: node.id, requester: key, resources, load, grant: grants + 1, age });
     given.push({ id, node: node.id });
   }
+  if (requester.resources.slots) recordSlotGrant(pool, requester);
   endTurn(pool, requester);
   requester.passedOver = 0;
   requester.stuckSinceMs = undefined;
@@ -316,7 +333,7 @@ function stuckRequests(pool: Pool): Set<Requester> {
     let [first, withinMinimum]: (Requester | undefined)[] = [];
     for (const { requesters, shape, group, load } of queues.values()) {
       if (!mayGrow(group, load)) continue;
-      const next = requesters.find((requester) => mayHaveMore(requester) && shape.idleCount >= (requester.gang ? requester.want : 1));
+      const next = requesters.find((requester) => mayHaveMore(pool, requester) && shape.idleCount >= (requester.gang ? requester.want : 1));
       if (!next) continue;
       if (!first || compareRequesters(next, first) < 0) first = next;
       if (isWithinMinimum(next) && (!withinMinimum || compareRequesters(next, withinMinimum) < 0)) withinMinimum = next;

@@ -16,6 +16,8 @@ import { constraintsOf, dequeue, isWithinMinimum, type RequestQueue, updateQueue
 import type { ServicesUsage } from './registration.ts';
 import { fits, subtractResources, sumResources } from './resources.ts';
 import { isSchedulable, type Labels, nodeAllows, Shapes } from './shapes.ts';
+import { SlotTable } from './slot-table.ts';
+import { SLOTS_PASSED_OVER_MAX } from './slots.ts';
 import type { Search } from './take-back.ts';
 
 export interface PoolNode {
@@ -85,6 +87,8 @@ export interface Requester extends TaskMasterRun {
   turn: number;
   /** Number of containers granted to later requests while this one did not fit anywhere. */
   passedOver: number;
+  /** Number of grants of its connections' slots to later requests. */
+  slotsPassedOver: number;
   /** Number of its containers that were killed by preemption and not yet replaced. */
   killed: number;
   /** Nodes that are kept (reserved) for this request until it fits, and closed to all others. */
@@ -135,6 +139,9 @@ export interface Pool {
   readonly shapes: Shapes;
   /** Requests for which nodes are kept. */
   readonly keeping: Set<Requester>;
+  readonly slots: SlotTable;
+  /** Requests for which slots of connections are reserved (slots.ts). */
+  readonly reservingSlots: Set<Requester>;
   /** Preempted containers that are killed when their grace period ends. Other preempted containers may finish their batch. */
   readonly toKill: Set<PoolContainer>;
   /**
@@ -161,6 +168,8 @@ export function createPool(epoch: number): Pool {
     drained: new Map(),
     shapes: new Shapes(),
     keeping: new Set(),
+    slots: new SlotTable(),
+    reservingSlots: new Set(),
     toKill: new Set(),
     recovering: { answered: new Set() },
     serial: 0,
@@ -282,6 +291,7 @@ export function restoreRequester(pool: Pool, requester: Requester): void {
     containers: new Map(),
   };
   pool.requesters.set(copy.key, copy);
+  if (copy.slotsPassedOver >= SLOTS_PASSED_OVER_MAX) pool.reservingSlots.add(copy);
   for (const { askedBack: _asked, ...container } of requester.containers.values()) addContainer(pool, container);
   updateQueue(pool, copy);
 }
@@ -290,6 +300,7 @@ export function dropRequester(pool: Pool, requester: Requester): void {
   for (const container of [...requester.containers.values()]) removeContainer(pool, container);
   for (const node of requester.kept) stopKeeping(pool, node);
   dequeue(requester);
+  pool.reservingSlots.delete(requester);
   pool.requesters.delete(requester.key);
 }
 
@@ -322,8 +333,18 @@ export function addContainer(pool: Pool, container: PoolContainer): void {
   requester.containers.set(container.id, container);
   requester.group.holders.add(requester);
   useLoad(requester.group, container.load, 1);
+  referenceSlots(pool, container, requester, 1);
   updateQueue(pool, requester);
   refreshFree(pool, node);
+}
+
+function referenceSlots(
+  pool: Pool,
+  { id, resources: { slots } }: PoolContainer,
+  { taskWorkflowId, quotaGroup }: Requester,
+  change: 1 | -1,
+): void {
+  if (slots) pool.slots.reference({ container: id, connections: Object.keys(slots), taskWorkflowId, quotaGroup }, change);
 }
 
 /** Books a container to another TaskMaster of its job. A preemption of it goes on. */
@@ -344,6 +365,7 @@ export function removeContainer(pool: Pool, container: PoolContainer): void {
   requester.containers.delete(container.id);
   if (requester.containers.size === 0) requester.group.holders.delete(requester);
   useLoad(requester.group, container.load, -1);
+  referenceSlots(pool, container, requester, -1);
   updateQueue(pool, requester);
   refreshFree(pool, node);
   pool.freed.add(node);

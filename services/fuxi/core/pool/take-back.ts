@@ -17,6 +17,7 @@ import { divergenceDepth, type Group, type Load, useLoad } from './groups.ts';
 import { constraintsOf, isWithinMinimum, missingContainersOf } from './queues.ts';
 import { fits, subtractResources, sumResources } from './resources.ts';
 import { nodeAllows } from './shapes.ts';
+import { freeSlotsFor, waitsForSlots } from './slots.ts';
 import { keepFor, mayBeKept, type NodeAllocations, type Pool, type PoolContainer, type Requester, removeContainer } from './state.ts';
 
 /** Grace period before a preempted program is killed. Most instances finish within it. */
@@ -134,7 +135,7 @@ function startSearch(pool: Pool, requester: Requester, nowMs: number): Search | 
   for (const container of pool.toKill) trial.take(container);
   const left = newestClaimed(pool, requester).reverse();
   trial.pause();
-  return { trial, left, chosen: [], missing: missingContainersOf(requester) };
+  return { trial, left, chosen: [], missing: Math.min(missingContainersOf(requester), freeSlotsFor(pool, requester)) };
 }
 
 function continueSearch(pool: Pool, search: Search, budget: { tries: number }): void {
@@ -285,7 +286,9 @@ const mayClaim = (requester: Requester, owner: Requester): boolean =>
 /** Enforces a preemption: kills the program after the grace period, and later declares the container lost. @returns when to check again */
 function enforcePreemption(pool: Pool, container: PoolContainer, nowMs: number, signals: PreemptionSignals): number | undefined {
   const preemption = container.askedBack!;
-  const isMoot = preemption.for ? missingContainersOf(preemption.for) === 0 : fits(NO_RESOURCES, pool.nodes.get(container.node)!.free);
+  const isMoot = preemption.for
+    ? missingContainersOf(preemption.for) === 0 || waitsForSlots(pool, preemption.for)
+    : fits(NO_RESOURCES, pool.nodes.get(container.node)!.free);
   if (isMoot && !preemption.isKilled) {
     pool.toKill.delete(container);
     return undefined;

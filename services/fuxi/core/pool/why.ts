@@ -9,6 +9,7 @@ import type { Group } from './groups.ts';
 import { blockingReservationOf, constraintsOf, grantSizeOf, waitingRequesters } from './queues.ts';
 import { countFitting, fits, shortages } from './resources.ts';
 import { hasLabels, isSchedulable, type Labels, nodeAllows } from './shapes.ts';
+import { awaitedConnections, parseConnection, tooSmallConnection, waitsForSlots } from './slots.ts';
 import type { NodeAllocations, Pool, Requester } from './state.ts';
 
 /** An explanation lists at most this many nodes: those that come closest to fitting. */
@@ -45,6 +46,7 @@ export function whyWaiting(pool: Pool, requester: Requester, position: number): 
   if (nodes.length === 0) return `${holdsText}${needs}; no node takes new work: ${all[0]!.id}, because ${all[0]!.problem}`;
   const neverFitsReason = whyNeverFits(pool, requester);
   if (neverFitsReason !== undefined) return `${holdsText}${neverFitsReason}`;
+  if (waitsForSlots(pool, requester)) return `${holdsText}${whyNoSlots(pool, requester)}`;
   const groupAtMaximum = requester.group.path.find((group) => !group.mayHave(requester.load, grantSizeOf(requester)));
   if (groupAtMaximum)
     return `${holdsText}${needs}${requester.gang ? ` for each of ${requester.want} instances at once` : ''}; ${maximumOf(groupAtMaximum)}, and has less than that left`;
@@ -63,17 +65,30 @@ export function whyWaiting(pool: Pool, requester: Requester, position: number): 
   return `${holdsText}${needs}; ${describeClosestNodes(requester, allowed, freeOf)}${avoided}; ${ordinal(position)} in line`;
 }
 
+export function whyNoSlots(pool: Pool, requester: Requester): string {
+  const wanted = grantSizeOf(requester);
+  const reasons = awaitedConnections(pool, requester).map((connection) => {
+    const [held, limit] = [pool.slots.count(connection), requester.resources.slots![connection]!];
+    const reserved = held + wanted <= limit ? ', and an earlier request has reserved more' : '';
+    return `${wanted === 1 ? 'a slot' : `${wanted} slots`} of the connection ${parseConnection(connection).name} (${held} of ${limit} in use${reserved})`;
+  });
+  return `needs ${reasons.join(' and ')}`;
+}
+
 const maximumOf = ({ name, settings }: Group): string =>
   `the group ${name} may use at most ${Object.entries(settings.max!)
     .map(([dimension, value]) => amount(dimension, value))
     .join(', ')}`;
 
-/** Explains why a request can never start: no node would fit it even when idle, or its group's maximum is too small. */
+/** Explains why a request can never start: no node would fit it even when idle, or its group's maximum or a connection's limit is too small. */
 export function whyNeverFits(pool: Pool, requester: Requester): string | undefined {
   if (pool.recovering || pool.nodes.size === 0) return undefined;
   const { resources, labels, group, load, gang, want } = requester;
   const access = constraintsOf(requester);
   const needs = `needs ${describe(resources)}`;
+  const connection = tooSmallConnection(requester);
+  if (connection !== undefined)
+    return `needs ${want} slots at once, but the connection ${parseConnection(connection).name} had ${resources.slots![connection]} when the job started, so it can never start`;
   const tooSmallGroup = group.path.find((part) => !part.couldHave(load, gang ? want : 1));
   if (tooSmallGroup)
     return `${needs}${gang ? ` for each of ${want} instances at once` : ''}, but ${maximumOf(tooSmallGroup)}, so it can never start`;
@@ -95,11 +110,12 @@ export function whyNeverFits(pool: Pool, requester: Requester): string | undefin
 }
 
 function describeLabels(wanted: Labels): string {
-  const { 'feitian.fence': sandbox, 'feitian.tables': current, 'feitian.projects': projects, ...labels } = wanted;
+  const { 'feitian.fence': sandbox, 'feitian.tables': current, 'feitian.projects': projects, 'feitian.slots': slots, ...labels } = wanted;
   const named = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
   return [
     ...(sandbox ? ['a sandbox (its Tubo runs as root with --sandbox, has "unshare", and has its data outside /tmp)'] : []),
     ...(projects || current ? [`Feitian ${projects ? '0.3' : '0.2'} or later`] : []),
+    ...(slots ? ['a version of Feitian that has connections'] : []),
     ...(named.length > 0 ? [`the label ${named.join(' and ')}`] : []),
   ].join(' and ');
 }

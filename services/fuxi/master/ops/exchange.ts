@@ -1,5 +1,7 @@
+import { KuafuError } from '../../../kuafu/contract.ts';
 import type { FullExchange } from '../../core/pool/events.ts';
 import { missingContainersOf } from '../../core/pool/queues.ts';
+import { parseConnection } from '../../core/pool/slots.ts';
 import { epochName, type Requester, requesterKey } from '../../core/pool/state.ts';
 import { whyNeverFits } from '../../core/pool/why.ts';
 import type { GrantSignal } from '../../master-contract.ts';
@@ -12,6 +14,7 @@ import type { FuxiMaster } from '../master.ts';
  */
 export function createExchange(master: FuxiMaster, watchRun: (requester: Requester) => void) {
   return async (exchange: FullExchange): Promise<{ epoch: string; held: number; waiting: number; grant?: GrantSignal; never?: string }> => {
+    assertOwnConnections(exchange);
     const key = requesterKey(exchange);
     const granted = master.handle({ kind: 'exchange', exchange }, exchange.grantInReply ? key : undefined);
     const requester = master.pool.requesters.get(key)!;
@@ -29,4 +32,11 @@ export function createExchange(master: FuxiMaster, watchRun: (requester: Request
       ...(neverReason === undefined ? {} : { never: neverReason }),
     };
   };
+}
+
+/** A job sees the connections of its quota group and of the groups above it. */
+function assertOwnConnections({ quotaGroup, resources: { slots = {} } }: FullExchange): void {
+  const foreign = Object.keys(slots).find((connection) => !`${quotaGroup}/`.startsWith(`${parseConnection(connection).group}/`));
+  if (foreign !== undefined)
+    throw new KuafuError('PermissionDenied', `jobs of the quota group ${quotaGroup} may not use the connection ${foreign}`);
 }

@@ -2,11 +2,11 @@ import { type Caller, callerMay } from '../../../kuafu/guard-contract.ts';
 import { assertMay } from '../../../kuafu/server.ts';
 import type { Resources } from '../../contract.ts';
 import { explainJob, forecast } from '../../core/pool/explain.ts';
-import type { Explanation, Forecast } from '../../groups-contract.ts';
+import type { Explanation, Forecast, HeldSlots } from '../../groups-contract.ts';
 import { exchangeSchema, quotaResource } from '../../master-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 
-/** FuxiMaster's method `explain`: which containers the TaskMasters of a job hold, and why they wait. Only a reader of all jobs learns of others. */
+/** FuxiMaster's method `explain`: which containers the TaskMasters of a job hold, and why they wait. */
 export function createExplain({ pool }: FuxiMaster, cluster: string) {
   return async ({ workflowId }: { workflowId: string }, caller: Caller): Promise<{ requests: Explanation[] }> => {
     const requests = explainJob(pool, workflowId);
@@ -14,7 +14,14 @@ export function createExplain({ pool }: FuxiMaster, cluster: string) {
     const ids = new Set(requests.map(({ taskWorkflowId }) => taskWorkflowId));
     for (const { taskWorkflowId, quotaGroup } of pool.requesters.values())
       if (ids.has(taskWorkflowId)) assertMay(caller, 'read', quotaResource(quotaGroup, cluster));
-    return { requests: requests.map(({ holders: _, before: __, ...own }) => own) };
+    // Of other jobs, a member learns only which ones of their own teams hold slots.
+    const mayRead = ({ quotaGroup }: HeldSlots): boolean => callerMay(caller, 'read', quotaResource(quotaGroup, cluster));
+    return {
+      requests: requests.map(({ holders: _, before: __, slotHolders, ...own }) => ({
+        ...own,
+        ...(slotHolders && { slotHolders: slotHolders.filter(mayRead) }),
+      })),
+    };
   };
 }
 

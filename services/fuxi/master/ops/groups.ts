@@ -1,5 +1,6 @@
 import { amountsOf } from '../../core/pool/groups.ts';
 import { missingContainersOf } from '../../core/pool/queues.ts';
+import { waitsForSlots } from '../../core/pool/slots.ts';
 import type { GroupState } from '../../groups-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 
@@ -23,7 +24,7 @@ export function groupStates({ pool, nowMs }: Pick<FuxiMaster, 'pool' | 'nowMs'>)
       const { containers, stuckSinceMs } = requester;
       state.containers += containers.size;
       state.waiting += missingContainersOf(requester);
-      if (stuckSinceMs !== undefined && missingContainersOf(requester) > 0)
+      if (stuckSinceMs !== undefined && missingContainersOf(requester) > 0 && !waitsForSlots(pool, requester))
         state.waitingMs = Math.max(state.waitingMs ?? 0, nowMs - stuckSinceMs);
     }
   return [...states.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
