@@ -53,3 +53,6 @@ export const NO_FIREWALL = 'none';
 
 /** The packet mark of connections that the kernel forwards for a router. It avoids the bits of Kubernetes, its network plugins and Tailscale. */
 export const BYPASS_MARK = 0x66;
+
+/** Opens a TCP connection. */
+export type Dial<Socket> = (host: string, port: number, timeoutMs: number) => Promise<Socket>;
