@@ -1,3 +1,4 @@
+import type { OutsideObjects } from '../../services/connections/objects-contract.ts';
 import type { SharedStore } from '../../services/datasets/files-contract.ts';
 import type { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import type { CutTask, SqlPlanner } from '../../services/fuxi/sql-contract.ts';
@@ -17,6 +18,8 @@ export interface FuxiServices {
   /** Files in directories that all nodes mount (`file://` paths). */
   sharedFiles: SharedStore;
   ossFiles: ServiceClient<typeof ossFilesService>;
+  /** The objects in the buckets of connections (`s3://` paths). */
+  outsideObjects: OutsideObjects;
   nuwa: Pick<NuwaClient, 'create' | 'transact'>;
   sql: SqlPlanner;
   cutTask: CutTask;

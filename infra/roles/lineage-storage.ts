@@ -32,7 +32,7 @@ import { groupResource } from '../../services/secrets/contract.ts';
 const ignoreMissing = ignoreCodes('ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG', 'NoSuchBucket');
 
 /** Returns a predicate for the paths that an input ignores as hidden files. */
-const hiddenFileMatcher = ({ pattern, withHidden }: PatternSource): ((path: string) => boolean) =>
+export const hiddenFileMatcher = ({ pattern, withHidden }: PatternSource): ((path: string) => boolean) =>
   withHidden ? () => false : hiddenFileTest(pattern);
 
 async function findFileVersions(db: Queryable, pattern: string): Promise<FileVersion[]> {

@@ -1,11 +1,12 @@
 import { serveAudit } from '../../services/audit/server.ts';
+import { outsideObjectsClient } from '../../services/connections/client.ts';
 import { PORTS } from '../../services/hosts/contract.ts';
 import { serveLineage } from '../../services/lineage/server.ts';
 import type { StartRole } from '../../services/roles/config-contract.ts';
 import type { ShennongSettings } from '../../services/shennong/role.ts';
 import { type ShennongPorts, startShennong } from '../../services/shennong/server.ts';
 import { readHost } from '../directory/host-file.ts';
-import { lineageStorage } from './lineage-storage.ts';
+import { storageWithBuckets } from './lineage-buckets.ts';
 
 /** Starts the role `shennong`, which also serves lineage and the audit log. */
 export const start: StartRole = async (config) =>
@@ -13,7 +14,7 @@ export const start: StartRole = async (config) =>
     workflows: await config.workflows!(),
     replicas: monitoringReplicas(process.env.FEITIAN_DIR),
     audit: (role, log) => serveAudit(role, config.cluster, log),
-    lineage: (role, log) => serveLineage(role, lineageStorage, config.cluster, log),
+    lineage: (role, log) => serveLineage(role, storageWithBuckets(outsideObjectsClient(role.kuafu, config.cluster)), config.cluster, log),
     ...(config.settings as ShennongSettings | undefined),
   });
 

@@ -5,6 +5,7 @@ import { findRights, keyOfOwner } from '../../services/access-keys/client.ts';
 import { type Database, openDatabase } from '../../services/base/database.ts';
 import { createLogger } from '../../services/base/log.ts';
 import { PAGES_ROUTE } from '../../services/base/page-links.ts';
+import { outsideObjectsClient } from '../../services/connections/client.ts';
 import { connectObjects } from '../../services/datasets/files/object-files.ts';
 import { SharedFiles } from '../../services/datasets/files/shared-files.ts';
 import { dayuAgentService } from '../../services/dayu/agent-contract.ts';
@@ -42,6 +43,7 @@ import { agentProcesses } from '../hosts/status/agent-processes.ts';
 import { startDeletingDeployments } from '../pipelines/delete-deployments.ts';
 import { planBackfill } from '../repair/plan-backfill.ts';
 import { plannerSources } from '../repair/planner-sources.ts';
+import { storageWithBuckets } from '../roles/lineage-buckets.ts';
 import { lineageStorage } from '../roles/lineage-storage.ts';
 import { connectClient } from '../temporal/connect.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
@@ -107,12 +109,13 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const dayuMaster = clusterConnection.kuafu.service(dayuMasterService, `nuwa://${cluster}/${DAYU_MASTER_SERVICE}/`);
   const shennong = clusterConnection.kuafu.service(shennongService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`);
   const sharedDirectories = config.sharedDirectories ?? [];
-  const storage = { pangu, objects: async () => connectObjects(clusterConnection.kuafu, cluster) };
+  const outsideObjects = outsideObjectsClient(clusterConnection.kuafu, cluster);
+  const storage = { pangu, objects: async () => connectObjects(clusterConnection.kuafu, cluster, outsideObjects) };
   const database = config.databaseUrl === undefined ? undefined : openDatabase(config.databaseUrl, { connectionsMax: 2 });
   // Reading lineage can take long, and must not hold up the planning of jobs.
   const lineageDatabase = database && openDatabase(config.databaseUrl!, { connectionsMax: 1 });
   const lineage = lineageDatabase
-    ? localLineage(lineageDatabase.db, lineageStorage, cluster)
+    ? localLineage(lineageDatabase.db, storageWithBuckets(outsideObjects), cluster)
     : lineageClient(clusterConnection.kuafu, cluster);
   const services: Parameters<typeof createActivities>[0] = {
     pangu,
@@ -126,6 +129,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     dayuMaster,
     dayuAgent: (node) => clusterConnection.kuafu.service(dayuAgentService, `nuwa://${cluster}/${DAYU_AGENT_SERVICE}/${node}`),
     ossFiles: clusterConnection.kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`),
+    outsideObjects,
     ossWork,
     otsWork: clusterConnection.kuafu.service(otsWorkService, `nuwa://${cluster}/${OTS_SERVICE}/`),
     odps: clusterConnection.kuafu.service(odpsService, `nuwa://${cluster}/${ODPS_SERVICE}/`),

@@ -26,7 +26,7 @@ export { deserializeSql, type Node, nodesIn, type ParsedSql, parseSql, serialize
 export { writableRows } from './duckdb/writable-rows.ts';
 export { decompress } from './files/decompress.ts';
 export { findFiles } from './files/find-files.ts';
-export { findObjects } from './files/find-objects.ts';
+export { findObjects, findOutsideObjects } from './files/find-objects.ts';
 export { hiddenFileTest, type VisibleFiles, visibleFiles } from './files/hidden-files.ts';
 export { FileInput, type InputSlice, type Storage } from './files/input-files.ts';
 export { withLogLengths } from './files/log-lengths.ts';

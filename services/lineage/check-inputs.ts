@@ -1,5 +1,6 @@
 /** Compares the inputs of one record with the data. */
 
+import { hasCode } from '../base/errors.ts';
 import { type FileVersion, type InputSource, isStepTable } from '../fuxi/inputs-contract.ts';
 import type { Output, Reason } from './contract.ts';
 import { changedParts, deletedParts, expiredColumn } from './core/deletions.ts';
@@ -13,7 +14,8 @@ export async function inputReasons(snapshot: Snapshot, record: StoredRecord, inp
   const subject = sourceName(source);
   if (isDatabasePath(root)) return [];
   if (root.startsWith('file:')) return [{ kind: 'unversioned', subject }];
-  const present = await snapshot.currentInput(source);
+  const present = await snapshot.currentInput(source).catch((error) => (hasCode(error, 'NotListed') ? error : Promise.reject(error)));
+  if (present instanceof Error) return [{ kind: 'untracked', subject: present.reason }];
   if (present.version === version) return unversioned === null ? [] : [{ kind: 'unversioned', subject: unversioned }];
   if (present.files.length === 0 && isStepTable(root)) {
     const isLatest = (await snapshot.recordsReadBy(source)).some((step) => step.version === version);

@@ -13,6 +13,7 @@ export const LISTED_MAX = 500;
 
 export const LINEAGE_CODES = [
   'InvalidTarget', // no such path, table or partition column
+  'NotListed', // the bucket of a connection did not answer, or refused
   'TooManyRecords', // the reply would be too large
   'OutputChanged', // a publication meant to leave an output as it was, but somebody has changed it meanwhile
   'ReadChanged', // data that the job has read and would replace was changed meanwhile
@@ -42,7 +43,7 @@ export const UNKNOWN_REASONS = ['unversioned', 'untracked', 'inputUnknown'] as c
 
 const reasonSchema = z.object({
   kind: z.enum([...STALE_REASONS, ...UNKNOWN_REASONS]),
-  /** The file, table or output that the reason is about; for `untracked`, a sentence about a task. Absent if the caller may not read it. */
+  /** The file, table or output that the reason is about; for `untracked`, a sentence. Absent if the caller may not read it. */
   subject: z.string().optional(),
   /** How many further files of the same input have this reason, but are not listed. */
   more: z.int().optional(),
@@ -119,7 +120,7 @@ export type Lineage = z.output<typeof lineageSchema>;
 export const lineageService = defineService('lineage', {
   errors: LineageError,
   methods: {
-    /** The lineage of a file, directory, object, prefix, table or partition. Errors: InvalidTarget, PermissionDenied if the caller may not read it. */
+    /** The lineage of a file, directory, object, prefix, table or partition. Errors: InvalidTarget, NotListed, PermissionDenied if the caller may not read it. */
     describe: idempotentMethod({ request: outputSchema, response: lineageSchema, access: 'identified' }),
     /** The records of a job, ordered by date and then by time of publication. `fromDate` and `toDate` are date prefixes, and both are included. */
     recordsOfJob: idempotentMethod({

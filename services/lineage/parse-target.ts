@@ -6,7 +6,7 @@ import { isPath, plainPath } from './core/locations.ts';
 /** Returns a caller's path or table as records name it. Errors: InvalidTarget. */
 export function parseTarget({ snapshot: { storage }, cluster }: LineageContext, { location, partition = {} }: Output): Output {
   const refuse = (reason: string): LineageError => new LineageError('InvalidTarget', reason);
-  if (!/^(\/|(pangu|oss):\/\/[^/]|[^/]+$)/.test(location) || location.includes('\0'))
+  if (!/^(\/|(pangu|oss|s3|database):\/\/[^/]|[^/]+$)/.test(location) || location.includes('\0'))
     throw refuse(`${location} is neither a path nor a table; write it like /sales/2026, oss://bucket/sales or eu.sales`);
   try {
     storage.permissionResources(location, cluster);

@@ -4,10 +4,11 @@ import { eq, sql } from 'drizzle-orm';
 import type { Database, Queryable } from '../base/database.ts';
 import { hasCode } from '../base/errors.ts';
 import { partName } from '../fuxi/contract.ts';
-import type { TableSelection } from '../fuxi/inputs-contract.ts';
+import type { PatternSource, TableSelection } from '../fuxi/inputs-contract.ts';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
 import type { Output } from './contract.ts';
-import { areOverlapping, isPath, rootOf } from './core/locations.ts';
+import { LineageError } from './contract.ts';
+import { areOverlapping, isBucketPath, isPath, rootOf } from './core/locations.ts';
 import type { PartNames } from './publish-contract.ts';
 import { overlaps, readRecords, type StoredRecord } from './read-records.ts';
 import type { FileVersion, InputSource, Storage } from './storage-contract.ts';
@@ -32,6 +33,7 @@ export function withSnapshot<T>(db: Database, storage: Storage, work: (snapshot:
 export class Snapshot {
   readonly db: Queryable;
   readonly storage: Storage;
+  #listBucket: ((source: PatternSource) => Promise<FileVersion[]>) | undefined;
 
   constructor(db: Queryable, storage: Storage) {
     this.db = db;
@@ -54,9 +56,9 @@ export class Snapshot {
     return files && hashFileList(files);
   }
 
-  /** What a task would read now. */
+  /** What a task would read now. Errors: NotListed. */
   readonly currentInput = memoize(async (source: InputSource): Promise<{ files: FileVersion[]; version: string }> => {
-    const files = 'pattern' in source ? await this.storage.findFiles(this.db, source) : await this.#partitions(source);
+    const files = 'pattern' in source ? await this.#files(source) : await this.#partitions(source);
     return { files, version: hashFileList(files) };
   });
 
@@ -97,6 +99,13 @@ export class Snapshot {
         output.names?.isTree ? areOverlapping(rootOf(source), output.output.location) : partPaths(output, { allParts }).some(matches),
       );
     };
+  }
+
+  #files(source: PatternSource): Promise<FileVersion[]> {
+    if (!isBucketPath(source.pattern)) return this.storage.findFiles(this.db, source);
+    this.#listBucket ??= this.storage.createBucketLister?.();
+    if (!this.#listBucket) throw new LineageError('NotListed', `${source.pattern} is outside the cluster`);
+    return this.#listBucket(source);
   }
 
   async #partitions(source: TableSelection): Promise<FileVersion[]> {

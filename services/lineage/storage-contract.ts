@@ -11,6 +11,8 @@ export type { FileVersion, InputSource } from '../fuxi/inputs-contract.ts';
 export interface Storage {
   /** The files that a job would read now. */
   findFiles(db: Queryable, source: PatternSource): Promise<FileVersion[]>;
+  /** Returns `findFiles` for the buckets of connections, for one snapshot. Absent in a publication. Errors: NotListed. */
+  createBucketLister?(): (source: PatternSource) => Promise<FileVersion[]>;
   /** The files below a directory or prefix, without hidden ones. Undefined if there is no such directory. */
   listFiles(db: Queryable, location: string): Promise<FileVersion[] | undefined>;
   /** Reads a table's columns and file list. With `values`, files of partitions that lack these values may be left out. */

@@ -5,4 +5,5 @@ export { checkChains, hasTable, REFRESH_MS, removeTable, removeTables, removeTab
 export { withOwnMounts } from './own-mounts.ts';
 export { asUser, killUser, type Launch } from './run-as-user.ts';
 export { openServiceUsers } from './service-users.ts';
+export { UserDialer } from './user-dialer.ts';
 export { openUserFirewall, type UserFirewall } from './user-firewall.ts';

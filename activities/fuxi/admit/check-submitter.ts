@@ -1,11 +1,12 @@
-import { messageOf } from '../../../services/base/errors.ts';
+import { messageOf, tryOr } from '../../../services/base/errors.ts';
 import { isOssPath, parseObjectPath } from '../../../services/datasets/core/object-path.ts';
+import { isOutsidePath, parseOutsidePath } from '../../../services/datasets/core/outside-path.ts';
 import { isSharedDirectoryPath, pathOnNode } from '../../../services/datasets/core/shared-path.ts';
 import { jobChallenge } from '../../../services/fuxi/client.ts';
 import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
 import { fileSourcesOf, type Job, sqlTablesOf, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { isUserOf, NO_USER } from '../../../services/fuxi/core/document/job-user.ts';
-import { baseDirectoryOf, fileAccessesOf } from '../../../services/fuxi/core/document/submission.ts';
+import { baseDirectoryOf, type FileAccess, fileAccessesOf } from '../../../services/fuxi/core/document/submission.ts';
 import { quotaResource } from '../../../services/fuxi/master-contract.ts';
 import type { Caller } from '../../../services/kuafu/guard-contract.ts';
 import { resourceOf } from '../../../services/kuafu/resource-contract.ts';
@@ -59,9 +60,18 @@ export async function checkSubmitter(
 
 /** Checks a linked job against the rights of whoever started it through the gate. Failure: PermissionDenied. */
 export function checkCaller(linked: Job): void {
+  assertOwnConnections(linked);
   const caller = activityCaller.getStore();
   const missing = caller && missingRight(caller, linked);
   if (missing) throw refuse('PermissionDenied', `${caller.name} may not run this job: ${missing}`);
+}
+
+/** A job uses only the connections of its quota group, whatever rights its submitter has. Failure: PermissionDenied. */
+export function assertOwnConnections(job: Job): void {
+  const isOwn = (path: string): boolean => tryOr(() => parseOutsidePath(path).group === job.quotaGroup, false);
+  const foreign = fileAccessesOf(job).find(({ path }) => isOutsidePath(path) && !isOwn(path));
+  if (foreign)
+    throw refuse('PermissionDenied', `${foreign.path} is not of the quota group ${job.quotaGroup}; name a bucket with "connection"`);
 }
 
 /** A view may have changed since the job was admitted. Failure: PermissionDenied. */
@@ -119,7 +129,7 @@ export function missingRight(
     ...observed.map((input) =>
       'sqlTable' in input
         ? tablePermission({ refusal }, 'read', input.sqlTable, cluster)
-        : toRead(resourceAt(baseDirectoryOf(input.filePattern), cluster)),
+        : filePermission({ operation: 'read', path: baseDirectoryOf(input.filePattern) }, cluster),
     ),
   ]
     .map(({ operation, resource }) => refusal(operation, resource))
@@ -133,7 +143,12 @@ function jobPermissions(signer: Pick<Caller, 'refusal'>, linked: Job, cluster: s
 }
 
 const filePermissions = (job: Pick<Job, 'tasks' | 'after'>, cluster: string): RequiredPermission[] =>
-  fileAccessesOf(job).map(({ operation, path }) => ({ operation, resource: resourceAt(path, cluster) }));
+  fileAccessesOf(job).map((access) => filePermission(access, cluster));
+
+const filePermission = ({ operation, path }: FileAccess, cluster: string): RequiredPermission => ({
+  operation: isOutsidePath(path) ? 'run' : operation,
+  resource: resourceAt(path, cluster),
+});
 
 function taskPermissions(signer: Pick<Caller, 'refusal'>, task: Task, cluster: string): RequiredPermission[] {
   const { load, secrets = {}, bind = {} } = task;
@@ -146,10 +161,11 @@ function taskPermissions(signer: Pick<Caller, 'refusal'>, task: Task, cluster: s
   ];
 }
 
-/** The resource name of a path: in a directory that all nodes mount, in OSS, or in Pangu. */
+/** The resource name of a path: in a directory that all nodes mount, in a bucket, or in Pangu. */
 function resourceAt(path: string, cluster: string): string {
   try {
     if (isSharedDirectoryPath(path)) return resourceOf('fuxi', cluster, 'files', ...pathOnNode(path).split('/').filter(Boolean));
+    if (isOutsidePath(path)) return quotaResource(parseOutsidePath(path).group, cluster);
     if (isOssPath(path)) {
       const { bucket, key } = parseObjectPath(path);
       return keyResource(cluster, bucket, key);

@@ -1,10 +1,11 @@
-import { heartbeat } from '@temporalio/activity';
+import { activityInfo, heartbeat } from '@temporalio/activity';
 import { hasCode } from '../../../services/base/errors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
-import { findFiles, findObjects, visibleFiles, withLogLengths } from '../../../services/datasets/client.ts';
+import { findFiles, findObjects, findOutsideObjects, visibleFiles, withLogLengths } from '../../../services/datasets/client.ts';
 import type { SplitsFile } from '../../../services/datasets/contract.ts';
 import type { LeftOut } from '../../../services/datasets/core/left-out.ts';
-import { isOssPath } from '../../../services/datasets/core/object-path.ts';
+import { isObjectPath } from '../../../services/datasets/core/object-path.ts';
+import { isOutsidePath } from '../../../services/datasets/core/outside-path.ts';
 import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
 import { type FileFinder, versionOf } from '../../../services/datasets/files-contract.ts';
 import type { FileSource } from '../../../services/fuxi/core/document/job.ts';
@@ -17,6 +18,8 @@ import type { FuxiServices } from '../services.ts';
 
 export const LOCATE_CONCURRENCY = 32;
 const HEARTBEAT_MS = 5_000;
+/** Planning outlasts a short outage of a connection's bucket, but a wrong endpoint fails within a minute. */
+const UNREACHABLE_ATTEMPTS = 3;
 
 export interface PlannedFile extends InputFile {
   /** Version of the file at planning time. Readers fail if the path has a different version when they open it. */
@@ -32,7 +35,7 @@ export interface PlannedFile extends InputFile {
   note?: string;
 }
 
-export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles' | 'sqlTables'>;
+export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles' | 'outsideObjects' | 'sqlTables'>;
 
 /** Expands a task's file patterns when its job is planned. `withHidden` includes `.*` and `_*` files. `withNodes` costs a call for each file. Failures: InputNotFound. */
 export async function findInput(
@@ -44,13 +47,15 @@ export async function findInput(
   const files: PlannedFile[] = [];
   for (const { filePattern, splitBytes } of sources) {
     const found = await find(services, filePattern, withNodes).catch((error) => {
-      throw hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG', 'NoSuchBucket')
+      if (hasCode(error, 'BucketUnreachable') && activityInfo().attempt >= UNREACHABLE_ATTEMPTS)
+        throw refuse('StorageFailed', `task ${task}: ${filePattern} can't be read: ${error.reason}`, { cause: error });
+      throw hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG', 'NoSuchBucket', 'BucketRefused')
         ? refuse('InputNotFound', `task ${task}: ${filePattern} can't be read: ${error.reason}`, { cause: error })
         : error;
     });
     if (found.length === 0) {
       const hint =
-        /[*?[{]/.test(filePattern) && !filePattern.includes('**') && !isOssPath(filePattern)
+        /[*?[{]/.test(filePattern) && !filePattern.includes('**') && !isObjectPath(filePattern)
           ? `; for the files in directories that match, add /** to it`
           : '';
       throw refuse('InputNotFound', `task ${task}: no file matches ${filePattern}, and no directory of that name has files${hint}`);
@@ -67,10 +72,10 @@ export async function findInput(
   return files;
 }
 
-/** A pattern names objects in OSS, files in a directory that all nodes mount, or else files in Pangu. */
-function find({ pangu, sharedFiles, ossFiles }: InputServices, pattern: string, withNodes: boolean): Promise<PlannedFile[]> {
-  if (isOssPath(pattern)) return findInBucket(ossFiles, pattern);
-  return isSharedDirectoryPath(pattern) ? findShared(sharedFiles, pattern) : findInPangu(pangu, pattern, withNodes);
+/** A pattern names objects in a bucket, files in a directory that all nodes mount, or else files in Pangu. */
+function find(services: InputServices, pattern: string, withNodes: boolean): Promise<PlannedFile[]> {
+  if (isObjectPath(pattern)) return findInBucket(services, pattern);
+  return isSharedDirectoryPath(pattern) ? findShared(services.sharedFiles, pattern) : findInPangu(services.pangu, pattern, withNodes);
 }
 
 async function findInPangu(pangu: PanguClient, pattern: string, withNodes: boolean): Promise<PlannedFile[]> {
@@ -103,8 +108,10 @@ export async function locateChunks(pangu: PanguClient, path: string): Promise<Pl
   return (await pangu.locate(path)).map(({ offset, length, nodes }) => ({ offset, length, nodes }));
 }
 
-async function findInBucket(files: FuxiServices['ossFiles'], pattern: string): Promise<PlannedFile[]> {
-  const found = await findObjects(files, pattern, () => heartbeat(pattern));
+async function findInBucket({ ossFiles, outsideObjects }: InputServices, pattern: string): Promise<PlannedFile[]> {
+  const found = isOutsidePath(pattern)
+    ? await withHeartbeats(() => findOutsideObjects(outsideObjects, pattern))
+    : await findObjects(ossFiles, pattern, () => heartbeat(pattern));
   return found.map((object) => ({ ...object, contentVersion: objectContentVersion(object), splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
 }
 

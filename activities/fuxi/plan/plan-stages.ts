@@ -1,6 +1,6 @@
 import { heartbeat } from '@temporalio/activity';
 import { inParallel } from '../../../services/base/in-parallel.ts';
-import { isOssPath } from '../../../services/datasets/core/object-path.ts';
+import { isObjectPath } from '../../../services/datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -55,7 +55,7 @@ export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Pr
 async function locateFiles(pangu: PanguClient, { files, sizes }: QueryTablePlan): Promise<InputFile['chunks'][]> {
   const chunks: InputFile['chunks'][] = files.map(() => []);
   await inParallel(files.entries(), LOCATE_CONCURRENCY, async ([i, path]) => {
-    if (!isOssPath(path) && !isSharedDirectoryPath(path) && sizes[i]! > 0) chunks[i] = await locateChunks(pangu, path);
+    if (!isObjectPath(path) && !isSharedDirectoryPath(path) && sizes[i]! > 0) chunks[i] = await locateChunks(pangu, path);
     heartbeat(path);
   });
   return chunks;

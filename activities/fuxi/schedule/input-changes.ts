@@ -4,8 +4,9 @@
  */
 import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
 import { describeProblems } from '../../../services/base/problems.ts';
-import { findFiles, findObjects, hiddenFileTest, withLogLengths } from '../../../services/datasets/client.ts';
+import { findFiles, findObjects, findOutsideObjects, hiddenFileTest, withLogLengths } from '../../../services/datasets/client.ts';
 import { isOssPath } from '../../../services/datasets/core/object-path.ts';
+import { isOutsidePath } from '../../../services/datasets/core/outside-path.ts';
 import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
 import { versionOf } from '../../../services/datasets/files-contract.ts';
 import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
@@ -16,6 +17,7 @@ import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.
 import { watchedDays, watchedInputs } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
 import { type InputChange, WATCHED_DIRECTORY } from '../../../services/fuxi/trigger-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
+import { assertOwnConnections } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
 import { hashOf } from '../hash.ts';
 import type { InputServices } from '../inputs/find-input.ts';
@@ -38,7 +40,7 @@ export function createTriggerActivities(services: FuxiServices) {
   };
 }
 
-/** The job for each of the watched days, the oldest first. Failures: InvalidJob, SubmitterUnknown. */
+/** The job for each of the watched days, the oldest first. Failures: InvalidJob, SubmitterUnknown, PermissionDenied. */
 export async function watchedJobs({ sql, submitters }: WatchServices, document: JsonObject): Promise<Job[]> {
   if (submitters) throw refuse('SubmitterUnknown', 'this cluster requires signed jobs, and a schedule has no key to sign them');
   const checked = parseJob(document);
@@ -48,6 +50,7 @@ export async function watchedJobs({ sql, submitters }: WatchServices, document: 
     const parsed = parseJob({ ...document, date });
     const linked = parsed.ok ? await sql.link(parsed.job) : parsed;
     if (!linked.ok) throw refuse('InvalidJob', describeProblems(linked.problems));
+    assertOwnConnections(linked.job);
     jobs.push(linked.job);
   }
   return jobs;
@@ -114,11 +117,17 @@ async function listVersions(services: InputServices, input: DeclaredInput): Prom
     };
   } catch (error) {
     if (hasCode(error, 'ENOENT', 'ENOTDIR', 'NoSuchBucket')) return listingOf([]);
-    throw hasCode(error, 'EINVAL', 'ENAMETOOLONG', 'InvalidJob') ? refuse('InvalidJob', `an input can't be read: ${error.reason}`) : error;
+    throw hasCode(error, 'EINVAL', 'ENAMETOOLONG', 'InvalidJob', 'BucketRefused')
+      ? refuse('InvalidJob', `an input can't be read: ${error.reason}`)
+      : error;
   }
 }
 
-async function listFiles({ pangu, ossFiles, sharedFiles }: InputServices, pattern: string): Promise<{ path: string; version: string }[]> {
+async function listFiles(
+  { pangu, ossFiles, outsideObjects, sharedFiles }: InputServices,
+  pattern: string,
+): Promise<{ path: string; version: string }[]> {
+  if (isOutsidePath(pattern)) return findOutsideObjects(outsideObjects, pattern);
   if (isOssPath(pattern)) return findObjects(ossFiles, pattern);
   if (isSharedDirectoryPath(pattern)) return (await findFiles(sharedFiles, pattern)).map((file) => ({ ...file, version: versionOf(file) }));
   const files = await withLogLengths(pangu, await findFiles(pangu, pattern));

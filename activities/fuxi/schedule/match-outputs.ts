@@ -1,7 +1,7 @@
 /** Matches the inputs of jobs with the outputs of others, by their names alone. An output need not exist yet. In doubt, they match. */
 
 import { tryOr } from '../../../services/base/errors.ts';
-import { isOssPath } from '../../../services/datasets/core/object-path.ts';
+import { isObjectPath } from '../../../services/datasets/core/object-path.ts';
 import {
   type DeclaredInput,
   type DeclaredOutput,
@@ -50,7 +50,7 @@ function matchesBelow(pattern: string, directory: string): boolean {
   for (const [i, name] of directory.split('/').entries()) {
     const segment = segments[i]!;
     // In the key of an object, `*` matches slashes too.
-    if (segment.includes(isOssPath(pattern) ? '*' : '**')) return true;
+    if (segment.includes(isObjectPath(pattern) ? '*' : '**')) return true;
     if (i === segments.length - 1 || (segment !== name && !tryOr(() => globMatcher(segment)(name), true))) return false;
   }
   return true;

@@ -36,9 +36,9 @@ export function networkFailure(address: BucketAddress, error: unknown): Connecti
   const { code = messageOf(error) } = error as NodeJS.ErrnoException;
   if (/CERT|VERIFY/.test(code))
     return new ConnectionError('Refused', `${describeBucket(address)} has a certificate that is not trusted: ${code}`);
-  const why = code === 'ABORT_ERR' ? 'no answer in time' : code;
+
   const advice = code === 'ECONNREFUSED' ? "; check the endpoint, and that the sandbox's firewall does not close it" : '';
-  return new ConnectionError('Unavailable', `${describeBucket(address)} can't be reached: ${why}${advice}`);
+  return new ConnectionError('Unavailable', `${describeBucket(address)} can't be reached: ${code}${advice}`);
 }
 
 export const protocolFailure = (address: BucketAddress, problem: string): ConnectionError =>

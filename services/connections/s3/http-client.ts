@@ -1,5 +1,5 @@
 /** HTTP for servers that a user has named. It follows no redirect, uses no proxy, and limits the size of an answer. */
-import { once } from 'node:events';
+import { addAbortListener, once } from 'node:events';
 import { Agent, type ClientRequestArgs, type IncomingHttpHeaders, type IncomingMessage, request } from 'node:http';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls, createSecureContext, rootCertificates, type SecureContext } from 'node:tls';
@@ -56,6 +56,9 @@ export class HttpClient {
         socket.destroy();
         reject(new Error('it switches to another protocol'));
       });
+      // A request that still waits for its socket reports an abort only afterwards.
+      const listening = fields.signal && addAbortListener(fields.signal, () => reject(new Error('no answer in time')));
+      sent.on('close', () => listening?.[Symbol.dispose]());
       sent.on('error', reject).end(body);
     });
   }

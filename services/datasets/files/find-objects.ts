@@ -1,11 +1,18 @@
-import type { ServiceClient } from '../../kuafu/contract.ts';
+import { type OutsideObjects, OutsideObjectsError } from '../../connections/objects-contract.ts';
+import type { CallOptions, ServiceClient } from '../../kuafu/contract.ts';
 import type { ossFilesService } from '../../oss/files-contract.ts';
 import { globMatcher } from '../../pangu/client.ts';
-import { objectPath, parseObjectPath } from '../core/object-path.ts';
+import { parseObjectPath, splitAtKey } from '../core/object-path.ts';
+import { parseOutsidePath } from '../core/outside-path.ts';
 
 const WILDCARD = /[*?[{\\]/;
 /** Matches the empty objects that tools create as directory markers: `logs/`, or Hadoop's `logs_$folder$`. */
 const DIRECTORY = /(?:\/|_\$folder\$)$/;
+
+const OUTSIDE_PAGE_MS = 15_000;
+/** A bucket outside can be of any size, so these bound the time and the memory of a listing. A page has up to 1,000 objects. */
+const OUTSIDE_PAGES_MAX = 1_000;
+const OUTSIDE_CHARACTERS_MAX = 150_000_000;
 
 export interface FoundObject {
   path: string;
@@ -27,25 +34,53 @@ export function keyMatcher(pattern: string): (key: string) => boolean {
  * slashes. Errors: NoSuchBucket, EINVAL (bad pattern).
  * @param onPage called after each page of the listing
  */
-export async function findObjects(
+export function findObjects(
   files: Pick<ServiceClient<typeof ossFilesService>, 'list'>,
   pattern: string,
   onPage: () => void = () => {},
 ): Promise<FoundObject[]> {
-  const { bucket, key } = parseObjectPath(pattern);
+  const { bucket } = parseObjectPath(pattern);
+  return findListed(pattern, (page) => files.list({ bucket, ...page }).finally(onPage));
+}
+
+/** Like `findObjects`, in the bucket of a connection. `options` apply to each page. Errors: BucketRefused, BucketUnreachable, EINVAL. */
+export async function findOutsideObjects(
+  objects: Pick<OutsideObjects, 'list'>,
+  pattern: string,
+  options: CallOptions = { timeoutMs: OUTSIDE_PAGE_MS },
+): Promise<FoundObject[]> {
+  const { group, connection } = parseOutsidePath(pattern);
+  let [pages, characters] = [0, 0];
+  const found = await findListed(pattern, async (page) => {
+    if (++pages > OUTSIDE_PAGES_MAX || characters > OUTSIDE_CHARACTERS_MAX)
+      throw new OutsideObjectsError(
+        'BucketRefused',
+        `too many keys begin with "${page.prefix}"; put more of the path before its first wildcard`,
+      );
+    const listed = await objects.list({ group, connection, ...page }, options);
+    for (const { key, version } of listed.objects) characters += key.length + version.length;
+    return listed;
+  });
+  // Not every service lists in order.
+  return found.sort((a, b) => (a.path < b.path ? -1 : 1));
+}
+
+type ListPage = (page: { prefix: string; after: string | undefined }) => ReturnType<OutsideObjects['list']>;
+
+async function findListed(pattern: string, list: ListPage): Promise<FoundObject[]> {
+  const { root, key } = splitAtKey(pattern);
   const wildcardAt = key.search(WILDCARD);
   const matches = keyMatcher(key);
   const found: FoundObject[] = [];
   let after: string | undefined;
   do {
-    const { objects, next } = await files.list({ bucket, prefix: wildcardAt >= 0 ? key.slice(0, wildcardAt) : key, after });
+    const { objects, next } = await list({ prefix: wildcardAt >= 0 ? key.slice(0, wildcardAt) : key, after });
     for (const { key: each, size, version } of objects) {
       if (!matches(each) || (size === 0 && DIRECTORY.test(each))) continue;
-      found.push({ path: objectPath(bucket, each), size, version });
+      found.push({ path: root + each, size, version });
     }
-    onPage();
     after = next;
   } while (after !== undefined);
-  const exactMatch = found.find(({ path }) => path === objectPath(bucket, key));
+  const exactMatch = found.find(({ path }) => path === root + key);
   return exactMatch && wildcardAt < 0 ? [exactMatch] : found;
 }

@@ -1,7 +1,7 @@
 /**
  * Reads the input of one instance of a task: its byte ranges of files, in order and block by block. It yields *pieces*: the slices of blocks that
  * hold the instance's records. A range's `trimmer` finds where its first record starts and its last one ends (core/records.ts). A file is in Pangu,
- * in OSS, or in a directory that all nodes mount.
+ * in a bucket, or in a directory that all nodes mount.
  *
  * Read-ahead hides Pangu's latency in two ways. Within a range, two blocks are requested at a time. While a range is processed, the first blocks of
  * the next ranges are already requested, which matters most for instances with a thousand small files.
@@ -12,7 +12,7 @@ import { DatasetError, type InputFormat, type Splits } from '../contract.ts';
 import { COMPRESSION_HEADER_BYTES, type Compression, type DetectedCompression, detectCompression } from '../core/compression.ts';
 import { formatTraits } from '../core/formats.ts';
 import { NO_BYTES } from '../core/memory.ts';
-import { isOssPath } from '../core/object-path.ts';
+import { isObjectPath } from '../core/object-path.ts';
 import { type RangeTrimmer, trimFixed, trimLines } from '../core/records.ts';
 import { isSharedDirectoryPath } from '../core/shared-path.ts';
 import { textStart } from '../core/text-start.ts';
@@ -69,7 +69,7 @@ export interface Storage {
   cached?(path: string, version: string): Buffer | undefined;
 }
 
-const isInPangu = (path: string): boolean => !isSharedDirectoryPath(path) && !isOssPath(path);
+const isInPangu = (path: string): boolean => !isSharedDirectoryPath(path) && !isObjectPath(path);
 
 export class FileInput {
   readonly #pangu: PanguClient;
@@ -160,7 +160,7 @@ export class FileInput {
   async #openFile(path: string, version: string): Promise<OpenRange['file']> {
     const bytes = this.#cached?.(path, version);
     if (bytes) return { read: async (at, length) => Buffer.from(bytes.subarray(at, at + length)), close: async () => {} };
-    if (isOssPath(path)) return (await this.#objects()).open(path, version);
+    if (isObjectPath(path)) return (await this.#objects()).open(path, version);
     return isSharedDirectoryPath(path)
       ? await this.#shared.open(path, version)
       : await this.#pangu.open(path, 'r', version === '' ? {} : { id: version });

@@ -1,14 +1,14 @@
 import { tryOr } from '../../base/errors.ts';
 import { globMatcher } from '../../pangu/client.ts';
-import { isOssPath, objectPath, parseObjectPath } from '../core/object-path.ts';
+import { isObjectPath, splitAtKey } from '../core/object-path.ts';
 import { keyMatcher } from './find-objects.ts';
 
 /** Returns a test for whether `findFiles` or `findObjects` would find a path if it existed. Paths in Pangu have no `pangu://`. */
 export function patternMatcher(pattern: string): (path: string) => boolean {
-  if (isOssPath(pattern)) {
-    const { bucket, key } = parseObjectPath(pattern);
-    const [prefix, matches] = [objectPath(bucket, ''), keyMatcher(key)];
-    return (path) => path.startsWith(prefix) && matches(path.slice(prefix.length));
+  if (isObjectPath(pattern)) {
+    const { root, key } = splitAtKey(pattern);
+    const matches = keyMatcher(key);
+    return (path) => path.startsWith(root) && matches(path.slice(root.length));
   }
   const literal = pattern.replace(/\/+$/, '');
   // A `**` at the end matches only what is below a directory.

@@ -194,7 +194,13 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
     const [{ joinCluster }, { createPangu }] = await Promise.all([import('../../nuwa/client.ts'), import('../../pangu/client.ts')]);
     if (tls) await enableTls(tls);
     const { kuafu } = await joinCluster({ cluster, nuwa, creator: `runner on ${node}`, identity });
-    const objects = async (): Promise<ObjectFiles> => (await import('../../datasets/files/object-files.ts')).connectObjects(kuafu, cluster);
+    const objects = async (): Promise<ObjectFiles> => {
+      const [{ connectObjects }, { outsideObjectsClient }] = await Promise.all([
+        import('../../datasets/files/object-files.ts'),
+        import('../../connections/client.ts'),
+      ]);
+      return connectObjects(kuafu, cluster, outsideObjectsClient(kuafu, cluster, node));
+    };
     return { pangu: createPangu({ cluster, kuafu, node }), objects, cached: bytesOfLastTable };
   };
   const inputs = new Map<string, Promise<FileInput>>();

@@ -7,8 +7,10 @@
 
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
+import { bucketsResource } from '../../connections/objects-contract.ts';
 import type { SplitsFile } from '../../datasets/contract.ts';
-import { isOssPath, parseObjectPath } from '../../datasets/core/object-path.ts';
+import { isObjectPath, isOssPath, parseObjectPath } from '../../datasets/core/object-path.ts';
+import { isOutsidePath } from '../../datasets/core/outside-path.ts';
 import { isSharedDirectoryPath } from '../../datasets/core/shared-path.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { storedResource } from '../../oss/files-contract.ts';
@@ -109,7 +111,7 @@ export class AttemptIdentities {
   }
 
   async #capabilities(
-    { input, sideInputs = {}, output, program, fileInputs, isDivided, narrowing }: BatchRequest,
+    { job, input, sideInputs = {}, output, program, fileInputs, isDivided, narrowing }: BatchRequest,
     { runId, task, instance, attempt }: AttemptId,
   ): Promise<Capability[]> {
     const { cluster } = this.#options;
@@ -117,8 +119,8 @@ export class AttemptIdentities {
     const objects: string[] = [];
     const directories = outputsOf<OneOutput>(output).map(({ directory }) => directory);
     const readFiles = (files: readonly string[]): void => {
-      reads.push(...files.filter((path) => !isSharedDirectoryPath(path) && !isOssPath(path)));
-      objects.push(...files.filter(isOssPath));
+      reads.push(...files.filter((path) => !isSharedDirectoryPath(path) && !isObjectPath(path)));
+      objects.push(...files.filter(isObjectPath));
     };
     const readSplits = async ({ splits }: TaskInput & { kind: 'files' }, part: number): Promise<void> => {
       if (typeof splits === 'string') reads.push(splits);
@@ -130,7 +132,7 @@ export class AttemptIdentities {
       const list = fileRowsPath(fileInputs.rows, isDivided === true, instance);
       const { files, kept = [] } = await this.#readJson<FileRows>(list);
       const paths = files.map(({ path }) => path);
-      objects.push(...paths.filter(isOssPath));
+      objects.push(...paths.filter(isObjectPath));
       // Each list is covered by itself, so that many shallow files don't widen the access to the job's private ones.
       for (const each of [[list], paths.filter((path) => path.startsWith('/')), kept.map(({ record }) => record.path)])
         reads.push(...coveringPaths(each, FILES_MAX / 4));
@@ -146,7 +148,10 @@ export class AttemptIdentities {
     if ('module' in program && program.module.startsWith('pangu://')) reads.push(program.module.replace(/#[^#]*$/, ''));
     const resources = coveringPaths([...new Set(reads.map((path) => pathOf(pathResource(path, cluster))))], FILES_MAX);
     const capabilities: Capability[] = resources.map((path) => ({ resource: `pangu://${cluster}${path}`, operations: ['read'] }));
-    for (const resource of objectResources(objects, cluster)) capabilities.push({ resource, operations: ['read'] });
+    for (const resource of objectResources(objects.filter(isOssPath), cluster)) capabilities.push({ resource, operations: ['read'] });
+    // The group is the job's, whichever one a stored plan names.
+    if (objects.some(isOutsidePath))
+      capabilities.push({ resource: bucketsResource({ group: job.quotaGroup! }, cluster), operations: ['run'] });
     const savesState = ('operator' in program && 'connection' in program) || 'hasCursor' in program;
     const savesWork =
       savesState || isDivided || narrowing || outputsOf<OneOutput>(output).some((each) => each.kind === 'files' && each.isTree);

@@ -18,6 +18,7 @@ import { areUsed, possibleUsers } from './free-users.ts';
 export interface Sandbox {
   /** Whether commands can run in an image, and without network. */
   readonly hasNamespaces: boolean;
+  /** No container gets the first id, with which Tubo connects to the buckets of connections. */
   readonly users: IdRange;
   /** Allocates the sandbox of a new container. `taken`: the uids of the other containers. */
   next(taken: ReadonlySet<number>): RunnerSandbox;
@@ -61,11 +62,11 @@ export async function openSandbox(
     users: { first: users.first, count: UIDS_PER_NODE },
     next(taken) {
       for (let tried = 0; tried < UIDS_PER_NODE; tried++) {
-        last = (last + 1) % UIDS_PER_NODE;
+        last = (last % (UIDS_PER_NODE - 1)) + 1;
         const uid = users.first + last;
         if (!taken.has(uid)) return { uid, hasNamespaces, hasOwnShm, gpuGroups };
       }
-      throw new FuxiError('NodeLost', `this node can sandbox ${UIDS_PER_NODE} containers at a time, and is at that limit`);
+      throw new FuxiError('NodeLost', `this node can sandbox ${UIDS_PER_NODE - 1} containers at a time, and is at that limit`);
     },
     close: () => users.release(),
   };

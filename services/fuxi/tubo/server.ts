@@ -8,6 +8,7 @@ import { availableParallelism, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createLogger, type Logger } from '../../base/log.ts';
+import { outsideObjectsClient, serveOutsideObjects } from '../../connections/client.ts';
 import { connectObjects } from '../../datasets/client.ts';
 import { parseAddress } from '../../kuafu/client.ts';
 import { implement } from '../../kuafu/server.ts';
@@ -16,7 +17,7 @@ import { currentServers } from '../../nuwa/client.ts';
 import type { Registration } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig } from '../../roles/config-contract.ts';
-import { type ClosedAddress, openUserFirewall } from '../../sandbox/client.ts';
+import { type ClosedAddress, openUserFirewall, UserDialer } from '../../sandbox/client.ts';
 import { connectSecrets } from '../../secrets/client.ts';
 import type { BatchSelector } from '../attempt-contract.ts';
 import {
@@ -136,8 +137,14 @@ export async function startTubo(
       log: createLog(directories.logs, mayRead),
       tail: createTail(table, directories.logs, mayRead),
     };
+    const secrets = connectSecrets(kuafu, cluster);
+    // It is set once the firewall is in force.
+    let dialer: UserDialer | undefined;
+    const dial: UserDialer['dial'] = (...target) =>
+      dialer?.dial(...target) ?? Promise.reject(new Error('the node has no sandbox at present'));
+    const outsideObjects = serveOutsideObjects(cluster, { secrets, caFile: config.caFile, ...(config.useSandbox && { dial }) });
     return {
-      implementations: [implement(tuboService, handlers)],
+      implementations: [implement(tuboService, handlers), outsideObjects],
       registration: 'own', // Tubo registers itself in Nuwa below, unless the node is leaving
       async begin({ address }) {
         const packages = new Packages(directories.packages, pangu);
@@ -152,10 +159,10 @@ export async function startTubo(
           pangu,
           workflows: ports.workflows,
           table,
-          assignments: new Assignments({ pangu, secrets: connectSecrets(kuafu, cluster), host: hostOf(address), caFile: config.caFile }),
+          assignments: new Assignments({ pangu, secrets, host: hostOf(address), caFile: config.caFile }),
           namedInputs: new NamedInputs(
             packages,
-            { pangu, objects: async () => connectObjects(kuafu, cluster) },
+            { pangu, objects: async () => connectObjects(kuafu, cluster, outsideObjectsClient(kuafu, cluster, node.id)) },
             config.sharedDirectories ?? [],
           ),
           metrics,
@@ -175,6 +182,7 @@ export async function startTubo(
             })
           : undefined;
         const firewall = sandbox && (await openUserFirewall({ directory: dataDir, users: sandbox.users, closed: ports.closed ?? [], log }));
+        dialer = sandbox && new UserDialer(sandbox.users.first);
         const groups = sandbox && (await openControlGroups());
         if (sandbox) {
           log.info({ controlGroups: groups !== undefined }, 'fence.open');
@@ -279,6 +287,8 @@ export async function startTubo(
         addCleanup(async () => {
           await unregister().catch((error) => log.warn({ error }, 'unregister.failed'));
           await containers.stop('its Tubo is stopping');
+          dialer?.close();
+          dialer = undefined;
           await firewall?.remove();
           await sandbox?.close();
           stopTidying();

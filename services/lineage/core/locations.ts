@@ -7,7 +7,9 @@ export const isPath = (location: string): boolean => /^(\/|[a-z][a-z0-9]*:\/\/)/
 /** A table or query in the database of a connection. It has no versions, so an output is fresh as of its read. */
 export const isDatabasePath = (location: string): boolean => location.startsWith('database://');
 
-export const isOfConnection = (location: string): boolean => isDatabasePath(location) || location.startsWith('s3://');
+export const isBucketPath = (location: string): boolean => location.startsWith('s3://');
+
+export const isOfConnection = (location: string): boolean => isDatabasePath(location) || isBucketPath(location);
 
 /** Records don't have the cluster's name, so that a path has one spelling. */
 export const withoutCluster = (path: string): string => path.replace(/^pangu:\/\/[^/]*\/?/, '/');

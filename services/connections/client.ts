@@ -1,0 +1,10 @@
+/** What the cluster's roles use of connections. */
+import { TUBO_SERVICE } from '../fuxi/contract.ts';
+import type { KuafuClient } from '../kuafu/contract.ts';
+import { type OutsideObjects, outsideObjectsService } from './objects-contract.ts';
+
+export { serveOutsideObjects } from './objects-server.ts';
+
+/** Without a `node`, calls go to all nodes in turn, and pass over those of earlier versions. */
+export const outsideObjectsClient = (kuafu: KuafuClient, cluster: string, node = ''): OutsideObjects =>
+  kuafu.service(outsideObjectsService, `nuwa://${cluster}/${TUBO_SERVICE}/${node}`, { elsewhere: ['Unimplemented'] });
