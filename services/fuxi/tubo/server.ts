@@ -223,6 +223,7 @@ export async function startTubo(
           },
           services,
           gpus,
+          nuwa,
         );
         const inUse = (): Set<string> => new Set([...table.running().map(({ runId }) => escapeFileName(runId)), ...containers.images()]);
         const stopTidying = startRetentionSweeps(directories, inUse, (error) => log.warn({ error }, 'retention.failed'), libraries);
@@ -243,7 +244,7 @@ export async function startTubo(
           ...FILES_NODE_LABEL,
           ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}),
         };
-        const attributes = { cpu, memoryMiB, ...attributesOf(virtual, labels) };
+        const attributes = { cpu, memoryMiB, enforcesSlots: true, ...attributesOf(virtual, labels) };
         const info = { address, node: node.id, rack: node.rack, pid: process.pid, attributes };
         let registration: Registration | undefined;
         if (leaving.on) {
