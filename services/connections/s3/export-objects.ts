@@ -3,8 +3,10 @@
  *
  * - Each object has the *stamp* of its publication in its metadata. An object without one is foreign, and is never changed.
  * - An export first writes a *claim*, an empty object that is named for its stamp. Before each change, it looks for a newer claim, and gives way.
- * - `_SUCCESS` is removed first and written last. A request of an older export can still arrive late, so each export checks the marker at its end.
+ * - `_SUCCESS` is removed first and written last. A request of an older export can still arrive late, so each export settles the marker at its end.
  */
+
+import { isDeepStrictEqual } from 'node:util';
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { ConnectionError } from '../contract.ts';
 import type { Bucket } from './bucket.ts';
@@ -25,15 +27,21 @@ const CLAIM = '._feitian-';
 const STAMP_HEADER = 'x-amz-meta-feitian-publication';
 const PARTS_HEADER = 'x-amz-meta-feitian-parts';
 const REQUESTS_AT_ONCE = 8;
-const EMPTY = Buffer.alloc(0);
+const SETTLE_ROUNDS_MAX = 5;
 
-/** The stamp and, for the marker, the number of parts, by name. */
-type Found = Map<string, { stamp: unknown; parts: number }>;
+interface Metadata {
+  stamp: string;
+  /** The number of parts, in the marker, and in a claim once all are written. */
+  parts?: string | undefined;
+}
+
+/** The parts and the marker, by name. */
+type Found = Map<string, Metadata>;
 
 class Superseded extends Error {}
 
-const hasParts = (found: Found, stamp: unknown, parts: number): boolean =>
-  found.size - Number(found.has(MARKER)) === parts && [...found].every(([name, each]) => name === MARKER || each.stamp === stamp);
+const isWhole = (found: Found, { stamp, parts }: Metadata): boolean =>
+  found.size - Number(found.has(MARKER)) === Number(parts) && [...found].every(([name, each]) => name === MARKER || each.stamp === stamp);
 
 export class ObjectExport {
   readonly #bucket: Bucket;
@@ -57,54 +65,63 @@ export class ObjectExport {
       if (!(error instanceof Superseded)) throw error;
       notes.push(`the export to ${this.#directory || '/'} was skipped, because that of a newer publication has begun there`);
     }
-    await this.#checkMarker();
+    await this.#settleMarker();
     return { notes };
   }
 
   async #replace(files: AsyncIterable<string>): Promise<void> {
     await this.#giveWay();
     const before = await this.#inspect();
-    const marker = before.get(MARKER);
-    if (marker?.stamp === this.#stamp && hasParts(before, this.#stamp, marker.parts)) return;
+    const claim = await this.#newestClaim();
+    if (claim?.stamp === this.#stamp && isWhole(before, claim)) return;
     const headers = { [STAMP_HEADER]: this.#stamp };
-    await this.#put(CLAIM + this.#stamp, headers);
+    await this.#put(CLAIM + this.#stamp, { stamp: this.#stamp });
     const beforeCommit = (): Promise<void> => this.#giveWay();
     const written = new Set<string>();
     for await (const path of files) {
       // The old set stays complete if not even the first file can be made.
-      if (written.size === 0) await this.#remove(MARKER);
+      if (written.size === 0) await this.#deleteIfNewest(MARKER);
       const name = `part-${String(written.size).padStart(5, '0')}${this.#ending}`;
       await uploadFile(this.#bucket, path, { key: this.#directory + name, headers, beforeCommit });
       written.add(name);
     }
     const found = await this.#inspect();
-    if (found.delete(MARKER)) await this.#remove(MARKER);
+    if (found.delete(MARKER)) await this.#deleteIfNewest(MARKER);
     const stale = [...found.keys(), ...(await this.#names(CLAIM))].filter((name) => !written.has(name) && name !== CLAIM + this.#stamp);
-    await inParallelUntilFailure(stale, REQUESTS_AT_ONCE, (name) => this.#remove(name));
+    await inParallelUntilFailure(stale, REQUESTS_AT_ONCE, (name) => this.#deleteIfNewest(name));
+    await this.#put(CLAIM + this.#stamp, { stamp: this.#stamp, parts: `${written.size}` });
     await this.#giveWay();
-    if ([...written].some((name) => found.get(name)?.stamp !== this.#stamp)) throw this.#mixed('Unavailable');
-    await this.#put(MARKER, { ...headers, [PARTS_HEADER]: `${written.size}` });
   }
 
   async #giveWay(): Promise<void> {
     if ((await this.#names(CLAIM)).some((name) => name > CLAIM + this.#stamp)) throw new Superseded();
   }
 
-  /** Removes a marker that does not describe the parts. */
-  async #checkMarker(): Promise<void> {
-    const marker = await this.#head(MARKER);
-    if (!marker || hasParts(await this.#inspect(), marker.stamp, marker.parts)) return;
-    if ((await this.#head(MARKER))?.stamp !== marker.stamp) return; // a newer export is at work
-    await this.#bucket.send({ method: 'DELETE', key: this.#directory + MARKER, expected: [404] });
-    // A retry can mend only this export's own set.
-    throw this.#mixed(marker.stamp === this.#stamp ? 'Unavailable' : 'Refused');
+  /** Makes the marker agree with the newest claim and the parts. It looks again after each change, because that too may have come late. */
+  async #settleMarker(): Promise<void> {
+    for (let round = 0; round < SETTLE_ROUNDS_MAX; round++) {
+      const [claim, found] = [await this.#newestClaim(), await this.#inspect()];
+      if (!claim || !isDeepStrictEqual(claim, await this.#newestClaim())) continue;
+      const marker = found.get(MARKER);
+      if (isWhole(found, claim)) {
+        if (isDeepStrictEqual(marker, claim)) return;
+        await this.#put(MARKER, claim);
+      } else if (marker && !isWhole(found, marker)) await this.#delete(MARKER);
+      else if (claim.parts === undefined)
+        return; // a newer export is at work
+      else if (claim.stamp === this.#stamp) break;
+      else
+        throw new ConnectionError(
+          'Refused',
+          `the parts of a newer export in ${this.#directory || '/'} were changed; run the latest job again`,
+        );
+    }
+    throw new ConnectionError('Unavailable', `another writer has changed the parts in ${this.#directory || '/'} during the export`);
   }
 
-  #mixed(code: ConnectionError['code']): ConnectionError {
-    return new ConnectionError(
-      code,
-      `two writers have mixed the parts in ${this.#directory || '/'}, so it has no ${MARKER}; run the latest job again`,
-    );
+  async #newestClaim(): Promise<Metadata | undefined> {
+    const name = (await this.#names(CLAIM)).sort().at(-1);
+    return name === undefined ? undefined : this.#head(name);
   }
 
   /** Finds the parts and the marker, and refuses foreign ones. */
@@ -118,7 +135,7 @@ export class ObjectExport {
     return found;
   }
 
-  async #head(name: string): Promise<ReturnType<Found['get']>> {
+  async #head(name: string): Promise<Metadata | undefined> {
     // A key that may list only a prefix gets 403 for a missing object.
     if (name === MARKER && !(await this.#names(MARKER)).includes(MARKER)) return undefined;
     const key = this.#directory + name;
@@ -126,19 +143,24 @@ export class ObjectExport {
     if (status === 404) return undefined;
     if (!headers[STAMP_HEADER])
       throw new ConnectionError('Refused', `the bucket has the object ${key}, which no export has written; choose another path`);
-    return { stamp: headers[STAMP_HEADER], parts: Number(headers[PARTS_HEADER]) };
+    return { stamp: `${headers[STAMP_HEADER]}`, parts: headers[PARTS_HEADER]?.toString() };
   }
 
   async #names(start: string): Promise<string[]> {
     return (await listKeys(this.#bucket, this.#directory + start)).map((key) => key.slice(this.#directory.length));
   }
 
-  async #put(name: string, headers: Record<string, string>): Promise<void> {
-    await this.#bucket.send({ method: 'PUT', key: this.#directory + name, headers, body: EMPTY });
+  async #put(name: string, { stamp, parts }: Metadata): Promise<void> {
+    const headers = { [STAMP_HEADER]: stamp, ...(parts && { [PARTS_HEADER]: parts }) };
+    await this.#bucket.send({ method: 'PUT', key: this.#directory + name, headers, body: Buffer.alloc(0) });
   }
 
-  async #remove(name: string): Promise<void> {
+  async #deleteIfNewest(name: string): Promise<void> {
     await this.#giveWay();
+    await this.#delete(name);
+  }
+
+  async #delete(name: string): Promise<void> {
     await this.#bucket.send({ method: 'DELETE', key: this.#directory + name, expected: [404] });
   }
 }
