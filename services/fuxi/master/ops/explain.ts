@@ -14,7 +14,7 @@ export function createExplain({ pool }: FuxiMaster, cluster: string) {
     const ids = new Set(requests.map(({ taskWorkflowId }) => taskWorkflowId));
     for (const { taskWorkflowId, quotaGroup } of pool.requesters.values())
       if (ids.has(taskWorkflowId)) assertMay(caller, 'read', quotaResource(quotaGroup, cluster));
-    // Of other jobs, a member learns only which ones of their own teams hold slots.
+    // A member sees no other jobs, except those of their own teams that hold slots.
     const mayRead = ({ quotaGroup }: HeldSlots): boolean => callerMay(caller, 'read', quotaResource(quotaGroup, cluster));
     return {
       requests: requests.map(({ holders: _, before: __, slotHolders, ...own }) => ({

@@ -28,8 +28,8 @@ function assertBooksAgree(world: PoolWorld): void {
   expect(books.sort()).toEqual(truth.sort());
 }
 
-function underSeed(seed: number, check: (world: PoolWorld) => void): void {
-  const world = new PoolWorld(seededRandom(seed));
+function underSeed(seed: number, check: (world: PoolWorld) => void, limits?: Record<string, number>): void {
+  const world = new PoolWorld(seededRandom(seed), limits);
   try {
     check(world);
   } catch (error) {
@@ -74,6 +74,27 @@ test('after a restart in the middle of work the allocations are again what TaskM
       held += world.held().length;
     });
   expect(held).toBeGreaterThan(SEEDS);
+});
+
+test('TaskMasters never hold more slots than a connection has, and in the end all work is done and all slots are free', () => {
+  const limits = { 'default/a': 1, 'default/b': 2, 'default/c': 3 };
+  const filled = new Set<string>();
+  const check = (world: PoolWorld): void => {
+    for (let step = 0; step < STEPS; step++) {
+      world.step();
+      const held = world.held().map(({ by }) => world.taskMasters.find(({ name }) => name === by)!.slots);
+      for (const [connection, limit] of Object.entries(limits)) {
+        const { length } = held.filter((slots) => slots?.[connection]);
+        if (length > limit) throw new Error(`${length} containers hold a slot of ${connection}`);
+        if (length === limit) filled.add(connection);
+      }
+    }
+    world.settle();
+    assertBooksAgree(world);
+    expect(Object.keys(limits).flatMap((connection) => world.pool.slots.holdersOf(connection))).toEqual([]);
+  };
+  for (let seed = 0; seed < SEEDS; seed++) underSeed(seed, check, limits);
+  expect(filled.size).toBe(3);
 });
 
 test('the same events give the same effects', () => {

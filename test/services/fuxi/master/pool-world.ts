@@ -17,6 +17,8 @@ interface TaskMaster {
   state: 'running' | 'ended';
   priority: number;
   cpu: number;
+  slots: Record<string, number> | undefined;
+  gang: boolean;
   /** Instances not yet done. */
   work: number;
   /** Said that it wants nothing more: it uses no container from then on. */
@@ -38,6 +40,7 @@ export class PoolWorld {
   pool: Pool;
   readonly taskMasters: TaskMaster[] = [];
   readonly #random: Random;
+  readonly #limits: Record<string, number>;
   readonly #cpus: Record<string, number>;
   readonly #up = new Map<string, number>();
   #incarnations = 0;
@@ -45,7 +48,9 @@ export class PoolWorld {
   #exchanges: { from: TaskMaster; words: FullExchange }[] = [];
   readonly trace: string[] = [];
 
-  constructor(random: Random) {
+  /** @param limits the slots of the connections that tasks may use */
+  constructor(random: Random, limits: Record<string, number> = {}) {
+    this.#limits = limits;
     this.#random = random;
     this.#cpus = Object.fromEntries(Array.from({ length: 2 + random.int(3) }, (_, i) => [`node-${i + 1}`, 1 + random.int(4)]));
     this.pool = createPool(1);
@@ -167,7 +172,20 @@ export class PoolWorld {
     const name = `task-${this.taskMasters.length}`;
     const fresh = { finished: false, holding: new Map(), sequence: 0, epoch: '', grantSeen: 0, unsent: [], sent: [] };
     const { int } = this.#random;
-    this.taskMasters.push({ name, state: 'running', priority: 4 + int(2), cpu: 0.5 * (1 + int(4)), work: 1 + int(30), ...fresh });
+    const used = Object.entries(this.#limits).filter(() => int(2) === 0);
+    const slots = used.length > 0 ? Object.fromEntries(used) : undefined;
+    const gang = slots !== undefined && int(3) === 0;
+    this.taskMasters.push({
+      name,
+      state: 'running',
+      priority: 4 + int(2),
+      cpu: 0.5 * (1 + int(4)),
+      work: 1 + int(30),
+      ...fresh,
+      slots,
+      gang,
+      ...(gang && { cpu: 0.5, work: Math.min(...Object.values(slots)) }),
+    });
   }
 
   #end(master: TaskMaster): void {
@@ -180,10 +198,10 @@ export class PoolWorld {
     const idle = [...master.holding.keys()].slice(master.work);
     for (const id of idle) master.holding.delete(id);
     master.finished = master.work === 0;
-    const { name, priority, cpu, epoch, grantSeen } = master;
+    const { name, priority, cpu, slots, gang, epoch, grantSeen } = master;
     const holding = [...master.holding.values()];
-    const words = { sequence: ++master.sequence, priority, epoch, grantSeen, want: master.work, holding };
-    this.#exchanges.push({ from: master, words: exchangeOf(name, { ...words, resources: { cpu, memoryMiB: 1, virtual: {} } }) });
+    const words = { sequence: ++master.sequence, gang, priority, epoch, grantSeen, want: master.work, holding };
+    this.#exchanges.push({ from: master, words: exchangeOf(name, { ...words, resources: { cpu, memoryMiB: 1, virtual: {}, slots } }) });
   }
 
   #restartNode(): void {

@@ -12,6 +12,7 @@ import {
   fuxiMasterService,
   type GrantSignal,
 } from '../../../../services/fuxi/master-contract.ts';
+import { storedLeases } from '../../../../services/fuxi/slots-contract.ts';
 import type { ServiceClient } from '../../../../services/kuafu/contract.ts';
 import { joinCluster } from '../../../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../../../services/nuwa/contract.ts';
@@ -77,6 +78,19 @@ describe('FuxiMaster over a real Nuwa', () => {
       if (JSON.stringify(nodes.map(({ id }) => id)) === JSON.stringify(wanted)) return nodes;
     }
   };
+
+  test("counts the nodes' leases after a restart, and refuses the slots of another team", async () => {
+    const resources = { cpu: 1, memoryMiB: 1, slots: { 'team/crm': 1 } };
+    const holder = { container: 'c', connections: ['team/crm'], taskWorkflowId: 'old', quotaGroup: 'team' };
+    const { path } = await client.create(storedLeases.nodeOf('lease'), Buffer.from(JSON.stringify(holder)));
+    await registerTubo('node-1', 2);
+    await restart();
+    workflows.running.add('a');
+    await expect(exchange('b', { resources, quotaGroup: 'team2' })).rejects.toMatchObject({ code: 'PermissionDenied' });
+    expect(await exchange('a', { resources, quotaGroup: 'team/part' })).toMatchObject({ held: 0 });
+    await client.delete(path);
+    await workflows.received<GrantSignal>('a', 'grant');
+  });
 
   test('grants what fits on the registered nodes, by one signal', async () => {
     workflows.running.add('a');
