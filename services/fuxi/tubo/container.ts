@@ -66,6 +66,8 @@ export class Container {
   isNeededUntil: Promise<unknown> | undefined;
   readonly #options: ContainerOptions;
   #runner: RunnerProcess | undefined;
+  /** The runner that `end` lets finish its task. */
+  #endingRunner: RunnerProcess | undefined;
   #group: ControlGroup | undefined;
   /** The request of the last batch, whose task's files are currently in the container. */
   #lastRequest: BatchRequest | undefined;
@@ -322,6 +324,11 @@ export class Container {
     await this.#runner?.kill();
   }
 
+  /** Like `kill`, but does not spare a runner that is ending its task. */
+  async killAll(): Promise<void> {
+    await Promise.all([this.kill(), this.#endingRunner?.kill()]);
+  }
+
   /** Kills the runner and removes the directory. @param grace what the runner may finish first */
   end(grace?: Promise<unknown>): Promise<void> {
     this.#stopWaiting();
@@ -334,7 +341,9 @@ export class Container {
   async #end(grace: Promise<unknown> | undefined): Promise<void> {
     const runner = this.#runner;
     this.#runner = undefined;
+    this.#endingRunner = runner;
     if (grace) await grace;
+    this.#endingRunner = undefined;
     await runner?.kill();
     // Processes in their own session escape the group kill. Find them by their user, or else by their environment (which they could change).
     if (runner && this.#options.sandbox) await killUser(this.#options.sandbox.uid);

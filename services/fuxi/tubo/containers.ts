@@ -86,7 +86,7 @@ export class Containers {
   #killForLostLease(entry: ContainerEntry): void {
     delete entry.lease;
     entry.batch?.abort(new FuxiError('NodeLost', 'its node could not renew the lease on its slots in Nuwa'));
-    void entry.container.kill();
+    void entry.container.killAll();
   }
 
   async #releaseSlots(entry: ContainerEntry): Promise<void> {
