@@ -34,8 +34,8 @@ export class Containers {
   /** If set, new batches are rejected with this reason. */
   #refusal: string | undefined;
 
-  constructor(create: (id: string) => Container, services: BatchServices, deviceIds: readonly string[], nuwa?: NuwaClient) {
-    this.#nuwa = nuwa!;
+  constructor(create: (id: string) => Container, services: BatchServices, deviceIds: readonly string[], nuwa: NuwaClient) {
+    this.#nuwa = nuwa;
     this.#deviceIds = deviceIds;
     this.#create = create;
     this.#services = services;

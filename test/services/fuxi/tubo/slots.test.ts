@@ -1,5 +1,5 @@
 /** No FuxiMaster takes part here, so only the nodes' leases keep the limits. */
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import type { BatchRequest } from '../../../../services/fuxi/contract.ts';
@@ -66,13 +66,14 @@ test('a program is killed without grace when its lease is gone', async () => {
 test('a lease lasts while it is renewed, and is given up before Nuwa lets it expire', async () => {
   const clock = new ManualClock();
   let [isCutOff, renewedAtMs, lostAtMs] = [false, 0, 0];
-  const set = async () => {
+  const set = vi.spyOn(member.nuwa, 'set').mockImplementation(async () => {
     if (isCutOff) await new Promise(() => {});
     renewedAtMs = clock.nowMs();
     return { version: 0, revision: 0 };
-  };
+  });
+  onTestFinished(() => set.mockRestore());
   const lease = new SlotLease(await requestOf(['true']), {
-    nuwa: { ...member.nuwa, set },
+    nuwa: member.nuwa,
     log: silentLogger,
     clock,
     onLost: () => (lostAtMs = clock.nowMs()),
