@@ -1,6 +1,8 @@
 /** What a container does with an outside database. All methods throw a ConnectionError whose message has no password. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 
+export type DatabaseKind = 'postgres' | 'mysql';
+
 /** Has either a `table`, such as `orders` or `eu.orders`, or a `query`. */
 export interface DatabaseSource {
   table?: string | undefined;
@@ -46,6 +48,12 @@ export interface DatabaseExport {
   publication: { runId: string; atMs: number };
 }
 
+export interface ExportResult {
+  /** The rows that this publication has written, now or in an earlier attempt. */
+  rows: number;
+  notes: string[];
+}
+
 /** Exactly one connection to the server, which is never opened again. */
 export interface DatabaseSession {
   /** The size of a source that several sessions can read in parts, and otherwise 0. */
@@ -56,7 +64,7 @@ export interface DatabaseSession {
   /** Streams one part. `use` gets a DuckDB query that it may describe, and must run exactly once. Rejects unless that has seen all rows. */
   read(snapshot: Snapshot, part: Part, workspace: Workspace, use: (query: string) => Promise<unknown>): Promise<void>;
   /** Writes in one transaction. `rows` is a DuckDB relation, or undefined if there are neither rows nor known columns. */
-  write(target: DatabaseExport, rows: string | undefined, workspace: Workspace): Promise<{ rows: number; notes: string[] }>;
+  write(target: DatabaseExport, rows: string | undefined, workspace: Workspace): Promise<ExportResult>;
   /** Ends running work too. Resolves when the server has closed its side, and never rejects. */
   close(): Promise<void>;
 }

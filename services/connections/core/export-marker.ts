@@ -1,0 +1,28 @@
+/** An export commits a marker together with its rows. The marker decides what a later export of the same scope does. */
+import { ConnectionError } from '../contract.ts';
+import type { DatabaseExport, ExportResult } from '../database-contract.ts';
+
+export const MARKER_TABLE = 'feitian_exports';
+
+export interface Marker {
+  runId: string;
+  atMs: number;
+  rows: number;
+  /** For an append: a hash of the rows that ignores their order. Otherwise it is empty. */
+  digest: string;
+}
+
+/** @returns the result of an export that must write nothing */
+export function skippedExport({ table, append, publication }: DatabaseExport, digest: string, marker: Marker): ExportResult | undefined {
+  if (marker.runId === publication.runId && marker.atMs === publication.atMs) return { rows: marker.rows, notes: [] };
+  if (marker.atMs > publication.atMs) return { rows: 0, notes: [`Nothing is written, because ${table} has the rows of a later run.`] };
+  if (!append || marker.rows === 0) return undefined;
+  if (marker.digest === digest)
+    return { rows: 0, notes: [`Nothing is appended, because an earlier run has added the same rows to ${table}.`] };
+  throw new ConnectionError(
+    'Refused',
+    `an earlier run has written other rows to ${table} for the same period. Merge with a "key" instead, or delete those rows and ${markerName(table, marker)}`,
+  );
+}
+
+export const markerName = (table: string, { runId }: Marker): string => `the row for ${table} with the run_id ${runId} in ${MARKER_TABLE}`;

@@ -1,0 +1,16 @@
+/** Lets a DuckDB query refuse a value, and finds that refusal again in whatever error has wrapped it. */
+import { messageOf } from '../../base/errors.ts';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { ConnectionError } from '../contract.ts';
+
+export const SHOWN_CHARACTERS_MAX = 60;
+
+export function refuseValueSql(column: string, type: string, textSql: string, reason: string): string {
+  const subject = quoted(`<refused>the column ${quotedName(column)} of type ${type} has `);
+  return `error(${subject} || left(${textSql}, ${SHOWN_CHARACTERS_MAX}) || ${quoted(`, ${reason}</refused>`)})`;
+}
+
+export function refusedValueOf(error: unknown): ConnectionError | undefined {
+  const reason = /<refused>(.*?)<\/refused>/s.exec(messageOf(error))?.[1];
+  return reason === undefined ? undefined : new ConnectionError('Refused', reason);
+}

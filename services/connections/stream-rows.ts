@@ -1,0 +1,89 @@
+/** Streams a database's rows into DuckDB through a named pipe, so that they are neither held in memory nor stored twice. */
+import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { constants, openSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { Socket } from 'node:net';
+import { join } from 'node:path';
+import type { Writable } from 'node:stream';
+import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { messageOf } from '../base/errors.ts';
+import { formatBytes } from '../base/units.ts';
+import { ConnectionError } from './contract.ts';
+import { csvHeader, csvQuery, type IncomingColumn } from './core/incoming-columns.ts';
+import { refusedValueOf } from './core/refused-value.ts';
+import type { Workspace } from './database-contract.ts';
+
+/** The share of DuckDB's memory for one buffer of CSV, which must hold a whole row. */
+const BUFFER_SHARE = 1 / 16;
+/** Lets the server go on while DuckDB converts a buffer. */
+const READ_AHEAD_BYTES = 8 << 20;
+const READER_POLL_MS = 2;
+
+/** @param send writes all rows as CSV. If `use` fails, it is left running until its session closes. */
+export async function streamRows(
+  columns: readonly IncomingColumn[],
+  { connection, directory }: Workspace,
+  send: (pipe: Writable) => Promise<void>,
+  use: (query: string) => Promise<unknown>,
+): Promise<void> {
+  const memory = await connection.runAndReadAll("select parse_formatted_bytes(current_setting('memory_limit'))");
+  const rowBytesMax = Math.floor(Number(memory.value(0, 0)) * BUFFER_SHARE);
+  const path = join(directory, `rows-${randomUUID()}.pipe`);
+  await promisify(execFile)('mkfifo', ['-m', '600', path]);
+  const used = new AbortController();
+  let sendFailure: unknown;
+  let isSent = false;
+
+  const feed = async (): Promise<void> => {
+    const pipe = await openWhenRead(path, used.signal);
+    try {
+      // A second run of the query then fails, and doesn't wait forever.
+      await rm(path);
+      pipe.write(csvHeader(columns));
+      await send(pipe);
+      await new Promise((resolve) => pipe.write('', resolve));
+      isSent = !pipe.destroyed;
+    } finally {
+      pipe.destroy();
+    }
+  };
+  feed().catch((error) => {
+    sendFailure = error;
+  });
+  try {
+    await use(csvQuery(columns, path, rowBytesMax));
+    // To DuckDB, a broken connection looks like the end of the rows.
+    if (!isSent) throw new Error('the query has not read all rows of the database');
+  } catch (error) {
+    throw sendFailure ?? refusedValueOf(error) ?? longRowRefusal(error, rowBytesMax) ?? error;
+  } finally {
+    used.abort();
+    await rm(path, { force: true });
+  }
+}
+
+/** Writes to the pipe of `send`, and pauses `source` while DuckDB is behind. */
+export function writeRows(pipe: Writable, csv: Buffer, source: { pause(): unknown; resume(): unknown }): void {
+  const isFull = pipe.destroyed || pipe.writableLength + csv.length > READ_AHEAD_BYTES;
+  if (isFull) source.pause();
+  pipe.write(csv, (error) => isFull && !error && source.resume());
+}
+
+/** Polls, because a blocking open can't be cancelled if the query is never run. */
+async function openWhenRead(path: string, signal: AbortSignal): Promise<Socket> {
+  for (;;) {
+    await delay(READER_POLL_MS, undefined, { signal });
+    try {
+      return new Socket({ fd: openSync(path, constants.O_WRONLY | constants.O_NONBLOCK), readable: false, signal }).on('error', () => {});
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENXIO') throw error;
+    }
+  }
+}
+
+function longRowRefusal(error: unknown, rowBytesMax: number): ConnectionError | undefined {
+  if (!/Maximum line size|unterminated quote/i.test(messageOf(error))) return undefined;
+  return new ConnectionError('Refused', `a row is longer than ${formatBytes(rowBytesMax)} as text; give the task more memory`);
+}

@@ -1,0 +1,131 @@
+/** Servers that play a team's own database: on loopback, with a password, and with the empty database `shop`. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chown, mkdtemp, readFile, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createConnection } from 'mysql2/promise';
+import pg from 'pg';
+import { freePort } from '../../infra/setup/ports.ts';
+import { runProgram } from '../../services/base/run-program.ts';
+import type { DatabaseKind } from '../../services/connections/database-contract.ts';
+import type { Certificate } from './certificate.ts';
+import { eventually } from './eventually.ts';
+import { withPostgres } from './postgres.ts';
+
+export const OUTSIDE_PASSWORD = 'outside-s3cret';
+
+export interface OutsideClient {
+  /** Runs statements, and returns the rows of the last. Postgres gives a bigint as text, and MariaDB only if a number can't hold it. */
+  query(sql: string): Promise<Record<string, unknown>[]>;
+  end(): Promise<void>;
+}
+
+export interface OutsideDatabase {
+  /** Logs in as `app`, who has all privileges. `connect` and `query` log in as `admin`, so a test can count the connections of `app`. */
+  url: string;
+  connect(): Promise<OutsideClient>;
+  /** Uses a connection of its own. */
+  query: OutsideClient['query'];
+  stop(): Promise<void>;
+}
+
+type Server = Omit<OutsideDatabase, 'query'>;
+
+/** With a certificate, the server offers TLS. */
+export async function startOutsideDatabase(kind: DatabaseKind, certificate?: Certificate): Promise<OutsideDatabase> {
+  const server = await (kind === 'postgres' ? startPostgres : startMariaDb)(certificate);
+  const query: OutsideClient['query'] = async (sql) => {
+    const client = await server.connect();
+    return await client.query(sql).finally(client.end);
+  };
+  return { ...server, query };
+}
+
+async function connectPostgres(port: number, user: string, database: string): Promise<OutsideClient> {
+  const client = new pg.Client({ host: '127.0.0.1', port, user, password: OUTSIDE_PASSWORD, database, ssl: false });
+  await client.on('error', () => {}).connect();
+  return { query: async (sql) => [await client.query(sql)].flat().at(-1)!.rows, end: () => client.end() };
+}
+
+async function startPostgres(certificate: Certificate | undefined): Promise<Server> {
+  const server = await withPostgres();
+  const port = Number(new URL(server.url).port);
+  const { query, end } = await connectPostgres(port, 'feitian', 'postgres');
+  for (const user of ['app', 'admin']) await query(`create role ${user} superuser login password '${OUTSIDE_PASSWORD}'`);
+  await query('create database shop');
+  const data = String((await query('show data_directory'))[0]!.data_directory);
+  const { uid, gid } = await stat(data);
+  const files = {
+    'pg_hba.conf': 'host all all 127.0.0.1/32 scram-sha-256\n',
+    'postgresql.auto.conf': `max_prepared_transactions = 4\ntimezone = UTC\nssl = ${certificate !== undefined}\n`,
+    ...(certificate && { 'server.crt': certificate.cert, 'server.key': certificate.key }),
+  };
+  for (const [name, text] of Object.entries(files)) {
+    await writeFile(join(data, name), text, { mode: 0o600 });
+    await chown(join(data, name), uid, gid);
+  }
+  await query('checkpoint');
+  await end();
+  await server.kill();
+  await server.start();
+  return {
+    url: `postgresql://app:${OUTSIDE_PASSWORD}@127.0.0.1:${port}/shop`,
+    connect: () => connectPostgres(port, 'admin', 'shop'),
+    stop: server.stop,
+  };
+}
+
+/** Ends the server and removes its data when its input closes, which also happens if this process dies. */
+const GUARD =
+  'directory=$1; shift; PATH=$PATH:/usr/sbin; mariadbd "$@" >"$directory/log" 2>&1 & read -r _; kill -9 $!; wait; rm -rf "$directory"';
+
+async function startMariaDb(certificate: Certificate | undefined): Promise<Server> {
+  const directory = await mkdtemp(join(tmpdir(), 'feitian-test-mariadb-'));
+  const fileOption = async (name: string, text: string): Promise<string> => {
+    await writeFile(join(directory, name), text);
+    return `--${name}=${join(directory, name)}`;
+  };
+  const common = [
+    ...['--no-defaults', `--datadir=${directory}/data`, `--tmpdir=${directory}`, '--skip-name-resolve'],
+    ...['--innodb-log-file-size=32M', '--innodb-flush-log-at-trx-commit=0', '--innodb-use-native-aio=0', '--debug-no-sync'],
+  ];
+  await runProgram('mariadb-install-db', [...common, '--skip-test-db'], { timeoutMs: 120_000 });
+  const users = ['app', 'admin'].map((user) => `grant all on *.* to ${user} identified by '${OUTSIDE_PASSWORD}' with grant option;\n`);
+  const port = await freePort();
+  const options = [
+    ...common,
+    ...[`--port=${port}`, '--bind-address=127.0.0.1', '--socket=socket', '--character-set-server=utf8mb4', '--default-time-zone=+00:00'],
+    ...(process.getuid?.() === 0 ? ['--user=root'] : []),
+    await fileOption('init-file', `create database shop;\n${users.join('')}`),
+    ...(certificate ? [await fileOption('ssl-cert', certificate.cert), await fileOption('ssl-key', certificate.key)] : []),
+  ];
+  const guard = spawn('/bin/sh', ['-c', GUARD, 'sh', directory, ...options], { stdio: ['pipe', 'ignore', 'ignore'], cwd: '/' });
+  const exited = once(guard, 'exit');
+  const stop = async (): Promise<void> => {
+    guard.stdin.end();
+    await exited;
+  };
+  try {
+    await (await eventually(() => connectMariaDb(port), 30_000)).end();
+  } catch (cause) {
+    const log = await readFile(join(directory, 'log'), 'utf8').finally(stop);
+    throw new Error(`MariaDB does not start: ${log}`, { cause });
+  }
+  return { url: `mysql://app:${OUTSIDE_PASSWORD}@127.0.0.1:${port}/shop`, connect: () => connectMariaDb(port), stop };
+}
+
+async function connectMariaDb(port: number): Promise<OutsideClient> {
+  const address = { host: '127.0.0.1', port, user: 'admin', password: OUTSIDE_PASSWORD, database: 'shop' };
+  const client = await createConnection({ ...address, multipleStatements: true, supportBigNumbers: true, dateStrings: true });
+  client.on('error', () => {});
+  return {
+    async query(sql) {
+      const [result, fields] = await client.query(sql);
+      const isSingle = fields?.[0] !== undefined && !Array.isArray(fields[0]);
+      const last = isSingle || !Array.isArray(result) ? result : result.at(-1);
+      return Array.isArray(last) ? (last as Record<string, unknown>[]) : [];
+    },
+    end: () => client.end().catch(() => client.destroy()),
+  };
+}
