@@ -41,12 +41,14 @@ import { createCleanupJob } from './fuxi/clean-up/cleanup-job.ts';
 import { createRecordJob } from './fuxi/clean-up/record-job.ts';
 import { withMaskedFailures } from './fuxi/mask-secrets.ts';
 import { createPlanDeferredTask } from './fuxi/plan/plan-deferred-task.ts';
+import { createSizeExtract } from './fuxi/plan/plan-extract.ts';
 import { createPlanFailureTasks, createPlanJob } from './fuxi/plan/plan-job.ts';
 import { createSizeStage } from './fuxi/plan/size-stage.ts';
 import { createCompareLoads } from './fuxi/publish/compare-loads.ts';
 import { createFindEmptied } from './fuxi/publish/find-emptied.ts';
 import { createFindLoadNotes } from './fuxi/publish/find-load-notes.ts';
-import { createFinishLoad, createLoadTaskTable } from './fuxi/publish/load-task-table.ts';
+import { createBeginMerge, createFinishLoad, createLoadTaskTable } from './fuxi/publish/load-task-table.ts';
+import { createMoveCursor } from './fuxi/publish/move-cursors.ts';
 import { createPrepareTable } from './fuxi/publish/prepare-table.ts';
 import { createPublishJob } from './fuxi/publish/publish-job.ts';
 import { createForecastJob } from './fuxi/reuse/forecast-job.ts';
@@ -95,6 +97,7 @@ export function createActivities(
     RemedyServices &
     UpgradeServices,
 ) {
+  const planDeferredTask = withMaskedFailures(services, createPlanDeferredTask(services), ({ secrets }) => secrets);
   return {
     planJob: createPlanJob(services),
     readFacts: createReadFacts(services),
@@ -102,13 +105,15 @@ export function createActivities(
     // The same, under the names that the Web UI shows (workflows/fuxi/short-steps.ts).
     requestContainers: createExchange(services),
     returnContainers: createExchange(services),
-    // A worker of version 0.1 lacks this name, so it can't plan a job whose fields it would ignore.
+    // Older workers lack these names, so they can't plan a job whose fields they would ignore.
     planTableJob: createPlanJob(services),
+    planConnectedJob: createPlanJob(services),
     forecastJob: createForecastJob(services),
     planBackfill: createPlanBackfill(services),
     indexOutputs: createIndexOutputs(services),
     sizeStage: createSizeStage(services),
-    planDeferredTask: withMaskedFailures(services, createPlanDeferredTask(services), ({ secrets }) => secrets),
+    planDeferredTask,
+    planConnectedTask: planDeferredTask,
     planFailureTasks: createPlanFailureTasks(services),
     readRows: withMaskedFailures(services, createReadRows(services), ({ secrets }) => secrets),
     findLoadNotes: withMaskedFailures(services, createFindLoadNotes(services), ({ table }) => table.secrets),
@@ -122,6 +127,11 @@ export function createActivities(
     publishOutputs: createPublishJob(services),
     // Workers without this name would publish the manifests of a tree.
     publishTrees: createPublishJob(services),
+    // Workers without this name would replace the table of a merge, and ignore cursors.
+    publishChanges: createPublishJob(services),
+    beginMerge: createBeginMerge(services),
+    moveCursor: createMoveCursor(services),
+    sizeExtract: createSizeExtract(services),
     cleanupJob: createCleanupJob(services),
     checkAfter: createCheckAfter(services),
     recordJob: createRecordJob(services),

@@ -73,6 +73,9 @@ const base: Rule = (target) => layerOf(target) === 'base';
 const datasetsForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && moduleOf(target) === 'services/datasets';
 /** Fuxi's runner loads ODPS's code for writing tables, and none of its servers. */
 const tablesForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && target === 'services/odps/tasks/do-table-work.ts';
+/** Fuxi's runner loads only the driver that its connection needs. */
+const driversForFuxi: Rule = (target, from) =>
+  moduleOf(from) === 'services/fuxi' && /^services\/connections\/(databases|buckets)\.ts$/.test(target);
 /** Fuxi's runner imports the mask itself, so that it does not load the clients of Kuafu and Nuwa. */
 const maskForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && target === 'services/secrets/core/mask.ts';
 /** The builds of apps choose their install steps as jobs do. */
@@ -126,7 +129,17 @@ const MAY_IMPORT: Record<Layer, { own: Rule; packages: Rule }> = {
   },
   // Every module answers its calls through Kuafu's server.
   shell: {
-    own: anyOf(sameModule, datasetsForFuxi, maskForFuxi, tablesForFuxi, isClient, isContract, base, path('services/kuafu/server.ts')),
+    own: anyOf(
+      sameModule,
+      datasetsForFuxi,
+      driversForFuxi,
+      maskForFuxi,
+      tablesForFuxi,
+      isClient,
+      isContract,
+      base,
+      path('services/kuafu/server.ts'),
+    ),
     packages: () => true,
   },
   base: { own: base, packages: () => true },

@@ -27,3 +27,6 @@ export const asReadFailure = (error: unknown, prefix = ''): unknown =>
   (error instanceof FuxiError || error instanceof DatasetError) && error.code !== 'StorageFailed'
     ? refuse(error.code, `${prefix}${error.reason}`, { cause: error })
     : error;
+
+/** The error code from the part of the transaction that changes objects, SQL tables or lineage. */
+export const participantCode = (error: unknown): unknown => (error instanceof PanguError ? error.details.participantCode : undefined);

@@ -13,6 +13,7 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
     pipeline: { summary: 'run and deploy workflows whose steps are jobs', load: () => import('./pipelines/pipeline.ts') },
     lineage: { summary: 'what made an output, and whether it is stale', load: () => import('./lineage/lineage.ts') },
     fuxi: { summary: 'quota groups, and why jobs wait', load: () => import('./fuxi/fuxi.ts') },
+    connection: { summary: 'outside databases and buckets that jobs read and write', load: () => import('./secrets/connection.ts') },
     secret: { summary: 'passwords and tokens for jobs and apps', load: () => import('./secrets/secret.ts') },
     usage: { summary: 'resources that jobs have used', load: () => import('./shennong/usage.ts') },
     demo: { summary: 'run a word count on a temporary cluster', load: () => import('./cluster/demo.ts') },

@@ -31,6 +31,7 @@ const PAGES_BY_GROUP: PagesByGroup = {
   fs: '[Files](files.md), [storage](storage.md)',
   fuxi: '[Operations](operations.md#share-the-cluster-between-teams)',
   job: '[Job document](job-document.md), [running jobs](running-jobs.md), [schedules](schedules.md)',
+  connection: '[Connections](connections.md)',
   secret: '[Secrets](secrets.md)',
   key: '[Security](security.md), [object storage](object-storage.md#access-keys)',
   migrate: '[Roles by hand](roles-by-hand.md#3-connect-postgres-and-temporal)',

@@ -15,12 +15,12 @@ import type { InputFormat, RecordFormat, Splits, TableFormat, TableReading, Text
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import type { LibraryRequest } from '../libraries/contract.ts';
+import type { ConnectionProgram } from './connections-contract.ts';
 import type { SortOrder } from './core/document/sort-options.ts';
 import type { FileSettings, Rejected, Rest, SliceOrder } from './files-contract.ts';
 import { tailRequest, tailResponse } from './log-contract.ts';
 import type { SqlProgram } from './query-contract.ts';
 
-export { connectionName } from '../connections/contract.ts';
 export { type TableOptions, tableOptionsSchema } from '../datasets/contract.ts';
 export { type LibraryRequest, requirementsSchema } from '../libraries/contract.ts';
 export { type Binding, bindingSchema, secretReference } from '../secrets/contract.ts';
@@ -33,6 +33,8 @@ export const FUXI_CODES = [
   'ProgramNotFound', // the command, module or package does not exist
   'InstallFailed', // the libraries of a task could not be installed
   'SecretNotFound', // a task names a secret, or binds a resource, that does not exist
+  'ConnectionRefused', // an outside database or bucket has refused a request, or a value would change
+  'ConnectionFailed', // it can't be reached, or the connection broke
   'CheckFailed', // the rows of a task violate its `checks`
   'ProgramFailed', // non-zero exit code, killed by a signal, or the module threw an error; details.exitCode, details.stderr
   'ShuffleLost', // outputs of an earlier task can no longer be read; details.task, details.instances
@@ -185,6 +187,7 @@ export type Program =
   | SortProgram
   | CopyProgram
   | PartitionProgram
+  | ConnectionProgram
   | QueryProgram;
 
 /** With `stdin` or `stdout`, the command reads or writes a table in that format, instead of lines or key-value records. */
@@ -201,6 +204,8 @@ export interface FunctionProgram {
   language: 'python' | 'typescript';
   /** The function is called for each batch of at most this many rows. @default it is called once, with all rows */
   batchRows?: number;
+  /** It takes a cursor, and returns the next one beside its rows. */
+  hasCursor?: true;
 }
 
 export type JsonValue = null | boolean | number | string | JsonValue[] | { [key: string]: JsonValue };
@@ -309,7 +314,7 @@ export interface WrittenTable {
   reading: TableReading;
 }
 
-/** What instance 0 of a task that uses a connection tells its job. */
+/** What instance 0 of a task with a connection or a cursor tells its job. */
 export interface AttemptReport {
   notes?: string[];
   /** The size of the source, if it can be read in parts. */
@@ -522,6 +527,8 @@ export interface JobProgress {
   outputs: string[];
   /** SQL tables and partitions that were or will be loaded, if there are any. */
   tables?: string[];
+  /** The outputs with a connection, if there are any. They are written after the publication. */
+  exports?: { to: string; isDone: boolean }[];
   /** Set if the outputs are published, but the job is not done: it runs the tasks that come after that, or one of them has failed. */
   isPublished?: true;
   failure?: string;

@@ -112,6 +112,10 @@ export interface JobTask {
   secrets?: string[] | Record<string, string>;
   /** Gives the program credentials for just this RDS database, OSS bucket and OTS table. */
   bind?: { database?: string; bucket?: string; table?: string };
+  /** Connections of which each container holds a slot. That limits the use of an API across all jobs. */
+  uses?: string[];
+  /** The function gets the `cursor` that its last published run has returned, and returns the next one beside its rows. @default false */
+  cursor?: boolean;
   /** The libraries of this task, instead of those of the job. */
   requirements?: JobRequirements;
   /** A tar archive in Pangu, unpacked into the directory where the program runs. */
@@ -135,6 +139,14 @@ export interface JobTask {
 }
 
 export interface JobInput {
+  /** From `feitian connection set`. `table` or `query` is then of its database, and `path` or `files` of its bucket. */
+  connection?: string;
+  /** A query in the dialect of the connection's database. */
+  query?: string;
+  /** A column with the time of each row's last change. Each run reads only the rows that have changed since the last one. */
+  since?: string;
+  /** Such as `10m`: how much earlier `since` begins, for times that the database does not set itself. */
+  overlap?: string;
   /** A path, a pattern or an earlier task. As the `input`, these files are rows of `name`, `size` and `path`; among the `inputs`, a directory. */
   files?: string;
   /** Such as `/sales/*.csv` or `oss://bucket/sales`. */
@@ -148,6 +160,14 @@ export interface JobInput {
 }
 
 export interface JobOutput {
+  /** From `feitian connection set`. The rows go to its `table` or `path` after the job has published. */
+  connection?: string;
+  /** The rows replace those of `table` that have the same values in these columns, and all others stay. */
+  key?: string[];
+  /** The rows are added to `table`. Another run for the same date adds them only once. @default false */
+  append?: boolean;
+  /** What happens if the rows have a column that `table` lacks. @default 'fail' */
+  newColumns?: 'add' | 'fail';
   /** A directory in Pangu for the files that the program writes to `out`, or `FEITIAN_OUT`. */
   files?: string;
   /** A directory in Pangu, or a prefix of objects. */
@@ -158,7 +178,7 @@ export interface JobOutput {
   overwrite?: boolean;
   /** Lets several instances write a large result that would otherwise be one file. The names of the parts keep the order of the rows. */
   parts?: boolean;
-  /** A SQL table, which is created if it does not exist. Its rows, or those of `partition`, are replaced. */
+  /** A SQL table, which is created if it does not exist. Its rows, or those of `partition`, are replaced, unless there is `key` or `append`. */
   table?: string;
   partition?: Record<string, string | number>;
 }

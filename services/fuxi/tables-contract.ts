@@ -1,6 +1,7 @@
 /** How jobs read and load SQL tables. ODPS implements it as a library, so no process of the role `odps` has to run. */
 
 import type { TableColumn, TableFormat } from '../datasets/contract.ts';
+import type { CursorFile, TaskCursor } from './connections-contract.ts';
 import type { SqlTableSource } from './core/document/job.ts';
 import type { QueryPlan, SqlProgram } from './query-contract.ts';
 
@@ -9,7 +10,23 @@ export interface TableDestination {
   table: string;
   /** The values of all partition columns, as text. @default all rows of the table are replaced */
   partition?: Record<string, string>;
+  /** The rows replace only those with the same values in these columns. */
+  key?: string[];
+  /** The rows replace none, except for those of the same `batch`. */
+  append?: true;
+  /** For an append: the period, the job and its parameters, if the job has a date. */
+  batch?: string;
+  addsColumns?: true;
+  /** The rows must have each column of the table that has no default. */
+  needsAllColumns?: true;
 }
+
+export const keepsRows = ({ key, append }: Pick<TableDestination, 'key' | 'append'>): boolean => Boolean(key ?? append);
+
+/** Lineage records each batch like a partition, with this in place of a column. */
+export const BATCH_COLUMN = 'appended for';
+export const recordedPartition = ({ partition, batch }: TableDestination): TableDestination['partition'] =>
+  batch === undefined ? partition : { ...partition, [BATCH_COLUMN]: batch };
 
 /** Parquet files in Pangu, and their merged columns. A file may lack columns, and have them in any order. */
 export interface TableRows {
@@ -21,7 +38,7 @@ export interface TableRows {
 
 export interface PartitionedRows extends TableRows {
   /** `partition` has the file's values of the partition columns, as text. */
-  files: { path: string; size: number; partition: (string | null)[] }[];
+  files: { path: string; size: number; partition: (string | null)[]; batch?: string }[];
   /** The names of the partition columns. */
   partitionedBy: string[];
 }
@@ -118,9 +135,13 @@ export interface SqlTables {
     signal: AbortSignal,
   ): Promise<LoadedTable & { plan?: QueryPlan }>;
   finishLoad(load: LoadedTable, outputs: readonly string[]): Promise<LoadedTable>;
+  /** For a finished load with a `key`: a plan that removes the rows which it replaces, if there can be any. Then call `finishLoad` again. */
+  beginMerge(load: LoadedTable, instancesFor: (bytes: number) => number): Promise<LoadedTable & { plan?: QueryPlan }>;
+  readCursor(cursor: TaskCursor): Promise<CursorFile>;
   /**
    * The change for the participant `tables` of Pangu's `publish`, which makes the loads visible. It refuses with the code `Conflict` if a table's
-   * columns are not those that a load has expected. Call `reload` then. `destinations` has the names and values as the catalogue has them,
+   * columns are not those that a load has expected. Call `reload` then. After `TransactionConflict`, a merge must begin again.
+   * `destinations` has the names and values as the catalogue has them,
    * and nothing for a load that is committed already.
    */
   change(loads: readonly LoadedTable[]): Promise<{ change: unknown; destinations: (TableDestination | undefined)[] }>;

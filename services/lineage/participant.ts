@@ -14,6 +14,7 @@ import { isPath } from './core/locations.ts';
 import type { LineageChange, ReadInput } from './publish-contract.ts';
 import { Snapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
+import { withoutBatch } from './versions.ts';
 
 interface Prepared {
   /** The reads of the job and of the earlier steps of its pipeline. */
@@ -31,7 +32,7 @@ const readSetOf = ({ reads = [], fileLists, startedAtMs = Date.now() }: LineageC
 
 /** The outputs that other runs can read and write. */
 const sharedOutputs = ({ outputs }: LineageChange): Output[] =>
-  outputs.map(({ output }) => output).filter(({ location }) => !isStepTable(location));
+  outputs.map(({ output }) => withoutBatch(output)).filter(({ location }) => !isStepTable(location));
 
 /** Errors: ReadChanged, EarlierReadChanged, OutputChanged. */
 export const recordLineage = (storage: Storage): Participant<LineageChange, Prepared | undefined> => ({

@@ -1,11 +1,12 @@
 import { eq } from 'drizzle-orm';
 import type { Queryable } from '../base/database.ts';
+import { BATCH_COLUMN } from '../fuxi/tables-contract.ts';
 import { outputName } from './core/locations.ts';
 import type { FindUnchangedLoad } from './publish-contract.ts';
 import { readRecords } from './read-records.ts';
 import type { Storage } from './storage-contract.ts';
 import { records } from './tables.ts';
-import { partitionsOf, tableVersions } from './versions.ts';
+import { batchesOf, partitionsOf, tableVersions, withoutBatch } from './versions.ts';
 
 /** Finds an earlier load of the same content whose table or partition is unchanged since. A worker without a database (`db`) finds none. */
 export const createFindUnchangedLoad =
@@ -13,8 +14,10 @@ export const createFindUnchangedLoad =
   async (content) => {
     if (!db) return undefined;
     for (const { output, location, partition, version } of await readRecords(db, eq(records.content, content))) {
-      const table = await storage.readTableMetadata(db, location, { values: Object.values(partition ?? {}) });
+      const table = await storage.readTableMetadata(db, location, { values: Object.values(withoutBatch(output).partition ?? {}) });
       if (!table || tableVersions(location, table)(output) !== version) continue;
+      const batch = partition?.[BATCH_COLUMN];
+      if (batch !== undefined) return { output, version, paths: batchesOf(table).get(batch) ?? [] };
       const paths = partition ? (partitionsOf(location, table).get(outputName(output)) ?? []) : table.files.map(({ path }) => path);
       return { output, version, paths };
     }

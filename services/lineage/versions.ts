@@ -2,9 +2,11 @@
  * Hashes and compresses *file lists*: the names and versions of the files of an input or output. The list of a SQL table has one entry for its
  * columns and one for each partition. The hash of a list is the version of the whole input or output.
  */
+
 import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
+import { BATCH_COLUMN } from '../fuxi/tables-contract.ts';
 import type { Output } from './contract.ts';
 import { outputName } from './core/locations.ts';
 import type { FileVersion } from './storage-contract.ts';
@@ -29,6 +31,19 @@ export function partitionsOf(location: string, { files, partitionedBy }: Partiti
   return partitions;
 }
 
+/** The paths of a table's appended files, by their batch. */
+export function batchesOf({ files }: PartitionedRows): Map<string, string[]> {
+  const batches = new Map<string, string[]>();
+  for (const { path, batch } of files) if (batch !== undefined) batches.get(batch)?.push(path) ?? batches.set(batch, [path]);
+  return batches;
+}
+
+/** The table or partition that a batch is in. Any other output stays as it is. */
+export function withoutBatch(output: Output): Output {
+  const { [BATCH_COLUMN]: batch, ...partition } = output.partition ?? {};
+  return batch === undefined ? output : { location: output.location, ...(Object.keys(partition).length > 0 && { partition }) };
+}
+
 export const partitionVersion = (paths: Iterable<string>): string => hashOf([...paths].sort());
 
 export const columnsEntry = (location: string): string => `the columns of ${location}`;
@@ -39,11 +54,16 @@ export function tableVersionList(location: string, table: PartitionedRows): File
   return [[columnsEntry(location), hashOf(table.columns)], ...partitions];
 }
 
-/** Returns a function for the version of the table or of one of its partitions. */
+/** Returns a function for the version of the table or of one of its partitions or batches. */
 export function tableVersions(location: string, table: PartitionedRows): (output: Output) => string {
   const list = tableVersionList(location, table);
   const byName = new Map(list);
-  return (output) => (output.partition ? hashOf([list[0], byName.get(outputName(output)) ?? null]) : hashFileList(list));
+  const batches = batchesOf(table);
+  return (output) => {
+    const batch = output.partition?.[BATCH_COLUMN];
+    if (batch !== undefined) return partitionVersion(batches.get(batch) ?? []);
+    return output.partition ? hashOf([list[0], byName.get(outputName(output)) ?? null]) : hashFileList(list);
+  };
 }
 
 /** The file list of a view or function. */

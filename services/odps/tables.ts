@@ -117,3 +117,15 @@ export const sqlFunctions = odps.table('functions', {
   /** The code that runs: the source, with TypeScript types stripped. */
   program: text('program').notNull(),
 });
+
+/** How far the tasks of jobs have read their sources (store/cursors.ts). */
+export const cursors = odps.table('cursors', {
+  /** A hash of the cursor's name. */
+  id: text('id').primaryKey(),
+  value: text('value'),
+  /** The run that has published last. */
+  version: text('version').notNull(),
+  /** The tables that have the rows up to the cursor. */
+  tableIds: jsonb('table_ids').$type<string[]>().notNull(),
+  isAppended: boolean('is_appended').notNull(),
+});

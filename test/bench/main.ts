@@ -18,7 +18,7 @@ export interface BenchOptions {
   rounds?: number;
   /** How much data, for benches that have a scale of their own. */
   scale?: number;
-  /** Replaces `test/bench/peers`. For `batch`, `files`, `functions`, `odps`, `pipelines` and `scale`, a Python environment. */
+  /** Replaces `test/bench/peers`. For `batch`, `extract`, `files`, `functions`, `odps`, `pipelines` and `scale`, a Python environment. */
   peers?: string;
   /** Some parts of the bench, by name with commas between. */
   only?: string;
@@ -32,6 +32,7 @@ interface Bench {
 const BENCHES: Record<string, () => Promise<Bench>> = {
   batch: () => import('./batch.ts'),
   ecs: () => import('./ecs.ts'),
+  extract: () => import('./extract.ts'),
   faults: () => import('./faults.ts'),
   files: () => import('./files.ts'),
   functions: () => import('./functions.ts'),

@@ -21,11 +21,11 @@ export const isSuite = (name: string): name is Suite => (SUITES as readonly stri
  * `activities`, `infra` and `infra/cli`. The folder's own slow tests belong to the first suite.
  */
 const SUITES_BY_FOLDERS: Record<string, readonly Suite[]> = {
-  'fuxi temporal operations': ['jobs', 'schedules', 'scale', 'sql', 'teams', 'install'],
+  'fuxi temporal operations': ['jobs', 'schedules', 'scale', 'sql', 'connections', 'teams', 'install'],
   connections: ['connections', 'jobs', 'security'],
   'libraries pages examples': ['jobs', 'services', 'install'],
   'lineage repair pipelines': ['schedules', 'jobs', 'teams', 'install'],
-  'odps datasets': ['sql', 'jobs', 'teams', 'install'],
+  'odps datasets': ['sql', 'jobs', 'connections', 'teams', 'install'],
   pangu: ['storage', 'jobs', 'teams', 'backup', 'install'],
   'oss ots': ['storage', 'jobs', 'databases', 'teams', 'operations', 'install'],
   'nuwa kuafu': ['coordination', 'teams', 'operations', 'hosts', 'install'],

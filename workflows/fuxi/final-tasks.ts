@@ -1,8 +1,10 @@
 /** Runs the tasks with `when`: those that follow the publication of a job's outputs, and those that follow its failure. */
+
 import { isCancellation, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { rootCauseOf } from '../root-cause.ts';
+import { cursorsOf, moveExportedCursors } from './job-connections.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { runTasks } from './run-tasks.ts';
 import { failedTaskOf } from './task-master-runner.ts';
@@ -20,6 +22,7 @@ export async function runAfterPublishing(run: JobRun, masters: TaskMasters): Pro
   // FuxiMaster looks for the TaskMasters of jobs in this phase when it restarts.
   run.enter('running');
   await runTasks(run, masters, 'published');
+  if (cursorsOf(run).length > 0) await moveExportedCursors(run);
 }
 
 /** Never throws, because the job reports its first failure. A failure of these tasks becomes a note. */

@@ -22,7 +22,11 @@ export function jobFailureOf(run: JobRun, error: unknown): unknown {
   const cause = error instanceof ChildWorkflowFailure ? error : undefined;
   return rootFailureOf(error, {
     defaultType: 'JobFailed',
-    prefix: run.state.isPublished ? 'the outputs are published, but then a task failed: ' : run.inheritsPlan ? reset : '',
+    prefix: run.state.isPublished
+      ? `the outputs are published, but then ${failedTaskOf(error)?.task?.endsWith('.export') ? 'an export' : 'a task'} failed: `
+      : run.inheritsPlan
+        ? reset
+        : '',
     cause,
   });
 }
@@ -84,7 +88,7 @@ function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
       planned: withKeptFiles(run, planned),
       done,
       repairs: run.repairs,
-      ...(run.state.isPublished ? { isPublished: true } : {}),
+      ...(run.state.isPublished ? { isPublished: true, publication: run.publication } : {}),
     },
   };
 }

@@ -1,6 +1,7 @@
 /** Plans a job: its inputs, the instances of its tasks, and which tasks it takes from an earlier run. */
 
 import { workflowInfo } from '@temporalio/workflow';
+import { hasConnectionFields } from '../../services/fuxi/core/document/task-connections.ts';
 import type { PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
 import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
 import { maySkip } from '../../services/fuxi/core/reuse/skipping.ts';
@@ -15,6 +16,8 @@ export async function plan(run: JobRun): Promise<void> {
   // Nobody can see the phase `planning` if the plan is made within this workflow task.
   run.enter('planning', { updatesSearchAttribute: !has('quick-steps') || run.job.due !== undefined });
   readEarlyVersion();
+  // The marker makes a rollback wait for this run.
+  if (hasConnectionFields(run.job)) has('connections');
   run.maySkipTasks = maySkip(run.job) && has('skips-unchanged');
   if (run.job.due) await watchDeadline(run.job, run.document);
   if (run.job.after) {

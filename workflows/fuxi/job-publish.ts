@@ -3,32 +3,38 @@
 import { ActivityFailure, ApplicationFailure, CancellationScope, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
+import { hasConnectionFields } from '../../services/fuxi/core/document/task-connections.ts';
 import { describeDestination } from '../../services/fuxi/core/job-master/describe-job.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { needsCurrentWorker } from '../../services/fuxi/core/plan/task-settings.ts';
 import { withMovedTable } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
+import { cursorsOf } from './job-connections.ts';
 import { indexOutputs, outputsToIndex, recordIndexed } from './job-kept.ts';
 import { lineageOf } from './job-lineage.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun, preparesTables, tableOf } from './job-run.ts';
 import { compareLoads, publishesLocally, publishLocally } from './old-histories.ts';
-import { runWriter, writerOf } from './table-writer.ts';
+import { runMerge, runWriter, writerOf } from './table-writer.ts';
 import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
 
 /** Publishing writes a table's files again if the table has changed meanwhile, so it can take as long as loading. */
-const { findEmptied, loadTaskTable, prepareTable, publishOutputs, publishTrees } = proxyActivities<Activities>({
+const { findEmptied, loadTaskTable, prepareTable, publishChanges, publishOutputs, publishTrees } = proxyActivities<Activities>({
   ...JOB_ACTIVITY_OPTIONS,
   startToCloseTimeout: '1 day',
 });
 const { publishJob } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
+
+/** One of the concurrent merges into a table wins in each round. */
+const MERGE_ROUNDS_MAX = 30;
 
 type ComparedLoads = Awaited<ReturnType<Activities['compareLoads']>>;
 
 export async function publish(run: JobRun, masters: TaskMasters): Promise<void> {
   // A small job publishes within milliseconds, so skip the search attribute update, which costs Temporal one more write.
   run.enter('publishing', { updatesSearchAttribute: !(has('fewer-reports') && run.hasInlineTaskMasters) });
-  if (preparesTables(run)) await checkAndCommit(run, masters, ...(await prepareTables(run, masters)));
+  if (hasConnectionFields(run.parsedJob)) await mergeAndCommit(run, masters);
+  else if (preparesTables(run)) await checkAndCommit(run, masters, ...(await prepareTables(run, masters)));
   else if (!run.planned!.finished?.isPublished) {
     await indexOutputs(run);
     // Only a run of an earlier version has loads here.
@@ -51,8 +57,9 @@ async function prepareTables(run: JobRun, masters: TaskMasters): Promise<[Compar
     const { loaded } = prepared;
     if (index && loaded?.movesTo) index = withMovedTable(index, load.table, loaded.movesTo);
     if (loaded) tables.push(loaded.writing ? await runWriter(run, masters, load.table.task, loaded) : loaded);
+    if (loaded && load.destination.key) tables.push(await runMerge(run, masters, load.table.task, tables.pop()!));
     compared.push(prepared.compared);
-    run.state.endNotes.push(...prepared.notes);
+    run.state.endNotes.push(...prepared.notes.filter((note) => !run.state.endNotes.includes(note)));
   }
   return [compared, tables];
 }
@@ -67,13 +74,33 @@ const loadsOf = (run: JobRun): (Parameters<Activities['loadTaskTable']>[0] & { s
     ...(has('job-version-7') && { writer: writerOf(run, task) }),
   }));
 
+const isOutputChanged = (error: unknown): boolean =>
+  error instanceof ActivityFailure && error.cause instanceof ApplicationFailure && error.cause.type === 'OutputChanged';
+
+/** A merge is for one version of its table. If that has changed, only the loads are repeated, and not the job's tasks. */
+async function mergeAndCommit(run: JobRun, masters: TaskMasters): Promise<void> {
+  run.publication = run.planned!.finished?.publication;
+  for (let round = 1; !run.publication; round++) {
+    const [compared, tables] = await prepareTables(run, masters);
+    await indexOutputs(run);
+    await assertRowsAreKept(run, compared);
+    // A run that begins after this commit gets a later time, however late the commit's answer is.
+    const publication = { runId: workflowInfo().runId, atMs: Date.now() };
+    try {
+      await commit(run, compared, tables);
+      run.publication = publication;
+    } catch (error) {
+      if (!isOutputChanged(error) || round === MERGE_ROUNDS_MAX) throw error;
+    }
+  }
+}
+
 async function checkAndCommit(run: JobRun, masters: TaskMasters, compared: ComparedLoads, tables?: LoadedTable[]): Promise<void> {
   await assertRowsAreKept(run, compared);
   try {
     await commit(run, compared, tables ?? (await loadTables(run, masters, compared)));
   } catch (error) {
-    if (!(error instanceof ActivityFailure && error.cause instanceof ApplicationFailure && error.cause.type === 'OutputChanged'))
-      throw error;
+    if (!isOutputChanged(error)) throw error;
     // An output that needed no write has changed since the comparison, so load all tables after all.
     const all = compared.map(({ unchanged: _, ...load }) => load);
     await commit(run, all, await loadTables(run, masters, all));
@@ -119,6 +146,8 @@ function commit(run: JobRun, compared: ComparedLoads, tables: LoadedTable[]): Pr
   const lineage = { ...lineageOf(run), loads: compared };
   const request = { runId: workflowInfo().runId, publications, lineage, ...(tables.length > 0 ? { tables } : {}) };
   return CancellationScope.nonCancellable(() => {
+    if (hasConnectionFields(run.parsedJob))
+      return publishChanges.executeWithOptions({ summary }, [{ ...request, cursors: cursorsOf(run) }]);
     if (publications.some(({ isTree }) => isTree)) return publishTrees.executeWithOptions({ summary }, [request]);
     if (needsCurrentWorker(run.parsedJob) || publications.some(({ reused }) => reused))
       return publishOutputs.executeWithOptions({ summary }, [request]);

@@ -1,4 +1,5 @@
 import { setCurrentDetails, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
+import type { Publication } from '../../services/fuxi/connections-contract.ts';
 import type { JobPhase, WrittenTable } from '../../services/fuxi/contract.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { tablePositionOf } from '../../services/fuxi/core/document/job.ts';
@@ -44,6 +45,8 @@ export class JobRun {
   planned: PlannedJob | undefined;
   /** Set once the outputs of its finished tasks are listed for later runs. */
   indexed: IndexedOutputs | undefined;
+  /** Set once this run, or the one that it retries, has published. */
+  publication: Publication | undefined;
   /** Queue of the shuffle outputs that readers have reported as lost. */
   readonly lostOutputs: Omit<ShuffleLostSignal, 'reader'>[] = [];
   /** The tables that finished tasks with one instance have described. */
@@ -149,10 +152,10 @@ export const tableOf = (run: JobRun, task: string, winners = run.state.winners(t
   secrets: secretsOf(run),
 });
 
-/** All secrets of the job, whose values are masked in the rows that get into its history. */
+/** All secrets of the job's programs, whose values are masked in the rows that get into its history. */
 export function secretsOf({ linkedJob, planned }: JobRun): { group: string; names: string[] } {
-  const names = linkedJob.order.flatMap((name) =>
-    Object.values({ ...planned!.tasks[name]!.bound?.secrets, ...linkedJob.tasks[name]!.secrets }),
-  );
+  const names = linkedJob.order
+    .filter((name) => !('connection' in linkedJob.tasks[name]!.program))
+    .flatMap((name) => Object.values({ ...planned!.tasks[name]!.bound?.secrets, ...linkedJob.tasks[name]!.secrets }));
   return { group: linkedJob.quotaGroup, names: [...new Set(names)] };
 }

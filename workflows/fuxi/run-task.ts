@@ -7,6 +7,7 @@ import { ApplicationFailure, condition, isCancellation, proxyActivities, workflo
 import type { Activities } from '../../activities/index.ts';
 import { attemptPath, type InstanceValues, NO_WINNER, outputDirectory, type Winners } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { hasConnectionFields } from '../../services/fuxi/core/document/task-connections.ts';
 import { plannedSourcesOf, predecessorsOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { numbersIn } from '../../services/fuxi/core/plan/instance-ranges.ts';
 import { planStep } from '../../services/fuxi/core/plan/plan-step.ts';
@@ -14,6 +15,7 @@ import type { TaskOutcome, TaskPlan } from '../../services/fuxi/core/plan/planne
 import { shardSizeOf, shardSizeToFill, shardsOf } from '../../services/fuxi/core/plan/shards.ts';
 import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
 import { isSkipped, lastRunOf, winnersOfReuse } from '../../services/fuxi/core/reuse/kept-outputs.ts';
+import { isFresh } from '../../services/fuxi/core/reuse/skipping.ts';
 import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
 import { noProgress } from '../../services/fuxi/core/task-master/progress.ts';
 import {
@@ -24,6 +26,7 @@ import {
   whyTooManyRejected,
 } from '../../services/fuxi/core/task-master/task-limits.ts';
 import { joinWinners, replaceWinners, winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
+import { isLargeExtract, withPublication, withReaders } from './job-connections.ts';
 import { type JobRun, PLAN_OPTIONS, preparesTables, secretsOf, tableOf } from './job-run.ts';
 import { addLoadNotes, findsLoadNotesEarly } from './old-histories.ts';
 import { explainResources, noteLargeFile, sizeByInput, waitsForSize } from './size-task.ts';
@@ -31,7 +34,7 @@ import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
 
-const { planDeferredTask, readRows } = proxyActivities<Activities>(PLAN_OPTIONS);
+const { planConnectedTask, planDeferredTask, readRows } = proxyActivities<Activities>(PLAN_OPTIONS);
 
 /** Starts each of the tasks, which are in topological order, when its predecessors among them are done. */
 export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Task[]): Promise<void>[] {
@@ -50,12 +53,13 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   if (run.state.isFinished(task.name)) return;
   if (run.planned!.tasks[task.name]!.isDeferred) return runDeferred(run, masters, task);
   if (waitsForSize(run, task)) await sizeByInput(run, masters, task);
+  const toRun = isLargeExtract(run, task) ? await withReaders(run, masters, task) : withPublication(run, task);
   explainResources(run, task);
   const planned = run.planned!.tasks[task.name]!;
   const { skipping } = planned;
   if (skipping) run.state.recordSkipping(task.name, skipping, Date.now());
   const indexes = numbersIn(skipping?.reuse?.toRun ?? [[0, planned.instances]]);
-  const results = planned.hasPassed ? [passWithoutAttempt(run, task)] : await Promise.all(startShards(run, masters, task, indexes));
+  const results = planned.hasPassed ? [passWithoutAttempt(run, task)] : await Promise.all(startShards(run, masters, toRun, indexes));
   const newWinners = joinWinners(results.map((result) => result.winners));
   const winners = skipping?.reuse ? replaceWinners(winnersOfReuse(planned), newWinners, indexes) : newWinners;
   const failed = joinFailures(results.map((result) => result.failed ?? []));
@@ -65,6 +69,7 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
   if (tooMany) throw ApplicationFailure.nonRetryable(`${task.name}: ${tooMany}`, 'ProgramFailed');
   const used = joinUsedFiles([...results, skipping?.reuse ?? skipping?.calls ?? []].flat().map((each) => each.used));
   const outcome: TaskOutcome = { winners, used, ...(failed.length > 0 ? { failed } : {}) };
+  if (results[0]?.report) outcome.report = results[0].report;
   const table = planned.instances === 1 ? results[0]?.table : undefined;
   if (table) run.smallTables.set(task.name, table);
   // The last stage of a query has the name of its task, but not its other fields.
@@ -109,19 +114,26 @@ function planInActivity(run: JobRun, task: Task): Promise<TaskPlan> {
     output: run.job.tasks[name]!.output,
     ...planned[name]!,
   }));
-  return planDeferredTask.executeWithOptions({ summary: `plan ${task.name}: its inputs and instances` }, [
-    {
-      runId: workflowInfo().runId,
-      task,
-      deferred: planned[task.name]!,
-      shuffleSources: sources.map(({ name, output, instances, inputBytes }) => ({ name, output, instances, inputBytes })),
-      tables: Object.fromEntries(plannedSourcesOf(task).map((name) => [name, tableOf(run, name)])),
-      secrets: secretsOf(run),
-      shared: run.sharedFiles,
-      hints: { ...hintsOf(run.document, task.name), ...(!has('job-version-7') && { checks: undefined }) },
-      ...(planned[task.name]!.skipping ? { kept: { ...kept!, ranIn: Object.fromEntries((task.needs ?? []).map(ranIn)) } } : {}),
-    },
-  ]);
+  return (hasConnectionFields(run.parsedJob) ? planConnectedTask : planDeferredTask).executeWithOptions(
+    { summary: `plan ${task.name}: its inputs and instances` },
+    [
+      {
+        runId: workflowInfo().runId,
+        task,
+        deferred: planned[task.name]!,
+        shuffleSources: sources.map(({ name, output, instances, inputBytes }) => ({ name, output, instances, inputBytes })),
+        tables: Object.fromEntries(plannedSourcesOf(task).map((name) => [name, tableOf(run, name)])),
+        secrets: secretsOf(run),
+        shared: run.sharedFiles,
+        hints: {
+          ...hintsOf(run.document, task.name),
+          isFresh: isFresh(run.linkedJob, task.name),
+          ...(!has('job-version-7') && { checks: undefined }),
+        },
+        ...(planned[task.name]!.skipping ? { kept: { ...kept!, ranIn: Object.fromEntries((task.needs ?? []).map(ranIn)) } } : {}),
+      },
+    ],
+  );
 }
 
 function startShards(run: JobRun, masters: TaskMasters, task: Task, toRun: number[]): Promise<TaskRunResult>[] {

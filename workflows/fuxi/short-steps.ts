@@ -21,6 +21,7 @@ import {
 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
+import { hasConnectionFields } from '../../services/fuxi/core/document/task-connections.ts';
 import { needsCurrentWorker } from '../../services/fuxi/core/plan/task-settings.ts';
 import { has } from './version.ts';
 
@@ -29,6 +30,7 @@ type Steps = ActivityInterfaceFor<
     Activities,
     | 'planJob'
     | 'planTableJob'
+    | 'planConnectedJob'
     | 'indexOutputs'
     | 'compareLoads'
     | 'readFacts'
@@ -78,6 +80,10 @@ export async function runStep<T>(
 export const exchangeOf = (steps: Steps, { want, holding }: { want: number; holding: readonly unknown[] }): Steps['exchange'] =>
   steps !== local || !has('one-marker') ? steps.exchange : want > holding.length ? steps.requestContainers : steps.returnContainers;
 
-/** `planTableJob` is `planJob` under a name that the oldest workers lack. A local activity can't reach those. */
+/** These are all `planJob`, under names that older workers lack. A local activity can't reach those. */
 export const plannerOf = (steps: Steps, job: Job): Steps['planJob'] =>
-  !needsCurrentWorker(job) || (steps === local && has('job-version-7')) ? steps.planJob : steps.planTableJob;
+  steps !== local && hasConnectionFields(job)
+    ? steps.planConnectedJob
+    : !needsCurrentWorker(job) || (steps === local && has('job-version-7'))
+      ? steps.planJob
+      : steps.planTableJob;

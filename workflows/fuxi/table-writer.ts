@@ -1,4 +1,4 @@
-/** A large result whose files don't have the form of its SQL table is converted by one more task, `<task>.load`. */
+/** A large result whose files don't have the form of its SQL table is converted by one more task, `<task>.load`. `<task>.merge` removes replaced rows. */
 import { proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { helperQueryOf } from '../../services/fuxi/core/document/helper-query.ts';
@@ -8,20 +8,36 @@ import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { runTasks } from './run-tasks.ts';
 import type { TaskMasters } from './task-masters.ts';
 
-const { finishLoad } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
+const { beginMerge, finishLoad } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
 
-export function writerOf({ linkedJob, state }: JobRun, source: string): Task {
+export function writerOf({ linkedJob, state }: JobRun, source: string, step = 'load'): Task {
   const task = linkedJob.tasks[source]!;
-  const helper = helperQueryOf(task, `${source}.${state.isFinished(`${source}.load`) ? 'reload' : 'load'}`, '');
+  let name = `${source}.${step}`;
+  for (let round = 1; state.isFinished(name); round++) name = `${source}.re${step}${round > 1 ? round : ''}`;
+  const helper = helperQueryOf(task, name, '');
   // What the task itself has got is known to fit the nodes and the quota.
-  return { ...helper, resources: { ...task.resources, cpu: Math.min(1, task.resources.cpu), virtual: {} }, output: { kind: 'table' } };
+  return {
+    ...helper,
+    resources: { memoryMiB: task.resources.memoryMiB, cpu: Math.min(1, task.resources.cpu), virtual: {} },
+    output: { kind: 'table' },
+  };
+}
+
+type BegunLoad = Awaited<ReturnType<Activities['loadTaskTable']>>;
+
+export async function runMerge(run: JobRun, masters: TaskMasters, source: string, loaded: LoadedTable): Promise<LoadedTable> {
+  const request = { runId: workflowInfo().runId, loaded, writer: writerOf(run, source, 'merge') };
+  const begun = await beginMerge.executeWithOptions({ summary: `find the files of ${loaded.table} that may have the same keys` }, [
+    request,
+  ]);
+  return begun.writing ? runWriter(run, masters, source, begun) : begun;
 }
 
 export async function runWriter(
   run: JobRun,
   masters: TaskMasters,
   source: string,
-  { writing, ...loaded }: Awaited<ReturnType<Activities['loadTaskTable']>>,
+  { writing, ...loaded }: BegunLoad,
 ): Promise<LoadedTable> {
   const { task, planned } = writing!;
   const earlier = Object.hasOwn(run.planned!.stages ?? {}, source) ? run.planned!.stages![source]! : [run.job.tasks[source]!];

@@ -40,6 +40,7 @@ const PATCHES = {
   'typed-failures': 'job-version-7',
   'backfill-is-checked': undefined,
   'backfill-is-planned': undefined,
+  connections: undefined,
   'lost-batches-are-left': undefined,
   'sized-by-cluster': undefined,
   'tasks-on-files': undefined,

@@ -14,6 +14,7 @@ import { jobPrograms, type TaskPrograms } from '../reuse/program-hashes.ts';
 import { NO_FILES } from '../reuse/read-program-files.ts';
 import type { FuxiServices } from '../services.ts';
 import { checkCaller, checkSubmitter, inputNamesOf } from './check-submitter.ts';
+import { findSlots } from './find-slots.ts';
 
 export interface AdmittedJob {
   job: Job;
@@ -45,6 +46,7 @@ export async function admitJob(services: FuxiServices, signed: Job, wanted: Job,
     if (pendingLoads.length > 0) links[name] = { tables: {}, ...links[name], pendingLoads };
     if (!task.when && needsViewTask(task, resolved.tasks[name]!)) links[name] = { tables: {}, ...links[name], hasViewInput: true };
   }
+  for (const [name, slots] of await findSlots(services, resolved)) links[name] = { tables: {}, ...links[name], slots };
   const complete = linkTables(wanted, links);
   if (!complete.ok) throw invalidJob(complete.problems);
   return { job: complete.job, links, declared: linked.job, resolved };

@@ -4,6 +4,7 @@ import type { SqlView } from '../../../services/datasets/contract.ts';
 import { type Job, type SqlTableSource, sqlTablesOf, type Task } from '../../../services/fuxi/core/document/job.ts';
 import type { SqlProgram } from '../../../services/fuxi/query-contract.ts';
 import type { PendingLoad } from '../../../services/fuxi/tables-contract.ts';
+import { keepsRows } from '../../../services/fuxi/tables-contract.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { asReadFailure } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
@@ -14,7 +15,7 @@ type Load = NonNullable<Task['pendingLoads']>[number];
 export const loadsInto = ({ sqlTable, at }: SqlTableSource, loads: readonly Load[] = []): Load[] =>
   at ? [] : loads.filter(({ table }) => jobTableName(table) === jobTableName(sqlTable));
 
-export const replacesAll = ({ partition = {} }: Load): boolean => Object.keys(partition).length === 0;
+export const replacesAll = (load: Load): boolean => !keepsRows(load) && Object.keys(load.partition ?? {}).length === 0;
 
 /** @param task resolved. Only checks have pending loads. */
 export function pendingLoadsOf({ tasks }: Job, task: Task): Load[] {

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { ignoreCodes } from '../../../services/base/errors.ts';
+import type { CursorFile } from '../../../services/fuxi/connections-contract.ts';
 import { programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -23,6 +24,7 @@ export interface TaskInputs extends ResolvedTask {
   fingerprints: Fingerprints;
   /** The keys of `fingerprints` that cover a file without a content version, so that an equal fingerprint does not prove equal bytes. */
   unversioned: string[];
+  cursor?: CursorFile | undefined;
 }
 
 type FileIdentity = Pick<PlannedFile, 'path' | 'pattern' | 'size' | 'version' | 'contentVersion' | 'changedAtMs'>;
@@ -72,6 +74,8 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
     else addFiles(files);
   }
   for (const [location, text] of Object.entries(definitions)) add(`the definition of ${location}`, [text, linked.tables?.input]);
+  const cursor = task.cursor && (await services.sqlTables.readCursor(task.cursor));
+  if (cursor) add('its cursor', [cursor]);
   if (task.pendingLoads) add('the tables that its job loads', task.pendingLoads);
   for (const path of programFiles(task)) addFiles([await findProgramFile(services.pangu, path)]);
   const fingerprints = [...hashes].map(([source, hash]) => [source, hash.digest('base64url').slice(0, FINGERPRINT_LENGTH)]);
@@ -83,6 +87,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
     tables,
     fingerprints: { ...Object.fromEntries(fingerprints), ...engineFingerprint(task) },
     unversioned: [...unversioned],
+    cursor,
   };
 }
 

@@ -14,11 +14,11 @@ export async function withoutPassedChecks(
   checks: Checks,
   [table]: FoundTable[],
 ): Promise<Task | undefined> {
-  const { unique, notNull = [], rowsMin = 0, rowsMax = Number.POSITIVE_INFINITY } = checks;
+  const { key, unique, notNull = [], rowsMin = 0, rowsMax = Number.POSITIVE_INFINITY } = checks;
   // The user's own queries are linked to their tables as one text.
   if (checks.sql || !table || table.reading.isEmpty) return task;
   const flat = table.reading.columns.flatMap(({ name, type }) => (/^(STRUCT|MAP)|\]$/.test(type) ? [] : name));
   const { rows, withoutNulls } = await sql.countRows(tableInputOf(table.files, 'parquet'), flat);
   if (rows < rowsMin || rows > rowsMax || !notNull.every((name) => withoutNulls.includes(name))) return task;
-  return unique && { ...task, program: { sql: checksQuery(Object.keys(task.tables!)[0]!, { unique }) } };
+  return (key ?? unique) && { ...task, program: { sql: checksQuery(Object.keys(task.tables!)[0]!, { key, unique }) } };
 }

@@ -13,7 +13,7 @@ import { examineTask, type Predecessors } from '../reuse/task-key.ts';
 import type { JobSecrets } from '../run/read-rows.ts';
 import type { FuxiServices } from '../services.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
-import { planTask } from './plan-task.ts';
+import { planTask, type TaskToPlan } from './plan-task.ts';
 
 interface DeferredTask {
   runId: string;
@@ -24,7 +24,7 @@ interface DeferredTask {
   tables: Record<string, TaskTable>;
   secrets: JobSecrets;
   shared?: SharedFiles;
-  hints?: TaskHints;
+  hints?: TaskHints & Pick<TaskToPlan, 'isFresh'>;
   /** Set if the task may be skipped. */
   kept?: KeptScope & Pick<Predecessors, 'ranIn'>;
 }

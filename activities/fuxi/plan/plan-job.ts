@@ -10,6 +10,7 @@ import type { JobControls } from '../../../services/fuxi/core/job-master/job-sta
 import { onlySourceOf, readsStorage } from '../../../services/fuxi/core/plan/plan-step.ts';
 import type { FinishedTasks, PlannedJob, PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { KeptIndex } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { admitJob, admittedInputs, admittedPrograms, assertNoProblems, assertQueriesAreValid } from '../admit/admit-job.ts';
@@ -25,6 +26,7 @@ import { skipTasks, type Verdict } from '../reuse/skip-tasks.ts';
 import { examineTask } from '../reuse/task-key.ts';
 import { ownOutputNotes } from '../schedule/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';
+import { partialInputNotes } from './plan-extract.ts';
 import { planSecrets } from './plan-secrets.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
 import { planStages } from './plan-stages.ts';
@@ -97,6 +99,7 @@ export function createPlanJob(services: FuxiServices) {
         const request = {
           runId,
           task,
+          isFresh: isFresh(linked, name),
           isUnsized: unsized.includes(name.split('.')[0]!),
           ...signed,
           stage: declaredStages.get(name),
@@ -105,13 +108,18 @@ export function createPlanJob(services: FuxiServices) {
         const plan = await planOrDefer(services, request, sources, { verdict: verdicts.get(name), programs: programs[name]!, indexes });
         Object.assign(tasks, plan.tasks);
         Object.assign(stages, plan.stages);
-        const notes = [...(tasks[name]!.notes ?? []), ...ownOutputNotes(resolved, name), ...outdatedNotes(name, finished)];
+        const notes = [
+          ...(tasks[name]!.notes ?? []),
+          ...ownOutputNotes(resolved, name),
+          ...(await partialInputNotes(services, job, task)),
+          ...outdatedNotes(name, finished),
+        ];
         tasks[name] = { ...tasks[name]!, programs: programs[name]!.hashes, ...secrets, ...signed, ...(notes.length > 0 ? { notes } : {}) };
         heartbeat(name);
       }
       const steps = toRun.filter((name) => tasks[name]!.stepAfter !== undefined);
       await inParallel(steps, DIRECTORIES_AT_ONCE, (name) => makeDirectories(pangu, runId, job.tasks[name]!));
-      const { done, repairs, isPublished } = finished ?? {};
+      const { done, repairs, isPublished, publication } = finished ?? {};
       return {
         runId,
         tasks,
@@ -120,7 +128,7 @@ export function createPlanJob(services: FuxiServices) {
         ...(Object.keys(links).length > 0 ? { links } : {}),
         ...(Object.keys(stages).length > 0 ? { stages } : {}),
         ...(Object.values(tasks).some((task) => task.skipping) ? { kept: scope } : {}),
-        ...(done ? { finished: { done, repairs: repairs!, ...(isPublished ? { isPublished } : {}) } } : {}),
+        ...(done ? { finished: { done, repairs: repairs!, ...(isPublished ? { isPublished, publication } : {}) } } : {}),
       };
     } catch (error) {
       throw asJobFailure(error, 'planning');

@@ -8,7 +8,7 @@ import type { FuxiServices } from '../services.ts';
 /** Part of planning a job: checks that a task's secrets exist, and makes the credentials of its `bind`. Failures: SecretNotFound. */
 export async function planSecrets({ secrets }: FuxiServices, group: string, task: Task): Promise<Pick<PlannedTask, 'bound'>> {
   try {
-    const missing = task.secrets ? await secrets.missing(group, Object.values(task.secrets)) : [];
+    const missing = task.secrets && !('connection' in task.program) ? await secrets.missing(group, Object.values(task.secrets)) : [];
     if (missing.length > 0) throw unknownSecrets(group, missing);
     return task.bind ? { bound: await secrets.bind(group, task.bind) } : {};
   } catch (error) {

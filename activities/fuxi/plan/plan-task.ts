@@ -35,6 +35,7 @@ import { cutTask } from './cut-task.ts';
 import { findCapacity } from './find-capacity.ts';
 import { withoutPassedChecks } from './plan-checks.ts';
 import { planCopy } from './plan-copy.ts';
+import { extractStages, giveCursor } from './plan-extract.ts';
 import { planFiles } from './plan-files.ts';
 import { inferTableSchema, planQuery } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
@@ -49,6 +50,8 @@ export interface TaskToPlan extends Partial<TaskHints> {
   /** The plan of a task that the document itself declares as a stage of a query. */
   stage?: PlannedTask | undefined;
   admitted?: PlannedTask['admitted'] | undefined;
+  /** The user has forced the task to run, even if it is unchanged. */
+  isFresh?: boolean | undefined;
   /** Its inputs, if the caller has found them already. */
   found?: TaskInputs;
   /** Set if the task has batches of files, and may be skipped. */
@@ -102,8 +105,10 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
     slots ??= (await findCapacity(services, task.resources)).slots;
     each.slots = slots;
   }
+  const reading = (await giveCursor(pangu, request, found.cursor)) ? undefined : extractStages(task);
+  if (reading) tasks[reading[0]!.name] = { ...NO_INPUT, instances: 1 };
   // Workflows of earlier releases honour the labels of stages too.
-  const stages = cut.stages ?? (planned.dividesCsv && [{ ...request.task, labels: { ...task.labels, ...STAGES_NODE_LABEL } }]);
+  const stages = reading ?? cut.stages ?? (planned.dividesCsv && [{ ...request.task, labels: { ...task.labels, ...STAGES_NODE_LABEL } }]);
   const notes = [...(planned.notes ?? []), ...sideNotes, ...cutNotes, ...hiddenFileNotes(found)];
   tasks[name] = { ...tasks[name]!, ...(notes.length > 0 ? { notes } : {}), ...origin };
   return { tasks, ...(stages ? { stages: { [name]: stages } } : {}) };

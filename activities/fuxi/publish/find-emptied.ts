@@ -57,9 +57,14 @@ export function createFindEmptied(services: FuxiServices) {
     return isEmpty || (numbers.length > 0 && numbers.every(({ hasOnlyNulls, hasOnlyZeros }) => hasOnlyNulls || hasOnlyZeros));
   }
 
-  async function isLoaded({ table, partition = {} }: TableDestination): Promise<boolean> {
+  async function isLoaded({ table, partition = {}, key, append, batch }: TableDestination): Promise<boolean> {
+    if (key || (append && !batch)) return false;
     const stored = await services.sqlTables.read(table);
-    return stored !== undefined && 'files' in stored && tryOr(() => selectFiles(stored, { sqlTable: table, partition }).length > 0, true);
+    return (
+      stored !== undefined &&
+      'files' in stored &&
+      tryOr(() => selectFiles(stored, { sqlTable: table, partition }).some((file) => !batch || file.batch === batch), true)
+    );
   }
 
   return ({ runId, directories, loads }: EmptiedRequest): Promise<string | undefined> =>

@@ -1,5 +1,6 @@
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
+import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { findTaskTable } from '../inputs/find-tables.ts';
 import type { FuxiServices } from '../services.ts';
@@ -11,7 +12,7 @@ interface LoadNotesRequest {
   destination: TableDestination;
 }
 
-/** Names the columns of a SQL table that a finished task's rows lack, since the load fills them with their default or null. Failures: InvalidJob, StorageFailed. */
+/** Says what a load does besides writing a finished task's rows, such as filling the columns that they lack. Failures: InvalidJob, StorageFailed. */
 export function createFindLoadNotes(services: FuxiServices) {
   return ({ runId, table, destination }: LoadNotesRequest): Promise<string[]> =>
     withHeartbeats(async () => {
@@ -27,10 +28,16 @@ export function createFindLoadNotes(services: FuxiServices) {
         }
         const given = [...columns.map(({ name }) => name), ...Object.keys(destination.partition ?? {})].map((name) => name.toLowerCase());
         const missing = target.columns.map(({ name }) => name).filter((name) => !given.includes(name.toLowerCase()));
-        if (isEmpty || missing.length === 0) return [];
+        const added = columns.map(({ name }) => name).filter((name) => !findColumn(target.columns, name));
+        const { batch, addsColumns, needsAllColumns } = destination;
         return [
-          `${table.task}: the rows lack columns of the table ${destination.table}, which get their default or null: ${missing.join(', ')}`,
-        ];
+          !isEmpty &&
+            !needsAllColumns &&
+            missing.length > 0 &&
+            `the rows lack columns of the table ${destination.table}, which get their default or null: ${missing.join(', ')}`,
+          !isEmpty && addsColumns && added.length > 0 && `the table ${destination.table} gets new columns: ${added.join(', ')}`,
+          batch && target.files.some((file) => file.batch === batch) && `its rows replace those that were appended for ${batch}`,
+        ].flatMap((note) => (note ? `${table.task}: ${note}` : []));
       } catch (error) {
         throw asLoadFailure(error, `loading ${destination.table}`);
       }

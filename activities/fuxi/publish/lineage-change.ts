@@ -8,6 +8,7 @@ import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings
 import type { InputVersions } from '../../../services/fuxi/inputs-contract.ts';
 import { QUERIES_DIRECTORY } from '../../../services/fuxi/query-contract.ts';
 import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
+import { recordedPartition } from '../../../services/fuxi/tables-contract.ts';
 import { hashFileList, packFileList } from '../../../services/lineage/client.ts';
 import type { Run } from '../../../services/lineage/contract.ts';
 import { isWithin, plainPath } from '../../../services/lineage/core/locations.ts';
@@ -103,7 +104,7 @@ function writtenTables(loads: readonly ComparedLoad[], destinations: readonly (T
   return loads.flatMap(({ task, content, unchanged }): Written[] => {
     if (unchanged) return [{ task, content, output: unchanged.output, keptVersion: unchanged.version }];
     const destination = remaining.shift();
-    return destination ? [{ task, content, output: { location: destination.table, partition: destination.partition } }] : [];
+    return destination ? [{ task, content, output: { location: destination.table, partition: recordedPartition(destination) } }] : [];
   });
 }
 

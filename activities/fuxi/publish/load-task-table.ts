@@ -2,7 +2,10 @@ import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { instancesFor } from '../../../services/fuxi/core/plan/capacity.ts';
 import type { PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { tasksOfStages, withTaskNames } from '../../../services/fuxi/core/plan/task-stages.ts';
+import type { QueryPlan } from '../../../services/fuxi/query-contract.ts';
+import type { Capacity } from '../../../services/fuxi/sql-contract.ts';
 import type { LoadedTable, TableLoad } from '../../../services/fuxi/tables-contract.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
 import { findTaskTable } from '../inputs/find-tables.ts';
@@ -11,7 +14,7 @@ import { findCapacity } from '../plan/find-capacity.ts';
 import { planStageTasks } from '../plan/plan-task.ts';
 import { writeUniqueFile } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
-import { loadTable } from './load-table.ts';
+import { asLoadFailure, loadTable } from './load-table.ts';
 
 export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   runId: string;
@@ -29,6 +32,8 @@ export interface BegunLoad extends LoadedTable {
 const WORKER_BYTES_MAX = 8 << 20;
 /** The target size of a table's file. */
 const PART_BYTES = 256 << 20;
+/** Of most files, a merge reads only the keys. */
+const MERGE_BYTES_MIN = 128 << 20;
 /** Enough for DuckDB to write wide rows, or many partitions. */
 const WRITER_MIB = 2_048;
 
@@ -42,26 +47,49 @@ export function createLoadTaskTable(services: FuxiServices) {
     const request = { runId, task: table.task, rows, ...load };
     const bytes = files.reduce((sum, { size }) => sum + size, 0);
     if (!writer || rows.isEmpty || bytes <= WORKER_BYTES_MAX) return loadTable(services, request);
-    const { slots, slotMiB } = await findCapacity(services, writer.resources);
+    const capacity = await findCapacity(services, writer.resources);
     const { plan, ...loaded } = await loadTable(services, request, {
       mayMove: !table.reused,
-      instances: instancesFor(bytes, PART_BYTES, slots),
+      instances: instancesFor(bytes, PART_BYTES, capacity.slots),
     });
-    if (!plan) return loaded;
-    try {
-      const named = withTaskNames(writer.name, plan);
-      const stages = tasksOfStages(
-        named,
-        await writeUniqueFile(services.pangu, `${loaded.directory}/stages`, JSON.stringify(named)),
-        writer,
-      );
-      const planned = (await planStageTasks(services.pangu, runId, stages))[writer.name]!;
-      const size = { cpu: writer.resources.cpu, memoryMiB: Math.floor(Math.min(WRITER_MIB, slotMiB)) };
-      return { ...loaded, writing: { task: stages[0]!, planned: { ...planned, slots, size } } };
-    } catch (error) {
-      throw asJobFailure(error, `loading ${loaded.table}`);
-    }
+    return plan ? { ...loaded, writing: await planWriter(services.pangu, { runId, loaded, writer }, plan, capacity) } : loaded;
   };
+}
+
+interface WriterRequest {
+  runId: string;
+  loaded: LoadedTable;
+  writer: Task;
+}
+
+async function planWriter(
+  pangu: PanguClient,
+  { runId, loaded, writer }: WriterRequest,
+  plan: QueryPlan,
+  { slots, slotMiB }: Capacity,
+): Promise<BegunLoad['writing']> {
+  try {
+    const named = withTaskNames(writer.name, plan);
+    const stages = tasksOfStages(named, await writeUniqueFile(pangu, `${loaded.directory}/stages`, JSON.stringify(named)), writer);
+    const planned = (await planStageTasks(pangu, runId, stages))[writer.name]!;
+    const size = { cpu: writer.resources.cpu, memoryMiB: Math.floor(Math.min(WRITER_MIB, slotMiB)) };
+    return { task: stages[0]!, planned: { ...planned, slots, size } };
+  } catch (error) {
+    throw asJobFailure(error, `loading ${loaded.table}`);
+  }
+}
+
+/** Plans the task that removes the rows which a load with a `key` replaces, if a file can have any. Idempotent. Failures: StorageFailed. */
+export function createBeginMerge(services: FuxiServices) {
+  return (request: WriterRequest): Promise<BegunLoad> =>
+    withHeartbeats(async () => {
+      const capacity = await findCapacity(services, request.writer.resources);
+      // Each instance reads all new keys, so there is only one wave of them.
+      const { plan, ...loaded } = await services.sqlTables.beginMerge(request.loaded, (bytes) =>
+        Math.min(capacity.slots, Math.ceil(bytes / MERGE_BYTES_MIN)),
+      );
+      return plan ? { ...loaded, writing: await planWriter(services.pangu, { ...request, loaded }, plan, capacity) } : loaded;
+    }).catch((error) => Promise.reject(asLoadFailure(error, `merging into ${request.loaded.table}`)));
 }
 
 /** Completes a load with the files that its task has written. Idempotent. Failures: StorageFailed. */

@@ -8,9 +8,9 @@ import type { KeptFiles } from '../../../services/fuxi/core/reuse/kept-outputs.t
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import type { LoadedTable } from '../../../services/fuxi/tables-contract.ts';
 import type { PrefixPublication } from '../../../services/oss/files-contract.ts';
-import { type PanguClient, PanguError, type Publication } from '../../../services/pangu/contract.ts';
+import type { PanguClient, Publication } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
-import { refuse } from '../failures.ts';
+import { participantCode, refuse } from '../failures.ts';
 import { reusedFiles } from '../inputs/output-files.ts';
 import { treeFiles } from '../inputs/tree-files.ts';
 import { readStored } from '../plan/store-plan.ts';
@@ -18,11 +18,14 @@ import { keptObjectsVersion } from '../reuse/kept-objects.ts';
 import type { FuxiServices } from '../services.ts';
 import { type ComparedPublication, type JobLineage, lineageChange } from './lineage-change.ts';
 import { asLoadFailure } from './load-table.ts';
+import { cursorChanges, type FinishedCursor } from './move-cursors.ts';
 
 export interface PublishRequest {
   runId: string;
   publications: TaskPublication[];
   tables?: LoadedTable[];
+  /** Set, if only to an empty list, for a job that merges or appends: a master that lacks this participant would replace the table. */
+  cursors?: FinishedCursor[];
   /** Absent if the workflow is of an older version. */
   lineage?: JobLineage;
 }
@@ -40,13 +43,13 @@ export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServic
     return { ...publication, keptVersion: await keptObjectsVersion(ossFiles, await readStored<KeptFiles>(pangu, reused), ending) };
   }
 
-  async function publish({ runId, publications, tables = [], lineage }: PublishRequest): Promise<void> {
+  async function publish({ runId, publications, tables = [], cursors, lineage }: PublishRequest): Promise<void> {
     const compared = await Promise.all(publications.map(markKeptObjects));
     const changed = compared.filter(({ keptVersion }) => keptVersion === undefined);
     const all = await Promise.all(changed.map((publication) => withFiles(pangu, runId, publication)));
     const directories = all.filter(({ directory }) => !isOssPath(directory));
     const objects = all.filter(({ directory }) => isOssPath(directory)).map((publication) => asObjects(runId, publication));
-    if (publications.length + tables.length + (lineage?.loads.length ?? 0) === 0) return;
+    if (publications.length + tables.length + (lineage?.loads.length ?? 0) + (cursors?.length ?? 0) === 0) return;
     for (;;) {
       const { change, destinations } = await sqlTables.change(tables);
       const recorded = lineage && (await lineageChange(pangu, lineage, compared, destinations));
@@ -54,6 +57,7 @@ export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServic
         ...(objects.length > 0 && { objects }),
         ...(tables.length > 0 && { tables: change }),
         ...(recorded && { lineage: recorded }),
+        ...(cursors && { cursors: await cursorChanges(pangu, runId, cursors) }),
       };
       try {
         return await pangu.publish(runId, directories, changes);
@@ -70,7 +74,8 @@ export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServic
       if (hasCode(error, 'EEXIST') || participantCode(error) === 'ObjectExists')
         throw refuse('OutputExists', `a destination appeared while the job ran: ${reasonOf(error)}`, { cause: error });
       if (hasCode(error, 'ESTALE')) throw refuse('KeptOutputLost', `publishing: ${reasonOf(error)}`, { cause: error });
-      if (participantCode(error) === 'OutputChanged') throw refuse('OutputChanged', reasonOf(error), { cause: error });
+      if (participantCode(error) === 'OutputChanged' || participantCode(error) === 'TransactionConflict')
+        throw refuse('OutputChanged', reasonOf(error), { cause: error });
       if (participantCode(error) === 'ReadChanged') throw refuse('Conflict', reasonOf(error), { details: [{ mayRestart: true }] });
       if (participantCode(error) === 'EarlierReadChanged')
         throw refuse(
@@ -84,9 +89,6 @@ export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServic
     });
   };
 }
-
-/** The error code from the part of the transaction that changes objects, SQL tables or lineage. */
-const participantCode = (error: unknown): unknown => (error instanceof PanguError ? error.details.participantCode : undefined);
 
 /** An instance whose winning attempt has the number 0 has no file. A skipped instance has a kept file, and publishing fails if that has changed. */
 async function withFiles(pangu: PanguClient, runId: string, publication: TaskPublication): Promise<Required<Publication>> {

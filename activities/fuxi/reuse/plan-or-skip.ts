@@ -21,8 +21,6 @@ export interface SkippableTask extends TaskToPlan {
   examined: ExaminedTask;
   /** The task's kept outputs from earlier runs, the best match of date and parameters first. */
   keptRuns: KeptTask[];
-  /** The user has forced the task to run, even if it is unchanged. */
-  isFresh: true | undefined;
 }
 
 const keysPath = (runId: string, { name }: Task): string => `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${name}.keys`;

@@ -5,6 +5,7 @@ import type { InstanceValues } from '../../../services/fuxi/contract.ts';
 import {
   type FilesInput,
   type FilesSource,
+  isExtract,
   programFiles,
   rejectedNameOf,
   type TableSource,
@@ -92,7 +93,7 @@ export const changesOf = ({ versions, programs }: Pick<ExaminedTask, 'versions' 
 export function changesSincePlan(task: Task, planned: PlannedTask, { found, versions, programs }: ExaminedTask): string[] | undefined {
   // A SQL stage has no fingerprints: its files are in the query's plan, and are checked only when they are opened.
   const isStage = 'operator' in task.program && task.program.operator === 'query';
-  if (isStage || (!planned.fingerprints && Object.keys(found.fingerprints).length > 0)) return undefined;
+  if (isStage || isExtract(task.program) || (!planned.fingerprints && Object.keys(found.fingerprints).length > 0)) return undefined;
   const { fingerprints = {} } = planned;
   // A plan of an older version has no hashes of programs, and is taken over only with the same programs.
   if (!planned.programs) return changedNames(fingerprints, found.fingerprints);

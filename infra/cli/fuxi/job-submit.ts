@@ -1,20 +1,18 @@
-import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
+import type { Client, WorkflowHandle } from '@temporalio/client';
 import { type Command, Option } from 'commander';
-import { shellWord } from '../../../services/base/shell-words.ts';
-import { jobSummary } from '../../../services/fuxi/core/job-master/job-summary.ts';
 import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { hasUnfilledDate } from '../../../services/fuxi/core/schedule/start-checks.ts';
-import { pageUrlInWebUi, withTemporal } from '../../connect/temporal.ts';
+import { withTemporal } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
-import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
-import { type StartOptions, startAndFollow, startWorkflow } from '../shared/start-workflow.ts';
+import { type StartOptions, startAndFollow } from '../shared/start-workflow.ts';
 import { type Verb, verb } from '../shared/verb.ts';
 import { followJob } from './follow-job.ts';
-import { newJobId, signJob } from './job-document.ts';
-import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption, withUser } from './job-values.ts';
+import { newJobId } from './job-document.ts';
+import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption } from './job-values.ts';
 import { prepareRetry, prepareRunAgain, type RerunOptions } from './retry-job.ts';
 import { type PreparedJob, prepareJob } from './send-job.ts';
+import { startJob } from './start-job.ts';
 import { printPlanNotes } from './watch-job.ts';
 
 interface SubmitOptions extends StartOptions {
@@ -98,18 +96,7 @@ export function registerSubmit(job: Command): void {
 async function submit({ document: given, source }: PreparedJob, options: SubmitOptions): Promise<void> {
   const document = options.fresh ? { ...given, fresh: true } : given;
   const id = options.id ?? newJobId(document);
-  const start = async (client: Client, cluster: ClusterInfo): Promise<WorkflowHandleWithFirstExecutionRunId> => {
-    const isSigned = Boolean(options.sign || cluster.requireSubmitter);
-    // Unless it is signed now, a retry keeps its user, and a signed document must stay unchanged.
-    const withOwner = !isSigned && (document.retryOf || document.submitter) ? document : await withUser(document, cluster, isSigned);
-    const sent = isSigned ? await signJob(withOwner, id, cluster) : withOwner;
-    const staticSummary = jobSummary(document, { label: 'Tasks and logs', url: pageUrlInWebUi(cluster, 'job', { id }) });
-    const startOptions = { staticSummary, ...(source ? { memo: { source } } : {}) };
-    return await startWorkflow(client, JOB_WORKFLOW_TYPE, id, sent, startOptions).catch((error: Error) => {
-      if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
-      throw new Error(`a job with the id ${id} is running; see it with: feitian job watch ${shellWord(id)}`, { cause: error });
-    });
-  };
+  const start = (client: Client, cluster: ClusterInfo) => startJob({ client, cluster }, { document, source }, { id, sign: options.sign });
   const waitForEarlyEnd = async (handle: WorkflowHandle): Promise<boolean> => {
     if (hasQuery(document) && !options.json) await printPlanNotes(handle);
     return false;

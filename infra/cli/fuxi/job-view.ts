@@ -1,5 +1,6 @@
 /** Formats a job's status and progress for `feitian job status` and `watch`. "Backups" are speculative second attempts of slow instances. */
 
+import { shellWord } from '../../../services/base/shell-words.ts';
 import type { JobProgress, JobResult } from '../../../services/fuxi/contract.ts';
 import { describeValues } from '../../../services/fuxi/core/document/for-each.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
@@ -45,6 +46,7 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   const published = progress?.isPublished || (!ended && progress?.phase !== 'failed' && progress?.phase !== 'cancelled');
   for (const directory of (published && progress?.outputs) || []) lines.push(`output   ${directory}`);
   for (const table of (published && progress?.tables) || []) lines.push(`table    ${table}`);
+  for (const { to, isDone } of progress?.exports ?? []) lines.push(`export   ${to}${isDone ? '' : `: ${whyNotExported(job)}`}`);
   for (const [task, rows] of Object.entries(job.values ?? {}))
     for (const row of rows) lines.push(`result   ${task}: ${describeValues(row)}`);
   if (job.ui) lines.push(`web      ${job.ui}`);
@@ -62,6 +64,14 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
     lines.push('', 'no worker answered in time, so the outputs and the state of the tasks are missing here; ask again');
   if (job.failure) lines.push('', describeFailure(job.failure));
   return sanitizeText(lines.join('\n'));
+}
+
+function whyNotExported({ id, status, progress }: JobStatus): string {
+  if (!hasEnded(status)) return 'not yet';
+  if (!progress!.isPublished) return 'not done';
+  return status === 'FAILED'
+    ? `FAILED, although the job is published; to repeat only the export: feitian job retry ${shellWord(id)}`
+    : 'not confirmed, although the job is published';
 }
 
 function timeOfPhases(progress: JobProgress | undefined): string {

@@ -6,9 +6,9 @@ import { UsageError } from '../../terminal/action.ts';
 import { EXIT_INTERRUPTED } from '../../terminal/interrupt.ts';
 
 /** Reads a secret from stdin, without the trailing newline. On a terminal, prompts for it without echo. */
-export async function readSecret(question: string): Promise<string> {
+export async function readSecret(question: string, { mayBeEmpty = false } = {}): Promise<string> {
   const text = process.stdin.isTTY ? await promptWithoutEcho(question) : withoutTrailingNewline(decode(await buffer(process.stdin)));
-  if (text === '') throw new UsageError('there is no value on standard input');
+  if (text === '' && !mayBeEmpty) throw new UsageError('there is no value on standard input');
   return text;
 }
 

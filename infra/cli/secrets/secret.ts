@@ -1,8 +1,6 @@
 import { type Command, Option } from 'commander';
-import { secretsClient } from '../../../services/secrets/client.ts';
-import { groupName, type SecretEntry, secretName } from '../../../services/secrets/contract.ts';
+import { type SecretEntry, secretName } from '../../../services/secrets/contract.ts';
 import { callerIn } from '../../connect/caller.ts';
-import { withClusterConnection } from '../../connect/cluster.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { resultWithText, textOf, type VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
@@ -11,6 +9,7 @@ import { formatTime } from '../../terminal/units.ts';
 import { describeChange, describeSecrets, removeSecret, secretsOf, setSecret } from '../dayu/dayu-secrets.ts';
 import { type Verb, verb } from '../shared/verb.ts';
 import { readSecret } from './read-secret.ts';
+import { assertGroup, withGroup, withStore } from './secret-store.ts';
 
 type Options = VerbOptions & { group: string; app?: string };
 
@@ -67,16 +66,7 @@ export function register(program: Command): void {
 }
 
 const withOwner = (command: Verb): Verb =>
-  command
-    .option('--group <group>', "the quota group, for a member the team's; the groups below it see its secrets too", 'default')
-    .addOption(new Option('--app <name>', 'an app or a service, instead of a quota group').conflicts('group'))
-    .hook('preAction', async () => {
-      if (command.getOptionValueSource('group') === 'default')
-        command.setOptionValue('group', (await callerIn(command.getOptionValue('dir'))).team ?? 'default');
-    });
-
-const withStore = <T>({ dir }: VerbOptions, use: (store: ReturnType<typeof secretsClient>) => Promise<T>): Promise<T> =>
-  withClusterConnection(dir, ({ kuafu, cluster }) => use(secretsClient(kuafu, cluster.name)));
+  withGroup(command).addOption(new Option('--app <name>', 'an app or a service, instead of a quota group').conflicts('group'));
 
 const appChange = (changed: Parameters<typeof describeChange>[0], app: string) => resultWithText(describeChange(changed, app), changed);
 
@@ -85,10 +75,6 @@ function assertNames(name: string, group: string): void {
   const problem = secretName.safeParse(name).error?.issues[0]?.message;
   if (problem !== undefined) throw new UsageError(`the name of a secret ${problem}; its value comes from standard input`);
   assertGroup(group);
-}
-
-function assertGroup(group: string): void {
-  if (!groupName.safeParse(group).success) throw new UsageError('--group must be a name such as research/search');
 }
 
 const secretTable = (secrets: readonly SecretEntry[]): string =>

@@ -3,7 +3,8 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
-import { type FunctionProgram, type OneOutput, outputsOf } from '../contract.ts';
+import { openCursor } from '../connections/attempt-cursor.ts';
+import { type FunctionProgram, FuxiError, type OneOutput, outputsOf } from '../contract.ts';
 import { parseType, TEXT_PATTERNS } from '../core/columns/column-type.ts';
 import { COLUMNS_KEY } from '../core/columns/merge-columns.ts';
 import { encodeValue } from '../core/columns/value-types.ts';
@@ -57,6 +58,9 @@ export async function callFunction(attempt: FunctionAttempt): Promise<ProgramOut
   const [inputs, fileRows] = [await prepareInputs(attempt, directory), await readFileRows(assignment, services)];
   const request = requestOf(attempt, inputs, directory);
   const caller = new FunctionCaller({ process: running.process, request, inputs, log, directory, isLast: assignment.isLast ?? false });
+  const cursor = program.hasCursor && (await openCursor(assignment, await services.pangu()));
+  if (cursor) request.cursor = cursor.value ?? 'null';
+  let nextCursor: string | undefined;
   let outcome: ProgramOutcome;
   try {
     if (assignment.isDivided && (fileRows || inputs.input!.rows > 0)) {
@@ -70,7 +74,9 @@ export async function callFunction(attempt: FunctionAttempt): Promise<ProgramOut
       const tree = assignment.hasTree && new TreeOutput(assignment, services);
       const out = tree?.open();
       if (fileRows) request.input!.files = await fetchAllRows(fileRows, services, counts);
-      const { droppedRows } = await caller.callOnce(out?.seen);
+      const { droppedRows, cursor: returned } = await caller.callOnce(out?.seen);
+      if (cursor && returned === undefined) throw new FuxiError('InvalidJob', 'the function has exited without returning its cursor');
+      nextCursor = returned;
       outcome = { ...(tree && { tree: await tree.upload(out!) }), ...(outputs.length === 0 && { recordsOut: droppedRows }) };
     }
   } catch (error) {
@@ -82,7 +88,9 @@ export async function callFunction(attempt: FunctionAttempt): Promise<ProgramOut
   if (segments.length > 0) await deliverSegments(segments, { outputs, output, resources: assignment.resources, directory });
   // No `finally` is needed: after a failure, the whole container is removed.
   rmSync(directory, { recursive: true });
-  return outputs.length > 0 && segments.length === 0 ? { ...outcome, hasNoFiles: true } : outcome;
+  if (outputs.length > 0 && segments.length === 0) outcome.hasNoFiles = true;
+  await cursor?.save(nextCursor, outcome);
+  return cursor ? { ...outcome, report: { isIncremental: request.cursor !== 'null' } } : outcome;
 }
 
 async function prepareInputs(

@@ -28,6 +28,8 @@ export interface CallRequest {
   directories: Record<string, string>;
   out?: string | undefined;
   hasTree: boolean;
+  /** As JSON. Set if the task has a cursor. */
+  cursor?: string;
   /** The process answers at once, and then takes steps. */
   hasSteps?: true;
   hasOutput: boolean;
@@ -87,6 +89,8 @@ export interface CallResult {
   segments: Segment[];
   /** The rows of a task without output. */
   droppedRows: number;
+  /** The next cursor as JSON. Absent if the function has ended its process instead of returning. */
+  cursor?: string;
   /** What only the end of the process would complete, such as `the thread uploader`. */
   unfinished: string[];
 }

@@ -8,7 +8,14 @@ const { assertTemplate, literalOf, sourceSql } = require('./sql-text.cjs');
 
 const ANY_PATH = /^(\/|(pangu|oss|file):\/\/)/;
 /** The fields of a task that a step does not have, with what replaces them. */
-const REPLACED_FIELDS = { run: 'another step', output: '.publish()', result: '.rows()', needs: 'await', when: 'await, or try and catch' };
+const REPLACED_FIELDS = {
+  run: 'another step',
+  output: '.publish()',
+  result: '.rows()',
+  needs: 'await',
+  cursor: 'a job',
+  when: 'await, or try and catch',
+};
 
 class Files {
   /** @param source `{ files }`, with the `step` that writes them if there is one */
@@ -139,7 +146,8 @@ function queryPartOf(value) {
 
 exports.table = (source) => {
   const input = typeof source === 'string' ? { path: source } : { ...source };
-  if (typeof input.table !== 'string' && !ANY_PATH.test(input.path))
+  if (input.since !== undefined) refuse('a pipeline has no "since", because each step publishes by itself; load the table with a job');
+  if (!input.connection && typeof input.table !== 'string' && !ANY_PATH.test(input.path))
     refuse(`table(${JSON.stringify(source)}) needs a path such as '/orders/*.csv', or a SQL table such as { table: 'orders' }`);
   return new Table(locationOf(input));
 };

@@ -6,10 +6,13 @@
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import {
   type AttemptCounts,
+  type CopyProgram,
   type OneOutput,
   outputsOf,
+  type PartitionProgram,
   type Program,
   type QueryProgram,
+  type SortProgram,
   type TaskOutput,
   type WrittenTable,
 } from '../contract.ts';
@@ -102,6 +105,8 @@ async function prepare(
 ): Promise<PreparedProgram> {
   if ('sql' in program) return (await import('../sql/prepare-sql.ts')).prepareSql(program, assignment, services, log);
   if ('function' in program) return (await import('../functions/prepare-function.ts')).prepareFunction(program, assignment, services, log);
+  if ('connection' in program)
+    return (await import('../connections/prepare-connection.ts')).prepareConnection(program, assignment, services);
   // Store side inputs (extra files that each instance reads in full) first, because a module may read them while it is being imported.
   if (assignment.sideInputs) await storeSideInputs(assignment.sideInputs, services);
   if ('module' in program) return prepareModule(program.module, assignment, services);
@@ -110,7 +115,7 @@ async function prepare(
 }
 
 function prepareOperator(
-  program: Extract<OtherProgram, { operator: string }>,
+  program: CopyProgram | PartitionProgram | SortProgram,
   assignment: AttemptAssignment,
   services: RunnerServices,
 ): PreparedProgram {

@@ -99,7 +99,7 @@ export class Assignments {
       ...(request.valueTypes ? { valueTypes: request.valueTypes } : {}),
       ...(Object.keys(variables).length > 0 ? { variables } : {}),
       ...(Object.keys(env).length > 0 ? { env } : {}),
-      ...(Object.keys(trustVariables(env, caFile)).length > 0 ? { caFile } : {}),
+      ...('connection' in program || Object.keys(trustVariables(env, caFile)).length > 0 ? { caFile } : {}),
       ...(masked.length > 0 ? { masked } : {}),
       trace: currentTrace(),
     };

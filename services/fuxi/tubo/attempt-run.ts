@@ -1,6 +1,7 @@
 /** One attempt while a runner has it: its time limit, its checkpoints, and its end when it is told to stop. It may need several runners in turn. */
 
 import { succeeds } from '../../base/errors.ts';
+import { within } from '../../base/within.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { createMask } from '../../secrets/client.ts';
@@ -61,6 +62,7 @@ export class AttemptRun {
     this.#stopped = reason;
     const waitMs = reason.code === 'NodeLost' ? Math.min(graceMs, NODE_GRACE_MS_MAX) : graceMs;
     if (hasOwnProcess(program)) void succeeds(warnPrograms(runner, this.#surroundings.container.uid, waitMs)).then(() => runner.kill());
+    else if ('connection' in program) void succeeds(within(waitMs, runner.announceStop())).then(() => runner.kill());
     else void runner.kill();
     return true;
   }

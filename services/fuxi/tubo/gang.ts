@@ -8,14 +8,10 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { ignoreCodes, tryOr } from '../../base/errors.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import { awaitJson } from '../await-json.ts';
 import { type BatchRequest, taskDirectory } from '../contract.ts';
 import type { Checkpoint } from './checkpoint-store.ts';
-
-const POLL_MS_MIN = 10;
-const POLL_MS_MAX = 500;
 
 interface Rendezvous {
   host: string;
@@ -36,7 +32,7 @@ export async function joinGang(
   const rendezvous =
     instance === 0
       ? await announce(pangu, path, { host, checkpoint: await findCheckpoint() })
-      : await awaitAnnouncement(pangu, path, signal);
+      : await awaitJson<Rendezvous>(pangu, path, signal);
   const device = await interfaceOf(host);
   const variables = {
     RANK: `${instance}`,
@@ -63,14 +59,4 @@ async function announce(pangu: PanguClient, path: string, given: Omit<Rendezvous
   await once(server.close(), 'close');
   await pangu.writeFile(path, JSON.stringify(rendezvous), { parents: true });
   return rendezvous;
-}
-
-async function awaitAnnouncement(pangu: PanguClient, path: string, signal: AbortSignal): Promise<Rendezvous> {
-  for (let pauseMs = POLL_MS_MIN; ; pauseMs = Math.min(POLL_MS_MAX, 2 * pauseMs)) {
-    const bytes = await pangu.readFile(path).catch(ignoreCodes('ENOENT'));
-    // The file is empty while it is being written.
-    const rendezvous = tryOr((): Rendezvous => JSON.parse(String(bytes)), undefined);
-    if (rendezvous) return rendezvous;
-    await sleep(pauseMs, undefined, { signal });
-  }
 }

@@ -9,13 +9,13 @@ import type { LineageChange } from '../publish-contract.ts';
 import { overlaps, readRecords } from '../read-records.ts';
 import type { Storage } from '../storage-contract.ts';
 import { inputs, records } from '../tables.ts';
-import { hashFileList, recordId, tableVersions } from '../versions.ts';
+import { hashFileList, recordId, tableVersions, withoutBatch } from '../versions.ts';
 
 /** Errors: OutputChanged. */
 export async function writeRecords(storage: Storage, tx: Queryable, change: LineageChange): Promise<void> {
   const { run, outputs } = change;
-  const publishedWith = outputs.map(({ output }) => output);
-  const ids = publishedWith.map(recordId);
+  const publishedWith = outputs.map(({ output }) => withoutBatch(output));
+  const ids = outputs.map(({ output }) => recordId(output));
   const added: (typeof records.$inferInsert)[] = [];
   for (const [i, { output, keptVersion, inputs: _, ...fields }] of outputs.entries()) {
     const version = await publishedVersion(storage, tx, output);
@@ -47,7 +47,7 @@ export async function followNewColumns(storage: Storage, tx: Queryable, location
 
 /** Returns the output's version in this transaction. */
 async function publishedVersion(storage: Storage, tx: Queryable, output: Output): Promise<string | undefined> {
-  const { location, partition = {} } = output;
+  const { location, partition = {} } = withoutBatch(output);
   if (isPath(location)) return hashFileList((await storage.listFiles(tx, location)) ?? []);
   const table = await storage.readTableMetadata(tx, location, { values: Object.values(partition) });
   return table && tableVersions(location, table)(output);

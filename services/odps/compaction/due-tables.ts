@@ -28,5 +28,6 @@ const crowdedFiles = (db: Queryable, name: string): Promise<Pick<TableFile, 'pat
     db,
     sql`select path, size, partition from (
         select path, bytes as size, partition, count(*) over (partition by partition) from odps.table_files where "table" = ${name} and bytes < ${SMALL_BYTES_MAX}
+        and ranges #>> '{batch,nulls}' is distinct from '0'
       ) small where count >= ${STATEMENTS_MIN}`,
   );

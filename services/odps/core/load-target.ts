@@ -84,10 +84,33 @@ export function checkColumns(table: string, layout: TableLayout, partition: Part
   }
 }
 
+/** The checks see the keys before they get the table's types. Errors: InvalidSql if different texts, such as `2` and `2.0`, could become one key. */
+export function checkKeyTypes(table: string, layout: TableLayout, key: readonly string[], given: readonly RowColumn[]): void {
+  for (const name of key) {
+    const [from, to] = [findColumn(given, name)?.type, findColumn(layout.columns, name)?.type];
+    if (from && to && from !== to && /VARCHAR|JSON/.test(from))
+      refuse(`the key ${name} is ${from} in the rows, but ${to} in the table ${table}; let the task give it that type`);
+  }
+}
+
+/** Errors: InvalidSql if a column of the table would become null in the new rows. */
+export function checkNoColumnIsMissing(table: string, layout: TableLayout, partition: Partition, given: readonly RowColumn[]): void {
+  for (const { name, default: value } of layout.columns)
+    if (value === undefined && !findColumn(given, name) && partitionValue(partition, name) === undefined)
+      refuse(
+        `the rows lack the column ${name} of the table ${table}, which would lose its values. If the source has renamed or dropped it, do the same with "alter table"; or let the task give it, as in: null as "${name}"`,
+      );
+}
+
 /** The column of the table that a column of the rows goes to. Errors: InvalidSql. */
 export function targetColumn(table: string, { columns }: TableLayout, { name, type }: RowColumn): TableColumn {
   const statement = `alter table ${table} add "${name}" ${isNullType(type) ? 'VARCHAR' : type}`;
-  return findColumn(columns, name) ?? refuse(`the table ${table} has no column ${name}; leave it out of the rows, or run: ${statement}`);
+  return (
+    findColumn(columns, name) ??
+    refuse(
+      `the table ${table} has no column ${name}; set "newColumns": "add" in the output, leave it out of the rows, or run: ${statement}`,
+    )
+  );
 }
 
 function refuse(message: string): never {

@@ -3,6 +3,9 @@
  * times, and a partition keeps at most some dozen small files.
  */
 
+import { batchOfFile } from './batches.ts';
+import type { FileRanges } from './table-columns.ts';
+
 /** The upper bounds of the tiers. Larger files stay as they are. */
 const TIER_BYTES = [64 << 10, 1 << 20, 16 << 20];
 export const SMALL_BYTES_MAX = TIER_BYTES.at(-1)!;
@@ -15,6 +18,7 @@ interface File {
   path: string;
   size: number;
   partition: readonly (string | null)[];
+  ranges?: FileRanges | null;
 }
 
 /** The paths of one statement's files differ only in their last number. */
@@ -24,7 +28,7 @@ const statementOf = ({ path }: File): string => path.replace(/-\d+\.parquet$/, '
 export function planCompaction<F extends File>(files: readonly F[]): F[][] {
   const tiers = new Map<string, F[]>();
   for (const file of files) {
-    if (file.size >= SMALL_BYTES_MAX) continue;
+    if (file.size >= SMALL_BYTES_MAX || batchOfFile(file) !== undefined) continue;
     const key = JSON.stringify([file.partition, TIER_BYTES.findIndex((bytes) => file.size < bytes)]);
     if (!tiers.has(key)) tiers.set(key, []);
     tiers.get(key)!.push(file);

@@ -44,5 +44,5 @@ export interface ColumnRange {
   nulls: number;
 }
 
-/** Column statistics by column id. */
+/** Column statistics by column id, and `batch` (batches.ts). */
 export type FileRanges = Readonly<Record<string, ColumnRange>>;

@@ -9,6 +9,8 @@ import { fieldIds } from './field-ids.ts';
 
 /** Target file size. Queries prune whole files, and changing one row rewrites a whole file. */
 const FILE_SIZE = '256MB';
+/** For a table that jobs merge into. It is just above what compaction would join again. */
+export const MERGED_FILE_SIZE = '20MB';
 /** Longest string kept as a column's maximum. Longer ones help little, and DuckDB truncates very long ones. */
 const BOUND_LENGTH_MAX = 100;
 
@@ -31,6 +33,7 @@ export async function writeFiles(
   query: string,
   { columns, partitionedBy }: Pick<StoredTable, 'columns' | 'partitionedBy'>,
   directory: string,
+  fileSize = FILE_SIZE,
 ): Promise<TableFile[]> {
   const selected = columns.map((column, i) => `cast(c${i} as ${column.type}) as ${quotedName(nameInFiles(column))}`);
   const rows = `select ${selected.join(', ')} from (${query}\n) as given(${columns.map((_, i) => `c${i}`).join(', ')})`;
@@ -42,7 +45,7 @@ export async function writeFiles(
   const splitOptions =
     keys.length > 0
       ? `partition_by (${keys.map(quotedName).join(', ')}), write_partition_columns, filename_pattern '{uuid}'`
-      : `file_size_bytes '${FILE_SIZE}'`;
+      : `file_size_bytes '${fileSize}'`;
   const to = await mkdtemp(join(directory, 'written-'));
   const answer = await connection.runAndReadAll(
     `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, field_ids {${ids.join(', ')}}, ${splitOptions})`,

@@ -15,16 +15,19 @@ import type { LoadPlan, Workspace } from './plan-load.ts';
 /** Smaller files are merged, because each costs every query a few requests. Larger ones are divided, because changing one row rewrites a file. */
 const MEAN_BYTES_MIN = 1 << 20;
 const FILE_BYTES_MAX = 1 << 30;
+const MERGED_FILE_BYTES_MAX = 32 << 20;
 
 /** Undefined if the rows must be written again. That also reports any value that does not fit. */
 export async function adoptFiles(
   pangu: PanguClient,
   { connection, directory }: Workspace,
   rows: TableRows,
-  { layout, partition }: LoadPlan,
+  { layout, partition, key }: LoadPlan,
 ): Promise<TableFile[] | undefined> {
   const files = rows.files.filter(({ size }) => size > 0);
-  const hasGoodSizes = sizeOfFiles(files) >= MEAN_BYTES_MIN * files.length && files.every(({ size }) => size <= FILE_BYTES_MAX);
+  const hasGoodSizes =
+    sizeOfFiles(files) >= MEAN_BYTES_MIN * files.length &&
+    files.every(({ size }) => size <= (key ? MERGED_FILE_BYTES_MAX : FILE_BYTES_MAX));
   const isPlain = layout.columns.every((column) => isOrdered(column.type) && nameInFiles(column) === column.name);
   if (!hasGoodSizes || !isPlain || partition.length < layout.partitionedBy.length) return undefined;
   const [footer, adopted] = [join(directory, 'footer.parquet'), [] as TableFile[]];

@@ -1,12 +1,13 @@
 /** Makes a job's loads visible. It runs in a Pangu master, in the transaction that publishes the job's other outputs. */
 
 import { randomUUID } from 'node:crypto';
-import { isDeepStrictEqual } from 'node:util';
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows, TransactionConflict } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
+import { keepsRows } from '../../fuxi/tables-contract.ts';
 import type { Participant, PublishTransaction } from '../../pangu/participant-contract.ts';
 import { SqlError } from '../contract.ts';
+import { filesOfBatch, inBatch } from '../core/batches.ts';
 import { isSameLayout, type TableLayout } from '../core/load-target.ts';
 import { markProvisional, provisionalIds } from '../core/provisional-columns.ts';
 import { createTable } from '../store/create-table.ts';
@@ -14,9 +15,9 @@ import { publish } from '../store/publish.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { withTablePaths } from '../store/store-files.ts';
 import type { TableFile, TableRow } from '../store/stored-table.ts';
-import { type LoadChange, manifestPath, type StagedLoad } from './manifest.ts';
+import { type LoadChange, manifestPath, overlap, type StagedLoad } from './manifest.ts';
 
-/** Errors: Conflict if a load was written for another layout than its table has now; InvalidSql, UnknownTable. */
+/** Errors: Conflict if a load was written for another layout than its table has now; TransactionConflict for a merge; InvalidSql, UnknownTable. */
 export const commitLoads: Participant<readonly LoadChange[]>['commit'] = async (transaction, changes) => {
   const loads = changes.map(({ directory, staged }) => {
     if (!staged) throw new SqlError('InvalidSql', `the new files of a table are gone from ${directory}; run the job again`);
@@ -35,31 +36,55 @@ export const commitLoads: Participant<readonly LoadChange[]>['commit'] = async (
 
 /** Publishes all loads of one table as one version. What they replace is chosen under the table's lock. Lineage has checked before that none of it has changed since the job read it. */
 async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, loads: readonly StagedLoad[]): Promise<void> {
-  const { layout, owner, rewritten } = loads[0]!;
+  const { layout, owner, rewritten, key, batch, merged } = loads[0]!;
   const table = await readDefinition(tx, name, { lock: true });
   if (table && table.query !== null) throw new SqlError('InvalidSql', `${name} has become a view`);
+  if (key && !(await isMergeCurrent(tx, loads[0]!, table)))
+    throw new SqlError('TransactionConflict', `the table ${name} has changed during the merge`);
   if (!loads.every((load) => isSameLayout(load.layout, layout) && (!table || fitsTable(load, table))))
     throw new SqlError('Conflict', `the columns of the table ${name} have changed while it was loaded`);
   refuseOverlap(name, loads);
 
   const id = table?.id ?? loads[0]!.newId ?? randomUUID();
-  const kept = (table && rewritten?.add.filter((file) => !loads.some((load) => overlap(load.partition, file.partition)))) ?? [];
-  const staged = [...kept, ...loads.flatMap(({ files }) => files)];
+  const replaced = new Set(table ? await replacedFiles(tx, name, loads) : []);
+  const kept = (table && rewritten?.add.filter(({ path }) => !replaced.delete(path))) ?? [];
+  const staged = [
+    ...kept,
+    ...(merged?.add ?? []),
+    ...inBatch(
+      loads.flatMap(({ files }) => files),
+      batch,
+    ),
+  ];
   const add = withTablePaths(id, staged);
   await moveFiles(staged.map(({ path }, i) => ({ from: path, to: add[i]!.path })));
   const withoutValues = layout.columns
     .map((column) => column.id)
     .filter((each) => loads.every((load) => load.withoutValues?.includes(each)));
   if (table) {
-    if (provisionalIds(table).length > 0) await updateProvisional(tx, table, layout, withoutValues);
-    const remove = [...new Set([...(await replacedFiles(tx, name, loads)), ...(rewritten?.remove ?? [])])];
-    return publish(tx, id, { change: 'overwrite', add, remove });
+    const remove = [...new Set([...replaced, ...(rewritten?.remove ?? [])])];
+    const change = !keepsRows(loads[0]!) ? 'overwrite' : key || remove.length > 0 ? 'merge' : 'insert';
+    if (change !== 'overwrite' && add.length + remove.length === 0) return;
+    if (provisionalIds(table).length > 0 || !isSameLayout(layout, table)) await updateProvisional(tx, table, layout, withoutValues);
+    return publish(tx, id, { change, add, remove });
   }
   await createTable(tx, { id, name, owner, ...layout, columns: markProvisional(layout.columns, withoutValues, 1), files: add }).catch(
     (error) => {
       throw hasCode(error, 'TableExists') ? new TransactionConflict(`${name} was created meanwhile`) : error;
     },
   );
+}
+
+/** Inserts since the merge began count as later than it. Any other change may have moved or added its keys. */
+async function isMergeCurrent(tx: Queryable, load: StagedLoad, table: TableRow | undefined): Promise<boolean> {
+  if (!load.merged || load.merged.base?.id !== table?.id) return false;
+  if (!table) return true;
+  const { version } = load.merged.base!;
+  const inserts = await rows(
+    tx,
+    sql`select from odps.table_states where table_id = ${table.id} and version > ${version} and change = 'insert'`,
+  );
+  return version + inserts.length === table.version && fitsTable(load, table);
 }
 
 /** A load may replace only columns that are still provisional, since others have values. */
@@ -82,17 +107,28 @@ async function updateProvisional(tx: Queryable, table: TableRow, layout: TableLa
   );
 }
 
-const overlap = (a: TableFile['partition'], b: TableFile['partition']): boolean =>
-  a.length === 0 || b.length === 0 || isDeepStrictEqual(a, b);
-
 function refuseOverlap(name: string, loads: readonly StagedLoad[]): void {
-  if (loads.some((load, i) => loads.slice(0, i).some((other) => overlap(load.partition, other.partition))))
+  if (
+    (loads.length > 1 && loads.some(keepsRows)) ||
+    loads.some((load, i) => loads.slice(0, i).some((other) => overlap(load.partition, other.partition)))
+  )
     throw new SqlError('InvalidSql', `two tasks replace the same rows of the table ${name}; give each a partition of its own`);
 }
 
+/** The paths of the files that the loads replace, also among those that were written again for new types. */
 async function replacedFiles(tx: Queryable, name: string, loads: readonly StagedLoad[]): Promise<string[]> {
+  const { merged, append, batch, rewritten } = loads[0]!;
+  if (merged || (append && batch === undefined)) return merged?.remove ?? [];
+  if (batch) {
+    const files = await rows<Pick<TableFile, 'path' | 'ranges'>>(
+      tx,
+      sql`select path, jsonb_build_object('batch', ranges -> 'batch') as ranges from odps.table_files where "table" = ${name} and ranges ? 'batch'`,
+    );
+    return filesOfBatch(name, [...files, ...(rewritten?.add ?? [])], batch).map(({ path }) => path);
+  }
   const partitions = JSON.stringify(loads.map(({ partition }) => partition));
   const isReplaced = loads[0]!.partition.length === 0 ? sql`true` : sql`partition in (select jsonb_array_elements(${partitions}::jsonb))`;
   const found = await rows<{ path: string }>(tx, sql`select path from odps.table_files where "table" = ${name} and ${isReplaced}`);
-  return found.map(({ path }) => path);
+  const again = rewritten?.add.filter((file) => loads.some((load) => overlap(load.partition, file.partition))) ?? [];
+  return [...found, ...again].map(({ path }) => path);
 }

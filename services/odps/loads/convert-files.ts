@@ -1,4 +1,5 @@
 /** Checks local Parquet files with a job's rows, and rewrites them as files of a table. */
+
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../datasets/client.ts';
 import type { TableColumn as RowColumn } from '../../datasets/contract.ts';
@@ -7,7 +8,7 @@ import { isNullType, partitionColumns, targetColumn } from '../core/load-target.
 import { findColumn, nameInFiles, type TableColumn } from '../core/table-columns.ts';
 import { defaultSql } from '../core/values-query.ts';
 import { type AssignedColumn, checkValues } from '../engine/check-values.ts';
-import { writeFiles } from '../engine/write-files.ts';
+import { MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
 import type { LoadPlan, Workspace } from './plan-load.ts';
 
@@ -21,10 +22,11 @@ export async function convertFiles(
   const queries: string[] = [];
   for (const group of await groupBySchema(connection, paths)) queries.push(await checkedQuery(connection, group, columns, plan));
   const query = queries.join(' union all ');
-  const { layout, partition } = plan;
-  if (partition.length === 0) return writeFiles(connection, query, layout, directory);
+  const { layout, partition, key } = plan;
+  const fileSize = key && MERGED_FILE_SIZE;
+  if (partition.length === 0) return writeFiles(connection, query, layout, directory, fileSize);
   // All rows are in one partition, so DuckDB need not sort them into partitions, and can limit the size of the files.
-  const files = await writeFiles(connection, query, { ...layout, partitionedBy: [] }, directory);
+  const files = await writeFiles(connection, query, { ...layout, partitionedBy: [] }, directory, fileSize);
   return files.map((file) => ({ ...file, partition }));
 }
 

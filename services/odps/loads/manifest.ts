@@ -1,10 +1,12 @@
 /** The manifest of a load: it lists the files that a job has staged for a SQL table, until its publication commits them. */
-import type { TableLoad } from '../../fuxi/tables-contract.ts';
+
+import { isDeepStrictEqual } from 'node:util';
+import type { TableDestination, TableLoad } from '../../fuxi/tables-contract.ts';
 import type { TableLayout } from '../core/load-target.ts';
-import type { TableFile } from '../store/stored-table.ts';
+import type { StoredTable, TableFile } from '../store/stored-table.ts';
 
 /** The files of a load, ready to become part of a table. */
-export interface StagedLoad {
+export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'batch'> {
   /** The name in the catalogue. */
   table: string;
   owner: string;
@@ -12,10 +14,12 @@ export interface StagedLoad {
   newId?: string;
   /** The layout for which the files were written. */
   layout: TableLayout;
-  /** The layout that the table has before, if the load sets the types of provisional columns. */
+  /** The layout that the table has before, if the load adds columns or sets the types of provisional ones. */
   replaces?: TableLayout;
   /** Set with `replaces`: the earlier files that have zeros in those columns, written again from this version of the table. */
   rewritten?: { version: number; remove: string[]; add: TableFile[] };
+  /** Set with `key`: the files that had some of the keys, and their other rows. `base` is absent if there was no table. */
+  merged?: { base?: Pick<StoredTable, 'id' | 'version'> | undefined; remove: string[]; add: TableFile[] };
   /** The ids of the columns in which the load shows no type. */
   withoutValues?: number[];
   /** The partition to replace, as in `TableFile.partition`. Empty for the whole table. */
@@ -39,3 +43,6 @@ export interface LoadChange {
   directory: string;
   staged?: StagedLoad;
 }
+
+export const overlap = (a: TableFile['partition'], b: TableFile['partition']): boolean =>
+  a.length === 0 || b.length === 0 || isDeepStrictEqual(a, b);

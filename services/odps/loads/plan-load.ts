@@ -7,9 +7,12 @@ import { quoted } from '../../datasets/client.ts';
 import type { TableColumn } from '../../datasets/contract.ts';
 import type { TableDestination, TableRows } from '../../fuxi/tables-contract.ts';
 import { SqlError } from '../contract.ts';
+import { addColumn } from '../core/alter-columns.ts';
 import {
   checkColumns,
+  checkKeyTypes,
   checkNewTableName,
+  checkNoColumnIsMissing,
   checkPartition,
   checkPartitionNames,
   isSameLayout,
@@ -36,7 +39,7 @@ export interface Workspace {
   directory: string;
 }
 
-export type LoadPlan = Pick<StagedLoad, 'table' | 'layout' | 'replaces' | 'withoutValues' | 'partition'>;
+export type LoadPlan = Pick<StagedLoad, 'table' | 'layout' | 'replaces' | 'withoutValues' | 'partition' | 'key' | 'append' | 'batch'>;
 
 /** The layout of the destination; undefined if a load would create the table. Errors: InvalidSql if no load can go there. */
 export async function findLayout(db: Queryable, { table, partition = {} }: TableDestination): Promise<ExistingLayout | undefined> {
@@ -60,7 +63,7 @@ export async function findLayout(db: Queryable, { table, partition = {} }: Table
 /** Checks all that needs no rows. `columns` is empty if they are unknown, and `existing` is absent for a new table. Errors: InvalidSql. */
 async function planLoad(
   workspace: Workspace,
-  { table: written, partition = {} }: TableDestination,
+  { table: written, partition = {}, key, append, batch, addsColumns, needsAllColumns }: TableDestination,
   { columns, isEmpty, files }: TableRows,
   existing: ExistingLayout | undefined,
 ): Promise<LoadPlan> {
@@ -84,9 +87,14 @@ async function planLoad(
       table,
       existing,
       partition,
-      existing.isUnfilled ? columns.filter(({ name }) => findColumn(existing.columns, name)) : columns,
+      existing.isUnfilled || addsColumns ? columns.filter(({ name }) => findColumn(existing.columns, name)) : columns,
     );
     if (existing.provisional.length > 0) layout = settleLayout(existing, await layoutOf(columns), contentOf);
+    if (key) checkKeyTypes(table, layout, key, columns);
+    if (needsAllColumns) checkNoColumnIsMissing(table, layout, partition, columns);
+    const added = addsColumns ? columns.filter(({ name }) => !findColumn(layout.columns, name)) : [];
+    for (const column of added.length > 0 ? (await layoutOf(added)).columns.slice(0, added.length) : [])
+      layout.columns = addColumn(column)(layout.columns, [...existing.past, ...existing.columns]);
   }
   const values: string[] = [];
   for (const to of Object.keys(partition).length > 0 ? partitionColumns(layout) : []) {
@@ -101,7 +109,7 @@ async function planLoad(
   const withoutValues = layout.columns
     .filter(({ id, name }) => contentOf(name) !== 'values' && !(hasRows && layout.partitionedBy.includes(id)))
     .map(({ id }) => id);
-  return { table, layout, withoutValues, partition: values };
+  return { table, layout, withoutValues, partition: values, ...(key && { key }), ...(append && { append, batch }) };
 }
 
 /** Plans a job's loads of one table for a common layout. Those with rows decide it, in their order. Errors: InvalidSql. */

@@ -8,7 +8,7 @@ import type { LoadPlan } from './plan-load.ts';
 
 /** @param plans one for each load. @param stored the identifier of the table's present rows, if some of them stay */
 export function queryAfterLoads(loads: readonly PendingLoad[], plans: readonly LoadPlan[], stored: string | undefined): string {
-  const { layout } = plans[0]!;
+  const { layout, replaces = layout, key, append } = plans[0]!;
   const partitioned = partitionColumns(layout);
   const select = (valueIn: (column: TableColumn) => string): string =>
     `select ${layout.columns.map((column) => `cast(${valueIn(column)} as ${column.type}) as ${quotedName(column.name)}`).join(', ')}`;
@@ -26,6 +26,16 @@ export function queryAfterLoads(loads: readonly PendingLoad[], plans: readonly L
 
   const isOutside = ({ partition }: LoadPlan): string =>
     partitioned.map(({ name, type }, i) => `${quotedName(name)} is distinct from cast(${quoted(partition[i]!)} as ${type})`).join(' or ');
-  const kept = `${select(({ name }) => quotedName(name))} from ${quotedName(stored)} where (${plans.map(isOutside).join(') and (')})`;
+  const present = `${select(({ name }) => (findColumn(replaces.columns, name) ? quotedName(name) : 'null'))} from ${quotedName(stored)}`;
+  const matching = new Set(
+    [...(key ?? []), ...partitioned.slice(0, plans[0]!.partition.length).map(({ name }) => name)].map((name) =>
+      quotedName(name.toLowerCase()),
+    ),
+  );
+  const kept = append
+    ? present
+    : key
+      ? `select * from (${present}) anti join (${parts[0]}) using (${[...matching]})`
+      : `${present} where (${plans.map(isOutside).join(') and (')})`;
   return [kept, ...parts].join(' union all ');
 }

@@ -8,6 +8,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Database } from '../../base/database.ts';
 import { ignoreCodes } from '../../base/errors.ts';
+import { newId } from '../../base/ids.ts';
 import { onDemand } from '../../base/on-demand.ts';
 import { Slots } from '../../base/slots.ts';
 import { openDatabase } from '../../datasets/client.ts';
@@ -15,6 +16,7 @@ import { DatasetError } from '../../datasets/contract.ts';
 import type { LoadedTable, QueryNames, SqlTables, TableDestination, TableLoad } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
+import { batchesByPath } from '../core/batches.ts';
 import { isSameLayout, partitionColumns } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
 import { jobTableName } from '../core/table-name.ts';
@@ -24,15 +26,17 @@ import type { NameCatalogue } from '../engine/resolve-names.ts';
 import { interruptOn } from '../interrupt-on.ts';
 import { ownScratch } from '../own-scratch.ts';
 import { resolveJobQuery } from '../stages/resolve-job-query.ts';
+import { readCursor } from '../store/cursors.ts';
 import { createFunctionStore } from '../store/function-store.ts';
 import { readTableAt } from '../store/read-table-at.ts';
 import { readDefinition, readTables } from '../store/read-tables.ts';
 import { TABLES_DIRECTORY } from '../store/store-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
-import { planTableWork, readWrittenFiles } from '../tasks/table-work.ts';
+import { planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
 import { draftPath, type LoadChange, type Manifest, manifestPath, type StagedLoad } from './manifest.ts';
 import { findLayout, type LoadPlan, planLoads, type Workspace } from './plan-load.ts';
+import { mergeCandidates } from './plan-merge.ts';
 import { queryAfterLoads } from './query-after.ts';
 import { rewriteZeros, stageFiles } from './stage-files.ts';
 import { storedRows } from './table-rows.ts';
@@ -154,10 +158,37 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       }),
     async finishLoad(load, outputs) {
       const manifest: Manifest = JSON.parse(String(await pangu.readFile(draftPath(load.directory))));
-      manifest.staged.files = (await readWrittenFiles(pangu, outputs)).add;
+      const { add, remove } = await readWrittenFiles(pangu, outputs);
+      if (manifest.staged.merged) Object.assign(manifest.staged.merged, { add, remove });
+      else manifest.staged.files = add;
       await pangu.writeFile(manifestPath(load.directory), JSON.stringify(manifest));
       return { ...load, rows: countRows(manifest.staged.files) };
     },
+    beginMerge: (load, instancesFor) =>
+      withJobErrors(async () => {
+        const { request, staged } = (await readManifest(load))!;
+        const [table] = await readTables(catalogue(), [staged.table]);
+        const candidates = table
+          ? await withWorkspace(await scratch.get(), new AbortController().signal, ({ connection }) =>
+              mergeCandidates(connection, table, staged),
+            )
+          : [];
+        staged.merged = { base: table && { id: table.id, version: table.version }, remove: [], add: [] };
+        // A call that has timed out may still be running, with another version of the table.
+        const directory = `${load.directory}/${newId('merge')}`;
+        await pangu.writeFile((candidates.length > 0 ? draftPath : manifestPath)(directory), JSON.stringify({ request, staged }), {
+          parents: true,
+        });
+        if (candidates.length === 0) return { ...load, directory };
+        const { layout, key = [], files } = staged;
+        const partitions = Object.fromEntries(candidates.map(({ path, partition }) => [path, partition]));
+        const work = { kind: 'merge', layout, key, newFiles: files.length, partitions, batches: batchesByPath(candidates) } as const;
+        const units = candidates.map((file) => [file]);
+        return { ...load, directory, plan: planTableWork(work, units, instancesFor(sizeOfFiles(candidates)), directory, files) };
+      }),
+
+    readCursor: (cursor) => readCursor(catalogue(), cursor),
+
     async change(loads) {
       const changes: LoadChange[] = [];
       for (const load of loads) {
@@ -172,7 +203,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
         for (const table of new Set(loads.map((load) => load.table))) {
           const own = loads.filter((load) => load.table === table);
           const manifests = (await Promise.all(own.map(readManifest))).filter((manifest) => manifest !== undefined);
-          if (manifests.length < own.length) continue;
+          if (manifests.length < own.length || manifests[0]!.staged.key) continue;
           const plans = await plan(
             manifests.map(({ request }) => request),
             await findLayout(catalogue(), { table }),
@@ -185,9 +216,9 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
   };
 }
 
-function destinationOf({ table, layout, partition }: StagedLoad): TableDestination {
-  if (partition.length === 0) return { table };
-  return { table, partition: Object.fromEntries(partitionColumns(layout).map(({ name }, i) => [name, partition[i]!])) };
+function destinationOf({ table, layout, partition, batch }: StagedLoad): TableDestination {
+  if (partition.length === 0) return { table, batch };
+  return { table, batch, partition: Object.fromEntries(partitionColumns(layout).map(({ name }, i) => [name, partition[i]!])) };
 }
 
 /** A killed process may have had the same process id, as in a container, and have left files. */

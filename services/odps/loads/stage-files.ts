@@ -9,6 +9,7 @@ import { DatasetError } from '../../datasets/contract.ts';
 import type { TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
+import { batchOfFile, inBatch } from '../core/batches.ts';
 import { provisionalIds } from '../core/provisional-columns.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
@@ -63,7 +64,11 @@ export async function rewriteZeros(
   const { columns, version } = before;
   const replaced = provisionalIds(before).filter((id) => plan.layout.columns.every((column) => column.id !== id));
   const files = before.files.filter(({ ranges, rows }) => replaced.some((id) => (ranges?.[id]?.nulls ?? rows) < rows));
-  const add = await stageFiles(pangu, workspace, { rows: { files, columns }, plan: { ...plan, partition: [] }, to }, signal);
+  const add: TableFile[] = [];
+  for (const batch of new Set(files.map(batchOfFile))) {
+    const rows = { files: files.filter((file) => batchOfFile(file) === batch), columns };
+    add.push(...inBatch(await stageFiles(pangu, workspace, { rows, plan: { ...plan, partition: [] }, to }, signal), batch));
+  }
   return { version, remove: files.map(({ path }) => path), add };
 }
 

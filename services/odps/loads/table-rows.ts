@@ -2,17 +2,23 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { SqlFunction } from '../../fuxi/query-contract.ts';
 import type { PartitionedRows, StoredRows } from '../../fuxi/tables-contract.ts';
+import { batchOfFile } from '../core/batches.ts';
 import { partitionColumns, type TableLayout } from '../core/load-target.ts';
 import { isUnfilled } from '../core/provisional-columns.ts';
 import { functionAt } from '../core/table-name.ts';
 import { createFunctionStore } from '../store/function-store.ts';
 import { readTableRowAt } from '../store/read-table-at.ts';
 import { readDefinition } from '../store/read-tables.ts';
-import type { StoredTable } from '../store/stored-table.ts';
+import type { StoredTable, TableFile } from '../store/stored-table.ts';
 
 /** A table as jobs see it. */
-const tableRows = (table: TableLayout, files: PartitionedRows['files']): PartitionedRows => ({
-  files: files.map(({ path, size, partition }) => ({ path, size, partition })),
+const tableRows = (table: TableLayout, files: readonly Omit<TableFile, 'rows'>[]): PartitionedRows => ({
+  files: files.map(({ path, size, partition, ranges }) => ({
+    path,
+    size,
+    partition,
+    ...(ranges?.batch && { batch: batchOfFile({ ranges }) }),
+  })),
   partitionedBy: partitionColumns(table).map(({ name }) => name),
   columns: table.columns.map(({ name, type, key }) => ({ name, type, ...(key === undefined ? {} : { key }) })),
 });
@@ -53,9 +59,10 @@ export async function readTableMetadata(
 ): Promise<PartitionedRows | undefined> {
   const table = await readDefinition(db, name);
   if (!table || table.query !== null) return undefined;
-  const files = await rows<PartitionedRows['files'][number]>(
+  const files = await rows<Omit<TableFile, 'rows'>>(
     db,
-    sql`select path, bytes as size, partition from odps.table_files where "table" = ${name} and partition @> ${JSON.stringify(values)}::jsonb`,
+    sql`select path, bytes as size, partition, jsonb_build_object('batch', ranges -> 'batch') as ranges
+      from odps.table_files where "table" = ${name} and partition @> ${JSON.stringify(values)}::jsonb`,
   );
   return tableRows(table, files);
 }

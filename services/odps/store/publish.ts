@@ -1,8 +1,10 @@
 import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
+import { markMixed } from '../core/batches.ts';
 import type { PartitionPattern } from '../core/replaced-partitions.ts';
 import { fitsColumns, type TableColumn } from '../core/table-columns.ts';
+import { forgetCursors } from './cursors.ts';
 import { claimFiles, isHeld } from './pending-files.ts';
 import { withColumnIds } from './read-tables.ts';
 import type { TableFile } from './stored-table.ts';
@@ -32,9 +34,10 @@ export async function publish(tx: Queryable, id: string, { change, add, remove, 
   if (replaced && (await isOverwrittenSince(tx, id, replaced))) throw conflict(name);
   if (change === 'compact' && (await isHeld(tx, id))) throw conflict(name);
   await addVersion(tx, id, version, change);
-  if (remove.length > 0 && (await retireFiles(tx, id, name, version, sql`path in (${textRowsSql(remove)})`)) < remove.length)
-    throw conflict(name);
-  await addFiles(tx, name, version, add);
+  const removed = remove.length > 0 ? await retireFiles(tx, id, name, version, sql`path in (${textRowsSql(remove)})`) : [];
+  if (removed.length < remove.length) throw conflict(name);
+  await addFiles(tx, name, version, markMixed(add, removed));
+  if (removed.length > 0) await forgetCursors(tx, { id, name }, { isOverwritten: change === 'overwrite' });
 }
 
 const conflict = (name: string): SqlError =>
@@ -75,15 +78,20 @@ export async function addVersion(tx: Queryable, id: string, version: number, cha
   );
 }
 
-/** Moves files from the current version to `past_files`. @returns how many were moved */
-export async function retireFiles(tx: Queryable, id: string, name: string, version: number, which: SQL): Promise<number> {
-  const retired = await rows(
+/** Moves files from the current version to `past_files`. */
+export async function retireFiles(
+  tx: Queryable,
+  id: string,
+  name: string,
+  version: number,
+  which: SQL,
+): Promise<Pick<TableFile, 'ranges'>[]> {
+  return await rows(
     tx,
     sql`with retired as (delete from odps.table_files where "table" = ${name} and ${which} returning *)
       insert into odps.past_files (path, bytes, rows, table_id, added, partition, ranges, removed, removed_at)
-      select path, bytes, rows, ${id}, added, partition, ranges, ${version}, now() from retired returning path`,
+      select path, bytes, rows, ${id}, added, partition, ranges, ${version}, now() from retired returning jsonb_build_object('batch', ranges -> 'batch') as ranges`,
   );
-  return retired.length;
 }
 
 /** Adds files to a table's version. `claimFiles` takes them off the list of pending uploads, which are deleted if abandoned. */

@@ -1,4 +1,5 @@
 /** Writes a share of a table's new files, in a container of Fuxi. */
+
 import { createWriteStream } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -10,6 +11,7 @@ import { rewriteFile, type WrittenFiles } from '../engine/changes/rewrite-file.t
 import { sqlErrorOf } from '../engine/errors.ts';
 import type { Workspace } from '../loads/plan-load.ts';
 import { stageFiles, uploadFiles } from '../loads/stage-files.ts';
+import { removeKeys } from './remove-keys.ts';
 import type { Files, TableWork } from './table-work.ts';
 
 /** @param to the attempt's own directory in Pangu. Errors: DatasetError, PanguError. */
@@ -23,6 +25,7 @@ export async function doTableWork(
   // A container is stopped by killing it.
   const { signal } = new AbortController();
   try {
+    if (work.kind === 'merge') return await removeKeys(pangu, workspace, work, files, to, signal);
     if (work.kind === 'load')
       return {
         add: await stageFiles(pangu, workspace, { rows: { files, columns: work.columns }, plan: work.plan, to }, signal),

@@ -1,9 +1,11 @@
 /** Plans the writing of many of a table's files as one stage, whose instances run do-table-work.ts. */
+
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { balancedRanges } from '../../fuxi/client.ts';
 import type { QueryPlan } from '../../fuxi/query-contract.ts';
 import type { TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import type { TableLayout } from '../core/load-target.ts';
 import type { RowRewrite, WrittenFiles } from '../engine/changes/rewrite-file.ts';
 import type { LoadPlan } from '../loads/plan-load.ts';
 
@@ -11,6 +13,15 @@ export type Files = TableRows['files'];
 
 export type TableWork =
   | { kind: 'load'; columns: TableRows['columns']; plan: LoadPlan }
+  /** The last `newFiles` of each instance have the new rows. The partitions and batches of the others are by path. */
+  | {
+      kind: 'merge';
+      layout: TableLayout;
+      key: string[];
+      newFiles: number;
+      partitions: Record<string, (string | null)[]>;
+      batches: Record<string, string | undefined>;
+    }
   /** Each of the table's files is followed by one with its changes. */
   | ({ kind: 'rewrite' } & RowRewrite);
 
@@ -18,15 +29,23 @@ const LISTS_AT_ONCE = 16;
 
 export const sizeOfFiles = (files: Readonly<Files>): number => files.reduce((sum, { size }) => sum + size, 0);
 
-/** @param units the files, in groups that one instance must get together. Their order is kept. */
-export function planTableWork(work: TableWork, units: readonly Files[], instancesMax: number, directory: string): QueryPlan {
-  const files = units.flat();
+/** @param units the files, in groups that one instance must get together. Their order is kept. @param shared the files that every instance gets */
+export function planTableWork(
+  work: TableWork,
+  units: readonly Files[],
+  instancesMax: number,
+  directory: string,
+  shared: Files = [],
+): QueryPlan {
+  const own = units.flat();
+  const files = [...own, ...shared];
   let next = 0;
-  const instances = balancedRanges(units.map(sizeOfFiles), sizeOfFiles(files) / instancesMax).map(({ from, to }) =>
+  const instances = balancedRanges(units.map(sizeOfFiles), sizeOfFiles(own) / instancesMax).map(({ from, to }) =>
     units
       .slice(from, to)
       .flat()
-      .map((): [number, number, number] => [next++, 0, 1]),
+      .map((): [number, number, number] => [next++, 0, 1])
+      .concat(shared.map((_, i) => [own.length + i, 0, 1])),
   );
   return {
     partitions: instances.length,
@@ -41,5 +60,9 @@ export async function readWrittenFiles(pangu: PanguClient, lists: readonly strin
   await inParallelUntilFailure(lists.entries(), LISTS_AT_ONCE, async ([i, path]) => {
     all[i] = JSON.parse(String(await pangu.readFile(path)));
   });
-  return { add: all.flatMap(({ add }) => add), returned: all.flatMap(({ returned }) => returned) };
+  return {
+    add: all.flatMap(({ add }) => add),
+    remove: all.flatMap(({ remove = [] }) => remove),
+    returned: all.flatMap(({ returned }) => returned),
+  };
 }

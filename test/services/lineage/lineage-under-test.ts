@@ -71,7 +71,12 @@ export async function startLineage() {
       ...more,
     };
     const tasks = { read: { predecessors: [], inputs: await storeInputVersions(pangu, runId, found) } };
-    const request: Required<PublishRequest> = { runId, publications: [], tables: [], lineage: { run, startedAtMs, tasks, loads: [] } };
+    const request: Required<Omit<PublishRequest, 'cursors'>> = {
+      runId,
+      publications: [],
+      tables: [],
+      lineage: { run, startedAtMs, tasks, loads: [] },
+    };
     for (const { location, partition } of outputs.map(asOutput)) {
       const [task, winners] = [newId(), { instances: 1, first: 1, exceptions: {} }];
       request.lineage.tasks[task] = { predecessors: ['read'] };

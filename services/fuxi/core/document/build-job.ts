@@ -2,9 +2,12 @@
 
 import type { Problem, ReportProblem } from '../../../base/problems.ts';
 import { parseMs } from '../../../base/units.ts';
+import { connectionReference } from '../../../connections/contract.ts';
+import { URL_SECRET } from '../../connections-contract.ts';
 import { type Program, SANDBOX_NODE_LABEL } from '../../contract.ts';
 import { INSTANCES_IN_JOB_MAX } from '../plan/shards.ts';
 import { connectPipes, refuseClashingOutputs } from './connect-pipes.ts';
+import { parseProbe } from './connection-fields.ts';
 import { completeCopy, parseCopy } from './copy-task.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import type { Job, ParsedJob, Task } from './job.ts';
@@ -115,6 +118,7 @@ function expandTasks(document: UsableDocument, tasks: Record<string, Task>, refu
     if (isOperator && program.operator === 'copy') tasks[task.name] = completeCopy(task, program, refuse);
     else if (isOperator && program.operator === 'sort') for (const part of splitSort(task, program, refuse)) tasks[part.name] = part;
     else if (isOperator && program.operator === 'query') checkStage(task, document.tasks, refuse);
+    else if ('connection' in program) task.secrets = { [URL_SECRET]: connectionReference(program.connection) };
     else for (const part of splitPartitions(task)) tasks[part.name] = part;
   }
 }
@@ -133,17 +137,18 @@ function refuseIsolation({ run, image, network }: TaskSpec, at: string, refuse: 
     refuse(`${at}.network`, 'only a "command" or a function can run without the network');
 }
 
-function programOf({ run, batches }: TaskSpec, at: string, refuse: ReportProblem): Program {
+function programOf({ run, batches, cursor }: TaskSpec, at: string, refuse: ReportProblem): Program {
   const { python, typescript, command, stdin, stdout, module, sql, operator, options } = run;
   if (command === undefined && (stdin ?? stdout)) refuse(`${at}.${stdin ? 'stdin' : 'stdout'}`, 'is for a "command"');
-  const batchRows = batches ? { batchRows: batches === true ? BATCH_ROWS_DEFAULT : batches } : {};
-  if (python !== undefined) return { function: python, language: 'python', ...batchRows };
-  if (typescript !== undefined) return { function: typescript, language: 'typescript', ...batchRows };
+  const calls = { ...(batches && { batchRows: batches === true ? BATCH_ROWS_DEFAULT : batches }), ...(cursor && { hasCursor: cursor }) };
+  if (python !== undefined) return { function: python, language: 'python', ...calls };
+  if (typescript !== undefined) return { function: typescript, language: 'typescript', ...calls };
   if (module !== undefined) return { module };
   if (sql !== undefined) return { sql };
   if (operator === undefined) return { command: command ?? [], ...(stdin ? { stdin } : {}), ...(stdout ? { stdout } : {}) };
   if (operator === 'sort') return parseSort(options, `${at}.options`, refuse);
   if (operator === 'copy') return parseCopy(options, `${at}.options`, refuse);
+  if (operator === 'probe') return parseProbe(options, `${at}.options`, refuse);
   if (operator === 'query') return parseStage(options, `${at}.options`, refuse);
   refuse(`${at}.operator`, `there is no operator "${operator}", only "sort" and "copy"`);
   return { command: [] };

@@ -4,24 +4,33 @@
  */
 
 import { quoted, quotedName } from '../../../base/sql-quote.ts';
+import type { TaskSpec } from './document-schema.ts';
 import { helperQueryOf } from './helper-query.ts';
 import type { Task } from './job.ts';
 import type { Checks } from './task-fields.ts';
 
 export const checksNameOf = (task: string): string => `${task}.checks`;
 
+export function checksOfSpec({ checks, output }: Pick<TaskSpec, 'checks' | 'output'>): Checks | undefined {
+  return typeof output === 'object' && output.key ? { ...checks, key: output.key } : checks;
+}
+
 export function checksTaskOf(task: Task, checks: Checks): Task {
   return { ...helperQueryOf(task, checksNameOf(task.name), checksQuery(task.name, checks)), checksOf: task.name };
 }
 
-export function checksQuery(task: string, { unique, notNull = [], rowsMin, rowsMax, sql = [] }: Checks): string {
+export function checksQuery(task: string, { key, unique, notNull = [], rowsMin, rowsMax, sql = [] }: Checks): string {
   const table = quotedName(task);
   const rowCount = (name: string, condition: string): string =>
     `select ${quoted(`${name}: the number of rows is `)} || count(*) as problem from ${table} having count(*) ${condition}`;
+  const withoutValue = (check: string, column: string): string =>
+    violations(`${check} ${column}: rows without a value`, `from ${table} where ${quotedName(column)} is null`);
   const queries = [sql].flat();
   return [
+    ...(key ? [violations(`key ${key.join(', ')}: keys that occur more than once`, duplicateKeys(table, key))] : []),
+    ...(key ?? []).map((column) => withoutValue('key', column)),
     ...(unique ? [violations(`unique ${unique.join(', ')}: keys that occur more than once`, duplicateKeys(table, unique))] : []),
-    ...notNull.map((column) => violations(`notNull ${column}: rows without a value`, `from ${table} where ${quotedName(column)} is null`)),
+    ...notNull.map((column) => withoutValue('notNull', column)),
     ...(rowsMin === undefined ? [] : [rowCount(`rowsMin ${rowsMin}`, `< ${rowsMin}`)]),
     ...(rowsMax === undefined ? [] : [rowCount(`rowsMax ${rowsMax}`, `> ${rowsMax}`)]),
     ...queries.map((query, i) =>

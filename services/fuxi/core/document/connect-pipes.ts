@@ -6,10 +6,11 @@
 
 import type { ReportProblem } from '../../../base/problems.ts';
 import { type InputFormat, TABLE_FORMATS, type TableFormat } from '../../../datasets/contract.ts';
-import { isOssPath } from '../../../datasets/core/object-path.ts';
+import { isObjectPath, isOssPath } from '../../../datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../../datasets/core/shared-path.ts';
 import { outputsOf, type Program, type Shuffle } from '../../contract.ts';
 import type { TableDestination } from '../../tables-contract.ts';
+import { keepsRows } from '../../tables-contract.ts';
 import { withoutCluster } from '../plan/holds-input.ts';
 import { INPUT_ACCESS_POINT, type Pipe, TABLE_NAMES, type TaskSpec, type UsableDocument } from './document-schema.ts';
 import {
@@ -162,7 +163,7 @@ function withFiles(
 ): FilesInput {
   const format: InputFormat =
     typeof source.format === 'string' ? { kind: source.format } : { kind: 'fixed', bytes: source.format.fixedBytes };
-  if (isOssPath(source.filePattern) && isCopy(task.program))
+  if (isObjectPath(source.filePattern) && isCopy(task.program))
     refuse(`${at}.source.filePattern`, '"copy" does not read objects; any S3 client does');
   const formatProblem = whyUnreadable(task.program, format);
   if (formatProblem) refuse(`${at}.source.format`, formatProblem);
@@ -221,7 +222,7 @@ export function refuseClashingOutputs(document: UsableDocument, tasks: Record<st
     pipe && 'filePattern' in pipe.destination ? [{ path: pipe.destination.filePattern, at: `pipes[${i}].destination.filePattern` }] : [],
   );
   const short = Object.entries(document.tasks).flatMap(([name, { output }]) => {
-    const path = typeof output === 'string' ? output : (output?.path ?? output?.files);
+    const path = typeof output === 'string' ? output : output?.connection ? undefined : (output?.path ?? output?.files);
     return path === undefined ? [] : [{ path, at: `tasks.${name}.output` }];
   });
   const seen: { directory: string; at: string }[] = [];
@@ -240,5 +241,5 @@ export function refuseClashingOutputs(document: UsableDocument, tasks: Record<st
 
 function loadsOverlap(a: TableDestination, b: TableDestination): boolean {
   const differs = Object.entries(a.partition ?? {}).some(([column, value]) => (b.partition?.[column] ?? value) !== value);
-  return a.table === b.table && !differs;
+  return a.table === b.table && (!differs || keepsRows(a) || keepsRows(b));
 }

@@ -1,14 +1,115 @@
+/** Parses the inputs and outputs that name a connection. The task `<task>.read` reads a database, and `<task>.export` writes outside. */
+
+import type { ReportProblem } from '../../../base/problems.ts';
+import { parseMs } from '../../../base/units.ts';
 import { outsidePath } from '../../../datasets/core/outside-path.ts';
+import { type ConnectionProgram, connectionName, type ExportProgram, type ProbeProgram } from '../../connections-contract.ts';
+import { isDated, mentionsDate, NO_DATE } from '../schedule/job-dates.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
+import { isExport, NO_TABLE_OUTPUT, type Task, writesTable } from './job.ts';
+import type { RowChanges } from './row-changes.ts';
 
-/** Parses the inputs and outputs that name a connection. */
-type Input = NonNullable<TaskSpec['input']>;
+type Input = Extract<TaskSpec['input'], object>;
+type Output = Extract<TaskSpec['output'], object>;
 
-/** An input from a bucket is like any other files, once its path names the connection. */
-export function withOutsidePath({ quotaGroup: group }: UsableDocument, input: Input): Input {
-  if (typeof input === 'string' || input.connection === undefined) return input;
-  const { connection, ...fields } = input;
-  const field = input.files === undefined ? 'path' : 'files';
-  const key = input[field]?.replace(/^\//, '');
-  return key === undefined ? input : { ...fields, [field]: outsidePath({ group, connection, key }) };
+interface Field {
+  document: UsableDocument;
+  tasks: Record<string, Task>;
+  task: Task;
+  at: string;
+  refuse: ReportProblem;
 }
+
+const MEMORY_MIB_DEFAULT = 512;
+/** Four attempts outlast the restart of a server. */
+const RETRY_DELAY_MS = 3_000;
+const ALL_ROWS = /^\s*(select\s+\*\s+)?from\s+input[\s;]*$/i;
+
+export const isDatabaseInput = ({ connection, table, query }: Input): boolean => connection !== undefined && (table ?? query) !== undefined;
+
+/** @returns the same input as files or as the name of a task. Undefined if the task has become the read itself. */
+export function connectInput(field: Field, port: string, input: Input): TaskSpec['input'] {
+  const { document, tasks, task, at, refuse } = field;
+  const { connection = '', table, query, since, overlap, ...others } = input;
+  if (mentionsDate([input.path, input.files, table, query]) && !isDated(document)) refuse(at, NO_DATE);
+  if (!isDatabaseInput(input)) {
+    refuseFields(field, { since, overlap }, 'is for a database; objects are compared by their versions');
+    const name = input.files === undefined ? 'path' : 'files';
+    return { ...others, [name]: outsidePath({ group: document.quotaGroup, connection, key: keyOf(field, input[name]!) }) };
+  }
+  refuseFields(field, others, 'is not for a database; to choose rows or types, write a "query"');
+  if (since === undefined) refuseFields(field, { overlap }, 'needs "since"');
+  const source = withoutUndefined({ table, query, since, overlapMs: overlap === undefined ? undefined : parseMs(overlap) });
+  const reader = connectionTask(field, port === 'input' ? 'read' : `read-${port}`, { operator: 'extract', connection, source });
+  if (port === 'input' && onlyCopies(document, task)) {
+    Object.assign(task, reader, { name: task.name, resources: { ...task.resources, memoryMiB: reader.resources.memoryMiB } });
+    return undefined;
+  }
+  tasks[reader.name] = { ...reader, ...(task.needs && { needs: task.needs }) };
+  return reader.name;
+}
+
+/** Such a task can read the database itself, which spares writing all rows twice. */
+function onlyCopies({ tasks, pipes }: UsableDocument, { name }: Task): boolean {
+  const { run, inputs, forEach, cache, mayFail, gang, instances } = tasks[name]!;
+  return ALL_ROWS.test(run.sql ?? '') && !(inputs || forEach || cache || mayFail || gang) && instances === 'auto' && pipes.length === 0;
+}
+
+export function addExport(field: Field, output: Output, changes: RowChanges): void {
+  const { document, tasks, task, at, refuse } = field;
+  const { connection = '', table, path = '', format, files, overwrite, parts, partition } = output;
+  refuseFields(field, { files, overwrite, parts, partition }, 'is not for a "connection"');
+  if (table !== undefined) refuseFields(field, { format }, 'is for a "path"');
+  if (mentionsDate([path, table]) && !isDated(document)) refuse(at, NO_DATE);
+  else if (/[*?[{]/.test(path)) refuse(`${at}.path`, 'must be one prefix, without wildcards');
+  if (!writesTable(task.program)) return refuse(at, `needs rows, but ${task.name} ${NO_TABLE_OUTPUT}`);
+  const to = table === undefined ? { prefix: keyOf(field, path).replace(/\/+$/, ''), format: format ?? 'parquet' } : { table, ...changes };
+  const program: ExportProgram = { operator: 'export', connection, to };
+  const other = Object.values(tasks).find((each) => isExport(each.program) && describeExport(each.program) === describeExport(program));
+  if (other) refuse(at, `overlaps with the destination of ${other.name}`);
+  const writer = connectionTask(field, 'export', program);
+  tasks[writer.name] = { ...writer, when: 'published', tables: { input: { task: task.name } } };
+}
+
+export const describeExport = ({ connection, to }: ExportProgram): string => `${'table' in to ? to.table : to.prefix} of ${connection}`;
+
+/** A task that announces the results must find them outside too. */
+export function waitForExports(tasks: Record<string, Task>): void {
+  const exports = Object.values(tasks).flatMap(({ name, program }) => (isExport(program) ? name : []));
+  for (const task of exports.length > 0 ? Object.values(tasks) : [])
+    if (task.when === 'published' && !exports.includes(task.name)) task.needs = [...(task.needs ?? []), ...exports];
+}
+
+export function parseProbe(options: Record<string, unknown> | undefined, at: string, refuse: ReportProblem): ProbeProgram {
+  const { data: connection } = connectionName.safeParse(options?.connection);
+  if (connection === undefined) refuse(`${at}.connection`, 'must be the name of a connection');
+  return { operator: 'probe', connection: connection ?? '' };
+}
+
+function connectionTask({ document, task, at, refuse }: Field, suffix: string, program: ConnectionProgram): Task {
+  if (task.when) refuse(at, 'can\'t use this connection in a task with "when"');
+  const { labels, atOnce, maxAttempts, timeoutMs, memoryMiBMax, retryDelayMs = RETRY_DELAY_MS } = task;
+  const { memoryMiB = MEMORY_MIB_DEFAULT } = document.tasks[task.name]!.resources;
+  return {
+    name: `${task.name}.${suffix}`,
+    program,
+    instances: 1,
+    resources: { cpu: Math.min(1, task.resources.cpu), memoryMiB, virtual: {} },
+    backup: { ...task.backup, enabled: false },
+    input: { kind: 'none' },
+    output: { kind: 'none' },
+    ...withoutUndefined({ labels, atOnce, maxAttempts, timeoutMs, memoryMiBMax, retryDelayMs }),
+  };
+}
+
+function keyOf({ at, refuse }: Field, path: string): string {
+  if (/^\w+:\/\//.test(path)) refuse(at, 'must have a path within the bucket of its connection, such as clicks/*.parquet');
+  return path.replace(/^\//, '');
+}
+
+function refuseFields({ at, refuse }: Field, fields: object, message: string): void {
+  for (const name of Object.keys(withoutUndefined(fields))) refuse(`${at}.${name}`, message);
+}
+
+const withoutUndefined = <Fields extends object>(fields: Fields): Fields =>
+  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Fields;

@@ -1,5 +1,7 @@
 /** The stored data that a job reads and publishes, as far as its document tells. */
+
 import type { TableDestination } from '../../tables-contract.ts';
+import { recordedPartition } from '../../tables-contract.ts';
 import { fileSourcesOf, type Job, publishedOutput, type SqlTableSource } from './job.ts';
 
 export type DeclaredInput = { filePattern: string } | SqlTableSource;
@@ -14,5 +16,8 @@ export const declaredInputs = (job: Job): DeclaredInput[] =>
 export const declaredOutputs = (job: Job): DeclaredOutput[] =>
   Object.values(job.tasks).flatMap((task) => {
     const files = publishedOutput(task);
-    return [...(files ? [{ task: task.name, directory: files.directory }] : []), ...(task.load ? [{ task: task.name, ...task.load }] : [])];
+    return [
+      ...(files ? [{ task: task.name, directory: files.directory }] : []),
+      ...(task.load ? [{ task: task.name, ...task.load, ...(task.load.batch && { partition: recordedPartition(task.load) }) }] : []),
+    ];
   });

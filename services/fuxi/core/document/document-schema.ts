@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { TABLE_FORMATS } from '../../../datasets/contract.ts';
+import { connectionName } from '../../connections-contract.ts';
 import { bindingSchema, requirementsSchema, SHUFFLES, tableOptionsSchema } from '../../contract.ts';
 import { STEP_TABLES_DIRECTORY } from '../job-master/pipelines.ts';
 import { INSTANCES_MAX } from '../plan/shards.ts';
@@ -101,6 +102,8 @@ export const taskSchema = z.strictObject({
   env: envSchema.optional(),
   secrets: secretsSchema.optional(),
   bind: bindingSchema.optional(),
+  uses: z.array(connectionName).max(20).optional(),
+  cursor: z.boolean().optional(),
   requirements: librariesSchema.optional(),
   package: panguPath.optional(),
   image: panguPath.optional(),

@@ -12,8 +12,10 @@ import { buildJob } from './build-job.ts';
 import { limitProblems, problemsOf, protoKeyProblems, usableParts } from './document-problems.ts';
 import { jobSchema } from './document-schema.ts';
 import type { Job, ParsedJob } from './job.ts';
+import { isExport } from './job.ts';
 import { fillDocument, variablesOf } from './placeholders.ts';
 import { withQueryFiles } from './query-files.ts';
+import { periodOfRows } from './row-changes.ts';
 import { groupAndName, isSeveralTimesADay, RUN_FIELDS, runFieldsSchema } from './run-fields.ts';
 
 export function parseJob(given: unknown): ParsedJob {
@@ -43,6 +45,8 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   const { after, due, schedule, timezone = 'UTC' } = runFieldsSchema.parse(filled);
   const job: Job = { ...parsed.job, date: dateOf(localMsOf(date)), ...(due === undefined ? {} : { due: { at: due, timezone } }) };
   if (parameters.data) job.parameters = parameters.data as Record<string, string>;
+  if (Object.values(job.tasks).some(({ load, program }) => load?.append || isExport(program)))
+    job.period = periodOfRows(document, job.date!);
   const variables = variablesOf(values);
   const { FEITIAN_DATE: _date, FEITIAN_HOUR: _hour, ...undated } = variables;
   // A program that could read the date would have to process all its files again each day.

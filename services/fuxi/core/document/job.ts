@@ -2,6 +2,7 @@
 
 import type { Problem } from '../../../base/problems.ts';
 import type { InputFormat, TableFormat } from '../../../datasets/contract.ts';
+import type { ExportProgram, ExtractProgram, TaskCursor } from '../../connections-contract.ts';
 import {
   type Binding,
   type LibraryRequest,
@@ -111,7 +112,7 @@ export interface Task {
   types?: Record<string, Record<string, string>>;
   /** The table `input` is divided among the instances. */
   isBatched?: true;
-  /** The SQL table or partition that the task's rows replace. */
+  /** The SQL table or partition that gets the task's rows. */
   load?: TableDestination;
   /** The task's rows become values of the job's result. */
   isResult?: true;
@@ -137,6 +138,9 @@ export interface Task {
   /** The names of secrets, by environment variable. */
   secrets?: Record<string, string>;
   bind?: Binding;
+  /** The connections of which each of its containers holds a slot, besides those that it reads or writes. */
+  uses?: string[];
+  cursor?: TaskCursor;
   libraries?: LibraryRequest;
   /** Whether the task may be skipped if its program and inputs are unchanged. @default only if that is known to be safe */
   cache?: boolean;
@@ -152,6 +156,8 @@ export interface Job {
   /** The local time that the job runs for (job-dates.ts). */
   date?: string;
   parameters?: Record<string, string>;
+  /** Set if the job has a date, and appends or exports: the prefix of the date that its rows are for. */
+  period?: string;
   after?: JobPrerequisites;
   /** The job's deadline, and its time zone. */
   due?: { at: string; timezone: string };
@@ -175,8 +181,14 @@ export interface Job {
 
 export type ParsedJob = { ok: true; job: Job } | { ok: false; problems: Problem[] };
 
+export const isExtract = (program: Program): program is ExtractProgram => 'operator' in program && program.operator === 'extract';
+export const isExport = (program: Program): program is ExportProgram => 'operator' in program && program.operator === 'export';
+export const hasCursor = (program: Program): boolean =>
+  'hasCursor' in program || (isExtract(program) && program.source.since !== undefined);
+
 export const readsTables = (program: Program): boolean => 'sql' in program || 'function' in program || 'stdin' in program;
-export const writesTable = (program: Program): boolean => 'sql' in program || 'function' in program || 'stdout' in program;
+export const writesTable = (program: Program): boolean =>
+  'sql' in program || 'function' in program || 'stdout' in program || isExtract(program);
 
 /** Whether the task's instances are divided by time. With a number of `instances`, each program sees its whole part. */
 export const isDivided = ({ isBatched, instances, gang, program, fileInputs }: Task): boolean =>
@@ -231,3 +243,5 @@ export function programFiles({ program, package: archive, image }: Task): string
   const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
   return [archive, image, module].filter((path) => path !== undefined);
 }
+
+export const NO_TABLE_OUTPUT = 'gives no table; only "sql", "python", "typescript" and a "command" with "stdout" do';

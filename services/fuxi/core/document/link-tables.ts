@@ -5,10 +5,15 @@
  */
 
 import type { Problem, ReportProblem } from '../../../base/problems.ts';
-import { outputsOf } from '../../contract.ts';
+import { outputsOf, type Resources } from '../../contract.ts';
+import { FILES_NODE_LABEL } from '../../files-contract.ts';
 import { checksNameOf } from './checks.ts';
 import { helperQueryOf } from './helper-query.ts';
 import type { Job, OneDestination, ParsedJob, TableSource, Task } from './job.ts';
+import { hasCursor } from './job.ts';
+import { cursorOf } from './link-cursors.ts';
+import { batchOf } from './row-changes.ts';
+import { connectionsOf } from './task-connections.ts';
 import { ancestorsOf, orderTasks, predecessorsOf, tableSourcesOf } from './task-graph.ts';
 
 /** The tables that a query names. `sql` is set if the query had to be rewritten, so that each of them has a single identifier. */
@@ -17,6 +22,8 @@ export interface QueryLinks extends Pick<Task, 'pendingLoads' | 'isSelfContained
   sql?: string;
   /** The task's `input` is a view, which it can't query itself. The task `<name>.input` does that. */
   hasViewInput?: true;
+  /** Set if the task uses connections. */
+  slots?: Resources['slots'];
 }
 
 /** Links by task name. A task has an entry only if its query names a table that its pipes don't provide, filters its input table, or needs none of the job's files. */
@@ -33,15 +40,23 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
   orderTasks(tasks, refuse);
   if (problems.length > 0) return { ok: false, problems };
 
+  for (const task of Object.values(tasks)) {
+    const batch = task.load?.append && batchOf({ ...job, tasks }, task.name);
+    if (batch) task.load = { ...task.load!, batch };
+    if (hasCursor(task.program)) task.cursor = cursorOf({ ...job, tasks }, task, refuse);
+    if (task.cursor || connectionsOf(task).length > 0) task.labels = { ...task.labels, ...FILES_NODE_LABEL };
+  }
+  if (problems.length > 0) return { ok: false, problems };
   const read = new Set(Object.values(tasks).flatMap(tableSourcesOf));
   for (const task of Object.values(tasks)) if (read.has(task.name) || task.load || task.isResult || task.checksOf) addTableOutput(task);
   for (const task of Object.values(tasks)) waitForChecks(tasks, task);
   return { ok: true, job: { ...job, tasks, order: orderTasks(tasks, refuse) } };
 }
 
-const withLinks = (task: Task, { tables, sql, pendingLoads, isSelfContained }: QueryLinks): Task => ({
+const withLinks = (task: Task, { tables, sql, pendingLoads, isSelfContained, slots = {} }: QueryLinks): Task => ({
   ...task,
   ...(pendingLoads && { pendingLoads }),
+  ...(Object.keys(slots).length > 0 && { resources: { ...task.resources, slots } }),
   ...(sql === undefined ? {} : { program: { sql } }),
   ...(isSelfContained && { isSelfContained }),
   ...(Object.keys(tables).length > 0 && { tables: { ...task.tables, ...tables } }),

@@ -9,18 +9,20 @@ export const isQueryFile = (query: string): boolean => QUERY_FILE.test(query);
 type JsonObject = Record<string, unknown>;
 export const isObject = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Maps the queries of a document that is not validated yet: those of its tasks and of their checks. `at` is the path of the field. */
+/** Maps the queries of a document that is not validated yet: those of its tasks, of their checks and of their `input`. `at` is the path of the field. */
 export function mapQueries(document: unknown, map: (query: string, at: string) => string): unknown {
   if (!isObject(document) || !isObject(document.tasks)) return document;
-  const mapField = (task: JsonObject, field: string, at: string): JsonObject => {
+  const mapField = (task: JsonObject, field: string, at: string, key = 'sql'): JsonObject => {
     const holder = task[field];
-    if (!isObject(holder) || holder.sql === undefined) return task;
-    const mapOne = (query: unknown): unknown => (typeof query === 'string' ? map(query, `${at}.${field}.sql`) : query);
-    return { ...task, [field]: { ...holder, sql: Array.isArray(holder.sql) ? holder.sql.map(mapOne) : mapOne(holder.sql) } };
+    if (!isObject(holder) || holder[key] === undefined) return task;
+    const mapOne = (query: unknown): unknown => (typeof query === 'string' ? map(query, `${at}.${field}.${key}`) : query);
+    return { ...task, [field]: { ...holder, [key]: Array.isArray(holder[key]) ? holder[key].map(mapOne) : mapOne(holder[key]) } };
   };
   const tasks = Object.entries(document.tasks).map(([name, task]) => [
     name,
-    isObject(task) ? mapField(mapField(task, 'run', `tasks.${name}`), 'checks', `tasks.${name}`) : task,
+    isObject(task)
+      ? mapField(mapField(mapField(task, 'run', `tasks.${name}`), 'checks', `tasks.${name}`), 'input', `tasks.${name}`, 'query')
+      : task,
   ]);
   return { ...document, tasks: Object.fromEntries(tasks) };
 }

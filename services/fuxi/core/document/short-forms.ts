@@ -5,36 +5,47 @@
 
 import type { ReportProblem } from '../../../base/problems.ts';
 import type { TableFormat } from '../../../datasets/contract.ts';
-import { mentionsDate } from '../schedule/job-dates.ts';
-import { checksTaskOf } from './checks.ts';
+import { mentionsDate, NO_DATE } from '../schedule/job-dates.ts';
+import { checksNameOf, checksOfSpec, checksTaskOf } from './checks.ts';
 import { addFiles, addOutput, fileOutput } from './connect-pipes.ts';
-import { withOutsidePath } from './connection-fields.ts';
+import { addExport, connectInput, waitForExports } from './connection-fields.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import { addFileInput, addTree, setFileBatches } from './file-fields.ts';
-import { readsTables, rejectedNameOf, type TableSource, type Task, writesTable } from './job.ts';
+import { NO_TABLE_OUTPUT, readsTables, rejectedNameOf, type TableSource, type Task, writesTable } from './job.ts';
+import { needsAllColumns, rowChangesOf } from './row-changes.ts';
 import { ANY_PATH } from './task-fields.ts';
 
 const EXTENSIONS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
-const NO_DATE = 'has {date} or {hour}, but the job has no date; add a "timezone" or a "date" to it';
 const PARTITION_OF_PATH = 'is for a "table"; for files, put the value into the "path"';
-export const NO_TABLE_OUTPUT = 'gives no table; only "sql", "python", "typescript" and a "command" with "stdout" do';
-
 export function expandShortForms(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
   for (const [name, spec] of Object.entries(document.tasks)) {
     const [task, at] = [tasks[name]!, `tasks.${name}`];
-    if (spec.input !== undefined)
-      addInput(task, 'input', withOutsidePath(document, spec.input), Object.keys(document.tasks), `${at}.input`, refuse);
-    for (const [port, given] of Object.entries(spec.inputs ?? {}))
-      addInput(task, port, withOutsidePath(document, given), Object.keys(document.tasks), `${at}.inputs.${port}`, refuse);
+    for (const [port, given] of Object.entries({ ...(spec.input !== undefined && { input: spec.input }), ...spec.inputs })) {
+      const path = port === 'input' ? `${at}.input` : `${at}.inputs.${port}`;
+      const input =
+        typeof given === 'object' && given.connection ? connectInput({ document, tasks, task, at: path, refuse }, port, given) : given;
+      if (input !== undefined)
+        addInput(
+          task,
+          port,
+          input,
+          [...Object.keys(document.tasks), ...(typeof input === 'string' && input !== given ? [input] : [])],
+          path,
+          refuse,
+        );
+    }
     setFileBatches(task, spec, at, refuse);
-    if (spec.output !== undefined) addDestination(task, spec.output, `${at}.output`, refuse);
+    const changes = rowChangesOf(document, spec.output, `${at}.output`, refuse);
+    if (typeof spec.output === 'object' && spec.output.connection)
+      addExport({ document, tasks, task, at: `${at}.output`, refuse }, spec.output, changes);
+    else if (spec.output !== undefined) addDestination(task, spec.output, `${at}.output`, refuse);
+    if (task.load) Object.assign(task.load, changes, needsAllColumns(spec, changes) && { needsAllColumns: true });
     for (const field of ['checks', 'result'] as const)
       if (spec[field] && !writesTable(task.program)) refuse(`${at}.${field}`, `needs rows, but ${name} ${NO_TABLE_OUTPUT}`);
-    if (spec.checks) {
-      const checks = checksTaskOf(task, spec.checks);
-      tasks[checks.name] = checks;
-    }
+    const checks = checksOfSpec(spec);
+    if (checks) tasks[checksNameOf(name)] = checksTaskOf(task, checks);
   }
+  waitForExports(tasks);
 }
 
 function addInput(
@@ -65,7 +76,7 @@ function addInput(
   const { path, table, partition, format, options } =
     typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
   if (table !== undefined && (format || options)) return refuse(at, '"format" and "options" are for a "path"');
-  if (table !== undefined) return setTable({ sqlTable: table, ...partitionField(partition, at, refuse) });
+  if (table !== undefined) return setTable({ sqlTable: table.toLowerCase(), ...partitionField(partition, at, refuse) });
   if (partition) refuse(`${at}.partition`, PARTITION_OF_PATH);
   if (readsTables(task.program) && format === undefined)
     return setTable({ files: [{ filePattern: path! }], ...(options ? { options } : {}) });
@@ -98,10 +109,10 @@ function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: 
     typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
   if (table !== undefined) {
     if (rest.format || overwrite !== undefined)
-      refuse(at, '"format" and "overwrite" are for a "path"; a table or its partition is always replaced');
+      refuse(at, '"format" and "overwrite" are for a "path"; a table is replaced, unless it has "key" or "append"');
     if (parts !== undefined) refuse(`${at}.parts`, 'is for a "path"; a table is always written in parts');
     if (!writesTable(task.program)) refuse(at, `is a table, but ${task.name} ${NO_TABLE_OUTPUT}`);
-    task.load = { table, ...partitionField(partition, at, refuse) };
+    task.load = { table: table.toLowerCase(), ...partitionField(partition, at, refuse) };
     return;
   }
   if (partition) refuse(`${at}.partition`, PARTITION_OF_PATH);

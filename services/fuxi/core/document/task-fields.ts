@@ -2,7 +2,9 @@
 
 import { z } from 'zod';
 import { TABLE_FORMATS, tableOptionsSchema } from '../../../datasets/contract.ts';
-import { connectionName, type JsonValue, secretReference } from '../../contract.ts';
+import { connectionName } from '../../connections-contract.ts';
+import { type JsonValue, secretReference } from '../../contract.ts';
+import { timeSchema } from './run-fields.ts';
 
 export const mustBeOneOf = (names: readonly string[]): string => `must be "${names.slice(0, -1).join('", "')}" or "${names.at(-1)}"`;
 export const tableFormatSchema = z.enum(TABLE_FORMATS, { error: mustBeOneOf(TABLE_FORMATS) });
@@ -12,8 +14,9 @@ export const ANY_PATH = /^(\/|pangu:\/\/[^/]+\/|file:\/\/\/.|oss:\/\/[^/]+\/)/;
 const pathSchema = z.string().regex(ANY_PATH, 'must be a path such as /sales/*.csv or oss://bucket/sales');
 const sqlTableSchema = z
   .string()
-  .regex(/^([^\s./\\"]+\.)?[^\s./\\"]+$/, 'must be the name of a SQL table, such as "totals" or "sales.totals"')
-  .toLowerCase();
+  .regex(/^([^\s./\\"]+\.)?[^\s./\\"]+$/, 'must be the name of a SQL table, such as "totals" or "sales.totals"');
+const columnsSchema = z.array(z.string().min(1)).min(1);
+const querySchema = z.string().regex(/\S/, 'must be a query');
 const partitionSchema = z.record(z.string().min(1), z.union([z.string(), z.int()], { error: 'must be text or a whole number' }));
 
 const hasOneOf =
@@ -23,6 +26,15 @@ const hasOneOf =
 
 const ONE_LOCATION = 'must have either a "path" or a "table", or "files"';
 
+/** The path or table of a connection follows the rules of its server. */
+function checkLocation(fields: Record<string, unknown>, context: z.RefinementCtx): void {
+  if (fields.connection !== undefined) return;
+  const refuse = (field: string, message: string): void => context.addIssue({ code: 'custom', path: [field], message });
+  for (const [field, schema] of Object.entries({ path: pathSchema, table: sqlTableSchema }))
+    for (const { message } of schema.optional().safeParse(fields[field]).error?.issues ?? []) refuse(field, message);
+  for (const field of ['query', 'since', 'overlap']) if (field in fields) refuse(field, 'needs a "connection"');
+}
+
 export const inputSchema = z.union(
   [
     z.string().min(1),
@@ -31,12 +43,16 @@ export const inputSchema = z.union(
         connection: connectionName.optional(),
         path: z.string().min(1).optional(),
         files: z.string().min(1).optional(),
-        table: sqlTableSchema.optional(),
+        table: z.string().min(1).optional(),
+        query: querySchema.optional(),
+        since: z.string().min(1).optional(),
+        overlap: timeSchema.optional(),
         partition: partitionSchema.optional(),
         format: z.enum(['lines', 'file', ...TABLE_FORMATS], { error: mustBeOneOf(['lines', 'file', ...TABLE_FORMATS]) }).optional(),
         options: tableOptionsSchema.optional(),
       })
-      .refine(hasOneOf('path', 'table', 'files'), ONE_LOCATION),
+      .refine(hasOneOf('path', 'table', 'files', 'query'), `${ONE_LOCATION}, or a "query"`)
+      .superRefine(checkLocation),
   ],
   { error: 'must be the name of a task, a path, { "path", "format"? } or { "table", "partition"? }' },
 );
@@ -58,21 +74,23 @@ export const outputSchema = z.union(
     z.string(),
     z
       .strictObject({
-        path: pathSchema.optional(),
+        connection: connectionName.optional(),
+        path: z.string().min(1).optional(),
         files: pathSchema.optional(),
         format: tableFormatSchema.optional(),
         overwrite: z.boolean().optional(),
         parts: z.boolean().optional(),
-        table: sqlTableSchema.optional(),
+        table: z.string().min(1).optional(),
+        key: columnsSchema.optional(),
+        append: z.boolean().optional(),
+        newColumns: z.enum(['add', 'fail']).optional(),
         partition: partitionSchema.optional(),
       })
-      .refine(hasOneOf('path', 'table', 'files'), ONE_LOCATION),
+      .refine(hasOneOf('path', 'table', 'files'), ONE_LOCATION)
+      .superRefine(checkLocation),
   ],
   { error: 'must be a path, { "path", "format"? } or { "table", "partition"? }' },
 );
-
-const columnsSchema = z.array(z.string().min(1)).min(1);
-const querySchema = z.string().regex(/\S/, 'must be a query');
 
 export const checksSchema = z
   .strictObject({
@@ -83,7 +101,8 @@ export const checksSchema = z
     sql: z.union([querySchema, z.array(querySchema).min(1)], { error: 'must be a query, or a list of queries' }).optional(),
   })
   .refine((checks) => Object.keys(checks).length > 0, 'must have "unique", "notNull", "rowsMin", "rowsMax" or "sql"');
-export type Checks = z.output<typeof checksSchema>;
+/** `key` is that of the task's output. */
+export type Checks = z.output<typeof checksSchema> & { key?: string[] | undefined };
 
 /** YAML also has values such as `.inf`, which JSON would turn into null. Zod's own JSON schema is lazy, and so can't run in a workflow. */
 const isJson = (value: unknown): boolean =>

@@ -3,8 +3,16 @@
 import type { ReportProblem } from '../../../base/problems.ts';
 import { outputsOf } from '../../contract.ts';
 import { findCycle, topologicalOrder } from './dag.ts';
-import { mayReject, type OneDestination, publishedOutput, rejectedNameOf, type Task, writesTable } from './job.ts';
-import { NO_TABLE_OUTPUT } from './short-forms.ts';
+import {
+  isExport,
+  mayReject,
+  NO_TABLE_OUTPUT,
+  type OneDestination,
+  publishedOutput,
+  rejectedNameOf,
+  type Task,
+  writesTable,
+} from './job.ts';
 
 type Tasks = Readonly<Record<string, Task>>;
 
@@ -40,6 +48,13 @@ export function ancestorsOf(tasks: Tasks, name: string): Set<string> {
   const ancestors = new Set(predecessorsOf(tasks[name]!));
   for (const ancestor of ancestors) for (const earlier of predecessorsOf(tasks[ancestor]!)) ancestors.add(earlier);
   return ancestors;
+}
+
+/** A task, and those from whose rows or files its own are made. */
+export function upstreamOf(tasks: Tasks, name: string): Task[] {
+  const found = new Set([tasks[name]!]);
+  for (const task of found) for (const source of sourcesOf(task)) found.add(tasks[source]!);
+  return [...found];
 }
 
 /** Returns the names in topological order, and reports dependencies that can't be met. */
@@ -78,7 +93,8 @@ function refuseDependencies(tasks: Tasks, task: Task, refuse: ReportProblem): vo
     if (!mayReject(tasks[name]!))
       refuse(at, `reads ${rejectedNameOf(name)}, but ${name} rejects nothing; that needs "mayFail" and "batches", and no "instances"`);
   for (const name of sourcesOf(task))
-    if (task.when) refuse(`${at}.when`, `${task.name} can't read the task ${name} then; read the published path or table instead`);
+    if (task.when && !isExport(task.program))
+      refuse(`${at}.when`, `${task.name} can't read the task ${name} then; read the published path or table instead`);
     else if (tasks[name]?.when) refuse(at, `reads ${name}, which has "when" and so runs later`);
   const outputs = outputsOf<OneDestination>(task.output);
   if (task.when && (task.load || outputs.some(({ kind }) => kind === 'files')))

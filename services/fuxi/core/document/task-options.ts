@@ -13,6 +13,7 @@ type TaskOptions = Pick<
   | 'env'
   | 'secrets'
   | 'bind'
+  | 'uses'
   | 'libraries'
   | 'isBatched'
   | 'forEach'
@@ -42,6 +43,7 @@ export function taskOptionsOf(document: UsableDocument, spec: TaskSpec, program:
     env,
     secrets: Array.isArray(secrets) ? Object.fromEntries(secrets.map((name) => [name, name])) : secrets,
     bind,
+    uses: spec.uses,
     libraries: runsUserCode(program) ? librariesOf(document, spec, program) : undefined,
     isBatched: spec.batches ? true : undefined,
     forEach: forEach === undefined ? undefined : parseForEach(forEach, `${at}.forEach`, refuse),
@@ -102,6 +104,11 @@ function refuseUnusable(spec: TaskSpec, program: Program, at: string, refuse: Re
   if (spec.forEach !== undefined) refuseFields(['batches'], 'can\'t be combined with "forEach", where each instance gets the whole input');
   if (spec.forEach !== undefined && spec.instances !== 'auto')
     refuse(`${at}.instances`, 'follows from "forEach"; leave it out, or use "atOnce"');
+  if (!('function' in program)) refuseFields(['cursor'], 'is for functions; for a database, use "since" in the "input"');
+  if (spec.cursor)
+    refuseFields(['forEach', 'batches', 'gang', 'cache', 'when'], 'can\'t be combined with "cursor", which needs one call in each run');
+  if (spec.cursor && spec.instances !== 'auto' && spec.instances > 1) refuse(`${at}.instances`, 'must be 1 with "cursor"');
+  if (spec.cursor && spec.inputs?.cursor) refuse(`${at}.inputs.cursor`, 'has the name of the argument for the cursor; rename it');
   if (spec.gang) refuseFields(['atOnce', 'mayFail'], 'can\'t be combined with "gang", whose instances run and fail together');
   if (!readsTables(program) && !spec.inputs) refuseFields(['types'], 'is for programs that read tables');
   if (spec.when)

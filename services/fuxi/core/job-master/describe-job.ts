@@ -1,7 +1,10 @@
 /** Describes the programs and pipes of a job in words, for the query `plan`, the Web UI and `feitian job plan`. */
+
 import { outputsOf } from '../../contract.ts';
 import type { TableDestination } from '../../tables-contract.ts';
+import { describeExport } from '../document/connection-fields.ts';
 import type { FileSource, Job, OneDestination, TableSource, Task } from '../document/job.ts';
+import { isExport, isExtract } from '../document/job.ts';
 import { describeSqlTable } from '../plan/table-partitions.ts';
 
 const SQL_SHOWN_MAX = 100;
@@ -9,6 +12,10 @@ const SQL_SHOWN_MAX = 100;
 export function describeProgram({ program, checksOf }: Task): string {
   if (checksOf !== undefined) return `the checks of ${checksOf}`;
   if ('operator' in program) {
+    if (isExport(program)) return `export to ${describeExport(program)}`;
+    if (isExtract(program))
+      return `read ${program.source.table ?? 'a query'} of ${program.connection}${program.source.since ? `, by ${program.source.since}` : ''}`;
+    if (program.operator === 'probe') return `connect to ${program.connection}`;
     if (program.operator === 'copy') return `copy to ${program.to}`;
     return program.operator === 'query' ? `stage ${program.stage} of a query` : program.operator;
   }
@@ -72,7 +79,15 @@ function pipesOutOf({ name, output, load, isResult }: Task): PipeDescription[] {
   });
   return [
     ...piped,
-    ...(load ? [{ from, to: `SQL table ${describeDestination(load)}`, carries: 'table' }] : []),
+    ...(load
+      ? [
+          {
+            from,
+            to: `SQL table ${describeDestination(load)}`,
+            carries: load.key ? `rows to merge by ${load.key.join(', ')}` : load.append ? 'rows to append' : 'table',
+          },
+        ]
+      : []),
     ...(isResult ? [{ from, to: "the job's result", carries: 'values' }] : []),
   ];
 }

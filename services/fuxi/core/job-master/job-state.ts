@@ -4,6 +4,7 @@
  */
 
 import {
+  type AttemptReport,
   type Decision,
   type EarlierRun,
   FuxiError,
@@ -17,7 +18,8 @@ import {
   type Winners,
 } from '../../contract.ts';
 import type { TableDestination } from '../../tables-contract.ts';
-import { type Job, publishedOutput } from '../document/job.ts';
+import { describeExport } from '../document/connection-fields.ts';
+import { isExport, type Job, publishedOutput } from '../document/job.ts';
 import { describeAwaitedJob } from '../document/run-fields.ts';
 import { predecessorsOf } from '../document/task-graph.ts';
 import { holdsInput } from '../plan/holds-input.ts';
@@ -180,6 +182,10 @@ export class JobState {
       this.startNotes = [...this.startNotes, `reused from the failed run: ${names.join(', ')}`];
   }
 
+  reportOf(task: string): AttemptReport {
+    return this.#outcomes.get(task)?.report ?? {};
+  }
+
   isFinished(task: string): boolean {
     return this.#winners.has(task);
   }
@@ -316,11 +322,17 @@ export class JobState {
     if (after && this.phase === 'waiting') progress.waitsFor = [...after.jobs.map(describeAwaitedJob), ...after.files];
     if (this.cameAfter.length > 0) progress.after = this.cameAfter;
     if (this.plan?.tables) progress.tables = this.plan.tables.map(({ table }) => table);
+    const exports = Object.values(this.#job.tasks).flatMap(({ name, program }) =>
+      isExport(program) ? { to: describeExport(program), isDone: this.isFinished(name) } : [],
+    );
+    if (exports.length > 0) progress.exports = exports;
     if (this.isPublished && this.phase !== 'done') progress.isPublished = true;
-    const failures = [...this.#outcomes].flatMap(([task, { failed = [] }]) =>
-      [...describeFailures(failed, this.winners(task).instances), ...describeRejected(this.#job.tasks[task]!, failed)].map(
-        (note) => `${task}: ${note}`,
-      ),
+    const failures = [...this.#outcomes].flatMap(([task, { failed = [], report }]) =>
+      [
+        ...(report?.notes ?? []),
+        ...describeFailures(failed, this.winners(task).instances),
+        ...describeRejected(this.#job.tasks[task]!, failed),
+      ].map((note) => `${task}: ${note}`),
     );
     const restarts = [...new Set(this.conflicts)].map((conflict) => `${conflict}, so the job has started again`);
     const notes = [...this.startNotes, ...restarts, ...this.#notes, ...failures, ...this.endNotes];
@@ -344,7 +356,11 @@ export class JobState {
       bytes: tasks[task]!.bytesOut,
       records: tasks[task]!.recordsOut,
     }));
-    const tables = this.loads().map(({ task, destination }) => ({ ...destination, rows: tasks[task]!.recordsOut }));
+    const tables = this.loads().map(({ task, destination: { table, partition } }) => ({
+      table,
+      ...(partition && { partition }),
+      rows: tasks[task]!.recordsOut,
+    }));
     const byTask = <Key extends 'values' | 'failed'>(key: Key) => {
       const entries = [...this.#outcomes].flatMap(([task, outcome]) => (outcome[key] ? [[task, outcome[key]]] : []));
       return entries.length > 0 ? { [key]: Object.fromEntries(entries) } : {};

@@ -1,5 +1,8 @@
 /** Collects from a job's plan what lineage records about its tasks. */
+
+import type { ExtractProgram } from '../../connections-contract.ts';
 import type { Job } from '../document/job.ts';
+import { isExtract } from '../document/job.ts';
 import { predecessorsOf } from '../document/task-graph.ts';
 import type { FinishedTasks, PlannedTask, TaskOutcome } from '../plan/planned-job.ts';
 import { whyNeverSkipped } from '../reuse/skipping.ts';
@@ -12,7 +15,7 @@ export interface TaskOrigin extends Pick<PlannedTask, 'inputs' | 'programs'>, Pi
 
 /** Leaves out the tasks that are not planned yet, and those with `when`. */
 export function taskOrigins(
-  { tasks, valuesFrom }: Job,
+  { tasks, valuesFrom, quotaGroup }: Job,
   { planned, done }: Pick<FinishedTasks, 'planned' | 'done'>,
 ): Record<string, TaskOrigin> {
   const whyUntracked = (name: string): string | undefined => {
@@ -23,12 +26,15 @@ export function taskOrigins(
       return `some of its ${failed.every(({ rejected }) => rejected) ? 'rows or files' : 'instances'} have failed, as "mayFail" allows`;
     if (valuesFrom === 'many')
       return 'its pipeline has read values from too many tables to record them, or has gone on after a terminated step';
-    return whyNeverSkipped(tasks[name]!, skipping !== undefined);
+    // A database is an input of its own, and counts as of the time of its snapshot.
+    return isExtract(tasks[name]!.program) ? undefined : whyNeverSkipped(tasks[name]!, skipping !== undefined);
   };
   const names = Object.keys(tasks).filter((name) => !tasks[name]!.when && planned[name] && !planned[name].isDeferred);
   return Object.fromEntries(
     names.map((name) => {
-      const { inputs, programs } = planned[name]!;
+      const { program } = tasks[name]!;
+      const { programs } = planned[name]!;
+      const inputs = isExtract(program) ? [{ source: { pattern: databasePath(quotaGroup, program) }, files: [] }] : planned[name]!.inputs;
       return [
         name,
         { predecessors: predecessorsOf(tasks[name]!), inputs, programs, used: done[name]?.used, untracked: whyUntracked(name) },
@@ -36,3 +42,6 @@ export function taskOrigins(
     }),
   );
 }
+
+const databasePath = (group: string, { connection, source }: ExtractProgram): string =>
+  `database://${connection}@${encodeURIComponent(group)}/${source.table ?? 'query'}`;

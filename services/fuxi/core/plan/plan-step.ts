@@ -2,7 +2,7 @@
 
 import type { WrittenTable } from '../../contract.ts';
 import { refusedColumn } from '../columns/column-support.ts';
-import { programFiles, type Task } from '../document/job.ts';
+import { hasCursor, isExtract, programFiles, type Task } from '../document/job.ts';
 import { engineFingerprint } from '../reuse/task-definition.ts';
 import type { PlannedTask } from './planned-job.ts';
 
@@ -14,6 +14,8 @@ export function readsStorage(task: Task): boolean {
     input.kind === 'files' ||
     (sideInputs ?? task.fileInputs) !== undefined ||
     hasStoredProgram ||
+    hasCursor(task.program) ||
+    isExtract(task.program) ||
     Object.values(tables).some((each) => !('task' in each))
   );
 }

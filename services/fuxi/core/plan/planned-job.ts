@@ -1,7 +1,9 @@
 /** The types of a job's plan, which the activity `planJob` returns, and of the finished tasks that a failed run keeps for a retry. */
 
 import type { Splits } from '../../../datasets/contract.ts';
+import type { Publication } from '../../connections-contract.ts';
 import type {
+  AttemptReport,
   BatchRequest,
   FailedInstance,
   InstanceValues,
@@ -90,7 +92,7 @@ export interface PlannedJob {
   /** The stage tasks that replace an SQL task, by the name of that task (task-stages.ts). */
   stages?: Record<string, Task[]>;
   /** The finished tasks that a retry has taken over from the failed run. */
-  finished?: Pick<FinishedTasks, 'done' | 'repairs' | 'isPublished'>;
+  finished?: Pick<FinishedTasks, 'done' | 'repairs' | 'isPublished' | 'publication'>;
 }
 
 /** The plan of one task: its own, and those of its stages if it has any. */
@@ -129,6 +131,7 @@ export interface TaskOutcome {
   /** Its rows, if it has `result`. */
   values?: InstanceValues[];
   failed?: FailedInstance[];
+  report?: AttemptReport;
   /** Absent if it may have read any of its files. */
   used?: UsedFiles | undefined;
 }
@@ -143,6 +146,7 @@ export interface FinishedTasks {
   done: Record<string, TaskOutcome & { progress: TaskProgress }>;
   /** The run failed after it had published, so a retry runs only the tasks that come after that. */
   isPublished?: true;
+  publication?: Publication | undefined;
   /** Number of times that instances were rerun because their output was lost. Each such repair has its own range of attempt numbers. */
   repairs: number;
   /** Tasks that a retry has removed from `done` because their input changed, each with the reason. */

@@ -1,6 +1,8 @@
 /** The rules of skipping: which tasks may take their output from an earlier run, and the messages that explain why a task runs. */
+
 import { outputsOf } from '../../contract.ts';
 import type { Job, OneDestination, Task } from '../document/job.ts';
+import { hasCursor } from '../document/job.ts';
 import { ancestorsOf } from '../document/task-graph.ts';
 import type { Fingerprints } from '../plan/planned-job.ts';
 import type { KeptTask } from './kept-outputs.ts';
@@ -16,6 +18,8 @@ export const FRESH_RUN = 'runs again: a fresh run was asked for';
 export function whyNeverSkipped(task: Task, isRepeatable: boolean): string | undefined {
   const { program, cache, when, network, secrets, bind } = task;
   if (when) return 'it has "when"';
+  if ('connection' in program) return 'it reads a database';
+  if (hasCursor(program)) return 'it has a cursor';
   if (cache !== undefined) return cache ? undefined : 'it has "cache: false"';
   if ('operator' in program) return ['copy', 'query'].includes(program.operator) ? `it is a ${program.operator}` : undefined;
   if ('sql' in program)

@@ -25,6 +25,7 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
   const { resources: _resources, labels: _labels, backup: _backup, maxAttempts: _attempts, memoryMiBMax: _memory, ...placed } = named;
   const {
     atOnce: _atOnce,
+    uses: _uses,
     mayFail: _mayFail,
     timeoutMs: _timeout,
     graceMs: _grace,

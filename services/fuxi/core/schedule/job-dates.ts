@@ -43,3 +43,5 @@ export const mentionsDate = (document: unknown): boolean => /(?<![${])\{(date|ho
 /** Whether the work of a job depends on the hour of its date, as far as its document shows. */
 export const mentionsHour = (document: unknown): boolean =>
   /(?<![${])\{(hour[-+:}]|date[-+]\d+h|date[^{}]*HH)|FEITIAN_HOUR/.test(JSON.stringify(document));
+
+export const NO_DATE = 'has {date} or {hour}, but the job has no date; add a "timezone" or a "date" to it';

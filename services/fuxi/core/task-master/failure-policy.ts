@@ -23,6 +23,8 @@ const KINDS: Record<FuxiCode, FailureKind> = {
   KeptOutputLost: 'fatal',
   SecretNotFound: 'fatal',
   CheckFailed: 'fatal',
+  ConnectionRefused: 'fatal',
+  ConnectionFailed: 'counted',
   ProgramFailed: 'counted',
   StorageFailed: 'counted',
   ShuffleLost: 'awaits-repair',

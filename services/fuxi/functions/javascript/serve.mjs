@@ -8,6 +8,7 @@ import { join, resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { Cursor } from './cursor.mjs';
 import { decoderOf } from './decode.mjs';
 import { textPatterns } from './encode.mjs';
 import { describe, Refusal, withSyntaxLocation } from './failures.mjs';
@@ -117,6 +118,7 @@ class Attempt {
   #reader;
   #writer;
   #values;
+  #cursor;
   #droppedRows = 0;
 
   constructor(request) {
@@ -126,6 +128,7 @@ class Attempt {
     Object.assign(process.env, variables);
     for (const [name, pattern] of Object.entries(request.textPatterns)) textPatterns.set(name, pattern);
     this.#request = request;
+    this.#cursor = request.cursor && new Cursor(request.cursor);
     this.#reader = input && new TableReader(directory, input, nextPiece);
     this.#writer = hasOutput
       ? new TableWriter(directory, input?.columns ?? [])
@@ -141,6 +144,7 @@ class Attempt {
       ...values,
       ...Object.fromEntries(valueColumns.map(({ name, type }) => [name, decoderOf(type)(values[name])])),
       ...inputs,
+      ...(this.#cursor && { cursor: this.#cursor.given }),
     };
     call ??= await load(this.#request, inputs);
     if (call.length > (input ? 2 : 1))
@@ -150,6 +154,7 @@ class Attempt {
   async call({ files, out, isRecorded, ...range }) {
     const { directory, input, hasOutput, hasSteps, waitMsMax } = this.#request;
     const recorder = hasOutput && isRecorded && new Recorder(this.#writer, join(directory, 'calls'));
+    const rowsOf = (result) => (this.#cursor ? this.#cursor.rowsOf(result) : result);
     if (out) process.env.FEITIAN_OUT = this.#values.out = out;
     this.#droppedRows = 0;
     onExit = () => {
@@ -160,7 +165,11 @@ class Attempt {
     for await (const takeRows of files ? [() => files.splice(0)] : (this.#reader?.batches(range) ?? [undefined])) {
       const last = [];
       await trackCall(async () =>
-        collect(await afterMicrotasks(takeRows ? call(takeRows(), this.#values) : call(this.#values)), recorder || this.#writer, last),
+        collect(
+          rowsOf(await afterMicrotasks(takeRows ? call(takeRows(), this.#values) : call(this.#values))),
+          recorder || this.#writer,
+          last,
+        ),
       );
       if (hasOutput) await awaitLateRows(last, waitMsMax);
     }
@@ -184,7 +193,9 @@ class Attempt {
     await this.#reader?.close();
     await finishWork(this.#request);
     if (takeLateSettlement() && this.#request.hasOutput) process.stderr.write(LATE_PROMISE_WARNING);
-    return { segments: this.#writer.close(), droppedRows: this.#droppedRows, unfinished: unfinished() };
+    const segments = this.#writer.close();
+    const cursor = this.#cursor?.next(this.#droppedRows > 0 || segments.some(({ rows }) => rows > 0));
+    return { segments, droppedRows: this.#droppedRows, unfinished: unfinished(), cursor };
   }
 }
 

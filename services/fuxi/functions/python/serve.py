@@ -13,6 +13,7 @@ import sys
 from collections.abc import AsyncIterable, Iterable, Mapping
 from pathlib import Path
 
+from .cursor import Cursor
 from .failures import Refusal, describe
 from .forks import TASK_ENDED, fork_for_each_task
 from .imports import import_file
@@ -134,7 +135,7 @@ class Server:
         self._loop = None
         self._variables = {}
         # The state of one attempt.
-        self._request = self._reader = self._writer = self._values = None
+        self._request = self._reader = self._writer = self._values = self._cursor = None
 
     def run(self, request):
         if 'step' in request:
@@ -155,6 +156,7 @@ class Server:
         if ARROW_PROBLEM and (source or request['tables'] or request['hasOutput']):
             raise Refusal(ARROW_PROBLEM, 'ProgramNotFound')
         self._request, self._values, self._writer = request, None, Discarder()
+        self._cursor = Cursor(request['cursor']) if 'cursor' in request else None
         self._reader = source and TableReader(request['directory'], source['columns'], self._channel.next_piece)
         if request['hasOutput']:
             arrays.TEXT_PATTERNS.update(request['textPatterns'])
@@ -172,6 +174,8 @@ class Server:
             self._function, self._taken = load(self._directory, request['file'], request['name'], inputs)
         self._values = decode_values(request['values'], request.get('valueColumns'))
         self._values.update({name: inputs[name] for name in sorted(inputs.keys() - self._taken)}, **({'out': None} if request['hasTree'] else {}))
+        if self._cursor:
+            self._values['cursor'] = self._cursor.given
         check_signature(self._function, request['name'], ['table'] if self._reader else [], self._values)
 
     def _call(self, step):
@@ -199,7 +203,9 @@ class Server:
 
     def _finish(self, _step=None):
         writer, self._reader, self._writer, self._values = self._writer, None, None, None
-        return {'segments': writer.close(), 'droppedRows': 0 if self._request['hasOutput'] else writer.rows}
+        segments, dropped = writer.close(), 0 if self._request['hasOutput'] else writer.rows
+        cursor = self._cursor.answer(dropped > 0 or any(each['rows'] for each in segments)) if self._cursor else {}
+        return {'segments': segments, 'droppedRows': dropped, **cursor}
 
     def _between(self, start, end, keeps_from):
         batch = self._request['input']['batch']
@@ -245,6 +251,8 @@ class Server:
             yield (reader.empty(),)
 
     def _collect(self, result, writer):
+        if self._cursor:
+            result = self._cursor.rows_of(result)
         if inspect.isawaitable(result) or isinstance(result, AsyncIterable):
             self._loop = self._loop or EventLoop()
             self._loop.run(self._collect_async(result, writer))

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { parquetQuery, quotedName } from '../../../datasets/client.ts';
 import type { PanguClient } from '../../../pangu/contract.ts';
+import { inBatch } from '../../core/batches.ts';
 import type { TableLayout } from '../../core/load-target.ts';
 import type { TableColumn } from '../../core/table-columns.ts';
 import type { Workspace } from '../../loads/plan-load.ts';
@@ -25,6 +26,8 @@ export interface RowRewrite {
   table: TableLayout;
   rewrites: readonly Rewrite[];
   returns: boolean;
+  /** The batches of the files that have one, by path. */
+  batches?: Record<string, string | undefined>;
 }
 
 export interface WrittenFiles {
@@ -32,13 +35,15 @@ export interface WrittenFiles {
   add: TableFile[];
   /** With `returns`: files with only the changed rows. */
   returned: TableFile[];
+  /** For a merge of a job: the files that it has written again. */
+  remove?: string[];
 }
 
 /** @param source.changes a relation with the number, action and new values of each matching row */
 export async function rewriteFile(
   pangu: PanguClient,
   { connection, directory }: Workspace,
-  { table, rewrites, returns }: RowRewrite,
+  { table, rewrites, returns, batches }: RowRewrite,
   source: { path: string; changes: string },
   upload: (local: TableFile[]) => Promise<TableFile[]>,
   signal: AbortSignal,
@@ -50,7 +55,7 @@ export async function rewriteFile(
     left join ${source.changes} as chosen on chosen.${row} = old.${row}`;
   const save = async (condition: string): Promise<TableFile[]> => {
     const written = await writeFiles(connection, `${newRows} where ${condition}`, table, directory);
-    return upload(written).finally(() => Promise.all(written.map(({ path }) => rm(path))));
+    return upload(inBatch(written, batches?.[source.path])).finally(() => Promise.all(written.map(({ path }) => rm(path))));
   };
   return { add: await save(`(${isDeleted(rewrites)}) is not true`), returned: returns ? await save(`${ACTION} is not null`) : [] };
 }

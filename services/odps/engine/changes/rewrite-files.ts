@@ -1,5 +1,6 @@
 import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
+import { batchesByPath } from '../../core/batches.ts';
 import { CARDINALITY_VIOLATION } from '../../core/sql-states.ts';
 import type { ChangedFile } from '../../stages/rewrite-in-tasks.ts';
 import type { StoredTable, TableFile } from '../../store/stored-table.ts';
@@ -41,7 +42,7 @@ export async function rewriteFiles(
       details: { sqlState: CARDINALITY_VIOLATION, hint: 'Make sure that only one row of the source matches each row of the table.' },
     });
   const done: Rewritten = { add: [], remove: [], rows: 0, returned: [] };
-  const changed: ChangedFile[] = [];
+  const changed: (ChangedFile & TableFile)[] = [];
   for (const [fileIndex, rows, , deleted] of matches) {
     const old = table.files[fileIndex]!;
     done.remove.push(old.path);
@@ -53,7 +54,12 @@ export async function rewriteFiles(
     done.add.push(...add);
     done.returned.push(...returned);
   };
-  const work = { table: { columns: table.columns, partitionedBy: table.partitionedBy }, rewrites, returns };
+  const work = {
+    table: { columns: table.columns, partitionedBy: table.partitionedBy },
+    rewrites,
+    returns,
+    batches: batchesByPath(changed),
+  };
   const beginMs = Date.now();
   if (changed.length > 1 && sizeOfFiles(changed) > inputBytesMax) {
     const adopt = (files: TableFile[]) => store.store(table.id, files, signal, 'pangu');

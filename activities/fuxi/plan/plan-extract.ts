@@ -1,0 +1,60 @@
+/** Plans the tasks that read a database or have a cursor. Only containers may connect, so the task `<name>.size` first measures a table. */
+
+import { type CursorFile, cursorPath, READER_BYTES_MIN, sizeTaskOf } from '../../../services/fuxi/connections-contract.ts';
+import { allowsParts, isExtract, type Job, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import type { FuxiServices } from '../services.ts';
+import type { TaskToPlan } from './plan-task.ts';
+
+const READERS_MAX = 32;
+
+/** Gives the attempts their cursor. A fresh run reads everything again, unless that would append rows twice. @returns whether there is one */
+export async function giveCursor(
+  pangu: PanguClient,
+  { runId, task, isFresh }: TaskToPlan,
+  stored: CursorFile | undefined,
+): Promise<boolean> {
+  if (!stored) return false;
+  const given: CursorFile = isFresh && !task.cursor!.isAppended ? { version: stored.version } : stored;
+  await pangu.writeFile(cursorPath(runId, task.name, 'given'), JSON.stringify(given), { parents: true });
+  return given.value !== undefined;
+}
+
+const readersMaxOf = ({ resources, atOnce = READERS_MAX }: Task): number =>
+  Math.min(READERS_MAX, atOnce, ...Object.values(resources.slots ?? {}));
+
+/** The stages of a read that may be worth dividing. */
+export function extractStages(task: Task): Task[] | undefined {
+  const { name, program, load: _load, isResult: _result, cursor: _cursor, needs: _needs, ...settings } = task;
+  if (!isExtract(program) || program.source.table === undefined || !allowsParts(task) || readersMaxOf(task) < 2) return undefined;
+  const probe: Task = { ...settings, name: sizeTaskOf(name), program: { ...program, operator: 'probe' }, output: { kind: 'none' } };
+  return [probe, { ...task, needs: [probe.name] }];
+}
+
+interface ExtractToSize extends Pick<Job, 'user' | 'quotaGroup' | 'priority'> {
+  task: Task;
+  bytes: number;
+}
+
+/** The activity that chooses the number of readers. They must start together, so there are no more than could start now. */
+export function createSizeExtract({ fuxiMaster }: Pick<FuxiServices, 'fuxiMaster'>) {
+  return async function sizeExtract({ task, bytes, ...job }: ExtractToSize): Promise<number> {
+    const { name, resources, labels } = task;
+    const want = Math.min(readersMaxOf(task), Math.floor(bytes / READER_BYTES_MIN));
+
+    const { tasks } = await fuxiMaster.forecast({ ...job, tasks: [{ name, want, resources, labels }] });
+    return Math.max(1, tasks[0]!.now);
+  };
+}
+
+/** A sum over only the new rows looks plausible, and would replace the right one. */
+export async function partialInputNotes(
+  { sql }: Pick<FuxiServices, 'sql'>,
+  { tasks }: Job,
+  { name, program, checksOf }: Task,
+): Promise<string[]> {
+  const source = upstreamOf(tasks, name).find(({ cursor }) => cursor);
+  if (!source || checksOf || !('sql' in program) || (await sql.analyze(program)).isRowByRow) return [];
+  return [`its query sees only the rows that ${source.name} has read in this run; compute totals in another job, from the merged table`];
+}

@@ -1,0 +1,69 @@
+/** The built-in tasks that use a connection, and the cursors of tasks that read only what is new. */
+import type { DatabaseExport, DatabaseSource } from '../connections/database-contract.ts';
+import type { TableFormat } from '../datasets/contract.ts';
+import { savedDirectory } from './files-contract.ts';
+
+export { type ConnectionKind, connectionName, connectionReference } from '../connections/contract.ts';
+
+/** Connects, and reports the size of `source` if there is one. */
+export interface ProbeProgram {
+  operator: 'probe';
+  connection: string;
+  source?: DatabaseSource;
+}
+
+/** Reads a database. The instances of a gang share one snapshot. */
+export interface ExtractProgram {
+  operator: 'extract';
+  connection: string;
+  source: DatabaseSource;
+}
+
+export type Publication = DatabaseExport['publication'];
+
+/** Writes the table `input` to a database or bucket. The workflow adds `run` when the job has published. */
+export interface ExportProgram {
+  operator: 'export';
+  connection: string;
+  to: Pick<DatabaseExport, 'table' | 'key' | 'append' | 'addsColumns'> | { prefix: string; format: TableFormat };
+  run?: Pick<DatabaseExport, 'scope' | 'publication' | 'isIncremental'>;
+}
+
+export type ConnectionProgram = ProbeProgram | ExtractProgram | ExportProgram;
+
+/** The key of the connection's URL among the secrets of these tasks. */
+export const URL_SECRET = 'URL';
+
+export const CURSOR_BYTES_MAX = 64 << 10;
+
+/** A cursor in a run's private directory, which keeps it out of the history. `version` is that of the stored cursor which the run began with. */
+export interface CursorFile {
+  version?: string | undefined;
+  value?: string | undefined;
+}
+
+/** @param attempt the one that has written it, or `given` for the cursor that attempts begin with */
+export const cursorPath = (runId: string, task: string, attempt: number | 'given'): string =>
+  `${savedDirectory(runId, task)}/cursor.${attempt}`;
+
+export interface TaskCursor {
+  /** Identifies the job, the task and the destinations of its rows. */
+  name: string;
+  /** The SQL tables among these. */
+  tables: string[];
+  /** Rows that are read again would be there twice. */
+  isAppended: boolean;
+  /** The cursor moves only when the exports have succeeded. */
+  isExported: boolean;
+}
+
+/** One entry for the participant `cursors` of Pangu's `publish`. Without a `value`, only the version changes. */
+export interface CursorChange extends TaskCursor, CursorFile {
+  task: string;
+  nextVersion: string;
+}
+
+/** A smaller part is read in about the time that a gang takes to start. */
+export const READER_BYTES_MIN = 64 << 20;
+
+export const sizeTaskOf = (extract: string): string => `${extract}.size`;

@@ -1,0 +1,105 @@
+/** Runs the operators `probe`, `extract` and `export`. They connect as the sandbox user, so the firewall treats them like the job's own programs. */
+
+import { join } from 'node:path';
+import { ConnectionError, kindOfUrl } from '../../connections/contract.ts';
+import type { DatabaseSession } from '../../connections/database-contract.ts';
+import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
+import { createMask } from '../../secrets/client.ts';
+import { type ConnectionProgram, URL_SECRET } from '../connections-contract.ts';
+import { FuxiError } from '../contract.ts';
+import { withDatabase } from '../functions/attempt-database.ts';
+import type { AttemptAssignment } from '../runner/messages.ts';
+import type { AttemptOutput } from '../runner/output.ts';
+import type { PreparedProgram, ProgramOutcome, RunnerServices } from '../runner/runner-services.ts';
+import { becomeUser } from '../runner/sandbox.ts';
+import { partsToExport, rowsToExport } from './export-rows.ts';
+import { extract } from './extract.ts';
+import '../functions/read-schema.ts';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import type { Workspace } from '../../connections/database-contract.ts';
+import { loadDriver } from '../../connections/databases.ts';
+
+export interface ConnectionAttempt {
+  assignment: AttemptAssignment;
+  services: RunnerServices;
+  workspace: Workspace;
+  input: OpenInput;
+  output: AttemptOutput;
+  counts: InputCounts;
+}
+
+type Work = (attempt: ConnectionAttempt) => Promise<ProgramOutcome>;
+
+export async function prepareConnection(
+  program: ConnectionProgram,
+  assignment: AttemptAssignment,
+  services: RunnerServices,
+): Promise<PreparedProgram> {
+  const url = assignment.env![URL_SECRET]!;
+  const options = { ca: assignment.caFile && (await readFile(assignment.caFile, 'utf8')) };
+  const kind = kindOfUrl(url)!;
+  const work =
+    kind === 's3' ? await bucketWork(program, url, options) : databaseWork(program, (await loadDriver(kind)).bind(null, url, options));
+  if (services.sandbox) {
+    // The sandbox user may be unable to read Feitian's code.
+    await Promise.all([services.fileInput({ kind: 'parquet' }), import('@duckdb/node-api')]);
+    services.history.isSpent = true;
+    becomeUser(services.sandbox, services);
+  }
+  return {
+    async run(input, output, counts) {
+      const directory = await mkdtemp(join(services.scratchDirectory, 'connection-'));
+      try {
+        return await withDatabase(assignment.resources, directory, (connection) =>
+          work({ assignment, services, workspace: { connection, directory }, input, output, counts }),
+        );
+      } catch (error) {
+        if (!(error instanceof ConnectionError)) throw error;
+        // A failed job would notify the team of each mistake in `connection set`.
+        if (program.operator === 'probe' && !program.source) return { report: { notes: [createMask([url]).text(error.reason)] } };
+        throw new FuxiError(
+          error.code === 'Refused' ? 'ConnectionRefused' : 'ConnectionFailed',
+          `connection ${program.connection}: ${error.reason}`,
+        );
+      } finally {
+        await rm(directory, { recursive: true });
+      }
+    },
+  };
+}
+
+const kindChanged = (): ConnectionError => new ConnectionError('Refused', 'it has changed its kind since the job began');
+
+function databaseWork(program: ConnectionProgram, connect: () => Promise<DatabaseSession>): Work {
+  return async (attempt) => {
+    const connecting = connect();
+    // The container's slot is free only when the server has let go too.
+    const close = (attempt.services.onStop = () =>
+      connecting.then(
+        (session) => session.close(),
+        () => {},
+      ));
+    try {
+      const session = await connecting;
+      if (program.operator === 'extract') return await extract(session, program, attempt);
+      if (program.operator === 'probe') return { report: { bytes: program.source ? await session.divisibleBytes(program.source) : 0 } };
+      if (!('table' in program.to)) throw kindChanged();
+      const { rows, notes } = await session.write({ ...program.to, ...program.run! }, await rowsToExport(attempt), attempt.workspace);
+      return { recordsOut: rows, report: { notes } };
+    } finally {
+      await close();
+      attempt.services.onStop = undefined;
+    }
+  };
+}
+
+async function bucketWork(program: ConnectionProgram, url: string, options: { ca?: string | undefined }): Promise<Work> {
+  const { checkBucket, writeObjects } = await import('../../connections/buckets.ts');
+  return async (attempt) => {
+    if (program.operator === 'probe') return checkBucket(url, options).then(() => ({}));
+    if (program.operator !== 'export' || !('prefix' in program.to)) throw kindChanged();
+    const { prefix, format } = program.to;
+    const target = { prefix, ending: `.${format}`, publication: program.run!.publication };
+    return { report: await writeObjects(url, options, target, partsToExport(attempt, format)), recordsOut: attempt.counts.recordsIn };
+  };
+}

@@ -1,0 +1,38 @@
+/** A task with a cursor gives only some rows. This follows them to their destinations, and refuses those that would lose or repeat rows. */
+
+import type { ReportProblem } from '../../../base/problems.ts';
+import type { TaskCursor } from '../../connections-contract.ts';
+import { keepsRows } from '../../tables-contract.ts';
+import { describeExport } from './connection-fields.ts';
+import { isExport, isExtract, type Job, publishedOutput, type Task } from './job.ts';
+import { type RowChanges, seriesOf } from './row-changes.ts';
+import { upstreamOf } from './task-graph.ts';
+/** Call when all tables of the job are linked. */
+export function cursorOf(job: Job, source: Task, refuse: ReportProblem): TaskCursor {
+  const owner = ({ name }: Task): string => name.split('.')[0]!;
+  const field = `"${isExtract(source.program) ? 'since' : 'cursor'}" of ${owner(source)}`;
+  const downstream = Object.values(job.tasks).filter(({ name }) => upstreamOf(job.tasks, name).includes(source));
+  const tables = downstream.flatMap(({ load }) => load?.table ?? []).sort();
+  const exports = downstream.flatMap(({ program }) => (isExport(program) ? describeExport(program) : [])).sort();
+  // Only a single SQL table changes in the same transaction as the cursor, and is emptied together with it.
+  const mayAppend = !isExtract(source.program) && tables.length === 1 && exports.length === 0;
+  for (const task of downstream) {
+    const at = `tasks.${owner(task)}`;
+    const to: RowChanges | undefined = isExport(task.program)
+      ? (task.program.to as RowChanges)
+      : (task.load ?? (publishedOutput(task) && {}));
+    if (task.mayFail) refuse(`${at}.mayFail`, `would leave out rows that ${field} never reads again`);
+    if (to && !keepsRows(to))
+      refuse(
+        `${at}.output`,
+        `would be replaced by only the new rows, because of ${field}; make it a table with a "key", or compute it in another job from such a table`,
+      );
+    if (to?.append && !mayAppend) refuse(`${at}.output.append`, `would repeat the rows that ${field} reads again; use "key" instead`);
+  }
+  return {
+    name: JSON.stringify([seriesOf(job), source.name, tables, exports]),
+    tables,
+    isAppended: downstream.some(({ load }) => load?.append),
+    isExported: exports.length > 0,
+  };
+}

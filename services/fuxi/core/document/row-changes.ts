@@ -1,0 +1,49 @@
+import type { ReportProblem } from '../../../base/problems.ts';
+import { timetableOf } from '../../../base/timetable.ts';
+import type { TableDestination } from '../../tables-contract.ts';
+import { type JsonObject, mentionsDate, mentionsHour } from '../schedule/job-dates.ts';
+import { isDatabaseInput } from './connection-fields.ts';
+import type { TaskSpec, UsableDocument } from './document-schema.ts';
+import { hasCursor, type Job } from './job.ts';
+import { upstreamOf } from './task-graph.ts';
+/** Parses how an output changes the rows of its table: `key`, `append` and `newColumns`. */
+export type RowChanges = Pick<TableDestination, 'key' | 'append' | 'addsColumns'>;
+
+export function rowChangesOf({ partOf }: UsableDocument, output: TaskSpec['output'], at: string, refuse: ReportProblem): RowChanges {
+  if (typeof output !== 'object') return {};
+  const { table, key, append, newColumns } = output;
+  for (const [field, value] of Object.entries({ key, append, newColumns }))
+    if (value && table === undefined) refuse(`${at}.${field}`, 'is for a "table"');
+  if (key && append) refuse(`${at}.append`, 'can\'t be combined with "key", which adds the rows with new keys anyway');
+  if (key && new Set(key.map((name) => name.toLowerCase())).size < key.length) refuse(`${at}.key`, 'has a column twice');
+  if (append && partOf !== undefined)
+    refuse(`${at}.append`, 'is not for pipelines, whose steps could append twice in a second run; use "key" or "partition"');
+  return { ...(key && { key }), ...(append && { append }), ...(newColumns === 'add' && { addsColumns: true }) };
+}
+
+/** Databases and queries have fixed columns, so a missing one was dropped. The objects of a function may lack a key by chance. */
+export const needsAllColumns = ({ input, run }: TaskSpec, { key }: RowChanges): boolean =>
+  (typeof input === 'object' && isDatabaseInput(input)) || (key !== undefined && run.sql !== undefined);
+
+/** The schedule decides the period of a run. Without one, the placeholders do, and without those only the very same date counts. */
+export function periodOfRows(document: JsonObject, date: string): string {
+  const timetable = timetableOf(document);
+  if (timetable.cron) return timetable.periodOf(date);
+  if (!mentionsDate(document)) return date.replace('T00:00', '');
+  if (/\{(date|hour)[^{}]*mm/.test(JSON.stringify(document))) return date;
+  return date.slice(0, (mentionsHour(document) ? 'yyyy-MM-ddTHH' : 'yyyy-MM-dd').length);
+}
+
+/** Names the runs that write the same rows. */
+export function seriesOf({ name, quotaGroup, parameters = {} }: Job): string {
+  const values = Object.keys(parameters)
+    .sort()
+    .map((key) => `${key}=${JSON.stringify(parameters[key])}`);
+  return [quotaGroup === 'default' ? name : `${quotaGroup}/${name}`, ...values].join(' ');
+}
+
+/** Undefined if each run has rows of its own, as without a date or after a cursor. */
+export const batchOf = (job: Job, task: string): string | undefined =>
+  job.period === undefined || upstreamOf(job.tasks, task).some(({ program }) => hasCursor(program))
+    ? undefined
+    : `${job.period} ${seriesOf(job)}`;

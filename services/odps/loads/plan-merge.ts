@@ -1,0 +1,39 @@
+/** Finds the files of a table whose statistics allow that they have keys of a load. */
+
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { quoted } from '../../base/sql-quote.ts';
+import { knownColumn } from '../core/alter-columns.ts';
+import type { TableColumn } from '../core/table-columns.ts';
+import { isOrdered } from '../core/table-columns.ts';
+import type { StoredTable, TableFile } from '../store/stored-table.ts';
+import { overlap, type StagedLoad } from './manifest.ts';
+
+export async function mergeCandidates(
+  connection: DuckDBConnection,
+  table: StoredTable,
+  { files, key, layout, partition, rewritten }: StagedLoad,
+): Promise<TableFile[]> {
+  if (files.length === 0) return [];
+  const outdated = new Set(rewritten?.remove);
+  let candidates = [...table.files, ...(rewritten?.add ?? [])].filter(
+    (file) => !outdated.has(file.path) && overlap(partition, file.partition),
+  );
+  for (const column of key!.map((name) => knownColumn(layout.columns, name))) {
+    if (!isOrdered(column.type)) continue;
+    const answer = await connection.runAndReadAll(
+      `select old.position::int from ${boundsSql(candidates, column)} as old,
+         (select min(low) as low, max(high) as high, bool_and(low is not null and high is not null) as is_known from ${boundsSql(files, column)}) as new
+       where new.is_known and (old.high < new.low or old.low > new.high)`,
+    );
+    const outside = new Set(answer.getRows().flat());
+    candidates = candidates.filter((_, position) => !outside.has(position));
+  }
+  return candidates;
+}
+
+/** Bounds are text, which only DuckDB can compare as values. */
+function boundsSql(files: readonly TableFile[], { id, type }: TableColumn): string {
+  const values = (bound: 'min' | 'max'): string =>
+    `try_cast(unnest(from_json(${quoted(JSON.stringify(files.map(({ ranges }) => ranges?.[id]?.[bound] ?? null)))}, '["VARCHAR"]')) as ${type})`;
+  return `(select unnest(range(${files.length})) as position, ${values('min')} as low, ${values('max')} as high)`;
+}

@@ -1,0 +1,22 @@
+"""on-dlt.py THREADS SCRATCH: copies a table to local Parquet files with dlt for each request on standard input (see python-peers.ts)."""
+import importlib
+import json
+import os
+import shutil
+import sys
+
+threads, scratch = sys.argv[1:3]
+os.environ.update(HOME=scratch, DLT_DATA_DIR=scratch, RUNTIME__DLTHUB_TELEMETRY='false')
+dlt = importlib.import_module('dlt')
+sql_table = importlib.import_module('dlt.sources.sql_database').sql_table
+
+print('ready', flush=True)
+for line in sys.stdin:
+    request = json.loads(line)
+    partitions = {'partition_on': 'id', 'partition_num': int(threads)} if request['isParallel'] else {}
+    rows = sql_table(request['url'], request['table'], backend=request['backend'], backend_kwargs=partitions)
+    pipeline = dlt.pipeline('extract', destination=dlt.destinations.filesystem(f'{scratch}/out'), dev_mode=True)
+    pipeline.run(rows, loader_file_format='parquet', write_disposition='replace')
+    assert pipeline.last_trace.last_normalize_info.row_counts[request['table']] == request['rows']
+    shutil.rmtree(f'{scratch}/out')
+    print('ready', flush=True)

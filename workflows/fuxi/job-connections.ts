@@ -1,0 +1,58 @@
+import { proxyActivities, workflowInfo } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { formatBytes, quantity } from '../../services/base/units.ts';
+import { READER_BYTES_MIN, sizeTaskOf } from '../../services/fuxi/connections-contract.ts';
+import { isExport, type Task } from '../../services/fuxi/core/document/job.ts';
+import { batchOf, type RowChanges, seriesOf } from '../../services/fuxi/core/document/row-changes.ts';
+import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
+import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
+import type { TaskMasters } from './task-masters.ts';
+
+/** What the workflow decides for the tasks that read or write outside: the readers of a large table, and the identity of an export. */
+const { moveCursor, sizeExtract } = proxyActivities<Activities>(PLAN_OPTIONS);
+
+export const isLargeExtract = ({ state }: JobRun, { name }: Task): boolean =>
+  (state.reportOf(sizeTaskOf(name)).bytes ?? 0) >= 2 * READER_BYTES_MIN;
+
+/** The readers share a snapshot that lives only as long as their connections, so they start and fail as a gang. */
+export async function withReaders(run: JobRun, masters: TaskMasters, task: Task): Promise<Task> {
+  // The container that has measured the table holds a slot.
+  masters.releaseContainers();
+  await Promise.all(masters.pendingReleases);
+  const [{ user, quotaGroup, priority }, { name }] = [run.job, task];
+  const bytes = run.state.reportOf(sizeTaskOf(name)).bytes!;
+  const instances = await sizeExtract.executeWithOptions({ summary: `plan ${name}: its instances` }, [
+    { user, quotaGroup, priority, task, bytes },
+  ]);
+  run.state.note(
+    name,
+    'size',
+    `the table has ${formatBytes(bytes)}, and the free slots and nodes allow ${quantity(instances, 'reader')}`,
+    Date.now(),
+  );
+  run.addPlan({ tasks: { [name]: { ...run.planned!.tasks[name]!, instances } } });
+  return instances > 1 ? { ...task, gang: true } : task;
+}
+
+export function withPublication({ linkedJob, state, publication }: JobRun, task: Task): Task {
+  const { name, program } = task;
+  if (!isExport(program)) return task;
+  const { key, append } = program.to as RowChanges;
+  const batch = key || append ? batchOf(linkedJob, name) : undefined;
+  const scope = batch ?? (append ? publication!.runId : seriesOf(linkedJob));
+  const isIncremental = upstreamOf(linkedJob.tasks, name).some((source) => state.reportOf(source.name).isIncremental);
+  return { ...task, program: { ...program, run: { scope, publication: publication!, isIncremental } } };
+}
+
+export const cursorsOf = ({ linkedJob, state }: JobRun): Parameters<Activities['moveCursor']>[0]['cursor'][] =>
+  Object.values(linkedJob.tasks).flatMap(({ name, cursor }) =>
+    cursor ? { ...cursor, task: name, attempt: winningAttempt(state.winners(name), 0) } : [],
+  );
+
+export async function moveExportedCursors(run: JobRun): Promise<void> {
+  for (const cursor of cursorsOf(run).filter(({ isExported }) => isExported))
+    await moveCursor.executeWithOptions({ summary: `move the cursor of ${cursor.task}` }, [
+      { runId: workflowInfo().runId, publishedBy: run.publication!.runId, cursor },
+    ]);
+}
