@@ -7,6 +7,7 @@
  */
 import * as ace from '../services/ace/contract.ts';
 import * as backup from '../services/backup/contract.ts';
+import * as connections from '../services/connections/contract.ts';
 import * as datasets from '../services/datasets/contract.ts';
 import * as dayu from '../services/dayu/contract.ts';
 import * as dayuNodesDocuments from '../services/dayu/core/nodes-documents.ts';
@@ -15,6 +16,7 @@ import * as dayuNodes from '../services/dayu/nodes-contract.ts';
 import * as ecs from '../services/ecs/contract.ts';
 import * as ecsWork from '../services/ecs/work-contract.ts';
 import * as fuxiBackfill from '../services/fuxi/backfill-contract.ts';
+import * as fuxiConnections from '../services/fuxi/connections-contract.ts';
 import * as fuxi from '../services/fuxi/contract.ts';
 import * as fuxiDocument from '../services/fuxi/core/document/document.ts';
 import * as fuxiDocumentSchema from '../services/fuxi/core/document/document-schema.ts';
@@ -40,6 +42,7 @@ import * as remedy from '../services/shennong/remedy-contract.ts';
 for (const module of [
   ace,
   backup,
+  connections,
   datasets,
   dayu,
   dayuNodes,
@@ -49,6 +52,7 @@ for (const module of [
   ecsWork,
   fuxi,
   fuxiBackfill,
+  fuxiConnections,
   fuxiDocument,
   fuxiDocumentSchema,
   fuxiGroups,

@@ -3,7 +3,7 @@ import type { DatabaseExport, DatabaseSource } from '../connections/database-con
 import type { TableFormat } from '../datasets/contract.ts';
 import { savedDirectory } from './files-contract.ts';
 
-export { type ConnectionKind, connectionName, connectionReference } from '../connections/contract.ts';
+export { connectionName, connectionReference } from '../connections/contract.ts';
 
 /** Connects, and reports the size of `source` if there is one. */
 export interface ProbeProgram {

@@ -8,6 +8,9 @@ import { STAMP_HEADER, type Stamp } from './stamp.ts';
 const CHECKING_ACTIVITIES: readonly string[] = [
   'planJob',
   'planTableJob',
+  'planConnectedJob',
+  'planDeferredTask',
+  'planConnectedTask',
   'planFailureTasks',
   'forecastJob',
   'checkAfter',

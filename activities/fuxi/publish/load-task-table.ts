@@ -32,7 +32,7 @@ export interface BegunLoad extends LoadedTable {
 const WORKER_BYTES_MAX = 8 << 20;
 /** The target size of a table's file. */
 const PART_BYTES = 256 << 20;
-/** Of most files, a merge reads only the keys. */
+/** A merge reads only the keys of most files. */
 const MERGE_BYTES_MIN = 128 << 20;
 /** Enough for DuckDB to write wide rows, or many partitions. */
 const WRITER_MIB = 2_048;

@@ -2,8 +2,7 @@
 
 import type { Problem, ReportProblem } from '../../../base/problems.ts';
 import { parseMs } from '../../../base/units.ts';
-import { connectionReference } from '../../../connections/contract.ts';
-import { URL_SECRET } from '../../connections-contract.ts';
+import { connectionReference, URL_SECRET } from '../../connections-contract.ts';
 import { type Program, SANDBOX_NODE_LABEL } from '../../contract.ts';
 import { INSTANCES_IN_JOB_MAX } from '../plan/shards.ts';
 import { connectPipes, refuseClashingOutputs } from './connect-pipes.ts';

@@ -46,7 +46,7 @@ export const inputSchema = z.union(
         table: z.string().min(1).optional(),
         query: querySchema.optional(),
         since: z.string().min(1).optional(),
-        overlap: timeSchema.optional(),
+        overlap: z.union([timeSchema, z.literal('0s')], { error: 'must be a time such as "10m" or "0s"' }).optional(),
         partition: partitionSchema.optional(),
         format: z.enum(['lines', 'file', ...TABLE_FORMATS], { error: mustBeOneOf(['lines', 'file', ...TABLE_FORMATS]) }).optional(),
         options: tableOptionsSchema.optional(),
