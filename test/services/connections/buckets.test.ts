@@ -60,6 +60,7 @@ describe.skipIf(lacksSeaweedFs())('a bucket', { timeout: 120_000 }, () => {
       ['a web page', 200, {}, '<html></html>', 'not valid'],
       ['half a listing', 200, {}, '<ListBucketResult><IsTruncated>false</IsTruncated>', 'not valid'],
       ['a listing without an end', 200, {}, '<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>', 'does not continue'],
+      ['too many tags', 200, {}, `<ListBucketResult><IsTruncated>false</IsTruncated>${'<a/>'.repeat(1e6)}</ListBucketResult>`, 'not valid'],
       ['a huge answer', 200, {}, ' '.repeat(9 << 20), 'too long'],
     ])('fails on %s', async (_, status, headers, body, message) => {
       relay.intercept = (request, response) => response.writeHead(status, { location: weed.endpoint + request.url, ...headers }).end(body);
