@@ -14,11 +14,14 @@ import type { Pool, Requester } from './state.ts';
 /** Lower than the number for nodes, because a connection has few slots, which change hands rarely. */
 export const SLOTS_PASSED_OVER_MAX = 4;
 
-export const connectionsOf = ({ resources }: Requester): string[] => Object.keys(resources.slots ?? {});
+const connectionsOf = ({ resources }: Requester): string[] => Object.keys(resources.slots ?? {});
 
 /** How many more containers the request's slots allow. Infinity if it needs no slots. */
-export const freeSlotsFor = (pool: Pool, requester: Requester): number =>
-  Math.min(...connectionsOf(requester).map((connection) => freeSlotsOf(pool, requester, connection)));
+export function freeSlotsFor(pool: Pool, requester: Requester): number {
+  let free = Number.POSITIVE_INFINITY;
+  for (const connection in requester.resources.slots) free = Math.min(free, freeSlotsOf(pool, requester, connection));
+  return free;
+}
 
 export const waitsForSlots = (pool: Pool, requester: Requester): boolean =>
   requester.resources.slots !== undefined && freeSlotsFor(pool, requester) < grantSizeOf(requester);
