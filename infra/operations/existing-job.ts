@@ -2,7 +2,7 @@ import type { Client, WorkflowExecutionDescription } from '@temporalio/client';
 import { shellWord } from '../../services/base/shell-words.ts';
 import { BACKFILL_TYPES } from '../../services/fuxi/backfill-contract.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
-import { hasSchedule, JOB_WORKFLOW_TYPE } from '../temporal/job-schedules.ts';
+import { findSchedule, hasSchedule, JOB_WORKFLOW_TYPE, type JobSchedule } from '../temporal/job-schedules.ts';
 import { workflowInputOf } from '../temporal/running-workflows.ts';
 
 export const JOB_AND_BACKFILL_TYPES = [JOB_WORKFLOW_TYPE, ...BACKFILL_TYPES];
@@ -23,3 +23,9 @@ export async function requireJob(client: Client, id: string, types = [JOB_WORKFL
 
 export const jobDocumentOf = async (client: Client, run: WorkflowExecutionDescription): Promise<JsonObject> =>
   ((await workflowInputOf(client, run)) ?? {}) as JsonObject;
+
+export async function requireSchedule(client: Client, name: string): Promise<JobSchedule> {
+  const found = await findSchedule(client, name);
+  if (!found) throw new Error(`there is no schedule of a job ${name}; see them with: feitian job schedules`);
+  return found;
+}

@@ -1,37 +1,20 @@
 /** Asks the cluster for the plan of a backfill, and shows it. */
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { ApplicationFailure, type Client, type WorkflowHandle } from '@temporalio/client';
-import {
-  type Backfill,
-  type BackfillPlan,
-  type BackfillProgress,
-  FUXI_BACKFILL_PLAN,
-  type RepairPlan,
-} from '../../../services/fuxi/backfill-contract.ts';
-import { explainFailure } from '../../temporal/failure.ts';
+import type { Client, WorkflowHandle } from '@temporalio/client';
+import type { Backfill, BackfillPlan, BackfillProgress, RepairPlan } from '../../../services/fuxi/backfill-contract.ts';
+import { requestPlan } from '../../operations/backfills.ts';
 import { lastProgress } from '../../temporal/follow-workflow.ts';
-import { workflowSummary } from '../../temporal/workflow-summary.ts';
-import { UsageError } from '../../terminal/action.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { withWaitNotice } from '../../terminal/wait-notice.ts';
-import { shortId, startWorkflow } from '../shared/start-workflow.ts';
 
 const NOTES_SHOWN_MAX = 20;
 /** A command without `--wait` returns after this long, also if no worker plans its backfill. */
 const NOTES_WAIT_MS = 10_000;
 
-export async function askPlan(client: Client, request: Backfill): Promise<BackfillPlan> {
-  const { name } = request.job;
-  const handle = await startWorkflow(client, FUXI_BACKFILL_PLAN, shortId('plan-backfill', name), request, {
-    staticSummary: workflowSummary(FUXI_BACKFILL_PLAN, name),
-  });
-  return withWaitNotice('for the check of all periods', handle.result()).catch((error: Error) => {
-    const isUsage = error.cause instanceof ApplicationFailure && error.cause.type === 'InvalidBackfill';
-    throw new (isUsage ? UsageError : Error)(explainFailure(error).message);
-  });
-}
+export const askPlan = (client: Client, request: Backfill): Promise<BackfillPlan> =>
+  withWaitNotice('for the check of all periods', requestPlan(client, request));
 
 /** Prints the notes of a started backfill as soon as it is planned. */
 export async function printNotes(handle: WorkflowHandle): Promise<void> {

@@ -2,7 +2,6 @@
 
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, InvalidArgumentError } from 'commander';
-import { shellWord } from '../../../services/base/shell-words.ts';
 import { timetableOf } from '../../../services/base/timetable.ts';
 import {
   BACKFILL_CONCURRENCY_MAX,
@@ -17,6 +16,7 @@ import {
 } from '../../../services/fuxi/backfill-contract.ts';
 import { localTime } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { onTemporal, type Temporal } from '../../connect/temporal.ts';
+import { startAlone } from '../../operations/backfills.ts';
 import { dailyUnlessTimed } from '../../repair/periods.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
@@ -30,7 +30,6 @@ import {
   printStarted,
   type StartOptions,
   startedWorkflowOf,
-  startWorkflow,
   type WaitStrategy,
   withWaitOptions,
 } from '../shared/start-workflow.ts';
@@ -116,15 +115,6 @@ async function follow(
   const waits = options.wait || options.watch;
   if (!(waits && options.json)) printStarted(started, options);
   if (waits) await untilBackfillEnds(handle, started, options, temporal);
-}
-
-/** A schedule's backfills share one id, because two at a time would break both the order and the concurrency limit. */
-function startAlone(client: Client, type: string, name: string, input: object, memo = {}): Promise<WorkflowHandleWithFirstExecutionRunId> {
-  const id = `backfill-${name}`;
-  return startWorkflow(client, type, id, input, { memo, staticSummary: `run ${name} for past dates` }).catch((error: Error) => {
-    if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;
-    throw new Error(`a backfill of ${name} is running; wait for it with: feitian job watch ${shellWord(id)}`, { cause: error });
-  });
 }
 
 export async function startBackfill(

@@ -4,11 +4,11 @@ import type { Command } from 'commander';
 import { BACKFILL_TYPES } from '../../../services/fuxi/backfill-contract.ts';
 import type { Decision } from '../../../services/fuxi/contract.ts';
 import { onTemporal } from '../../connect/temporal.ts';
+import { cancelJob, requireOpenJob } from '../../operations/cancel-job.ts';
 import { JOB_AND_BACKFILL_TYPES, requireJob } from '../../operations/existing-job.ts';
 import { type JobFilter, listJobs } from '../../operations/job-list.ts';
 import { traceJob } from '../../operations/job-trace.ts';
 import { tryQuery } from '../../temporal/follow-workflow.ts';
-import { pausedWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { action, printJson } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
@@ -85,13 +85,14 @@ export function register(program: Command): void {
     .run(
       onTemporal,
       async ({ client }, id: string, { wait }: VerbOptions & { wait?: boolean }) => {
-        const { runId, status } = await requireJob(client, id, JOB_AND_BACKFILL_TYPES);
-        if (hasEnded(status.name)) throw new Error(`${id} has ended already (${status.name.toLowerCase()})`);
-        const handle = client.workflow.getHandle(id);
-        const paused = status.name === 'PAUSED' && (await pausedWorkflow(client, id));
-        await (paused ? terminateWorkflow(client, paused) : handle.cancel());
-        if (wait) await handle.result().catch(() => {});
-        return { id, runId, cancelled: true };
+        const run = await requireOpenJob(client, id);
+        await cancelJob(client, run);
+        if (wait)
+          await client.workflow
+            .getHandle(id)
+            .result()
+            .catch(() => {});
+        return { id, runId: run.runId, cancelled: true };
       },
       ({ id }, _id, { wait }) => (wait ? `${id} has ended` : `${id} was asked to end`),
     );

@@ -1,7 +1,8 @@
 import { commandPrincipal } from '../../connect/principal.ts';
 import type { Temporal } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
-import { findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule } from '../../temporal/job-schedules.ts';
+import { requireSchedule } from '../../operations/existing-job.ts';
+import { JOB_WORKFLOW_TYPE, type JobSchedule } from '../../temporal/job-schedules.ts';
 import type { JsonObject } from './job-values.ts';
 
 /** Throws unless the key in use may control a job. This is for commands that copy somebody's job: the Temporal client sees only a new one. */
@@ -15,8 +16,7 @@ export async function assertMayControl(cluster: ClusterInfo, what: string, docum
 
 /** Finds a job's schedule. Throws if there is none, or if this command's identity may not control it. */
 export async function controllableSchedule({ client, cluster }: Temporal, name: string): Promise<JobSchedule> {
-  const found = await findSchedule(client, name);
-  if (!found) throw new Error(`there is no schedule of a job ${name}; see them with: feitian job schedules`);
+  const found = await requireSchedule(client, name);
   await assertMayControl(cluster, `the schedule of ${name}`, found.document);
   return found;
 }

@@ -1,13 +1,8 @@
 /** Builds the document that reruns a job, for `job retry` and `job run-again`. `present` compares the job's local programs with the uploaded ones. */
 import type { WorkflowExecutionDescription } from '@temporalio/client';
-import { shellWord } from '../../../services/base/shell-words.ts';
-import { parseJob } from '../../../services/fuxi/core/document/document.ts';
-import { whyNotRerun } from '../../../services/fuxi/core/job-master/pipelines.ts';
-import { FAILED_KEPT_MS } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
-import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
-import { withScheduleFields } from '../../../services/fuxi/core/schedule/run-identity.ts';
 import type { Temporal } from '../../connect/temporal.ts';
-import { jobDocumentOf, requireJob } from '../../operations/existing-job.ts';
+import { requireJob } from '../../operations/existing-job.ts';
+import { notEnded, submittedJob, whyNoRetry } from '../../operations/rerun-job.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { ask } from '../../terminal/ask.ts';
@@ -16,8 +11,6 @@ import type { JsonObject } from './job-values.ts';
 import { assertMayControl } from './may-control.ts';
 import type { PackedPrograms } from './packing.ts';
 import { type JobSource, type PreparedJob, uploadPrograms, warnOfOldSchedule } from './send-job.ts';
-
-const HOURS_KEPT = FAILED_KEPT_MS / 3_600_000;
 
 export interface RerunOptions {
   dir: string;
@@ -31,7 +24,7 @@ const say = (text: string): void => void process.stderr.write(withNpxPrefix(`fei
 /** Prepares a failed job to continue. Throws if it still runs, has succeeded, left nothing to continue from, or has an invalid document. */
 export async function prepareRetry(temporal: Temporal, id: string, { dir, program, from }: RerunOptions): Promise<PreparedJob> {
   const run = await requireJob(temporal.client, id);
-  const refusal = whyNoRetry(id, run.status.name, run.closeTime && Date.now() - run.closeTime.getTime());
+  const refusal = whyNoRetry(run);
   if (refusal && (from === undefined || !hasEnded(run.status.name))) throw new Error(refusal);
   const { job, present, wasFresh } = await loadSubmittedJob(temporal, run);
   const tasks = Object.keys(job.document.tasks ?? {});
@@ -68,27 +61,16 @@ async function loadSubmittedJob(
   { client, cluster }: Temporal,
   run: WorkflowExecutionDescription,
 ): Promise<{ job: PreparedJob; present: ProgramComparison; wasFresh: boolean }> {
-  const { workflowId: id, searchAttributes, startTime, memo } = run;
-  const { retryOf: _, submitter: __, fresh, ...given } = await jobDocumentOf(client, run);
-  if (!parseJob(given).ok)
-    throw new Error(
-      `the document of ${id} has mistakes; see them with: feitian job status ${shellWord(id)}, correct it, and use: feitian job submit FILE`,
-    );
-  const refusal = whyNotRerun(id, given);
-  if (refusal) throw new Error(refusal);
-  await assertMayControl(cluster, id, given);
-  const [planned = startTime] = (searchAttributes.TemporalScheduledStartTime ?? []) as Date[];
-  const job = {
-    document: withDate(withScheduleFields(given, memo), planned.getTime()) as JsonObject,
-    source: memo?.source as JobSource | undefined,
-  };
+  const { document, wasFresh } = await submittedJob(client, run);
+  await assertMayControl(cluster, run.workflowId, document);
+  const job = { document, source: run.memo?.source as JobSource | undefined };
   const present = await comparePrograms(job, cluster.name);
   const { date } = job.document;
   if (present.isEdited)
     say(
       `${job.source!.file} has changed since, but this runs the document as it was. To run the new one: feitian job submit FILE${date ? ` --date ${date}` : ''}`,
     );
-  return { job, present, wasFresh: fresh === true };
+  return { job, present, wasFresh };
 }
 
 async function askNewOrOld(id: string): Promise<'new' | 'old'> {
@@ -96,16 +78,4 @@ async function askNewOrOld(id: string): Promise<'new' | 'old'> {
   const chosen = await ask(`${changed}. Run the new or the old ones?`);
   if (chosen === 'new' || chosen === 'old') return chosen;
   throw new UsageError(`${changed}; add --program new, or --program old`);
-}
-
-const notEnded = (id: string): string =>
-  `${id} has not ended; see it with: feitian job watch ${shellWord(id)}, or end it with: feitian job cancel ${shellWord(id)}`;
-
-function whyNoRetry(id: string, status: string, endedForMs = 0): string | undefined {
-  const fromStart = `to run all of it, use: feitian job run-again ${shellWord(id)}`;
-  if (status === 'COMPLETED') return `${id} has succeeded, so no task is left; ${fromStart}`;
-  if (!hasEnded(status)) return notEnded(id);
-  if (status !== 'FAILED') return `${id} did not fail, but was ended (${status.toLowerCase()}), so it can't be continued; ${fromStart}`;
-  if (endedForMs >= FAILED_KEPT_MS) return `${id} failed more than ${HOURS_KEPT} hours ago, and its files are removed; ${fromStart}`;
-  return undefined;
 }

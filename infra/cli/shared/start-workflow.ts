@@ -1,10 +1,4 @@
-/**
- * Shared by the commands that start a workflow. Each prints the workflow's id and Web UI address, and with `--wait` or `--watch` waits for its end.
- * They are plain Temporal clients: any other client can start the same workflows.
- */
-import { randomBytes } from 'node:crypto';
-import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId, WorkflowStartOptions } from '@temporalio/client';
-import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
+import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Temporal, withTemporal, workflowRunUrl } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
@@ -22,18 +16,7 @@ export interface StartOptions extends VerbOptions {
 export const withWaitOptions = (command: Verb): Verb =>
   command.option('--wait', 'wait until it has ended; exit code 1 if it failed').option('--watch', 'the same, and show the progress');
 
-/** An id that people can type, such as `drain-node-4-1a2b3c`. */
-export const shortId = (...words: string[]): string => [...words, randomBytes(3).toString('hex')].join('-');
-
-export function startWorkflow(
-  client: Client,
-  type: string,
-  workflowId: string,
-  document: unknown,
-  options: Partial<WorkflowStartOptions> = {},
-): Promise<WorkflowHandleWithFirstExecutionRunId> {
-  return client.workflow.start(type, { taskQueue: FEITIAN_QUEUE, workflowId, args: [document], staticSummary: workflowId, ...options });
-}
+export { shortId, startWorkflow } from '../../temporal/start-workflow.ts';
 
 export interface StartedWorkflow {
   id: string;

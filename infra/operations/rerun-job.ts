@@ -1,0 +1,43 @@
+/** What a retry or another run of a job starts from. */
+
+import type { Client, WorkflowExecutionDescription } from '@temporalio/client';
+import { shellWord } from '../../services/base/shell-words.ts';
+import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import { whyNotRerun } from '../../services/fuxi/core/job-master/pipelines.ts';
+import { FAILED_KEPT_MS } from '../../services/fuxi/core/reuse/kept-outputs.ts';
+import { type JsonObject, withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { withScheduleFields } from '../../services/fuxi/core/schedule/run-identity.ts';
+import { hasEnded } from '../temporal/running-workflows.ts';
+import { jobDocumentOf } from './existing-job.ts';
+
+const HOURS_KEPT = FAILED_KEPT_MS / 3_600_000;
+
+/** The document of a run, with its date. Throws if it can't be started again. */
+export async function submittedJob(
+  client: Client,
+  run: WorkflowExecutionDescription,
+): Promise<{ document: JsonObject; wasFresh: boolean }> {
+  const { workflowId: id, searchAttributes, startTime, memo } = run;
+  const { retryOf: _, submitter: __, fresh, ...given } = await jobDocumentOf(client, run);
+  if (!parseJob(given).ok)
+    throw new Error(
+      `the document of ${id} has mistakes; see them with: feitian job status ${shellWord(id)}, correct it, and use: feitian job submit FILE`,
+    );
+  const refusal = whyNotRerun(id, given);
+  if (refusal) throw new Error(refusal);
+  const [planned = startTime] = (searchAttributes.TemporalScheduledStartTime ?? []) as Date[];
+  return { document: withDate(withScheduleFields(given, memo), planned.getTime()) as JsonObject, wasFresh: fresh === true };
+}
+
+export const notEnded = (id: string): string =>
+  `${id} has not ended; see it with: feitian job watch ${shellWord(id)}, or end it with: feitian job cancel ${shellWord(id)}`;
+
+export function whyNoRetry({ workflowId: id, status: { name: status }, closeTime }: WorkflowExecutionDescription): string | undefined {
+  const fromStart = `to run all of it, use: feitian job run-again ${shellWord(id)}`;
+  if (status === 'COMPLETED') return `${id} has succeeded, so no task is left; ${fromStart}`;
+  if (!hasEnded(status)) return notEnded(id);
+  if (status !== 'FAILED') return `${id} did not fail, but was ended (${status.toLowerCase()}), so it can't be continued; ${fromStart}`;
+  if (Date.now() - closeTime!.getTime() >= FAILED_KEPT_MS)
+    return `${id} failed more than ${HOURS_KEPT} hours ago, and its files are removed; ${fromStart}`;
+  return undefined;
+}
