@@ -38,7 +38,7 @@ export function networkFailure({ host, port }: DatabaseUrl, error: unknown): Con
 
 /** Closes our side, and waits for the server's. `interrupt` ends a statement during which the server doesn't look at its socket. */
 export async function closeSocket(socket: Socket, interrupt: () => Promise<unknown>): Promise<void> {
-  if (socket.destroyed) return;
+  if (socket.destroyed || socket.connecting) return void socket.destroy();
   const closed = new Promise((resolve) => socket.once('close', resolve));
   let receivedMs = Number.NEGATIVE_INFINITY;
   socket.removeAllListeners('data').on('data', () => {

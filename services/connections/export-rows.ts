@@ -115,7 +115,7 @@ async function checkCascades(table: ExportTable, target: DatabaseExport): Promis
 }
 
 const lacksOlderRows = ({ table }: DatabaseExport, problem: string): ConnectionError =>
-  new ConnectionError('Refused', `the table ${table} ${problem}, and this run has only the recent changes; run the job with a full read`);
+  new ConnectionError('Refused', `the table ${table} ${problem}, and this run has only the recent changes; run the job with --fresh`);
 
 function refuse(reason: string): never {
   throw new ConnectionError('Refused', reason);

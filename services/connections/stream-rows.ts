@@ -8,24 +8,29 @@ import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { messageOf } from '../base/errors.ts';
 import { formatBytes } from '../base/units.ts';
 import { ConnectionError } from './contract.ts';
-import { csvHeader, csvQuery, type IncomingColumn } from './core/incoming-columns.ts';
+import { headerLine, type IncomingColumn, rowsQuery } from './core/incoming-columns.ts';
 import { refusedValueOf } from './core/refused-value.ts';
 import type { Workspace } from './database-contract.ts';
 
-/** The share of DuckDB's memory for one buffer of CSV, which must hold a whole row. */
+/** The share of DuckDB's memory for one buffer of its reader, which must hold a whole row. */
 const BUFFER_SHARE = 1 / 16;
 /** Lets the server go on while DuckDB converts a buffer. */
 const READ_AHEAD_BYTES = 8 << 20;
+/** Keeps the longest row clear of DuckDB's own limit. */
+const SPARE_BYTES = 4_096;
 const READER_POLL_MS = 2;
+const NEWLINE = 0x0a;
 
-/** @param send writes all rows as CSV. If `use` fails, it is left running until its session closes. */
+/** Takes the next bytes of the rows, and pauses `source` while DuckDB is behind. Only the first row of a block may be long. */
+export type WriteRows = (block: Buffer, source: { pause(): unknown; resume(): unknown }) => void;
+
+/** @param send writes all rows. If `use` fails, it is left running until its session closes. */
 export async function streamRows(
   columns: readonly IncomingColumn[],
   { connection, directory }: Workspace,
-  send: (pipe: Writable) => Promise<void>,
+  send: (write: WriteRows) => Promise<void>,
   use: (query: string) => Promise<unknown>,
 ): Promise<void> {
   const memory = await connection.runAndReadAll("select parse_formatted_bytes(current_setting('memory_limit'))");
@@ -41,8 +46,8 @@ export async function streamRows(
     try {
       // A second run of the query then fails, and doesn't wait forever.
       await rm(path);
-      pipe.write(csvHeader(columns));
-      await send(pipe);
+      pipe.write(headerLine(columns));
+      await new Promise((resolve, reject) => send(createWriter(pipe, rowBytesMax, reject)).then(resolve, reject));
       await new Promise((resolve) => pipe.write('', resolve));
       isSent = !pipe.destroyed;
     } finally {
@@ -53,22 +58,31 @@ export async function streamRows(
     sendFailure = error;
   });
   try {
-    await use(csvQuery(columns, path, rowBytesMax));
+    await use(rowsQuery(columns, path, rowBytesMax + SPARE_BYTES));
     // To DuckDB, a broken connection looks like the end of the rows.
     if (!isSent) throw new Error('the query has not read all rows of the database');
   } catch (error) {
-    throw sendFailure ?? refusedValueOf(error) ?? longRowRefusal(error, rowBytesMax) ?? error;
+    throw sendFailure ?? refusedValueOf(error) ?? error;
   } finally {
     used.abort();
     await rm(path, { force: true });
   }
 }
 
-/** Writes to the pipe of `send`, and pauses `source` while DuckDB is behind. */
-export function writeRows(pipe: Writable, csv: Buffer, source: { pause(): unknown; resume(): unknown }): void {
-  const isFull = pipe.destroyed || pipe.writableLength + csv.length > READ_AHEAD_BYTES;
-  if (isFull) source.pause();
-  pipe.write(csv, (error) => isFull && !error && source.resume());
+function createWriter(pipe: Writable, rowBytesMax: number, fail: (error: Error) => void): WriteRows {
+  let unfinishedBytes = 0;
+  return (block, source) => {
+    const firstEnd = block.indexOf(NEWLINE);
+    const rowBytes = unfinishedBytes + (firstEnd < 0 ? block.length : firstEnd);
+    unfinishedBytes = firstEnd < 0 ? rowBytes : block.length - 1 - block.lastIndexOf(NEWLINE);
+    if (rowBytes > rowBytesMax) {
+      fail(new ConnectionError('Refused', `a row is longer than ${formatBytes(rowBytesMax)} as text; give the task more memory`));
+      pipe.destroy();
+    }
+    const isFull = pipe.destroyed || pipe.writableLength + block.length > READ_AHEAD_BYTES;
+    if (isFull) source.pause();
+    pipe.write(block, (error) => isFull && !error && source.resume());
+  };
 }
 
 /** Polls, because a blocking open can't be cancelled if the query is never run. */
@@ -81,9 +95,4 @@ async function openWhenRead(path: string, signal: AbortSignal): Promise<Socket> 
       if ((error as NodeJS.ErrnoException).code !== 'ENXIO') throw error;
     }
   }
-}
-
-function longRowRefusal(error: unknown, rowBytesMax: number): ConnectionError | undefined {
-  if (!/Maximum line size|unterminated quote/i.test(messageOf(error))) return undefined;
-  return new ConnectionError('Refused', `a row is longer than ${formatBytes(rowBytesMax)} as text; give the task more memory`);
 }

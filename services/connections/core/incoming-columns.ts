@@ -1,4 +1,7 @@
-/** Rows arrive from a database as CSV. This builds the DuckDB query that gives each value its exact type, or fails. */
+/**
+ * Rows arrive from a database in the text format of Postgres' COPY. This builds the DuckDB query that gives each value its exact type, or fails.
+ * CSV would not do: with newlines in values, DuckDB either guesses where rows begin, or keeps all that it has read.
+ */
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { ConnectionError } from '../contract.ts';
 import { refuseValueSql } from './refused-value.ts';
@@ -7,7 +10,7 @@ export interface IncomingColumn {
   name: string;
   /** The type's name in the database. */
   sourceType: string;
-  /** The type in DuckDB, or that of a list's items. A BLOB is sent as `\x` and hex digits. */
+  /** The type in DuckDB, or that of a list's items. A BLOB is sent in hex, with or without `\x`. */
   type: string;
   /** A list is sent as a JSON array of texts. */
   isList?: boolean;
@@ -20,8 +23,9 @@ export interface IncomingColumn {
 export const TIMESTAMPTZ = 'TIMESTAMP WITH TIME ZONE';
 const DECIMAL_DIGITS_MAX = 38;
 /** These hold every value of their source types, so the CSV reader can convert them itself. */
-const TOTAL_TYPES = /^(BOOLEAN|U?(TINYINT|SMALLINT|INTEGER|BIGINT)|FLOAT|DOUBLE|VARCHAR)$/;
-const CSV_OPTIONS = `auto_detect = false, header = true, delim = ',', quote = '"', escape = '"', new_line = '\\n', allow_quoted_nulls = false, parallel = false`;
+const TOTAL_TYPES = /^(BOOLEAN|U?(TINYINT|SMALLINT|INTEGER|BIGINT)|FLOAT|DOUBLE)$/;
+const FORMAT_OPTIONS = "auto_detect = false, header = true, delim = '\t', quote = '', escape = '', new_line = '\\n', nullstr = '\\N'";
+const ESCAPES = Object.entries({ b: 8, t: 9, n: 10, v: 11, f: 12, r: 13 });
 
 export const decimalOrText = (digits: number, scale: number): string =>
   digits <= DECIMAL_DIGITS_MAX ? `DECIMAL(${digits},${scale})` : 'VARCHAR';
@@ -43,18 +47,29 @@ export const numbersAsTextNotes = (columns: readonly IncomingColumn[]): string[]
         `The column ${quotedName(name)} arrives as text, because ${sourceType} can have more than ${DECIMAL_DIGITS_MAX} digits. Cast it to a decimal to calculate or sort.`,
     );
 
-/** Without a header, DuckDB would drop a byte order mark from the first value. */
-export const csvHeader = (columns: readonly IncomingColumn[]): string => `${columns.map((_, i) => `c${i}`).join(',')}\n`;
+/** A null ends each row, because DuckDB may skip an empty line. */
+export const selectListSql = (columns: readonly IncomingColumn[]): string =>
+  `${columns.map(({ selectSql }) => selectSql).join(', ')}, null`;
 
-export function csvQuery(columns: readonly IncomingColumn[], path: string, rowBytesMax: number): string {
+/** Without a header, DuckDB would drop a byte order mark from the first value. */
+export const headerLine = (columns: readonly IncomingColumn[]): string => `${columns.map((_, i) => `c${i}\t`).join('')}ending\n`;
+
+export function rowsQuery(columns: readonly IncomingColumn[], path: string, bufferBytes: number): string {
   const isTotal = ({ type, isList }: IncomingColumn): boolean => !isList && TOTAL_TYPES.test(type);
   const fields = columns.map((column, i) => `c${i}: '${isTotal(column) ? column.type : 'VARCHAR'}'`);
   const values = columns.map((column, i) => {
-    const field = `csv.c${i}`;
+    const field = column.isList || isText(column) ? unescapedSql(`csv.c${i}`) : `csv.c${i}`;
     return `${isTotal(column) ? field : (column.isList ? listSql : valueSql)(column, field)} as ${quotedName(column.name)}`;
   });
-  const sizes = `max_line_size = ${rowBytesMax}, buffer_size = ${rowBytesMax}`;
-  return `select ${values.join(', ')} from read_csv(${quoted(path)}, columns = {${fields.join(', ')}}, ${CSV_OPTIONS}, ${sizes}, hive_partitioning = false) as csv`;
+  const sizes = `max_line_size = ${bufferBytes}, buffer_size = ${bufferBytes}`;
+  return `select ${values.join(', ')} from read_csv(${quoted(path)}, columns = {${fields.join(', ')}, ending: 'VARCHAR'}, ${FORMAT_OPTIONS}, ${sizes}, hive_partitioning = false) as csv`;
+}
+
+export const isText = ({ type }: IncomingColumn): boolean => type === 'VARCHAR' || type === 'JSON';
+
+function unescapedSql(field: string): string {
+  const piece = ESCAPES.reduce((sql, [letter, code]) => `replace(${sql}, '\\${letter}', chr(${code}))`, 'piece');
+  return `if(contains(${field}, '\\'), array_to_string(list_transform(string_split(${field}, '\\\\'), lambda piece: ${piece}), '\\'), ${field})`;
 }
 
 function listSql(column: IncomingColumn, text: string): string {
@@ -64,8 +79,8 @@ function listSql(column: IncomingColumn, text: string): string {
 
 function valueSql(column: IncomingColumn, text: string): string {
   const { type } = column;
-  if (TOTAL_TYPES.test(type)) return `${text}::${type}`;
-  if (type === 'BLOB') return `unhex(substr(${text}, 3))`;
+  if (type === 'VARCHAR' || TOTAL_TYPES.test(type)) return `${text}::${type}`;
+  if (type === 'BLOB') return `unhex(ltrim(${text}, '\\x'))`;
   // DuckDB would ignore the way in which Postgres writes the era.
   const spelled = /^(DATE|TIMESTAMP)/.test(type)
     ? `if(ends_with(${text}, 'C'), regexp_replace(${text}, '^(\\S+)(.*) BC$', '\\1 (BC)\\2'), ${text})`

@@ -6,6 +6,7 @@ import { MARKER_TABLE } from '../core/export-marker.ts';
 import type { OutgoingColumn } from '../core/outgoing-columns.ts';
 import { markerColumnsSql } from '../export-markers.ts';
 import type { Assignment, ExportTable } from '../export-table.ts';
+import { cascadesTo } from './cascades.ts';
 import { CONVERTED, checkRows, columnSql, sameKeySql } from './check-rows.ts';
 import type { MysqlLink } from './link.ts';
 import { fileSql, LOADED, literal, loadRows, tableOptionsSql } from './load-rows.ts';
@@ -99,16 +100,6 @@ async function findTable({ query }: MysqlLink, schema: string, name: string): Pr
   if (table.transactions === 'YES') return table.created ?? '';
   const problem = table.engine ? `has the engine ${table.engine}, which has no transactions` : 'is a view';
   throw new ConnectionError('Refused', `${name} ${problem}; an export needs an InnoDB table`);
-}
-
-/** The catalogue hides the foreign keys of tables for which the user has no privileges. */
-async function cascadesTo({ query }: MysqlLink, schema: string, name: string): Promise<string | undefined> {
-  const [other] = await query(
-    `select table_name as name from information_schema.referential_constraints
-     where unique_constraint_schema = ${literal(schema)} and referenced_table_name = ${literal(name)}
-       and delete_rule not in ('RESTRICT', 'NO ACTION') and (constraint_schema, table_name) <> (${literal(schema)}, ${literal(name)}) limit 1`,
-  );
-  return other?.name ?? undefined;
 }
 
 /** ON DUPLICATE KEY UPDATE would also overwrite a row that collides in another unique index. */

@@ -20,14 +20,16 @@ const WAITED = "A writing transaction is open, and the server can't tell how lon
 export async function findHorizon(link: MysqlLink): Promise<Horizon & { isCopy: boolean }> {
   const local = (time: string): string => `convert_tz(${time}, '+00:00', 'SYSTEM')`;
   const [server] = await link.query(
-    `select floor(1000 * unix_timestamp(now(3))) as now, @@read_only as is_read_only, max(user = 'system user') as is_replica,
+    `select floor(1000 * unix_timestamp(now(3))) as now, max(user = 'system user') as is_replica,
        max(if(command = 'Sleep' or user = 'system user', 0, time + 1)) as statement_seconds,
        86400 - timestampdiff(second, ${local('now() - interval 1 day')}, ${local('now()')}) as repeated_seconds
      from information_schema.processlist where id <> connection_id() and command <> 'Daemon' and command not like 'Binlog Dump%'`,
   );
-  const { now, is_read_only, is_replica, statement_seconds, repeated_seconds } = server!;
+  // Beside an aggregate, MariaDB gives 0 for this variable.
+  const [readOnly] = await link.query('select @@read_only as value');
+  const { now, is_replica, statement_seconds, repeated_seconds } = server!;
   const nowMs = Number(now);
-  const isCopy = is_replica === '1' || !['0', 'OFF'].includes(is_read_only!);
+  const isCopy = is_replica === '1' || !['0', 'OFF'].includes(readOnly!.value!);
   const horizon = { nowMs, oldestMs: nowMs - 1_000 * Math.max(0, Number(statement_seconds)), isCopy };
   try {
     const open = await lastingTransactions(link);

@@ -1,6 +1,7 @@
 /** One connection to MySQL or MariaDB. */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
+import { Writable } from 'node:stream';
 import mysql, { type Connection, type FieldPacket, type QueryError } from 'mysql2';
 import { within } from '../../base/within.ts';
 import { ConnectionError } from '../contract.ts';
@@ -16,7 +17,10 @@ const TRANSIENT_ERRORS = [
 ];
 const CLIENT_SSL = 0x800;
 
-export type RawRow = (Buffer | null)[];
+// The driver loads its character sets when it first encodes a text, which may be after the process has lost the right to read them.
+mysql.createConnection({ stream: new Writable({ write() {} }), isServer: true, connectTimeout: 0 }).writeError({ code: 0, message: 'é' });
+
+type RawRow = (Buffer | null)[];
 
 export interface MysqlLink {
   url: DatabaseUrl;

@@ -1,16 +1,16 @@
-import type { Writable } from 'node:stream';
 import { ConnectionError } from '../contract.ts';
 import { backquoted, parseTableName, subquerySql, tableSql } from '../core/database-names.ts';
-import { checkColumnNames, type IncomingColumn, numbersAsTextNotes, TIMESTAMPTZ } from '../core/incoming-columns.ts';
+import { checkColumnNames, type IncomingColumn, isText, numbersAsTextNotes, selectListSql, TIMESTAMPTZ } from '../core/incoming-columns.ts';
 import { type CursorStep, horizonOfCopy, sinceColumn, sinceFilterSql, stepCursor } from '../core/since-cursor.ts';
 import type { DatabaseSource, Part, Snapshot, Workspace } from '../database-contract.ts';
 import { sourceIdentity } from '../source-identity.ts';
-import { streamRows, writeRows } from '../stream-rows.ts';
+import { streamRows, type WriteRows } from '../stream-rows.ts';
 import { describeColumns } from './columns.ts';
 import { findHorizon } from './horizon.ts';
 import type { MysqlLink } from './link.ts';
 
 const BLOCK_BYTES = 64 << 10;
+const ESCAPES: Record<string, string> = { '\\': '\\\\', '\t': '\\t', '\n': '\\n', '\r': '\\r' };
 /** The server only warns when it cuts a group_concat off, turns a long result into null, stops early, or can't convert a character. */
 const LOSS_WARNINGS = ['1260', '1301', '1931', '1977'];
 
@@ -47,28 +47,29 @@ export async function readPart(
   use: (query: string) => Promise<unknown>,
 ): Promise<void> {
   const columns = await describeColumns(link, relation);
-  const rows = `select ${columns.map(({ selectSql }) => selectSql).join(', ')} from ${relation} where ${index === 0 ? filter : 'false'}`;
-  await streamRows(columns, workspace, (pipe) => sendCsv(link, rows, columns, pipe), use);
+  const rows = `select ${selectListSql(columns)} from ${relation} where ${index === 0 ? filter : 'false'}`;
+  await streamRows(columns, workspace, (write) => sendRows(link, rows, columns, write), use);
   const loss = (await link.query('show warnings')).find(({ Code }) => LOSS_WARNINGS.includes(Code!));
   if (loss) throw new ConnectionError('Refused', `the database has not sent the exact result: ${loss.Message}`);
 }
 
 /** Latin-1 maps bytes to characters one to one, so UTF-8 passes without being decoded. */
-async function sendCsv(link: MysqlLink, sql: string, columns: readonly IncomingColumn[], pipe: Writable): Promise<void> {
-  const formats = columns.map(({ type }): ((value: Buffer) => string) => {
-    if (type === 'BLOB') return (value) => `\\x${value.toString('hex')}`;
-    if (type === 'VARCHAR' || type === 'JSON') return (value) => `"${value.toString('latin1').replaceAll('"', '""')}"`;
-    const zone = type === TIMESTAMPTZ ? '+00' : '';
+async function sendRows(link: MysqlLink, sql: string, columns: readonly IncomingColumn[], write: WriteRows): Promise<void> {
+  const formats = columns.map((column): ((value: Buffer) => string) => {
+    if (column.type === 'BLOB') return (value) => value.toString('hex');
+    if (isText(column)) return (value) => value.toString('latin1').replace(/[\\\t\n\r]/g, (character) => ESCAPES[character]!);
+    const zone = column.type === TIMESTAMPTZ ? '+00' : '';
     return (value) => value.toString('latin1') + zone;
   });
   let block = '';
   const flush = (): void => {
-    writeRows(pipe, Buffer.from(block, 'latin1'), link);
+    write(Buffer.from(block, 'latin1'), link);
     block = '';
   };
   await link.stream(sql, (row) => {
-    block += `${row.map((value, i) => (value === null ? '' : formats[i]!(value))).join(',')}\n`;
-    if (block.length >= BLOCK_BYTES) flush();
+    const line = `${row.map((value, i) => (value === null ? '\\N' : formats[i]!(value))).join('\t')}\n`;
+    if (block.length + line.length > BLOCK_BYTES) flush();
+    block += line;
   });
   flush();
 }

@@ -2,7 +2,6 @@
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { isIP, type Socket } from 'node:net';
-import type { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { checkServerIdentity, connect as connectTls } from 'node:tls';
 import postgres from 'postgres';
@@ -11,6 +10,7 @@ import { within } from '../../base/within.ts';
 import { ConnectionError } from '../contract.ts';
 import type { DatabaseUrl } from '../core/database-url.ts';
 import { closeSocket, KEEPALIVE_SECONDS, lacksTls, networkFailure, openSocket, type TextRow, trustOf } from '../database-socket.ts';
+import type { WriteRows } from '../stream-rows.ts';
 import { MessageTap, type ResultField } from './message-tap.ts';
 
 const SSL_REQUEST = 80877103;
@@ -38,7 +38,7 @@ export interface PostgresLink {
   query(sql: string): Promise<TextRow[]>;
   /** Parses a single statement, without running it. */
   describe(sql: string): Promise<ResultField[]>;
-  copyOut(sql: string, target: Writable): Promise<void>;
+  copyOut(sql: string, target: WriteRows): Promise<void>;
   copyIn(sql: string, path: string): Promise<void>;
   close(): Promise<void>;
 }

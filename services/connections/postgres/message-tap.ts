@@ -3,9 +3,9 @@
  * makes a buffer and an event for each row. And it keeps the type modifiers of result columns, such as the scale of a numeric.
  */
 import type { Socket } from 'node:net';
-import { Duplex, type Writable } from 'node:stream';
+import { Duplex } from 'node:stream';
 import { type PeerCertificate, TLSSocket } from 'node:tls';
-import { writeRows } from '../stream-rows.ts';
+import type { WriteRows } from '../stream-rows.ts';
 
 const HEADER_BYTES = 5;
 const [COPY_OUT, COPY_DATA, COPY_DONE, ROW_DESCRIPTION] = Buffer.from('HdcT');
@@ -19,7 +19,7 @@ export interface ResultField {
 
 export class MessageTap extends Duplex {
   /** Gets the data of COPY TO STDOUT, which to the driver is a statement without rows. */
-  copyTarget: Writable | undefined;
+  copyTarget: WriteRows | undefined;
   readonly #socket: Socket;
   #description: Buffer[] = [];
   #partialHeader = EMPTY;
@@ -83,6 +83,6 @@ export class MessageTap extends Duplex {
       at = end;
     }
     [this.#type, this.#remaining, this.#partialHeader] = [type, remaining, block.subarray(at)];
-    if (copied > 0 && this.copyTarget) writeRows(this.copyTarget, block.subarray(0, copied), this.#socket);
+    if (copied > 0) this.copyTarget?.(block.subarray(0, copied), this.#socket);
   }
 }

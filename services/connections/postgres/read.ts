@@ -8,7 +8,7 @@ import { hasCode } from '../../base/errors.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { ConnectionError } from '../contract.ts';
 import { parseTableName, subquerySql, tableSql } from '../core/database-names.ts';
-import { checkColumnNames, type IncomingColumn, numbersAsTextNotes, TIMESTAMPTZ } from '../core/incoming-columns.ts';
+import { checkColumnNames, type IncomingColumn, numbersAsTextNotes, selectListSql, TIMESTAMPTZ } from '../core/incoming-columns.ts';
 import { type CursorStep, horizonOfCopy, sinceColumn, sinceFilterSql, stepCursor } from '../core/since-cursor.ts';
 import type { DatabaseSource, Part, Snapshot, Workspace } from '../database-contract.ts';
 import { sourceIdentity } from '../source-identity.ts';
@@ -98,8 +98,8 @@ export async function readPart(
   use: (query: string) => Promise<unknown>,
 ): Promise<void> {
   const columns = await describeColumns(link, relation);
-  const rows = `select ${columns.map(({ selectSql }) => selectSql).join(', ')} from ${relation} where ${filter} and ${partSql(blocks, part)}`;
-  await streamRows(columns, workspace, (pipe) => link.copyOut(`copy (${rows}) to stdout (format csv, encoding 'UTF8')`, pipe), use);
+  const rows = `select ${selectListSql(columns)} from ${relation} where ${filter} and ${partSql(blocks, part)}`;
+  await streamRows(columns, workspace, (write) => link.copyOut(`copy (${rows}) to stdout (encoding 'UTF8')`, write), use);
   // The locks don't keep a partition from being attached, which only some parts would see.
   const { hash, isChanged } = await lockedTables(link);
   if (isChanged || (part.count > 1 && blocks > 0 && hash !== tables)) throw tablesChanged();

@@ -1,5 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import { quoted } from '../../../../services/base/sql-quote.ts';
+import { openDatabase } from '../../../../services/datasets/duckdb/database.ts';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 import type { Harness } from './harness.ts';
@@ -207,7 +208,7 @@ export function typeTests(h: Harness): void {
 
   test('seeded texts keep their hashes across the boundaries of buffers', async () => {
     const random = seededRandom(RUN_SEED);
-    const pieces = ['"', '""', ',', '\n', '\r', '\r\n', '\\', "'", ' ', 'a', '😀', '\n1,"'];
+    const pieces = ['\t', '\b\f\v', 'n', 'N', '"', '""', ',', '\n', '\r', '\r\n', '\\', "'", ' ', 'a', '😀', '\n1,"'];
     const text = quoted(Array.from({ length: 1_500 }, () => pieces[random.int(pieces.length)]).join(''));
     const texts = `select repeat(substr(${text}, (hash(range) % 1000)::int, (hash(-range) % 1000)::int), 10) as v from range(5000)`;
     const table = h.newName();
@@ -219,10 +220,27 @@ export function typeTests(h: Harness): void {
   test('long rows arrive, and one that is too long for the memory is refused', async () => {
     const { rows } = await h.read({ query: `select repeat('a,', 5000000) as v, seq from ${h.series(4)}` });
     expect(await h.duck(`select count(*) from ${rows} where v = repeat('a,', 5000000)`)).toEqual([['4']]);
-    for (const piece of ['aa', 'a,'])
-      for (const count of [2, 4]) {
-        const columns = Array.from({ length: count }, (_, i) => `repeat('${piece}', 5000000) as v${i}`);
-        await expect(h.read({ query: `select ${columns}` })).rejects.toThrow(/^Refused: a row is longer than 16.*more memory/);
-      }
+    const tooLong = `select repeat('a', 4000000 * seq) as v, repeat('a', 4000000 * seq) as w from ${h.series(4)}`;
+    await expect(h.read({ query: tooLong })).rejects.toThrow(/^Refused: a row is longer than 16.*more memory/);
+  });
+
+  test.each([1, 3])('%i threads read seeded rows that are twice their memory, without spilling', async (threads) => {
+    const { directory } = h.workspace;
+    const { connection, close } = await openDatabase({
+      threads,
+      memoryMiB: 48,
+      directories: [directory],
+      spillDirectory: directory,
+      spillMiB: 0,
+    });
+    h.defer(async () => close());
+    const random = seededRandom(RUN_SEED);
+    const lengths = Array.from({ length: 200 }, () => random.int([3, 1_000, 3_100_000][random.int(3)]!));
+    const table = await h.table('n int', `values ${lengths.map((length) => `(${length})`)}`);
+    const session = await h.session();
+    const snapshot = await session.begin({ query: `select repeat('a', n) as v from ${table}` }, undefined);
+    await session.read(snapshot, { index: 0, count: 1 }, { connection, directory }, async (query) => {
+      expect((await connection.runAndReadAll(`select length(v)::int from (${query})`)).getRows().flat()).toEqual(lengths);
+    });
   });
 }
