@@ -108,31 +108,34 @@ for (const kind of ['postgres', 'mysql'] as const)
       await create('fragile');
       await source.query("insert into fragile values (1, 1, '2020-01-01')");
       const view = (v: string) => source.query(`drop view if exists shown; create view shown as select id, ${v} updated_at from fragile`);
+      // As a `table`, a view that is created again would be a new source, without a cursor.
+      const input = { connection: kind, query: 'select * from shown', since: 'updated_at' };
+      const shown = copy('shown', { input, retry: { maxAttempts: 1 } });
       await view('v,');
-      await run(copy('shown'));
+      await run(shown);
       await source.query('insert into fragile (id, v) values (2, 2)');
 
       const wrong = source.url.replace(OUTSIDE_PASSWORD, `${OUTSIDE_PASSWORD}!`);
       expect(setConnection(wrong, kind)).toMatchObject({ status: 1, stderr: expect.stringMatching(/is not changed: .*password/) });
       setConnection(wrong, kind, '--no-check');
-      expect(await fail(copy('shown'))).toMatchObject({ type: 'ConnectionRefused', message: expect.stringContaining('password') });
+      expect(await fail(shown)).toMatchObject({ type: 'ConnectionRefused', message: expect.stringContaining('password') });
       setConnection(source.url, kind, '--no-check');
 
       await view('');
-      expect((await fail(copy('shown'))).message).toContain('lack the column v');
+      expect((await fail(shown)).message).toContain('lack the column v');
 
       await view(`v + case when id = 2 then ${sleep} else 0 end as v,`);
-      const cut = await start(copy('shown', { retry: { maxAttempts: 1 } }));
+      const cut = await start(shown);
       await source.query(`${kill}(${await eventually(async () => (await source.query(readers))[0]!.id)})`);
       expect((await failureOf(cut)).type).toBe('ConnectionFailed');
       expect(await inside('shown')).toEqual([[1, 1]]);
 
       await view('v,');
-      expect((await run(copy('shown'))).tables).toMatchObject([{ rows: 1 }]);
+      expect((await run(shown)).tables).toMatchObject([{ rows: 1 }]);
       expect(await inside('shown')).toEqual(await outside('fragile'));
-      expect((await run(copy('shown'), { fresh: true })).tables).toMatchObject([{ rows: 2 }]);
+      expect((await run(shown, { fresh: true })).tables).toMatchObject([{ rows: 2 }]);
       await sql(`drop table ${kind}_shown`);
-      expect((await run(copy('shown'))).tables).toMatchObject([{ rows: 2 }]);
+      expect((await run(shown)).tables).toMatchObject([{ rows: 2 }]);
       expect((await lineageClient(test.kuafu, 'local').describe({ location: `${kind}_shown` })).records).toMatchObject([
         { freshness: 'fresh' },
       ]);
