@@ -17,6 +17,7 @@ import { ignoreNotFound } from '../temporal/paused-work.ts';
 import { workflowInputOf } from '../temporal/running-workflows.ts';
 import { append } from './append.ts';
 import type { JobHistory } from './job-history.ts';
+import { mergedOutputs } from './job-outputs.ts';
 import { type DateRange, type Period, ranWith } from './periods.ts';
 import { hasSamePrograms } from './pipeline-programs.ts';
 import type { Sources } from './sources.ts';
@@ -145,6 +146,7 @@ async function checkDeclaredOutputs({ sources, history, records, period }: Perio
   if (outputs.length === 0) return [unknown('it publishes nothing, so it has no lineage')];
   const findings: Finding[] = [];
   const own: CheckedRecord[] = [];
+  const merged = mergedOutputs(history.document!, job).map(outputKey);
   // The catalogue may spell the values of a partition in another way than the document.
   const partitionLoadedBy = (task: string, { location }: Output): CheckedRecord | undefined =>
     records.byPeriod
@@ -159,6 +161,12 @@ async function checkDeclaredOutputs({ sources, history, records, period }: Perio
     else if (!record && records.byPeriod.has(period.period) && !output.location.startsWith('file:'))
       findings.push(stale(`it has not published ${name}`));
     else if (!record) findings.push(unknown(`${name} has no lineage from this job`));
+    else if (madeFor !== period.period && merged.includes(outputKey(output)))
+      findings.push(
+        madeFor! > period.period
+          ? unknown(`later periods have merged into ${name}, and lineage no longer knows whether its input has changed`)
+          : stale(`${madeFor} has merged into ${name} after it, which may have put older rows back`),
+      );
     else if (madeFor! > period.period) {
       // A later output that builds on this one still has its data, but only the later period has a record.
       if (record.isFedBack || record.ownInputs?.some((each) => outputKey(each) === outputKey(record.output)))

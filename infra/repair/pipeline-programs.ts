@@ -1,16 +1,9 @@
 /** Tells whether a run of a pipeline is current although another version is deployed, because only files have changed that none of its steps has read. */
-import type { Client } from '@temporalio/client';
 import { FILES } from '../../activities/fuxi/reuse/program-hashes.ts';
-import { tryOr } from '../../services/base/errors.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { CheckedRecord } from '../../services/lineage/contract.ts';
-import { ignoreNotFound } from '../temporal/paused-work.ts';
+import { childrenOf, type Execution } from './pipeline-steps.ts';
 import type { Sources } from './sources.ts';
-
-interface Execution {
-  workflowId: string;
-  runId: string;
-}
 
 /** @param records those of the run's period */
 export async function hasSamePrograms(
@@ -36,17 +29,4 @@ export async function hasSamePrograms(
       const fingerprint = recorded.get(step)?.[FILES];
       return recorded.has(step) && (fingerprint === undefined || files.changedSince(fingerprint).length === 0);
     });
-}
-
-/** Undefined if Temporal no longer has the whole run, or the run has continued as new. */
-async function childrenOf({ workflow }: Client, { workflowId, runId }: Execution): Promise<(Execution & { input: unknown })[] | undefined> {
-  const events = (await workflow.getHandle(workflowId, runId).fetchHistory().catch(ignoreNotFound))?.events;
-  if (!events?.at(-1)?.workflowExecutionCompletedEventAttributes) return undefined;
-  return events.flatMap(({ childWorkflowExecutionStartedEventAttributes: started }) => {
-    if (!started) return [];
-    const [payload] =
-      events[Number(started.initiatedEventId) - 1]!.startChildWorkflowExecutionInitiatedEventAttributes!.input?.payloads ?? [];
-    const input = tryOr(() => JSON.parse(Buffer.from(payload?.data ?? []).toString()), undefined);
-    return { workflowId: started.workflowExecution!.workflowId!, runId: started.workflowExecution!.runId!, input };
-  });
 }

@@ -65,7 +65,8 @@ function notesOn({ nodes, unscheduled, withheld }: RepairGraph, runs: RepairPlan
   const left = nodes.filter((node) => node.job === name && node.isChosen && node.state === 'unknown' && !running.has(node));
   // If they were asked for, each has a note of its own.
   const unchecked = only?.includes('unknown') ? [] : left;
-  const [unknown, spared] = [unchecked.filter(({ risk }) => !risk).length, unchecked.filter(({ risk }) => risk).length];
+  const spared = unchecked.filter(({ risk, merged }) => risk || merged.length > 0).length;
+  const unknown = unchecked.length - spared;
   const readers = unscheduled
     .filter(({ output }) => renewed.has(outputKey(output)))
     .map(

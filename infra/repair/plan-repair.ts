@@ -7,9 +7,10 @@
 import { shellWord } from '../../services/base/shell-words.ts';
 import type { RepairPlan } from '../../services/fuxi/backfill-contract.ts';
 import { UsageError } from '../terminal/action.ts';
+import { type LateMerge, MergeOrder } from './merge-order.ts';
 import { hasData, type Period, type PeriodState } from './periods.ts';
 import { PlannedRuns } from './planned-runs.ts';
-import { SharedOutputs } from './shared-outputs.ts';
+import { replacedBy, SharedOutputs } from './shared-outputs.ts';
 
 export interface PeriodNode extends Period {
   job: string;
@@ -19,6 +20,8 @@ export interface PeriodNode extends Period {
   outputs: string[];
   /** Those of them that it also reads. */
   ownInputs: string[];
+  /** Those of them into which it merges rows by key. */
+  merged: string[];
   /** What harm another run could do. It then runs only if the user names its date. */
   risk?: string | undefined;
   /** A change of its input that may be a deletion. Unless the user names its date, it must then not empty an output. */
@@ -47,22 +50,43 @@ export interface RepairChoice {
 const nameOf = ({ job, period }: PeriodNode): string => `${job} ${period}`;
 
 /** @param nodes the periods of each job in the order of their dates */
-export function planRepair(nodes: readonly PeriodNode[], { job, only, downstream, dates }: RepairChoice): RepairPlan {
+export function planRepair(nodes: readonly PeriodNode[], choice: RepairChoice): RepairPlan {
+  const merges = new MergeOrder(nodes);
+  // Only a whole plan shows whether the later periods follow a merge. Sparing it can take further runs out of the plan.
+  const harmful = new Map<PeriodNode, LateMerge>();
+  for (;;) {
+    const { planned, notes } = planRuns(nodes, choice, merges, harmful);
+    const late = merges.lateMerges((node) => planned.has(node));
+    const found = late.flat().filter(({ node }) => hasData(node) && !harmful.has(node));
+    if (found.length === 0)
+      return { runs: planned.runs, notes: [...late.flatMap(([first]) => (first ? mergeWarning(first) : [])), ...notes] };
+    for (const merge of found) harmful.set(merge.node, merge);
+  }
+}
+
+function planRuns(
+  nodes: readonly PeriodNode[],
+  { job, only, downstream, dates }: RepairChoice,
+  merges: MergeOrder,
+  harmful: ReadonlyMap<PeriodNode, LateMerge>,
+): { planned: PlannedRuns; notes: string[] } {
   const isRoot = (node: PeriodNode): boolean => node.job === job && node.isChosen;
   const isNamed = (node: PeriodNode): boolean => !only && isRoot(node);
   const isAskedFor = (node: PeriodNode): boolean => (only ? only.includes(node.state) : isRoot(node));
   const covered = coveredBy(nodes, nodes.filter(isRoot), downstream ?? false);
   const shared = new SharedOutputs(nodes.filter((node) => hasData(node) || (covered.has(node) && node.isChosen && isAskedFor(node))));
   const overwriters = shared.overwritersAmong(nodes.filter((node) => covered.has(node) && (dates || !shared.isReplaced(node))));
-  const predecessorsOf = (node: PeriodNode): PeriodNode[] => [...new Set([...node.upstream.keys(), ...(overwriters.get(node) ?? [])])];
+  const predecessorsOf = (node: PeriodNode, among: Pick<PlannedRuns, 'has'>): PeriodNode[] => [
+    ...new Set([...node.upstream.keys(), ...(overwriters.get(node) ?? []), ...merges.previous(node, (other) => among.has(other))]),
+  ];
   const rank = (node: PeriodNode): number => (!dates ? 0 : node.isChosen ? dates.indexOf(node.date) : dates.length);
-  const candidates = [...covered, ...overwriters.keys()].sort((a, b) => rank(a) - rank(b) || a.period.localeCompare(b.period));
+  const candidates = new Set([...covered, ...overwriters.keys()].sort((a, b) => rank(a) - rank(b) || a.period.localeCompare(b.period)));
 
   const planned = new PlannedRuns();
   const notes: string[] = [];
   /** Periods that stay stale to keep their data, and those that are stale only because of them. */
   const spared = new Set<PeriodNode>();
-  for (const node of sortTopologically(new Set(candidates), predecessorsOf)) {
+  for (const node of sortTopologically(candidates, (each) => predecessorsOf(each, candidates))) {
     const needed = neededBy(node).filter((other) => planned.has(other));
     const overwriter = hasData(node) ? overwriters.get(node)?.find((other) => planned.has(other)) : undefined;
     if (only && node.isInherited && !overwriter && needed.length === 0 && neededBy(node).some((other) => spared.has(other))) {
@@ -75,10 +99,11 @@ export function planRepair(nodes: readonly PeriodNode[], { job, only, downstream
       covered.has(node) && isAskedFor(node) ? state : (overwrite ?? (downstream && needed[0] && `depends on ${nameOf(needed[0])}`));
     if (!why) continue;
 
-    const risk = isNamed(node) ? undefined : node.risk;
+    const merge = node.risk || overwrite ? undefined : harmful.get(node);
+    const risk = isNamed(node) ? undefined : merge ? `it ${mergeRisk(merge)}` : node.risk;
     const obstacle = dates && isRoot(node) ? undefined : (whyBlocked(node, shared, planned) ?? risk);
     if (obstacle === undefined) {
-      planned.add(node, { why, ...(node.doubt && !isNamed(node) && { keepsRows: node.doubt }) }, needed, predecessorsOf(node));
+      planned.add(node, { why, ...(node.doubt && !isNamed(node) && { keepsRows: node.doubt }) }, needed, predecessorsOf(node, planned));
       notes.push(...warningsOn(node, nodes), ...(dates && !isRoot(node) ? [`${nameOf(node)} runs again, because ${why}`] : []));
     } else if (overwrite) {
       const problem = `${overwrite}, and the later ${nameOf(node)} can't run again to restore that: ${obstacle}`;
@@ -86,10 +111,11 @@ export function planRepair(nodes: readonly PeriodNode[], { job, only, downstream
       notes.push(problem);
     } else if (obstacle === risk) {
       spared.add(node);
-      notes.push(`${nameOf(node)} is left out: ${risk}; to run it all the same, use: ${backfillCommand(node)}`);
+      const advice = merge ? mergeAdvice(merge) : `to run it all the same, use: ${backfillCommand(node)}`;
+      notes.push(`${nameOf(node)} is left out: ${risk}; ${advice}`);
     } else if (isAskedFor(node) || !shared.isReplaced(node)) notes.push(`${nameOf(node)} is left out: ${obstacle}`);
   }
-  return { runs: planned.runs, notes };
+  return { planned, notes };
 }
 
 /** The periods whose results it needs. Those that only change the same output before it, such as a balance, may fail or be missing. */
@@ -98,16 +124,22 @@ const neededBy = ({ job, upstream, ownInputs }: PeriodNode): PeriodNode[] =>
     waits || other.job !== job || reads.some((key) => !ownInputs.includes(key)) ? other : [],
   );
 
-function backfillCommand({ job, period, date }: PeriodNode): string {
+function backfillCommand(first: PeriodNode, last: PeriodNode = first): string {
   // The options take a day or a time, but no month or hour.
-  const at = period.length === 'yyyy-MM-dd'.length ? period : date;
-  return `feitian job backfill ${shellWord(job)} --from ${at} --to ${at}`;
+  const at = ({ period, date }: PeriodNode): string => (period.length === 'yyyy-MM-dd'.length ? period : date);
+  return `feitian job backfill ${shellWord(first.job)} --from ${at(first)} --to ${at(last)}`;
 }
+
+const mergeRisk = ({ output }: LateMerge): string =>
+  `merges into ${shownOutput(output)} after later periods have, so its rows replace their newer ones with the same key`;
+const mergeAdvice = ({ node, last }: LateMerge): string => `to merge them all in order, use: ${backfillCommand(node, last)}`;
+const mergeWarning = (merge: LateMerge): string =>
+  `${nameOf(merge.node)} ${mergeRisk(merge)}${merge.last.risk ? '' : `; ${mergeAdvice(merge)}`}`;
 
 const shownOutput = (key: string): string => key.replaceAll('\0', ' ');
 
 const commonOutput = (a: PeriodNode, b: PeriodNode): string =>
-  shownOutput(a.outputs.find((key) => b.outputs.includes(key) && !b.ownInputs.includes(key)) ?? 'an output');
+  shownOutput(a.outputs.find((key) => replacedBy(b).includes(key)) ?? 'an output');
 
 /** What the user should know about a period that runs. */
 function warningsOn(node: PeriodNode, nodes: readonly PeriodNode[]): string[] {

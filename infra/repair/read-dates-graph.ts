@@ -2,14 +2,14 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { outputKey, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
+import { outputKey } from '../../activities/fuxi/schedule/match-outputs.ts';
 import { dateOf, localMsOf, timetableOf } from '../../services/base/timetable.ts';
 import type { Backfill } from '../../services/fuxi/backfill-contract.ts';
-import { declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { readRecords } from './check-periods.ts';
 import { type JobHistory, readHistory } from './job-history.ts';
+import { writtenOutputs } from './job-outputs.ts';
 import { linkPeriods } from './link-periods.ts';
 import { addDays, hasData, type Period, periodsOf } from './periods.ts';
 import type { PeriodNode } from './plan-repair.ts';
@@ -64,7 +64,7 @@ function relevantDays(document: JsonObject, dates: readonly string[]): string[] 
 async function latestWriters({ document }: JobHistory, chosen: readonly Period[], others: readonly Period[]): Promise<Period[]> {
   const outputsOf = ({ date }: Period): string[] => {
     const parsed = parseJob({ ...document, date });
-    return parsed.ok ? declaredOutputs(parsed.job).map((output) => outputKey(outputOf(output))) : [];
+    return parsed.ok ? writtenOutputs(parsed.job).map(outputKey) : [];
   };
   const unclaimed = new Set(chosen.flatMap(outputsOf));
   const writers: Period[] = [];

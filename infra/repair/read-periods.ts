@@ -2,18 +2,21 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { changingInputs, mayRead, outputKey, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
-import { type DeclaredInput, declaredInputs, declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
+import { changingInputs, mayRead, outputKey } from '../../activities/fuxi/schedule/match-outputs.ts';
+import { type DeclaredInput, declaredInputs } from '../../services/fuxi/core/document/declared-data.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import type { CheckedRecord, LineageRecord, Output } from '../../services/lineage/contract.ts';
+import { isDatabasePath } from '../../services/lineage/core/locations.ts';
 import type { JobRecords } from './check-periods.ts';
 import type { JobHistory } from './job-history.ts';
+import { exportedOutputs, mergedOutputs, rereadExports, writtenOutputs } from './job-outputs.ts';
 import type { DeclaredPeriod } from './link-periods.ts';
 import { datesSharing } from './output-dates.ts';
 import type { Period } from './periods.ts';
+import { readSteps } from './pipeline-steps.ts';
 import type { PlannerSources } from './planner-sources.ts';
 import { possibleDeletion, rerunRisk } from './rerun-risk.ts';
 
@@ -40,8 +43,10 @@ export async function readPeriods(
   const { name, scheduledSince, timetable } = history;
   const document = history.document!;
   const farFutureInputs = inputsOf(document, await sources.resolve(await sources.jobAt(document, FAR_FUTURE)));
-  const recorded = recordedData(history, options.records);
   const isPipeline = document.pipeline !== undefined;
+  const latest = isPipeline ? await latestSteps(sources, all) : undefined;
+  const recorded = recordedData(history, options.records, latest);
+  const mergedBySteps = new Set(latest && mergedOutputs(document, latest.steps).map(({ location }) => location));
 
   const periods: DeclaredPeriod[] = [];
   for (const period of all) {
@@ -49,19 +54,26 @@ export async function readPeriods(
     await nextTurn();
     const job = await sources.resolve(await sources.jobAt(document, period.date));
     const inputs = inputsOf(document, job);
-    const outputs = isPipeline ? recorded.outputsOf(period) : declaredOutputs(job).map(outputOf);
+    const outputs = isPipeline ? recorded.outputsOf(period) : writtenOutputs(job);
     const ownInputs = outputs.filter((output) =>
       isPipeline ? recorded.ownInputs.has(outputKey(output)) : inputs.some((input) => mayRead(input, output)),
     );
+    ownInputs.push(...rereadExports(job));
+    const merged = isPipeline ? outputs.filter(({ location }) => mergedBySteps.has(location)) : mergedOutputs(document, job);
     const evidence = { records: recorded.recordsOf(period), ownInputs, isPipeline };
     const [risk, doubt] = await Promise.all([rerunRisk, possibleDeletion].map((find) => find(sources.client, period, evidence)));
     const isChosen = options.isChosen(period);
-    const keys = { outputs: outputs.map(outputKey), ownInputs: ownInputs.map(outputKey) };
+    const keys = {
+      outputs: outputs.map(outputKey),
+      ownInputs: ownInputs.map(outputKey),
+      merged: merged.map(outputKey),
+    };
     periods.push({
       node: { ...((await options.check?.(period)) ?? period), ...keys, job: name, isChosen, isPipeline, risk, doubt, upstream: new Map() },
       inputs,
       checkedInputs: declaredInputs(job).filter((input) => !inputs.includes(input)),
-      outputs,
+      // An outside table has no versions, so nothing counts as made from it.
+      outputs: outputs.filter(({ location }) => !isDatabasePath(location)),
       after: (job.after?.jobs ?? []).filter((awaited) => refersToSchedule(awaited, options.scheduled(awaited.name))),
       recordedInputs: ownInputs,
       farFutureInputs: period.run || isChosen || period.date >= scheduledSince! ? undefined : farFutureInputs,
@@ -76,6 +88,15 @@ export async function readPeriods(
   return periods;
 }
 
+type PeriodSteps = Period & { steps: Job };
+
+/** Lineage knows neither exports nor keys, so the latest successful period of a pipeline has to show them. */
+async function latestSteps({ client }: PlannerSources, periods: readonly Period[]): Promise<PeriodSteps | undefined> {
+  const period = periods.findLast(({ state }) => state === 'done');
+  const steps = period && (await readSteps(client, period.run!));
+  return steps && { ...period, steps };
+}
+
 interface RecordedData {
   recordsOf(period: Period): CheckedRecord[];
   outputsOf(period: Period): Output[];
@@ -84,10 +105,11 @@ interface RecordedData {
 }
 
 /** A pipeline declares no inputs and outputs, so lineage has to tell them. */
-function recordedData({ parameters }: JobHistory, records: JobRecords): RecordedData {
+function recordedData({ parameters }: JobHistory, records: JobRecords, latest: PeriodSteps | undefined): RecordedData {
   const isOwn = (record: CheckedRecord): boolean => isDeepStrictEqual({ ...record.parameters }, parameters);
   const all = [...records.byOutput.values()].filter(isOwn);
-  const shared = all.flatMap((record) => {
+  const exported = latest ? exportedOutputs(latest.steps).map((output) => ({ ...latest, output })) : [];
+  const shared = [...all, ...exported].flatMap((record) => {
     const isWrittenOn = datesSharing(outputKey(record.output), record);
     return isWrittenOn ? [{ ...record, isWrittenOn }] : [];
   });
@@ -96,7 +118,7 @@ function recordedData({ parameters }: JobHistory, records: JobRecords): Recorded
     recordsOf,
     outputsOf: (period) =>
       distinctOutputs([...recordsOf(period), ...shared.filter(({ isWrittenOn }) => isWrittenOn(period.date))].map(({ output }) => output)),
-    ownInputs: new Set(all.flatMap(({ ownInputs = [] }) => ownInputs.map(outputKey))),
+    ownInputs: new Set([...all.flatMap(({ ownInputs = [] }) => ownInputs), ...(latest ? rereadExports(latest.steps) : [])].map(outputKey)),
   };
 }
 

@@ -1,10 +1,11 @@
-/** Several periods of a job can replace the same output, such as `/reports/latest`. It must end with the data of the latest one, its *owner*. An output that each run also reads, such as a balance, has none. */
+/** Several periods of a job can replace the same output, such as `/reports/latest`. It must end with the data of the latest one, its *owner*. An output that each run also reads, such as a balance, or merges into, has none. */
 import { append } from './append.ts';
 import type { PeriodNode } from './plan-repair.ts';
 
 const keyOf = ({ job }: PeriodNode, output: string): string => `${job} ${output}`;
 
-const replacedBy = ({ outputs, ownInputs }: PeriodNode): string[] => outputs.filter((output) => !ownInputs.includes(output));
+export const replacedBy = ({ outputs, ownInputs, merged }: PeriodNode): string[] =>
+  outputs.filter((output) => !ownInputs.includes(output) && !merged.includes(output));
 
 export class SharedOutputs {
   readonly #owners = new Map<string, PeriodNode>();

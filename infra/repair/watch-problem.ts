@@ -1,11 +1,11 @@
-import { mayRead, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
-import { outsidePath } from '../../services/datasets/core/outside-path.ts';
-import { type DeclaredInput, declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
-import { isExport, type Job } from '../../services/fuxi/core/document/job.ts';
+import { mayRead } from '../../activities/fuxi/schedule/match-outputs.ts';
+import type { DeclaredInput } from '../../services/fuxi/core/document/declared-data.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { type JsonObject, mentionsHour } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import type { Output } from '../../services/lineage/contract.ts';
-import { outputName, plainPath } from '../../services/lineage/core/locations.ts';
+import { outputName } from '../../services/lineage/core/locations.ts';
+import { writtenOutputs } from './job-outputs.ts';
 
 /** Why a document can't run by its `schedule.onChange`. @param jobs those of the watched days @param undeclared inputs and outputs that no document names */
 export function watchProblem(
@@ -17,14 +17,7 @@ export function watchProblem(
   if (mentionsHour(document)) return 'it uses the hour, but "onChange" runs a job for whole days; use "cron" with "after"';
   const inputs = jobs.flatMap((job) => watchedInputs(document, job)).concat(undeclared.inputs);
   if (inputs.length === 0) return `its document names no input; ${advice}`;
-  const outputs = [...jobs.flatMap(declaredOutputs).map(outputOf), ...jobs.flatMap(exportedPrefixes), ...undeclared.outputs];
+  const outputs = [...jobs.flatMap(writtenOutputs), ...undeclared.outputs];
   const own = outputs.find((output) => inputs.some((input) => mayRead(input, output)));
   return own && `it would start itself, because it watches its own output ${outputName(own)}; ${advice}, without that one`;
 }
-
-const exportedPrefixes = ({ tasks, quotaGroup: group }: Job): Output[] =>
-  Object.values(tasks).flatMap(({ program }) =>
-    isExport(program) && 'prefix' in program.to
-      ? { location: plainPath(outsidePath({ group, connection: program.connection, key: program.to.prefix })) }
-      : [],
-  );

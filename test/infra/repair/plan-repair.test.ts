@@ -15,7 +15,7 @@ function period(job: string, day: number, state: PeriodState, more: Partial<Decl
   const { outputs = [] } = more;
   const node = { job, period: dayOf(day), date: `${dayOf(day)}T02:00`, state, reasons: [], isChosen: true, isPipeline: false };
   return {
-    node: { ...node, outputs: outputs.map(outputKey), ownInputs: [], upstream: new Map() },
+    node: { ...node, outputs: outputs.map(outputKey), ownInputs: [], merged: [], upstream: new Map() },
     inputs: [],
     outputs,
     after: [],
@@ -164,3 +164,24 @@ test.each([
   { onChange: ['in/*.csv'] },
   { onChange: undefined },
 ])('onChange with %j is refused', (more) => expect(scheduleSchema.safeParse({ onChange: true, ...more }).success).toBe(false));
+
+test('merges run in the order of their dates, and put older rows back only with a warning', () => {
+  const state = fc.constantFrom<PeriodState>('done', 'stale', 'missing');
+  const days = fc.array(fc.record({ state, isChosen: fc.boolean() }), { minLength: 1, maxLength: 6 });
+  const property = fc.property(days, fc.constantFrom('only', 'range', 'dates'), (given, kind) => {
+    const nodes = given.map(({ state, isChosen }, day) => ({ ...period('a', day, state, writes('t')).node, isChosen, merged: ['t'] }));
+    const asked = nodes.filter(({ state, isChosen }) => isChosen && (kind !== 'only' || state !== 'done'));
+    const choice = { only: { only: ['stale', 'missing'] as const }, range: {}, dates: { dates: asked.map(({ date }) => date).reverse() } };
+    const { runs, notes } = planRepair(nodes, { job: 'a', ...choice[kind] });
+
+    const published = nodes.filter(({ state }) => state !== 'missing');
+    const isFollowed = ({ date }: { date: string }) => published.every((other) => other.date <= date || asked.includes(other));
+    const expected = asked.filter((node) => kind !== 'only' || node.state === 'missing' || isFollowed(node));
+    expect(runs.map(({ date, behind = [] }) => [date, behind])).toEqual(expected.map(({ date }, i) => [date, i > 0 ? [i - 1] : []]));
+    const merges = [...published, ...runs].map(({ date }) => date);
+    const lastMerges = merges.filter((date, i) => merges.lastIndexOf(date) === i);
+    expect(notes.some((note) => /^a \S+ merges into t/.test(note))).toBe(`${lastMerges}` !== `${lastMerges.toSorted()}`);
+    expect(notes.filter((note) => note.includes('is left out'))).toHaveLength(asked.length - runs.length);
+  });
+  fc.assert(property, { numRuns: 500 });
+});

@@ -1,0 +1,110 @@
+/** Backfills, repairs and `onChange` of jobs that merge, append or export. */
+import { mkdir, writeFile } from 'node:fs/promises';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { DaysView } from '../../../infra/cli/fuxi/days-view.ts';
+import type { RepairPlan } from '../../../services/fuxi/backfill-contract.ts';
+import { secretsClient } from '../../../services/secrets/client.ts';
+import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
+import { eventually } from '../../helpers/eventually.ts';
+import { jobCommand } from '../../helpers/job-command.ts';
+import { type OutsideDatabase, startOutsideDatabase } from '../../helpers/outside-databases.ts';
+import { shortJobs } from '../../helpers/short-jobs.ts';
+import { feitian } from '../../infra/feitian.ts';
+
+vi.setConfig({ testTimeout: 300_000 });
+
+let database: OutsideDatabase;
+let cluster: TestCluster;
+beforeAll(async () => {
+  cluster = await openCluster({ nodes: 1, cpuPerNode: 4, memoryMiBPerNode: 4_096 });
+  database = await startOutsideDatabase('postgres');
+  await secretsClient(cluster.kuafu, 'local').setConnection({ group: 'default', name: 'shop', url: database.url });
+});
+afterAll(() => Promise.all([cluster?.stop(), database?.stop()]));
+
+const { job, answer, saved, local, put } = jobCommand(() => cluster);
+const { sql } = shortJobs(() => cluster);
+const range = (from: number, to: number): string[] => ['--from', `2026-01-0${from}`, '--to', `2026-01-0${to}`];
+const states = async (name: string) => (await answer<DaysView>('days', name, ...range(1, 3))).periods.map(({ state }) => state);
+const putDay = (name: string, day: number, rows: string) => put(`/${name}/2026-01-0${day}.csv`, `id,v\n${rows}\n`);
+const all = (table: string) => sql(`select id::int, v::int from ${table} order by all`);
+const schedule = { cron: '0 0 1-3 1 *' };
+const jobOf = (name: string, output: object, query = `from '/${name}/{date}.csv'`) => ({
+  name,
+  schedule,
+  tasks: { t: { run: { sql: query }, output } },
+});
+
+/** @returns what the command has printed */
+async function backfill(...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await job('backfill', ...args, '--at-once', '3', '--yes', '--wait');
+  expect(code, stdout + stderr).toBe(0);
+  return stdout + stderr;
+}
+
+test('a corrected day of a merge is unknown, and after its backfill a repair restores the newer rows', async () => {
+  for (const [i, rows] of ['1,1\n2,1\n3,1', '2,2\n3,2', '3,3'].entries()) await putDay('merged', i + 1, rows);
+  await answer('apply', await saved(jobOf('merged', { table: 'merged', key: ['id'] })));
+  await backfill('merged', ...range(1, 3), '--only', 'missing');
+  expect((await all('merged')).join(' ')).toBe('1,1 2,2 3,3');
+  await putDay('merged', 1, '1,9\n2,9\n3,9');
+  expect(await states('merged')).toEqual(['unknown', 'unknown', 'done']);
+  expect(await backfill('merged', ...range(1, 1))).toContain(`in order, use: feitian job backfill merged ${range(1, 3).join(' ')}`);
+  expect(await states('merged')).toEqual(['done', 'stale', 'stale']);
+  await backfill('merged', '--only', 'stale');
+  expect((await all('merged')).join(' ')).toBe('1,9 2,2 3,3');
+});
+
+test('a repair replaces the rows that a day has appended, and runs their readers', async () => {
+  for (const day of [1, 2, 3]) await putDay('added', day, `${day},1`);
+  const total = jobOf('total', { table: 'total' }, 'select count(*) as id, sum(v) as v from added');
+  await answer('apply', await saved(jobOf('added', { table: 'added', append: true })), await saved(total));
+  await backfill('added', ...range(1, 3));
+  await backfill('total', ...range(3, 3));
+  await putDay('added', 2, '2,5\n2,6');
+  expect([await states('added'), (await states('total'))[2]]).toEqual([['done', 'stale', 'done'], 'stale']);
+  await backfill('added', '--only', 'stale', '--downstream');
+  expect([(await all('added')).join(' '), await all('total')]).toEqual(['1,1 2,5 2,6 3,1', [[4, 13]]]);
+  expect(await answer<RepairPlan>('backfill', 'added', '--only', 'stale,unknown', '--downstream')).toEqual({ runs: [], notes: [] });
+});
+
+test("`onChange` replaces a day's appended rows, and notices appends", async () => {
+  const [today, yesterday] = [0, 86_400_000].map((agoMs) => new Date(Date.now() - agoMs).toISOString().slice(0, 10));
+  for (const day of [today, yesterday]) await put(`/drops/${day}.csv`, 'id,v\n1,1\n');
+  const watching = { timezone: 'UTC', schedule: { onChange: true, catchUp: '2d' } };
+  const jobs = [jobOf('drops', { table: 'drops', append: true }), jobOf('copy', { table: 'copied' }, 'from drops')];
+  await answer('apply', ...(await Promise.all(jobs.map((each) => saved({ ...each, ...watching })))));
+  const expectRows = async (rows: string): Promise<void> => {
+    for (const table of ['drops', 'copied']) await eventually(async () => expect((await all(table)).join(' ')).toBe(rows));
+  };
+  await expectRows('1,1 1,1');
+  await put(`/drops/${yesterday}.csv`, 'id,v\n2,2\n');
+  await expectRows('1,1 2,2');
+});
+
+test('an outside table that each day replaces ends with the latest day', async () => {
+  for (const day of [1, 2]) await putDay('latest', day, `${day},1`);
+  await answer('apply', await saved(jobOf('latest', { connection: 'shop', table: 'latest' })));
+  await backfill('latest', ...range(2, 2));
+  expect(await backfill('latest', ...range(1, 1))).toContain('latest 2026-01-02 runs again');
+  expect(await database.query('select id::int from latest')).toEqual([{ id: 2 }]);
+});
+
+test("a backfill finds a pipeline's merges and exports in its latest run", async () => {
+  await mkdir(local('steps'));
+  await writeFile(
+    local('steps/steps.ts'),
+    `import { sql } from 'feitian/pipeline';
+    export const config = ${JSON.stringify({ schedule })};
+    export async function steps({ date }) {
+      const rows = sql\`select 1 as id, \${date} as day\`;
+      await Promise.all([rows.publish({ table: 'steps', key: ['id'] }), rows.publish({ connection: 'shop', table: 'steps' })]);
+    }`,
+  );
+  expect(await feitian(['pipeline', 'deploy', local('steps/steps.ts'), '--dir', cluster.dir])).toMatchObject({ code: 0 });
+  await backfill('steps', ...range(2, 3));
+  expect(await answer<RepairPlan>('backfill', 'steps', ...range(1, 1), '--only', 'missing', '--dry-run')).toMatchObject({
+    runs: [{ period: '2026-01-01' }, { period: '2026-01-03', why: 'steps 2026-01-01 replaces database://shop@default/steps' }],
+    notes: [expect.stringContaining('steps 2026-01-01 merges into steps after later periods have')],
+  });
+});
