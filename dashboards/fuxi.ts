@@ -2,12 +2,13 @@ import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { FUXI_MASTER_METRICS, JOB_METRICS, TUBO_METRICS } from '../services/fuxi/metrics.ts';
 import { SHENNONG_METRICS } from '../services/shennong/metrics.ts';
 import { createDashboard, type DashboardSettings, labelVariable, workflowList } from './board.ts';
-import { graph, stat } from './panels.ts';
+import { graph, stat, table } from './panels.ts';
 import { like, max, orZero, quantile, rate, series, sum } from './promql.ts';
 import { jobsRunning, workflowCount } from './running.ts';
 
 const SELECTED = { node: like('$node') };
 const MASTER = FUXI_MASTER_METRICS;
+const LAST_SUCCESS = max(series(SHENNONG_METRICS.lastSuccess), 'name', 'group');
 const JOBS = workflowList('jobs in the Web UI', 'fuxiJob');
 const FAILED_JOBS = workflowList('failed jobs in the Web UI', 'fuxiJob', 'Failed');
 
@@ -62,6 +63,23 @@ export function fuxiDashboard(settings: DashboardSettings): Dashboard {
         description: 'Attempts that are running now, on all nodes.',
         unit: 'short',
         expression: orZero(sum(series(TUBO_METRICS.attemptsRunning, SELECTED))),
+      }),
+      table({
+        title: 'Last success of scheduled jobs',
+        description:
+          'Time since each scheduled job last succeeded. If it is longer than the interval of its schedule, runs fail or are missing.',
+        unit: 's',
+        expression: `(time() - (${LAST_SUCCESS} > 0)) or (${LAST_SUCCESS} - 1)`,
+        valueTexts: { '-1': 'never' },
+        columns: { name: 'Job', group: 'Group' },
+        value: 'Time since',
+      }).span(12),
+      graph({
+        title: 'Duration of scheduled jobs',
+        description:
+          'Duration of the last successful run of each scheduled job. If it nears the interval of its schedule, runs will queue.',
+        unit: 's',
+        queries: [{ expression: max(series(SHENNONG_METRICS.lastDuration), 'name', 'group'), legend: '{{name}} in {{group}}' }],
       }),
       graph({
         title: 'Jobs and tasks ended',

@@ -16,6 +16,7 @@ import {
   type Threshold,
   ThresholdsConfigBuilder,
   ThresholdsMode,
+  type ValueMapping,
 } from '@grafana/grafana-foundation-sdk/dashboard';
 import { DataqueryBuilder, PromQueryFormat } from '@grafana/grafana-foundation-sdk/prometheus';
 import { PanelBuilder as StatBuilder } from '@grafana/grafana-foundation-sdk/stat';
@@ -72,14 +73,11 @@ export function stat({ title, description, unit, limits, link, expression, value
   panel.colorMode(limits ? BigValueColorMode.Background : BigValueColorMode.Value).graphMode(BigValueGraphMode.Area);
   panel.thresholds(thresholds(limits));
   if (link) panel.dataLinks([dataLink(link)]);
-  if (words) {
-    const options = Object.fromEntries(Object.entries(words).map(([value, text], index) => [value, { text, index }]));
-    panel.mappings([{ type: 'value', options } as Parameters<typeof panel.mappings>[0][number]]);
-  }
+  if (words) panel.mappings([valueMapping(words)]);
   return panel.withTarget(query(0, expression).range());
 }
 
-export interface Table extends PanelOptions {
+export interface Table extends PanelOptions, Pick<Stat, 'valueTexts'> {
   /** A query. Each series in the result is a row. */
   expression: string;
   /** Labels that are shown as columns, in this order, with their titles. The value is the last column. */
@@ -88,10 +86,11 @@ export interface Table extends PanelOptions {
 }
 
 /** A table with a row for each current series. A click on a cell opens the link, which can use labels as `${__data.fields["<title>"]}`. */
-export function table({ title, description, unit, limits, link, expression, columns, value }: Table): TableBuilder {
+export function table({ title, description, unit, limits, link, expression, columns, value, valueTexts }: Table): TableBuilder {
   const panel = new TableBuilder().title(title).description(description).span(24).height(8).unit(unit).datasource(DATASOURCE);
   panel.thresholds(thresholds(limits));
   if (link) panel.dataLinks([dataLink(link)]);
+  if (valueTexts) panel.mappings([valueMapping(valueTexts)]);
   const order = [...Object.keys(columns), 'Value'];
   panel.withTransformation({ id: 'filterFieldsByName', options: { include: { names: order } } });
   panel.withTransformation({
@@ -99,6 +98,11 @@ export function table({ title, description, unit, limits, link, expression, colu
     options: { indexByName: Object.fromEntries(order.map((name, index) => [name, index])), renameByName: { ...columns, Value: value } },
   });
   return panel.withTarget(query(0, expression).instant().format(PromQueryFormat.Table));
+}
+
+function valueMapping(texts: Record<string, string>): ValueMapping {
+  const options = Object.fromEntries(Object.entries(texts).map(([value, text], index) => [value, { text, index }]));
+  return { type: 'value', options } as ValueMapping;
 }
 
 function query(index: number, expression: string): DataqueryBuilder {

@@ -11,7 +11,7 @@ import { BACKFILL_TYPES, backfilledJobId, backfilledJobs, FUXI_BACKFILL, FUXI_RE
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { dateAndPeriodOf, identityOf, type RunIdentity } from '../../services/fuxi/core/schedule/run-identity.ts';
 import { type JobRecord, type JobRunsPort, jobRecordSchema, type LedgerRun } from '../../services/shennong/jobs-contract.ts';
-import { findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule } from './job-schedules.ts';
+import { clientSchedules, findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule, jobSchedules } from './job-schedules.ts';
 import { TERMINATION_REASON } from './paused-work.ts';
 import { isRunning, OPEN_WORKFLOWS_QUERY, quotedForQuery, workflowInputOf } from './running-workflows.ts';
 
@@ -47,6 +47,10 @@ export function createJobRuns(client: Client): JobRunsPort {
       const query = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND CloseTime > '${new Date(sinceMs).toISOString()}' AND ${isAbrupt}`;
       for await (const run of client.workflow.list({ query })) yield { runId: run.runId, read: () => recordOfEnd(client, run) };
     },
+    async scheduledJobs() {
+      const schedules = [...(await jobSchedules(client)), ...(await clientSchedules(client))];
+      return schedules.map(({ document }) => identityOf(document, { plannedMs: Date.now(), hasParent: false }));
+    },
     async scheduleOf(name) {
       const found = await findSchedule(client, name);
       if (!found) return undefined;
@@ -71,8 +75,8 @@ export async function startedDates(
   ];
   const dates: string[] = [];
   for await (const run of client.workflow.list({ query: conditions.join(' AND ') })) {
-    const { date, parameters } = identityOfRun(run, await workflowInputOf(client, run));
-    if (isDeepStrictEqual(parameters, job.parameters)) dates.push(date);
+    const { name, date, parameters } = identityOfRun(run, await workflowInputOf(client, run));
+    if (name === job.name && isDeepStrictEqual(parameters, job.parameters)) dates.push(date);
   }
   return dates;
 }
@@ -95,7 +99,10 @@ function bufferedRuns({ document, described }: JobSchedule, identity: RunIdentit
   }));
 }
 
-function identityOfRun({ searchAttributes, startTime, parentExecution, memo }: WorkflowExecutionInfo, document: unknown): RunIdentity {
+export function identityOfRun(
+  { searchAttributes, startTime, parentExecution, memo }: WorkflowExecutionInfo,
+  document: unknown,
+): RunIdentity {
   const [planned = startTime] = (searchAttributes.TemporalScheduledStartTime ?? []) as Date[];
   return identityOf(document, { plannedMs: planned.getTime(), hasParent: parentExecution !== undefined, memo });
 }

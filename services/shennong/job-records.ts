@@ -5,10 +5,10 @@
  * A record's `date` is the local time that the job ran for, as text; without dates or a schedule, it is the job's start in UTC. Its `period` is the
  * prefix of that date that the run covers, such as `2026-03-14` for a daily job. So one run covers another if its period starts the other's date.
  */
-import { inArray, sql } from 'drizzle-orm';
+import { inArray, type SQL, sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../base/database.ts';
 import { redactedTarget } from './core/job-message.ts';
-import type { Delivery, JobProblem, JobRecord, LedgerRun, UsageKey, UsageRow } from './jobs-contract.ts';
+import type { Delivery, JobProblem, JobRecord, LedgerRun, ScheduledJob, UsageKey, UsageRow } from './jobs-contract.ts';
 import { queueMessages } from './queue-messages.ts';
 import { jobs } from './tables.ts';
 
@@ -109,17 +109,56 @@ export function usage(
   );
 }
 
-/** Lists failed or late jobs, and undelivered messages. A job `isMended` if it has succeeded since, for the same period and parameters. */
-export async function failedOrLateJobs(db: Database, { sinceMs, limit }: { sinceMs: number; limit: number }, groups?: readonly string[]) {
-  const failedOrLate = await rows<JobProblem>(
-    db,
-    sql`select workflow_id as "workflowId", run_id as "runId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
+/** Of the record `j`. A job `isMended` if it has succeeded since, for the same period and parameters. */
+const PROBLEM_COLUMNS = sql`workflow_id as "workflowId", run_id as "runId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
         exists (select from shennong.jobs later where later.name = j.name and later.at > j.at and later.outcome = 'done'
           and later.quota_group = j.quota_group and later.parameters = j.parameters
-          and (not j.is_dated or starts_with(j.date, coalesce(later.period, later.date)) or starts_with(later.date, j.period))) as "isMended"
-      from shennong.jobs j where outcome in ('failed', 'late') and not is_step and at >= to_timestamp(${sinceMs / 1_000})
-        and ${groups ? inArray(sql`quota_group`, [...groups]) : sql`true`}
-      order by at desc limit ${limit}`,
+          and (not j.is_dated or starts_with(j.date, coalesce(later.period, later.date)) or starts_with(later.date, j.period))) as "isMended"`;
+
+const isProblemSince = (sinceMs: number): SQL =>
+  sql`outcome in ('failed', 'late') and not is_step and at >= to_timestamp(${sinceMs / 1_000})`;
+
+/** The last failure of each job, period and set of parameters. Unresolved ones come first, and then the newest. */
+export function distinctFailures(
+  db: Database,
+  { sinceMs, limit }: { sinceMs: number; limit: number },
+  groups: string[],
+): Promise<JobProblem[]> {
+  return rows(
+    db,
+    sql`select ${PROBLEM_COLUMNS}, runs from (
+        select *, row_number() over (same order by at desc) as position, (count(*) filter (where outcome = 'failed') over same)::int as runs
+        from shennong.jobs where ${isProblemSince(sinceMs)} and ${inArray(sql`quota_group`, groups)}
+        window same as (partition by name, quota_group, parameters, case when is_dated then coalesce(period, date) end)
+      ) j where position = 1 order by "isMended", at desc limit ${limit}`,
+  );
+}
+
+export interface LastSuccess {
+  name: string;
+  group: string;
+  /** Unix time, or 0 if there is none. */
+  atSeconds: number;
+  tookSeconds: number | null;
+}
+
+export function lastSuccesses(db: Database, scheduled: readonly ScheduledJob[]): Promise<LastSuccess[]> {
+  return rows(
+    db,
+    sql`select s.name, s."quotaGroup" as "group", coalesce(extract(epoch from at), 0)::float8 as "atSeconds",
+        extract(epoch from at - started_at)::float8 as "tookSeconds"
+      from jsonb_to_recordset(${JSON.stringify(scheduled, (_, value) => (typeof value === 'string' ? storable(value) : value))}::text::jsonb)
+        as s(name text, "quotaGroup" text, parameters jsonb)
+      left join lateral (select at, started_at from shennong.jobs j where j.name = s.name and quota_group = s."quotaGroup"
+        and j.parameters = s.parameters and outcome = 'done' and not is_step order by at desc limit 1) latest on true`,
+  );
+}
+
+/** Lists failed or late jobs, and undelivered messages. */
+export async function failedOrLateJobs(db: Database, { sinceMs, limit }: { sinceMs: number; limit: number }) {
+  const failedOrLate = await rows<JobProblem>(
+    db,
+    sql`select ${PROBLEM_COLUMNS} from shennong.jobs j where ${isProblemSince(sinceMs)} order by at desc limit ${limit}`,
   );
   const failed = await rows<Required<Delivery>>(
     db,

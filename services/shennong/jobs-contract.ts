@@ -61,12 +61,16 @@ export interface RunDatasets {
   outputs: string[];
 }
 
+export type ScheduledJob = Pick<JobRecord, 'name' | 'quotaGroup' | 'parameters'>;
+
 /** What Shennong asks Temporal about jobs. `infra` implements it. */
 export interface JobRunsPort {
   /** The runs of a job that have not ended, or whose record has not arrived yet. */
   unrecordedRuns(name: string): Promise<LedgerRun[]>;
   /** The runs that have ended since `sinceMs` without a chance to write their record, such as terminated ones. */
   abruptEnds(sinceMs: number): AsyncIterable<{ runId: string; read(): Promise<JobRecord> }>;
+  /** The jobs of all schedules, also those of other Temporal clients. */
+  scheduledJobs(): Promise<ScheduledJob[]>;
   /** The schedule that `feitian job` has created for a job name, with its queued runs. */
   scheduleOf(name: string): Promise<(Pick<JobRecord, 'quotaGroup' | 'schedule' | 'parameters'> & { queued: LedgerRun[] }) | undefined>;
 }
@@ -113,6 +117,8 @@ const jobProblemSchema = jobRecordSchema.pick({ workflowId: true, outcome: true,
   runId: z.string().optional(),
   /** The same job has succeeded since, with the same group, period and parameters. */
   isMended: z.boolean(),
+  /** From `failedJobs`: the number of failed runs that this one stands for. */
+  runs: z.int().optional(),
 });
 export type JobProblem = z.output<typeof jobProblemSchema>;
 
@@ -155,7 +161,7 @@ export const JOB_METHODS = {
     response: z.object({ jobs: z.array(jobProblemSchema), unsent: z.array(deliverySchema) }),
     access: { operation: 'read', on: rootResourceOf('shennong') },
   }),
-  /** Like `jobTroubles`, for the quota groups that the caller may read. */
+  /** The last failure of each job, period and set of parameters, unresolved ones first, in the quota groups that the caller may read. */
   failedJobs: idempotentMethod({
     request: z.object({ sinceMs: z.number(), limit: z.int().min(1).max(1_000) }),
     response: z.object({ jobs: z.array(jobProblemSchema) }),

@@ -45,6 +45,18 @@ export const SHENNONG_METRICS = {
   usedMemory: gauge('feitian_usage_memory_byte_seconds', 'Memory that these jobs had reserved, times its duration', 'user', 'group'),
   usedRead: gauge('feitian_usage_read_bytes', 'Bytes that these jobs have read', 'user', 'group'),
   usedStored: gauge('feitian_usage_stored_bytes', 'Bytes of output that these jobs have published', 'user', 'group'),
+  lastSuccess: gauge(
+    'feitian_scheduled_job_last_success_timestamp_seconds',
+    'When a scheduled job last succeeded, as Unix time; 0 if it never has',
+    'name',
+    'group',
+  ),
+  lastDuration: gauge(
+    'feitian_scheduled_job_last_duration_seconds',
+    'Duration of the last successful run of a scheduled job',
+    'name',
+    'group',
+  ),
   workflows: gauge(
     'feitian_temporal_workflows',
     'Workflow executions in Temporal, by type and status: Running, Completed, Failed, Canceled, Terminated, TimedOut',

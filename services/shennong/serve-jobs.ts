@@ -11,7 +11,7 @@ import { assertMay } from '../kuafu/server.ts';
 import type { SecretStore } from '../secrets/client.ts';
 import { sendMessages } from './background/send-messages.ts';
 import type { shennongService } from './contract.ts';
-import { failedOrLateJobs, forgetJobs, groupsSince, jobNames, recordJob, usage } from './job-records.ts';
+import { distinctFailures, failedOrLateJobs, forgetJobs, groupsSince, jobNames, recordJob, usage } from './job-records.ts';
 import type { JOB_METHODS, JobRecord, UsageRow } from './jobs-contract.ts';
 import type { SHENNONG_METRICS } from './metrics.ts';
 import { createEndRecorder } from './record-ends.ts';
@@ -98,7 +98,7 @@ export function serveJobs(
       jobTroubles: (request) => failedOrLateJobs(db, request),
       async failedJobs(request, { caller }) {
         const groups = (await groupsSince(db, request.sinceMs)).filter((group) => mayRead(caller, group, cluster));
-        return { jobs: (await failedOrLateJobs(db, request, groups)).jobs };
+        return { jobs: await distinctFailures(db, request, groups) };
       },
       jobNames: async ({ datePrefix }, { caller }) => ({
         jobs: (await jobNames(db, datePrefix)).filter(({ quotaGroup }) => mayRead(caller, quotaGroup, cluster)),

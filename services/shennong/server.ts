@@ -14,6 +14,7 @@ import { countWorkflows } from './background/count-workflows.ts';
 import { resolveEndedAlerts } from './background/end-records.ts';
 import { deleteOldAlerts } from './background/forget-old.ts';
 import { pullAlerts } from './background/pull-alerts.ts';
+import { reportSchedules } from './background/report-schedules.ts';
 import type { ShennongContext } from './context.ts';
 import { METRICS_SERVICE, SHENNONG_SERVICE, shennongService, type WorkflowCounter } from './contract.ts';
 import { parseFixedTargets, type TargetProcess, targetGroups } from './core/targets.ts';
@@ -80,6 +81,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
         pullAlerts({ alertmanagers: ports.replicas.alertmanager, record: (alerts) => recordAlerts(context, alerts), ...timing }),
       counted.ended,
       jobs.ended,
+      reportSchedules(db, ports.workflows, metrics, timing),
       deleteOldAlerts({ store, ...timing }),
       prometheus && resolveEndedAlerts({ prometheus, store, ...timing }),
     ]);

@@ -4,13 +4,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { migrateDatabase } from '../../../infra/database.ts';
+import { systemClock } from '../../../services/base/clock.ts';
+import { openDatabase } from '../../../services/base/database.ts';
 import { silentLogger } from '../../../services/base/log.ts';
-import { processRegistry } from '../../../services/base/metrics.ts';
+import { createMetrics, processRegistry } from '../../../services/base/metrics.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
 import { startNuwa } from '../../../services/nuwa/server.ts';
 import type { RoleConfig } from '../../../services/roles/config-contract.ts';
+import { reportSchedules } from '../../../services/shennong/background/report-schedules.ts';
 import { shennongService, type WorkflowCounter } from '../../../services/shennong/contract.ts';
+import { recordJob } from '../../../services/shennong/job-records.ts';
 import type { JobRunsPort } from '../../../services/shennong/jobs-contract.ts';
+import { jobRecordSchema } from '../../../services/shennong/jobs-contract.ts';
+import { SHENNONG_METRICS } from '../../../services/shennong/metrics.ts';
 import { startShennong } from '../../../services/shennong/server.ts';
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
 import { parseMetrics, readingOf, targetsOf } from '../../helpers/scrape.ts';
@@ -27,6 +33,7 @@ let counts: Record<string, [status: string, count: number][]> | undefined = {};
 const workflows: WorkflowCounter & JobRunsPort = {
   unrecordedRuns: async () => [],
   async *abruptEnds() {},
+  scheduledJobs: async () => [],
   scheduleOf: async () => undefined,
   async count(type) {
     if (!counts) throw new Error('the engine is away');
@@ -246,4 +253,33 @@ test('targets that make no sense stop the role with a sentence', async () => {
   await expect(startShennong(config, { workflows, scrape: 'temporal', log: silentLogger })).rejects.toThrow(
     '"temporal" is not <role>=<host>:<port>',
   );
+});
+
+test('the metrics have the last success of each scheduled job, in its group and with its parameters', async ({ onTestFinished }) => {
+  const { db, close } = openDatabase(postgres.url);
+  onTestFinished(() => close());
+  const nightly = { name: 'nightly', quotaGroup: 'sales', parameters: { region: 'eu' } };
+  const differences = [{}, {}, { outcome: 'failed' }, { quotaGroup: 'ads' }, { parameters: {} }, { isStep: true }, { name: 'once' }];
+  const startSeconds = Math.floor(Date.now() / 1000);
+  for (const [i, difference] of differences.entries()) {
+    const run = { workflowId: 'id', runId: `${i}`, user: 'ann', date: '2026-01-01', isDated: true, isStep: false, outcome: 'done' };
+    const times = { startedAtMs: 1000 * startSeconds, atMs: 1000 * (startSeconds + 10 + i) };
+    await recordJob(db, jobRecordSchema.parse({ ...nightly, ...run, ...times, ...difference }), 'local');
+  }
+  const stopping = new AbortController();
+  const scheduledJobs = async () => [nightly, { ...nightly, name: 'new' }];
+  const ended = reportSchedules(db, { scheduledJobs }, createMetrics(SHENNONG_METRICS), {
+    clock: systemClock,
+    log: silentLogger,
+    signal: stopping.signal,
+  });
+  onTestFinished(async () => void (await Promise.all([stopping.abort(), ended])));
+  const valuesOf = async (metric: string) => {
+    const all = await told();
+    return ['nightly', 'new', 'once'].map((name) =>
+      readingOf(all, `feitian_scheduled_job_last_${metric}_seconds`, { name, group: 'sales' }),
+    );
+  };
+  await expect.poll(() => valuesOf('success_timestamp')).toEqual([startSeconds + 11, 0, undefined]);
+  expect(await valuesOf('duration')).toEqual([11, undefined, undefined]);
 });
