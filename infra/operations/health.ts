@@ -3,6 +3,8 @@
 export interface HealthProblem {
   problem: string;
   advice: string;
+  /** The id of the job, if the problem is that it failed or was late. */
+  job?: string;
 }
 
 export interface Health {

@@ -11,7 +11,7 @@ export interface GraphNode {
   after: readonly string[];
   state?: State;
   lines: readonly string[];
-  url: string;
+  url: string | undefined;
   isCurrent?: boolean;
 }
 
@@ -78,7 +78,7 @@ function drawNode({ name, state, lines, url, isCurrent = false }: GraphNode, { x
   const texts = [`${state ? SYMBOLS[state] : ''} ${lines[0]}`.trim(), partition ?? lines[1] ?? ''].map((line) =>
     shorten(line, LINE_LENGTH_MAX),
   );
-  return html`<a href="${url}" class="${state}" aria-current="${`${isCurrent}`}" transform="translate(${x - NODE_WIDTH / 2} ${y - NODE_HEIGHT / 2})">
+  return html`<a ${url && html`href="${url}"`} class="${state}" aria-current="${`${isCurrent}`}" transform="translate(${x - NODE_WIDTH / 2} ${y - NODE_HEIGHT / 2})">
 <title>${[name, ...lines].join('\n')}</title><rect width="${NODE_WIDTH}" height="${NODE_HEIGHT}" rx="8"/>
 <text class="name" x="12" y="22">${shownName}</text>${texts.map((text, i) => html`<text x="12" y="${41 + 17 * i}">${text}</text>`)}</a>`;
 }

@@ -9,15 +9,22 @@ import { frame } from './frame.ts';
 import { type Content, html } from './html.ts';
 import { type Reply, redirect, type WebRequest } from './http.ts';
 import { jobPage } from './job/page.ts';
-import { overviewPage } from './overview.ts';
+import { overviewPage } from './overview/page.ts';
 import { type PagesHost, type Person, withViewer } from './viewer.ts';
 import { hint, LIVE, warning } from './widgets.ts';
 
 const PAGES: Record<PageName, Page> = { overview: overviewPage, job: jobPage, calendar: calendarPage, data: dataPage };
-const ASSETS: Record<string, string> = { 'style.css': 'text/css', 'browser.js': 'text/javascript', 'icon.svg': 'image/svg+xml' };
+const ASSETS: Record<string, string> = {
+  'style.css': 'text/css',
+  'browser.js': 'text/javascript',
+  'actions.js': 'text/javascript',
+  'session.js': 'text/javascript',
+  'icon.svg': 'image/svg+xml',
+};
 const HEADERS = {
   'content-type': 'text/html; charset=utf-8',
-  'content-security-policy': "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; form-action 'self'",
+  'content-security-policy':
+    "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
 };
 
 /** @param authenticate is given behind the gate, and throws without a valid session */

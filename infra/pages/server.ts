@@ -5,6 +5,7 @@ import { serveEndpoint } from '../../services/base/serve-endpoint.ts';
 import { runRole } from '../../services/roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 import { lazyClient } from '../temporal/connect.ts';
+import { ACTIONS_ROUTE } from './actions/button.ts';
 import { parseRequest, type Reply } from './http.ts';
 import { serveReplies } from './serve-replies.ts';
 import type { PagesHost } from './viewer.ts';
@@ -31,7 +32,9 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
 }
 
 async function replyTo(host: PagesHost, message: IncomingMessage, signal: AbortSignal): Promise<Reply> {
-  // Prevents DNS rebinding, by which any web site could read the pages.
+  // Prevents DNS rebinding, by which any web site could use the pages.
   if (!isLocal(message.headers.host ?? '')) return { status: 403, body: 'Open the pages at localhost or 127.0.0.1.\n' };
-  return await (await import('./handler.ts')).servePage(host, parseRequest(message, signal));
+  const request = parseRequest(message, signal);
+  if (request.url.pathname.startsWith(ACTIONS_ROUTE)) return await (await import('./actions/handler.ts')).serveAction(host, request);
+  return await (await import('./handler.ts')).servePage(host, request);
 }

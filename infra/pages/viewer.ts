@@ -65,11 +65,19 @@ async function delegatedIdentity({ identity }: RoleConfig, name: string, capabil
 }
 
 /** A role that was started by hand may have no cluster.json, and then its pages lack some links. */
-async function clusterOf({ cluster: name, temporal }: RoleConfig, isBehindGate: boolean): Promise<ClusterInfo> {
+export async function clusterOf({ cluster: name, temporal }: RoleConfig, isBehindGate: boolean): Promise<ClusterInfo> {
   const dir = process.env.FEITIAN_DIR;
   const info = dir ? await readClusterInfo(dir).catch(() => undefined) : undefined;
   const { address, namespace } = temporal!;
   const unused = { postgres: { url: '' }, nuwa: { kuafu: [], zookeeper: [] }, nodes: [], processes: [], admin: { keyFile: '' } };
   // A session belongs to the address at which the browser has reached the gate, so links to the Web UI are relative.
-  return { ...unused, name, grafana: info?.grafana, temporal: { address, namespace, ui: isBehindGate ? '..' : info?.temporal.ui } };
+  return {
+    ...unused,
+    name,
+    pages: info?.pages,
+    secure: info?.secure,
+    requireSubmitter: info?.requireSubmitter,
+    grafana: info?.grafana,
+    temporal: { address, namespace, ui: isBehindGate ? '..' : info?.temporal.ui },
+  };
 }

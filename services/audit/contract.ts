@@ -2,8 +2,11 @@ import { z } from 'zod';
 import { defineService, idempotentMethod, KuafuError } from '../kuafu/contract.ts';
 import type { Caller } from '../kuafu/guard-contract.ts';
 
-/** `temporal`: the gate. `command`: what `feitian` reports about its calls to a Temporal without one. `audit`: the log's notices about itself. */
-export const ENTRANCES = ['rpc', 'sql', 'iceberg', 's3', 'ots', 'temporal', 'command', 'audit'] as const;
+/**
+ * `temporal`: the gate. `command`: what `feitian` reports about its calls to a Temporal without one. `pages`: their buttons, without a gate.
+ * `audit`: the log's notices about itself.
+ */
+export const ENTRANCES = ['rpc', 'sql', 'iceberg', 's3', 'ots', 'temporal', 'command', 'pages', 'audit'] as const;
 export const LOGIN = 'login';
 
 export interface Actor {

@@ -191,12 +191,13 @@ async function checkAlertsAndJobs(connection: ClusterConnection): Promise<Health
     ...unsent.map(({ to, error }) => problemWithCommand(`messages to ${to} can't be sent: ${error}`, 'job notify --help')),
     ...jobs
       .filter(({ isMended }) => !isMended)
-      .map(({ workflowId, outcome }) =>
-        problemWithCommand(
+      .map(({ workflowId, outcome }) => ({
+        ...problemWithCommand(
           `the job ${workflowId} ${outcome === 'late' ? 'was not done in time' : 'has failed'}`,
           `job status ${shellWords([workflowId])}`,
         ),
-      ),
+        job: workflowId,
+      })),
     // Jobs that have succeeded since (`isMended`) are skipped above. Skip the JobFailing alert, because its jobs are already listed.
     ...events
       .filter(({ state, alert }) => state === 'firing' && alert !== 'JobFailing')

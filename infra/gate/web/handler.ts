@@ -4,13 +4,16 @@ import { LOGIN } from '../../../services/audit/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';
 import { PAGES_ROUTE } from '../../../services/base/page-links.ts';
+import { userOfIdentity } from '../../../services/fuxi/core/document/job-user.ts';
 import { STATUS } from '../../errors.ts';
+import { ACTIONS_ROUTE } from '../../pages/actions/button.ts';
 import { assertSameOrigin, httpStatusOf, json, parseRequest, type Reply, redirect, type WebRequest } from '../../pages/http.ts';
 import { serveReplies, type WebHandler } from '../../pages/serve-replies.ts';
 import type { PagesHost, Person } from '../../pages/viewer.ts';
 import { type Gate, type GateCaller, GateError } from '../../temporal/gate-contract.ts';
 import { reportTo } from '../gate.ts';
 import { parseApiCall } from './api-routes.ts';
+import { callerClient } from './caller-client.ts';
 import { createLoginRoutes, type LoginOptions } from './login.ts';
 import { errorPage } from './pages.ts';
 import { createSessions } from './sessions.ts';
@@ -39,6 +42,7 @@ export function createWebHandler(gate: Gate, options: WebOptions): WebHandler {
     const login = loginRoutes.get(`${request.method} ${pathname}`);
     if (login) return await login(request);
     if (pathname.startsWith('/api/')) return await callApi(request);
+    if (pages && pathname.startsWith(ACTIONS_ROUTE)) return await act(pages, request);
     if (request.method !== 'GET' && request.method !== 'HEAD') return { status: 405, headers: { allow: 'GET, HEAD' } };
     if (!sessions.hasCookie(request)) return redirect(`/login?returnUrl=${encodeURIComponent(pathname + search)}`);
     if (!pages || !`${pathname}/`.startsWith(`${PAGES_ROUTE}/`)) return await uiFile(ui, request);
@@ -49,6 +53,19 @@ export function createWebHandler(gate: Gate, options: WebOptions): WebHandler {
     assertSameOrigin(request);
     const author = await callerOf(request);
     return { author, report: reportTo(audit, author, { name: 'ViewPage' }) };
+  }
+
+  async function act(host: PagesHost, request: WebRequest): Promise<Reply> {
+    assertSameOrigin(request);
+    const caller = await callerOf(request);
+    const client = callerClient(host.client, gate, caller, request.signal);
+    const requester = {
+      client,
+      principal: caller,
+      user: userOfIdentity(caller.name),
+      report: reportTo(audit, caller, { name: 'PressButton' }),
+    };
+    return await (await import('../../pages/actions/handler.ts')).serveAction(host, request, requester);
   }
 
   async function callApi(request: WebRequest): Promise<Reply> {

@@ -1,4 +1,6 @@
 /** Loads the sections that are pending (`aria-busy`), and reloads those that are live. All markup comes from the server. */
+import { fetchInSession } from './session.js';
+
 const INTERVAL_MS = 2000;
 const LOADS_MAX = 3;
 const FOCUSABLE = 'a, input, button, [tabindex]';
@@ -22,7 +24,7 @@ async function load(section) {
   loading.add(section);
   const startMs = performance.now();
   let { markup } = loaded.get(section) ?? {};
-  const answer = await fetchMarkup(section.dataset.src).catch(() => undefined);
+  const answer = await fetchInSession(section.dataset.src).catch(() => undefined);
   document.getElementById('offline').hidden = answer !== undefined;
   if (answer !== undefined && answer !== markup && !isInUse(section)) {
     markup = answer;
@@ -32,15 +34,6 @@ async function load(section) {
   loaded.set(section, { markup, dueMs: performance.now() + Math.min(30_000, Math.max(INTERVAL_MS, 3 * (performance.now() - startMs))) });
   loading.delete(section);
   loadDueSections();
-}
-
-async function fetchMarkup(url) {
-  // The gate's login stores the session's token there.
-  const token = JSON.parse(localStorage.AuthUser ?? '{}')?.accessToken;
-  const response = await fetch(url, { headers: token ? { authorization: `Bearer ${token}` } : {}, signal: AbortSignal.timeout(130_000) });
-  if (response.status === 401 || response.redirected)
-    location.assign(`/login?returnUrl=${encodeURIComponent(location.pathname + location.search)}`);
-  return response.ok && !response.redirected ? await response.text() : undefined;
 }
 
 /** Replacing a section would lose what a person has selected or typed there. */

@@ -26,8 +26,18 @@ export const daysOfMonth = (month: string): DateRange => ({ from: `${month}-01`,
 
 export const tookMsOf = ({ run }: Period): number | undefined => (run?.startedAtMs === undefined ? undefined : run.atMs - run.startedAtMs);
 
-export const drawRows = (rows: readonly [label: Content, days: Content][]): Html =>
-  html`<div class="calendar">${rows.map(([label, days]) => html`<div>${label}</div>${days}`)}</div>`;
+/** `title` begins a group of rows. */
+export type Row = [label: Content, days: Content, title?: string | false];
+
+export const drawRows = (rows: readonly Row[]): Html =>
+  html`<div class="calendar">${rows.map(([label, days, title]) => html`${title && html`<h3>${title}</h3>`}<div>${label}</div>${days}`)}</div>`;
+
+const WEEKDAYS = ['Su', 'Mo', 'Tu', 'We', 'Th', 'Fr', 'Sa'];
+
+function dayLabel(day: string): Html {
+  const weekday = new Date(day).getUTCDay();
+  return html`<small class="${weekday % 6 === 0 && 'weekend'}">${WEEKDAYS[weekday]}<br>${Number(day.slice(-2))}</small>`;
+}
 
 export function drawDays(
   { name: job, quotaGroup: group }: JobHistory,
@@ -42,7 +52,7 @@ export function drawDays(
   const cells = Array.from({ length: Number(daysOfMonth(month).to.slice(-2)) }, (_, i) => {
     const day = addDays(`${month}-01`, i);
     const own = byDay.get(day);
-    if (!own) return html`<span aria-hidden="true"><small>${i + 1}</small></span>`;
+    if (!own) return html`<span aria-hidden="true">${dayLabel(day)}</span>`;
     const counts = WORST_FIRST.map((state) => ({ state, count: own.filter((each) => each.state === state).length })).filter(
       ({ count }) => count > 0,
     );
@@ -50,7 +60,7 @@ export function drawDays(
     const [{ state }, ms] = [counts[0]!, totalMs(own)];
     const label = `${job}, ${day}: ${words.join('; ')}${ms > 0 ? `; ${formatMs(ms)}` : ''}`;
     return html`<a class="${state}" href="${pageUrl('calendar', { job, group, day })}" title="${label}" aria-label="${label}" aria-current="${`${day === chosen}`}">
-<small>${i + 1}</small>${SYMBOLS[state]}<progress value="${(ms / longestMs).toFixed(2)}" aria-hidden="true"></progress></a>`;
+${dayLabel(day)}${SYMBOLS[state]}<progress value="${(ms / longestMs).toFixed(2)}" aria-hidden="true"></progress></a>`;
   });
   return [html`<div class="days">${cells}</div>`, !isChecked && html`<small class="checking hint">Looking for stale outputs …</small>`];
 }

@@ -1,15 +1,19 @@
 /** Who made a directory or table, which checks it passed, and its lineage as a graph. */
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
+import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
+import { BATCH_COLUMN } from '../../../services/fuxi/tables-contract.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
 import type { CheckedRecord, Lineage, Output } from '../../../services/lineage/contract.ts';
-import { isPath, outputName, rootOf } from '../../../services/lineage/core/locations.ts';
+import { isOfConnection, isPath, outputName, rootOf } from '../../../services/lineage/core/locations.ts';
+import { withoutBatch } from '../../../services/lineage/versions.ts';
 import { workflowInputOf } from '../../temporal/running-workflows.ts';
 import { formatTime, quantity } from '../../terminal/units.ts';
 import type { Viewer } from '../contract.ts';
 import { drawGraph, type GraphNode } from '../graph.ts';
 import { type Content, html } from '../html.ts';
 import { badge, facts, heading, hint, inRow, lines, link, prose, table } from '../widgets.ts';
+import { hideSteps } from './hide-steps.ts';
 import { dataLink, dataUrl, linkedReason } from './links.ts';
 
 const STATES = { fresh: ['done', 'fresh'], stale: ['stale', 'stale'], unknown: ['unknown', 'may be stale'] } as const;
@@ -20,10 +24,21 @@ const badgeOf = ({ freshness }: CheckedRecord): Content => badge(STATES[freshnes
 const runLink = ({ workflowId: id, runId: run }: CheckedRecord): Content => link(pageUrl('job', { id, run }), id);
 
 export async function renderLineage(viewer: Viewer, target: Output): Promise<Content> {
-  const asking = lineageClient(viewer.kuafu, viewer.cluster.name).describe(target, { timeoutMs: 120_000, signal: viewer.signal });
+  const asking = lineageClient(viewer.kuafu, viewer.cluster.name).describe(withoutBatch(target), {
+    timeoutMs: 120_000,
+    signal: viewer.signal,
+  });
   // The other section reports a name that does not exist.
-  const lineage = await asking.catch(ignoreCodes('InvalidTarget'));
-  if (!lineage) return undefined;
+  const found = await asking.catch(ignoreCodes('InvalidTarget'));
+  if (!found) return undefined;
+  const batch = target.partition?.[BATCH_COLUMN];
+  const steps = found.downstream.filter(({ output }) => isStepTable(output.location));
+  const pipelines = new Map(steps.map(({ job, quotaGroup: group }) => [pageUrl('calendar', { job, group }), job]));
+  const lineage = hideSteps({
+    ...found,
+    records: found.records.filter(({ output }) => batch === undefined || output.partition?.[BATCH_COLUMN] === batch),
+    downstream: found.downstream.filter((record) => !steps.includes(record)),
+  });
   const { records, upstream, downstream, withheld, omitted } = lineage;
   const isGrouped = records.length + upstream.length + downstream.length > NODES_MAX;
   return [
@@ -31,13 +46,14 @@ export async function renderLineage(viewer: Viewer, target: Output): Promise<Con
     heading('Lineage'),
     records.length + downstream.length > 0
       ? drawGraph('Graph of the lineage', nodesOf(outputName(target), lineage, isGrouped))
-      : hint('No job has published or read this.'),
+      : pipelines.size === 0 && hint('No job has published or read this.'),
     records.length > 1 && [
       recordTable('Output', records),
       facts({ [`Checks in the job that made ${outputName(records.at(-1)!.output)}`]: await checksOf(viewer, records.at(-1)!) }),
     ],
     isGrouped && recordTable('Upstream', upstream),
     recordTable('Made from this', downstream),
+    pipelines.size > 0 && facts({ 'Read by the pipelines': lines([...pipelines].map(([url, job]) => link(url, job))) }),
     withheld > 0 && hint(`Not shown: ${quantity(withheld, 'output')} that you may not read.`),
     omitted > 0 && hint(`Not shown: ${quantity(omitted, 'more output')}. Choose one directory or partition.`),
   ];
@@ -114,7 +130,8 @@ function nodesOf(target: string, { records, upstream, downstream }: Lineage, isG
       if (outputs.length > 0 || source === undefined) continue;
       const name = isGrouped || records.length > 1 ? source.replace(/\d[\d-]{3,}/g, '*') : source;
       const location = isPath(name) ? rootOf({ pattern: name }) : source;
-      if (!nodes.has(name)) nodes.set(name, { name, after: [], lines: ['input'], url: dataUrl(location) });
+      if (!nodes.has(name))
+        nodes.set(name, { name, after: [], lines: [isOfConnection(name) ? 'outside input' : 'input'], url: dataUrl(location) });
       after.push(name);
     }
   return [...nodes.values()];

@@ -1,16 +1,25 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
+import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import type { Output, Reason } from '../../../services/lineage/contract.ts';
 import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
-import { plainPath } from '../../../services/lineage/core/locations.ts';
-import type { Content, Html } from '../html.ts';
+import { isOfConnection, plainPath } from '../../../services/lineage/core/locations.ts';
+import type { Content } from '../html.ts';
 import { link } from '../widgets.ts';
 
-export const dataUrl = (name: string): string => pageUrl('data', { name });
-export const dataLink = (name: string, text: string = name): Html => link(dataUrl(name), text);
+/** Data outside the cluster has no page. */
+export const dataUrl = (name: string): string | undefined => (isOfConnection(name) ? undefined : pageUrl('data', { name }));
+
+export function dataLink(name: string, text: string = name): Content {
+  const url = dataUrl(name);
+  return url ? link(url, text) : text;
+}
 
 export function linkedReason(reason: Reason): Content {
   const [text, { kind, subject }] = [describeReason(reason), reason];
-  return subject === undefined || kind === 'untracked' ? text : [dataLink(subject), text.slice(subject.length)];
+  if (subject === undefined || kind === 'untracked') return text;
+  // Lineage names a table's columns and a view's definition like files.
+  const name = subject.replace(/^the (columns|definition) of /, '');
+  return [dataLink(name, isStepTable(name) ? "a pipeline's step" : subject), text.slice(subject.length)];
 }
 
 const WORD = String.raw`("(?:[^"\\]|\\.)*"|[^,=]+?)`;

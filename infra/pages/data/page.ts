@@ -1,5 +1,7 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
-import { isPath } from '../../../services/lineage/core/locations.ts';
+import { BATCH_COLUMN } from '../../../services/fuxi/tables-contract.ts';
+import { isOfConnection } from '../../../services/lineage/core/locations.ts';
+import { withoutBatch } from '../../../services/lineage/versions.ts';
 import type { Page, Query, Viewer } from '../contract.ts';
 import { type Content, html } from '../html.ts';
 import { heading, hint, inRow } from '../widgets.ts';
@@ -14,8 +16,9 @@ export const dataPage: Page = ({ name }): ReturnType<Page> =>
     : {
         title: name,
         sections: {
-          lineage: { render: (viewer) => renderLineage(viewer, parseDataName(name)), isSlow: true },
           content: { render: renderContent, isSlow: true },
+          lineage: { render: (viewer) => renderLineage(viewer, parseDataName(name)), isSlow: true },
+          versions: { render: (viewer) => renderVersions(viewer, parseDataName(name).location), isSlow: true },
         },
       };
 
@@ -38,5 +41,7 @@ async function renderTables(viewer: Viewer): Promise<Content> {
 async function renderContent(viewer: Viewer, { name }: Query): Promise<Content> {
   const output = parseDataName(name!);
   if (output.location.startsWith('/')) return await renderFiles(viewer, output.location);
-  return [await previewSql(viewer, output), !isPath(output.location) && (await renderVersions(viewer, output.location))];
+  if (isOfConnection(output.location)) return hint('This data is outside the cluster. Only jobs read it, through its connection.');
+  const batch = output.partition?.[BATCH_COLUMN];
+  return [await previewSql(viewer, withoutBatch(output)), batch && hint(`These rows are of all appends, not only of that for ${batch}.`)];
 }

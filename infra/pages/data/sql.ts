@@ -69,6 +69,7 @@ export async function previewSql(viewer: Viewer, { location, partition = {} }: O
 }
 
 export async function renderVersions(viewer: Viewer, name: string): Promise<Content> {
+  if (isPath(name)) return undefined;
   // A view has no versions, and the preview has reported a missing table.
   const answer = await ask(viewer, `show versions ${sourceOf(name)}`).catch((error) =>
     error instanceof SqlError ? undefined : Promise.reject(error),
@@ -82,6 +83,6 @@ export async function renderVersions(viewer: Viewer, name: string): Promise<Cont
       answer.columns.map(({ name }) => name),
       newest.map((row) => row.map(cellOf)),
     ),
-    hint(`The versions of the last day can be read.${answer.rows.length > ROWS_MAX ? ' These are the newest.' : ''}`),
+    answer.rows.length > ROWS_MAX && hint('These are the newest.'),
   ];
 }

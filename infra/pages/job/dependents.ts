@@ -2,6 +2,7 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
 import { shennongOf } from '../../connect/shennong.ts';
@@ -37,7 +38,10 @@ export async function renderDependents(viewer: Viewer, { id, run }: Query): Prom
   const { readers, withheld } = await lineage.readersOf({ outputs });
   for (const [i, records] of readers.entries())
     for (const record of records)
-      add(record.job, record.quotaGroup, ['made ', dataLink(outputName(record.output)), ' from ', dataLink(outputName(outputs[i]!))]);
+      add(record.job, record.quotaGroup, [
+        isStepTable(record.output.location) ? 'read ' : ['made ', dataLink(outputName(record.output)), ' from '],
+        dataLink(outputName(outputs[i]!)),
+      ]);
   for (const job of await waitingJobs(viewer, name, quotaGroup)) add(job.name, job.quotaGroup, `waits for ${name}`);
   return [
     heading('What depends directly on this job'),

@@ -1,11 +1,14 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
+import { whyNotRerun } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import { jobDocumentOf } from '../../operations/existing-job.ts';
 import { jobAttributesOf } from '../../operations/job-list.ts';
+import { whyNoRetry } from '../../operations/rerun-job.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { formatMs, formatTime } from '../../terminal/units.ts';
+import { button } from '../actions/button.ts';
 import type { Viewer } from '../contract.ts';
 import { dataLink } from '../data/links.ts';
 import type { Content } from '../html.ts';
@@ -17,7 +20,7 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
   const status = described.status.name.toLowerCase();
   const { name: job, user, group } = jobAttributesOf(searchAttributes);
   const hasFailed = ['failed', 'timed_out', 'terminated'].includes(status);
-  const [{ progress } = {}, failure, latest, { partOf, pipeline }] = await Promise.all([
+  const [{ progress } = {}, failure, latest, document] = await Promise.all([
     overview(),
     hasFailed &&
       client.workflow
@@ -32,18 +35,14 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
           .catch(() => undefined),
     jobDocumentOf(client, described),
   ]);
-  const isRepeatable = job !== undefined && !partOf && !pipeline;
-  const calendar = job && `${partOf ?? job}`;
+  const calendar = job && `${document.partOf ?? job}`;
   const phase = status === 'running' && progress && phaseOf(progress);
   const ui = workflowRunUrl(cluster, id, runId);
   const outputs = lines([...(progress?.outputs ?? []), ...(progress?.tables ?? [])].map((name) => dataLink(name)));
-  // Commands act on the latest run of an id.
-  const verbs =
-    latest?.runId !== runId || !(isOpen || isRepeatable)
-      ? []
-      : isOpen
-        ? [progress?.paused ? 'resume' : 'pause', 'cancel']
-        : [status === 'failed' ? 'retry' : 'run-again'];
+  const isRepeatable = !isOpen && job !== undefined && !whyNotRerun(id, document);
+  const target = { id, run: runId };
+  const isPublished = status === 'completed' || progress?.isPublished;
+  const exports = progress?.exports ?? [];
   return [
     inRow(
       phase ? badge(phase === 'paused' || phase === 'waiting' ? 'waiting' : 'running', phase) : statusBadge(status),
@@ -51,8 +50,8 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
       calendar && link(pageUrl('calendar', { job: calendar, group }), `Calendar of ${calendar}`),
       ui && link(ui, 'Temporal Web UI'),
       latest && latest.runId !== runId && link(pageUrl('job', { id, run: latest.runId }), 'A later run has this id'),
-      verbs.map((verb) => command('job', verb, id)),
     ),
+    !isOpen && progress?.isPublished && warning(describePublished(progress, status)),
     facts({
       'For the date': progress?.date?.replace('T', ' '),
       Started: formatTime(startTime.getTime()),
@@ -61,10 +60,20 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
       Group: group,
       'Waits for': isOpen && lines(progress?.waitsFor ?? []),
       After: lines((progress?.after ?? []).map(({ workflowId: id, runId: run }) => link(pageUrl('job', { id, run }), id))),
-      [status === 'completed' || progress?.isPublished ? 'Published' : isOpen ? 'Will publish' : 'Did not publish']: outputs,
+      [isPublished ? 'Published' : isOpen ? 'Will publish' : 'Did not publish']: outputs,
+      Exported: lines(exports.flatMap(({ to, isDone }) => (isDone ? to : []))),
+      [isOpen ? 'Will export' : isPublished ? 'Export not confirmed' : 'Did not export']: lines(
+        exports.flatMap(({ to, isDone }) => (isDone ? [] : to)),
+      ),
     }),
     failure && textBlock(describeFailure(failure), 'failed'),
     isOpen && progress && waitLines(progress.tasks).map(warning),
+    // Operations act on the latest run of an id.
+    latest?.runId === runId &&
+      inRow(
+        isOpen && [button('cancel', 'Cancel…', target), !document.pipeline && command('job', progress?.paused ? 'resume' : 'pause', id)],
+        isRepeatable && [!whyNoRetry(described) && button('retry', 'Retry…', target), button('run', 'Run again…', target)],
+      ),
   ];
 }
 
@@ -72,4 +81,11 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
 function phaseOf({ paused, phase, tasks }: JobProgress): string {
   const isStuck = Object.values(tasks).some(({ waits }) => waits) && Object.values(tasks).every(({ running }) => running === 0);
   return paused ? 'paused' : isStuck ? 'waiting' : phase;
+}
+
+/** For a job that has ended between its publication and its last task. */
+function describePublished({ exports = [] }: JobProgress, status: string): string {
+  const left = exports.flatMap(({ to, isDone }) => (isDone ? [] : to)).join(', ');
+  const what = left ? `its export to ${left}` : 'a task after the publication';
+  return `The job is published, but ${what} ${status === 'failed' ? 'has failed. A retry repeats only what is left' : 'is not confirmed'}.`;
 }

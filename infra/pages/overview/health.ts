@@ -1,15 +1,15 @@
 /** The verdict of `feitian health`. The command runs as a process, because its checks use the administrator's key and the launcher. */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { tryOr } from '../../services/base/errors.ts';
-import { formatTime, quantity } from '../../services/base/units.ts';
-import { coveringCapability } from '../../services/zhongkui/client.ts';
-import type { Health } from '../operations/health.ts';
-import type { Viewer } from './contract.ts';
-import { type Content, html } from './html.ts';
-import { badge, command, hint, inRow, LIVE } from './widgets.ts';
+import { tryOr } from '../../../services/base/errors.ts';
+import { formatTime, quantity } from '../../../services/base/units.ts';
+import { coveringCapability } from '../../../services/zhongkui/client.ts';
+import type { Health } from '../../operations/health.ts';
+import type { Viewer } from '../contract.ts';
+import { type Content, html } from '../html.ts';
+import { badge, command, hint, inRow, LIVE } from '../widgets.ts';
 
-const PROGRAM = fileURLToPath(new URL('../bin/feitian.mjs', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
 /** A check costs a second of CPU time, so all viewers share one. */
 const REUSE_MS = 30_000;
 const PROBLEMS_MAX = 10;
@@ -26,9 +26,11 @@ export async function renderHealth(viewer: Viewer): Promise<Content> {
   const checked = hint(`Checked at ${formatTime(latest.atMs).slice(-8)} by `, command('health', '--all'));
   const health = await latest.answer;
   if (typeof health === 'string') return [inRow(badge('unknown', 'Health is unknown'), checked), hint(health), LIVE];
-  const { isWell, problems, summary } = health;
+  // Failed jobs have their own section.
+  const problems = health.problems.filter(({ job }) => job === undefined);
+  const isWell = problems.length === 0;
   return [
-    inRow(isWell ? badge('done', 'All is well') : badge('failed', quantity(problems.length, 'problem')), summary, checked),
+    inRow(isWell ? badge('done', 'The cluster is well') : badge('failed', quantity(problems.length, 'problem')), health.summary, checked),
     !isWell &&
       html`<ul>${problems.slice(0, PROBLEMS_MAX).map(({ problem, advice }) => html`<li>${problem}<span class="hint">; ${advice}</span></li>`)}</ul>`,
     problems.length > PROBLEMS_MAX && hint('The command lists the others.'),

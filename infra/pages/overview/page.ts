@@ -1,17 +1,19 @@
-import { pageUrl } from '../../services/base/page-links.ts';
-import { DAY_MS } from '../../services/base/units.ts';
-import type { JobProgress } from '../../services/fuxi/contract.ts';
-import { fuxiMasterOf } from '../connect/fuxi.ts';
-import { shennongOf } from '../connect/shennong.ts';
-import { workflowsUrl } from '../connect/temporal.ts';
-import { type ListedJob, listJobs } from '../operations/job-list.ts';
-import { queryProgress } from '../temporal/follow-workflow.ts';
-import { formatBytes, formatCount, formatMs, formatTime } from '../terminal/units.ts';
-import type { Page, Viewer } from './contract.ts';
+import { pageUrl } from '../../../services/base/page-links.ts';
+import { DAY_MS } from '../../../services/base/units.ts';
+import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import { fuxiMasterOf } from '../../connect/fuxi.ts';
+import { shennongOf } from '../../connect/shennong.ts';
+import { workflowsUrl } from '../../connect/temporal.ts';
+import { type ListedJob, listJobs } from '../../operations/job-list.ts';
+import { queryProgress } from '../../temporal/follow-workflow.ts';
+import { formatBytes, formatCount, formatMs, formatTime } from '../../terminal/units.ts';
+import type { Page, Viewer } from '../contract.ts';
+import { type Content, type Html, html } from '../html.ts';
+import { statusBadge } from '../job/run.ts';
+import { badge, command, heading, hint, inRow, LIVE, link, prose, shorten, table } from '../widgets.ts';
+import { renderApprovals } from './approvals.ts';
 import { renderHealth, seesWholeCluster } from './health.ts';
-import { type Content, type Html, html } from './html.ts';
-import { statusBadge } from './job/run.ts';
-import { badge, command, heading, hint, inRow, LIVE, link, prose, shorten, table } from './widgets.ts';
+import { renderStale } from './stale.ts';
 
 const JOBS_MAX = 20;
 /** Covers a weekend. */
@@ -24,6 +26,8 @@ export const overviewPage: Page = () => ({
     links: { render: renderLinks },
     health: { render: renderHealth, isSlow: true },
     failed: { render: renderFailed },
+    approvals: { render: renderApprovals, isSlow: true },
+    stale: { render: renderStale, isSlow: true },
     jobs: { render: renderJobs },
     resources: { render: renderResources },
   },
@@ -42,8 +46,8 @@ async function renderFailed(viewer: Viewer): Promise<Content> {
   const { jobs } = await shennongOf(viewer).failedJobs(request, CALL_OPTIONS);
   const rows = jobs
     .slice(0, JOBS_MAX)
-    .map(({ workflowId: id, runId: run, outcome, isMended, atMs, reason }) => [
-      link(pageUrl('job', { id, run }), id),
+    .map(({ workflowId: id, runId: run, outcome, isMended, atMs, reason, runs = 1 }) => [
+      [link(pageUrl('job', { id, run }), id), runs > 1 && hint(`the last of ${formatCount(runs)} runs`)],
       isMended ? badge('done', `${outcome}, but succeeded later`) : badge(outcome === 'late' ? 'stale' : 'failed', outcome),
       formatTime(atMs),
       prose(shorten(reason.split('\n')[0]!, 240)),
@@ -51,7 +55,7 @@ async function renderFailed(viewer: Viewer): Promise<Content> {
   return [
     heading('Failed or late'),
     table('Failed or late', ['Job', 'State', 'When', 'Why'], rows) || hint(`No job has failed in the last ${FAILED_DAYS} days.`),
-    jobs.length > JOBS_MAX && hint('These are the newest. The calendar has the others.'),
+    jobs.length > JOBS_MAX && hint('These are the newest, unresolved ones first. The calendar has the others.'),
     LIVE,
   ];
 }
@@ -60,7 +64,7 @@ async function renderJobs(viewer: Viewer): Promise<Content> {
   // Without a group, a member's list would check the rights on the jobs of all teams.
   const filter = { limit: JOBS_MAX + 1, group: seesWholeCluster(viewer) ? undefined : viewer.team };
   const [open, newest] = await Promise.all([listJobs(viewer.client, { ...filter, running: true }), listJobs(viewer.client, filter)]);
-  const ended = newest.filter(({ status }) => status !== 'running' && status !== 'paused').slice(0, JOBS_MAX / 2);
+  const ended = newest.filter(({ status }) => status === 'completed' || status === 'cancelled').slice(0, JOBS_MAX / 2);
   if (newest.length === 0)
     return [
       heading('Jobs'),
@@ -79,9 +83,9 @@ async function renderJobs(viewer: Viewer): Promise<Content> {
     jobTable('Running or waiting', shown, states) || hint('No job is running.'),
     open.length > JOBS_MAX && hint('These are the newest. The Web UI has the others.'),
     ended.length > 0 && [
-      heading('Recently ended'),
+      heading('Recently done or cancelled'),
       jobTable(
-        'Recently ended',
+        'Recently done or cancelled',
         ended,
         ended.map(({ status }) => statusBadge(status)),
       ),

@@ -45,7 +45,7 @@ export const pagesSuite = (cluster: () => TestCluster) =>
       await shows('logs', /Traceback \(most recent call last\):.*KeyError: 'city'/s);
       await shows('tasks', /pull✕ failed.*sum○ did not run/s);
       await shows('attempts', /2 failed.*retry/s);
-      await shows('summary', 'feitian job retry page-broken');
+      await shows('summary', 'Retry…');
       expect((await feitian(['job', 'status', 'page-broken', '--dir', test.dir])).stdout).toContain(page.url());
     });
 
@@ -114,7 +114,8 @@ export const pagesSuite = (cluster: () => TestCluster) =>
       await shows('content', /amount\w+77/);
       await click('page_orders (day = 2026-01-01)');
       await shows('lineage', /stale.*passed notNull: amount.*\/page-total/s);
-      await shows('content', /102026-01-01.*Versions/s);
+      await shows('content', '102026-01-01');
+      await shows('versions', 'Versions');
       await click('page-2026-01-01');
       await shows('dependents', 'page-total');
     });
@@ -138,7 +139,7 @@ export const pagesSuite = (cluster: () => TestCluster) =>
         expect(await page.locator('#injected, section .warning').allTextContents()).toEqual([]);
         expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(400);
       }
-      await shows('health', /\d+ problem/);
+      await shows('health', /^(?!.*page-broken).*Checked at/s);
     });
 
     it('a request for another host name gets nothing', async () => {

@@ -1,0 +1,48 @@
+import { pageUrl } from '../../../services/base/page-links.ts';
+import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import { requireJob } from '../../operations/existing-job.ts';
+import { submittedJob, whyNoRetry } from '../../operations/rerun-job.ts';
+import { submitJob } from '../../operations/submit-job.ts';
+import { lastProgress } from '../../temporal/follow-workflow.ts';
+import { taskState } from '../job/task-state.ts';
+import { command, hint, lines } from '../widgets.ts';
+import type { Action } from './contract.ts';
+import { jobFacts } from './job-facts.ts';
+import { assertIsShown } from './shown-run.ts';
+
+/** `feitian job retry --program old` */
+export const retry: Action = async (actor, { id = '', run: runId }) => ({
+  title: `Retry ${id}`,
+  async propose() {
+    const { client } = actor;
+    const run = await requireJob(client, id);
+    assertIsShown(run, runId);
+    const refusal = whyNoRetry(run);
+    if (refusal) throw new Error(refusal);
+    const { document, wasFresh } = await submittedJob(client, run);
+    actor.assertMayControl(id, document);
+    const progress = await lastProgress<JobProgress>(client.workflow.getHandle(id, runId));
+    const unfinished = Object.keys(progress?.tasks ?? {}).filter(
+      (name) => !['done', 'skipped'].includes(taskState(progress!, name, false)[0]),
+    );
+    return {
+      content: [
+        lines([
+          document.pipeline
+            ? 'The pipeline starts again, and skips its unchanged steps.'
+            : `The job goes on with its unfinished tasks${unfinished.length > 0 ? `: ${unfinished.join(', ')}` : ''}.`,
+        ]),
+        progress?.isPublished ? lines(['Its outputs are published already.']) : jobFacts(document),
+        hint('It uses the programs that were sent with it. For edited ones: ', command('job', 'retry', id, '--program', 'new')),
+      ],
+      confirmation: {
+        label: 'Retry the job',
+        basis: runId,
+        async carryOut() {
+          const started = await submitJob(actor, id, { ...document, retryOf: runId, ...(wasFresh && { fresh: true }) }, run.memo?.source);
+          return pageUrl('job', { id, run: started.firstExecutionRunId });
+        },
+      },
+    };
+  },
+});
