@@ -62,6 +62,10 @@ import { createTriggerActivities } from './fuxi/schedule/input-changes.ts';
 import { type BackfillServices, createPlanBackfill } from './fuxi/schedule/plan-backfill.ts';
 import { createScheduleActivities, type ScheduleServices } from './fuxi/schedule/read-schedule.ts';
 import type { FuxiServices } from './fuxi/services.ts';
+import { createHoldTrial } from './fuxi/trials/hold-trial.ts';
+import { createPlanDiff } from './fuxi/trials/plan-diff.ts';
+import { createPromotion } from './fuxi/trials/promote-trial.ts';
+import { createUndo } from './fuxi/trials/undo-run.ts';
 import { createUpgradeActivities } from './hosts/index.ts';
 import type { UpgradeServices } from './hosts/services.ts';
 import { createCompactTable } from './odps/compact-table.ts';
@@ -132,6 +136,10 @@ export function createActivities(
     beginMerge: createBeginMerge(services),
     moveCursor: createMoveCursor(services),
     sizeExtract: createSizeExtract(services),
+    holdTrial: createHoldTrial(services),
+    ...createPromotion(services),
+    planDiff: createPlanDiff(services),
+    ...createUndo(services),
     cleanupJob: createCleanupJob(services),
     checkAfter: createCheckAfter(services),
     recordJob: createRecordJob(services),

@@ -1,10 +1,14 @@
 import type { OutsideObjects } from '../../services/connections/objects-contract.ts';
 import type { SharedStore } from '../../services/datasets/files-contract.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import type { RunIdentity } from '../../services/fuxi/core/schedule/run-identity.ts';
 import type { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import type { CutTask, SqlPlanner } from '../../services/fuxi/sql-contract.ts';
 import type { SqlTables } from '../../services/fuxi/tables-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
-import type { FindUnchangedLoad } from '../../services/lineage/publish-contract.ts';
+import type { Output } from '../../services/lineage/contract.ts';
+import type { FindUnchangedLoad, JournalEntry, OutputVersion } from '../../services/lineage/publish-contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { ossFilesService } from '../../services/oss/files-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
@@ -26,8 +30,29 @@ export interface FuxiServices {
   sqlTables: SqlTables;
   findUnchangedLoad: FindUnchangedLoad;
   secrets: Secrets;
+  /** Absent if the worker has no database. */
+  otherRuns?: OtherRuns | undefined;
   shennong: Pick<ServiceClient<typeof shennongService>, 'recordJob' | 'succeededJob'>;
   fuxiMaster: ServiceClient<typeof fuxiMasterService>;
   /** Set if the cluster requires signed jobs. */
   submitters?: Submitters;
+}
+
+export interface FoundRun {
+  runId: string;
+  document: JsonObject;
+  identity: RunIdentity;
+  status: 'open' | 'succeeded' | 'ended';
+}
+
+/** What Temporal, Shennong and lineage know of other runs. */
+export interface OtherRuns {
+  findRun(workflowId: string, runId: string | undefined): Promise<FoundRun | undefined>;
+  /** The publications of a run, with those of its pipeline's steps. The newest comes first. */
+  journalOf(workflowId: string, run: FoundRun): Promise<JournalEntry[]>;
+  outputVersions(outputs: readonly Output[]): Promise<OutputVersion[]>;
+  /** The user of the job's last successful run. */
+  lastUserOf(job: Job): Promise<string | undefined>;
+  /** Says which outputs of other, scheduled jobs this one replaces. */
+  replacedOutputNotes(job: Job): Promise<string[]>;
 }

@@ -1,9 +1,11 @@
 /** Writes its author into the start of a workflow, before the declared rights are checked. Refuses what those rights assume can't happen. */
+
 import { defaultPayloadConverter, type Payload } from '@temporalio/common';
 import { tryOr } from '../../services/base/errors.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { NO_USER, userOfIdentity } from '../../services/fuxi/core/document/job-user.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
+import { FUXI_DIFF, FUXI_UNDO } from '../../services/fuxi/trials-contract.ts';
 import { ODPS_QUERY } from '../../services/odps/query-contract.ts';
 import { isDeclared, jobsIn, type Workflow } from '../../workflows/rights/decide.ts';
 import { type Input, inputOf, isAdministrator } from '../../workflows/rights/needs.ts';
@@ -27,7 +29,10 @@ type MayReplace = (user: unknown) => boolean;
 /** Changes `start` in place. @returns why the start is refused, if it is */
 export function stampStart(author: Author, start: NonNullable<Start>, mayReplace: MayReplace): string | undefined {
   const workflow = workflowOf(start);
-  const jobs = tryOr(() => (workflow.type === ODPS_QUERY ? [inputOf(workflow.args[0])] : jobsIn(workflow)), []);
+  const jobs = tryOr(
+    () => ([ODPS_QUERY, FUXI_DIFF, FUXI_UNDO].includes(workflow.type) ? [inputOf(workflow.args[0])] : jobsIn(workflow)),
+    [],
+  );
   let attributes = Object.entries(start.searchAttributes?.indexedFields ?? {});
   if (!isAdministrator(author)) {
     const refusal = placementRefusal(start, workflow, jobs) ?? setUser(author, workflow, jobs, mayReplace);

@@ -20,7 +20,8 @@ import type { Storage } from '../../services/lineage/storage-contract.ts';
 import { functionAt, jobTableName } from '../../services/odps/core/table-name.ts';
 import { lockTable, readDefinitionText, readPreviousVersion, readTableMetadata, storedRows } from '../../services/odps/loads/table-rows.ts';
 import { recentCompactions } from '../../services/odps/store/compactions-since.ts';
-import { readTables } from '../../services/odps/store/read-tables.ts';
+import { readVersions } from '../../services/odps/store/read-table-at.ts';
+import { readDefinition, readTables } from '../../services/odps/store/read-tables.ts';
 import { functionResource, tableResources } from '../../services/odps/table-resources.ts';
 import { objectLister } from '../../services/oss/files/object-lister.ts';
 import { lockBucket } from '../../services/oss/files/participant.ts';
@@ -58,9 +59,17 @@ export const lineageStorage: Storage = {
   recentCompactions,
   readPreviousVersion,
   lockTable,
+  async changesSince(db, name, since) {
+    const table = await readDefinition(db, name);
+    const versions = table ? await readVersions(db, table.id) : [];
+    return versions
+      .filter(({ atMs, change }) => atMs > since.getTime() && change !== 'compact')
+      .map(({ change, atMs }) => `${change} at ${new Date(atMs).toISOString()}`);
+  },
   readFirstDays: async (db, name) => (await readTables(db, [name])).map(storedRows)[0]?.firstDays ?? {},
-  fence: ({ tx, fenceDirectory }, location) =>
-    isOssPath(location) ? lockBucket(tx, parseObjectPath(location).bucket) : fenceDirectory(location),
+  async fence({ tx, fenceDirectory }, location) {
+    await (isOssPath(location) ? lockBucket(tx, parseObjectPath(location).bucket) : fenceDirectory(location));
+  },
   async isUntouchedSince(db, path, sinceMs) {
     const { state, modifiedAtMs } = await fileFinder(db).stat(path);
     return state === 'closed' && modifiedAtMs < sinceMs;

@@ -66,6 +66,7 @@ import { startRemedies } from './background/start-remedies.ts';
 import { startWatchingInputs } from './background/watch-inputs.ts';
 import { batchSinks } from './batch-sinks.ts';
 import { createHostNodeProvider, createNodeProvider } from './node-provider.ts';
+import { createOtherRuns } from './other-runs.ts';
 import { shortHeartbeats } from './short-heartbeats.ts';
 import { startWantedRepairs } from './wanted-repairs.ts';
 
@@ -124,6 +125,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     secrets: connectSecrets(clusterConnection.kuafu, cluster),
     cutTask: createTaskCutter(storage, sharedDirectories),
     sqlTables: createSqlTables({ db: database?.db, pangu, dataDir: join(config.dataDir, 'loads') }),
+    otherRuns: database && createOtherRuns(client, database.db, cluster),
     findUnchangedLoad: createFindUnchangedLoad(database?.db, lineageStorage),
     fuxiMaster,
     dayuMaster,
@@ -181,7 +183,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     startWatchingInputs({ services, lineage, client, log }),
     startCleaningEndedJobs({ pangu, client, log }),
     startCleaningLibraries({ pangu, log }),
-    startCleaningKeptOutputs({ pangu, log }),
+    startCleaningKeptOutputs({ pangu, sqlTables: services.sqlTables, log }),
     startCleaningStepTables({ pangu, client, log }),
     startCleaningSentPrograms({ pangu, client, log }),
     startDeletingDeployments({ dayuMaster, client, log }),

@@ -41,6 +41,8 @@ export const FUXI_CODES = [
   'StorageFailed', // Pangu could not read or write, for example for lack of space or replicas; the message has the cause
   'OutputChanged', // a table that had the job's rows already was changed before the publication; the job then loads it
   'Conflict', // data that the job has read and would replace was changed meanwhile
+  'TrialOutdated', // an input or a target of a trial has changed, or the trial is not kept any more
+  'CannotUndo', // something else has written there since, or what the run has replaced is gone
   'KeptOutputLost', // the output of a skipped task can no longer be read; the job then starts again, and skips nothing
   'NodeLost', // the node or its Tubo failed during the attempt
   'TimedOut', // the `timeout` of the job or of a task has passed
@@ -532,6 +534,8 @@ export interface JobProgress {
   /** Set if the outputs are published, but the job is not done: it runs the tasks that come after that, or one of them has failed. */
   isPublished?: true;
   failure?: string;
+  /** Set for a trial, and for a promotion until it has published. Nothing of `outputs` and `tables` is published then. */
+  trial?: true;
   /** The task that has failed first. */
   failedTask?: string;
   startedAtMs: number;

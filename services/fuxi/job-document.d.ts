@@ -48,6 +48,12 @@ export interface JobDocument {
   programs?: string;
   /** The run id of a failed run of this job, whose finished tasks are reused if their input is unchanged. Written by `feitian job retry`. */
   retryOf?: string;
+  /** The job reads production, and publishes nothing until it is promoted. Written by `--trial`. @default false */
+  trial?: boolean;
+  /** The run id of a trial of this document, whose outputs the job publishes. Written by `feitian job promote`. */
+  promotes?: string;
+  /** How long the job can be undone, up to `30d`. With `0s`, what it replaces is deleted at once. @default "7d" */
+  keepReplaced?: string;
   /** No task is skipped, or none of these and of those that come after them. Written by `--fresh` and `job retry --from`. @default false */
   fresh?: boolean | string[];
   /** The submitter's signature, added by `feitian job submit --sign`. */

@@ -1,9 +1,10 @@
 /** Signs job documents, so that a cluster can tell who submitted a job and check their permissions (see core/document/submission.ts). */
+
 import { createHash } from 'node:crypto';
 import type { Challenge, Identity } from '../kuafu/guard-contract.ts';
 import { parseJob } from './core/document/document.ts';
 import type { Job } from './core/document/job.ts';
-import { submissionText } from './core/document/submission.ts';
+import { type SubmitterStatement, submissionText } from './core/document/submission.ts';
 
 /**
  * A job is signed as if it were an authentication challenge, so that the same code makes and checks both. A server can't obtain a job signature by
@@ -11,7 +12,7 @@ import { submissionText } from './core/document/submission.ts';
  */
 const BINDING = createHash('sha256').update('feitian job 1').digest();
 
-export function jobChallenge(cluster: string, job: Job, workflowId: string, expires: number): Challenge {
+export function jobChallenge(cluster: string, job: Pick<Job, 'submitter'>, workflowId: string, expires: number): Challenge {
   const nonce = createHash('sha256')
     .update(submissionText(job, workflowId, expires))
     .digest();
@@ -30,7 +31,16 @@ export function signedJob(
   const { submitter: _, ...plain } = document as Record<string, unknown>;
   const parsed = parseJob(plain);
   if (!parsed.ok) throw new Error('InvalidJob: an invalid job cannot be signed');
+  return { ...plain, submitter: signatureOf(identity, parsed.job, { cluster, workflowId }) };
+}
+
+/** @param signed a parsed job, or a request about a run */
+export function signatureOf(
+  identity: Pick<Identity, 'present'>,
+  signed: object,
+  { cluster, workflowId }: { cluster: string; workflowId: string },
+): SubmitterStatement {
   const expires = Math.floor((Date.now() + SIGNATURE_VALID_MS) / 1000);
-  const { token, proof } = identity.present(jobChallenge(cluster, parsed.job, workflowId, expires));
-  return { ...plain, submitter: { token, proof: Buffer.from(proof).toString('base64url'), expires } };
+  const { token, proof } = identity.present(jobChallenge(cluster, signed, workflowId, expires));
+  return { token, proof: Buffer.from(proof).toString('base64url'), expires };
 }

@@ -116,6 +116,13 @@ export interface LargeLoadOptions {
   instances: number;
 }
 
+/** What a trial would do to a table. `files` counts those that it would remove, and add. */
+export interface TriedTable {
+  name: string;
+  before: TriedTable['after'] | undefined;
+  after: { columns: Pick<TableColumn, 'name' | 'type'>[]; files: number };
+}
+
 /** Methods throw a DatasetError for what no retry can fix. */
 export interface SqlTables {
   /** The current version of a table, or the query of a view. Undefined if there is none. */
@@ -147,4 +154,7 @@ export interface SqlTables {
   change(loads: readonly LoadedTable[]): Promise<{ change: unknown; destinations: (TableDestination | undefined)[] }>;
   /** Writes the files of these loads again, if their table was created, altered or dropped since. */
   reload(loads: readonly LoadedTable[], signal: AbortSignal): Promise<void>;
+  /** Lets queries read the tables as `change` would leave them, with `at (version => '<runId>')`. It returns the codes of a refusal as above. */
+  storeTrial(runId: string, tables: readonly string[], change: unknown): Promise<TriedTable[] | 'Conflict' | 'TransactionConflict'>;
+  forgetTrial(runId: string): Promise<void>;
 }

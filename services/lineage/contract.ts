@@ -18,6 +18,8 @@ export const LINEAGE_CODES = [
   'OutputChanged', // a publication meant to leave an output as it was, but somebody has changed it meanwhile
   'ReadChanged', // data that the job has read and would replace was changed meanwhile
   'EarlierReadChanged', // the same for data that an earlier step of its pipeline has read
+  'CannotUndo', // something else has written there since, or what was replaced is gone
+  'RolledBack', // the preview of an undo has succeeded
 ] as const;
 
 export class LineageError extends FeitianError<(typeof LINEAGE_CODES)[number]> {
@@ -131,6 +133,12 @@ export const lineageService = defineService('lineage', {
         toDate: z.string().optional(),
       }),
       response: checkedRecordsSchema,
+      access: 'identified',
+    }),
+    /** The jobs whose outputs a publication of these would replace, wholly or in part. */
+    publishersOf: idempotentMethod({
+      request: z.object({ outputs: z.array(outputSchema).max(10_000) }),
+      response: z.object({ publishers: z.array(z.object({ location: z.string(), job: z.string(), quotaGroup: z.string() })) }),
       access: 'identified',
     }),
     /** For each output, the records whose inputs select it, even if it does not exist yet. They are not checked for freshness. */

@@ -1,11 +1,11 @@
-import { and, lt, type SQL, sql } from 'drizzle-orm';
+import { and, lt, ne, type SQL, sql } from 'drizzle-orm';
 import { type Database, retryConflicts } from '../base/database.ts';
 import { isStepTable } from '../fuxi/inputs-contract.ts';
 import { findReaders } from './ops/readers-of.ts';
 import { isAnyOf, readRecords } from './read-records.ts';
 import { withSnapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
-import { commits, records, stepReads } from './tables.ts';
+import { commits, journal, records, stepReads } from './tables.ts';
 
 /** Records are kept as long as Shennong keeps runs, so that a job's calendar shows a deleted output as stale. */
 const KEEP_DAYS = 400;
@@ -30,8 +30,10 @@ export async function forgetOld(db: Database, storage: Storage): Promise<void> {
   });
   await db.delete(records).where(and(isOld, isAnyOf(records.id, outdated)));
   await db.delete(commits).where(lt(commits.committedAt, daysAgo(COMMITS_KEEP_DAYS)));
+  await db.delete(journal).where(and(ne(journal.state, 'kept'), lt(journal.publishedAt, daysAgo(COMMITS_KEEP_DAYS))));
   await db.delete(stepReads).where(lt(stepReads.startedAt, daysAgo(KEEP_DAYS)));
   await retryConflicts(() =>
-    db.execute(sql`delete from lineage.file_lists l where not exists (select from lineage.inputs where file_list = l.version)`),
+    db.execute(sql`delete from lineage.file_lists l where not exists (select from lineage.inputs where file_list = l.version)
+      and not exists (select from (select jsonb_array_elements_text(file_lists) as kept from lineage.journal) lists where kept = l.version)`),
   );
 }

@@ -1,4 +1,5 @@
 /** The RPC handlers of lineage. Each call reads one database snapshot, and sees only the locations that its caller may read. */
+
 import { type Database, isDatabaseUnavailable } from '../base/database.ts';
 import { tryOr } from '../base/errors.ts';
 import type { CallContext, Implementation } from '../kuafu/contract.ts';
@@ -7,6 +8,7 @@ import type { LineageContext } from './context.ts';
 import { LineageError, lineageService } from './contract.ts';
 import { isOfConnection } from './core/locations.ts';
 import { describe } from './ops/describe.ts';
+import { publishersOf } from './ops/publishers-of.ts';
 import { readersOf } from './ops/readers-of.ts';
 import { recordsOfJob } from './ops/records-of-job.ts';
 import { memoize, withSnapshot } from './snapshot.ts';
@@ -30,5 +32,10 @@ export function implementLineage(db: Database, storage: Storage, cluster: string
         throw new LineageError('TooManyRecords', 'the lineage has more than 8 MB; ask for fewer days, or for one directory or partition');
       return reply;
     };
-  return implement(lineageService, { describe: handle(describe), recordsOfJob: handle(recordsOfJob), readersOf: handle(readersOf) });
+  return implement(lineageService, {
+    describe: handle(describe),
+    recordsOfJob: handle(recordsOfJob),
+    readersOf: handle(readersOf),
+    publishersOf: handle(publishersOf),
+  });
 }

@@ -1,17 +1,19 @@
 import type { Database } from '../base/database.ts';
-import type { LineageReader } from './client.ts';
+import type { LineageClient, LineageReader } from './client.ts';
 import type { LineageContext } from './context.ts';
+import { publishersOf } from './ops/publishers-of.ts';
 import { readersOf } from './ops/readers-of.ts';
 import { recordsOfJob } from './ops/records-of-job.ts';
 import { withSnapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
 
 /** Lineage for a worker, straight from the database. Its key has no rights on SQL tables, so the service would withhold their records. */
-export function localLineage(db: Database, storage: Storage, cluster: string): LineageReader {
+export function localLineage(db: Database, storage: Storage, cluster: string): LineageReader & Pick<LineageClient, 'publishersOf'> {
   const read = <Reply>(op: (context: LineageContext) => Promise<Reply>): Promise<Reply> =>
     withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, mayRead: () => true }));
   return {
     recordsOfJob: (request) => read((context) => recordsOfJob(context, request)),
     readersOf: (request) => read((context) => readersOf(context, request)),
+    publishersOf: (request) => read((context) => publishersOf(context, request)),
   };
 }

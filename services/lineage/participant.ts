@@ -4,14 +4,15 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Queryable } from '../base/database.ts';
 import { isStepTable } from '../fuxi/inputs-contract.ts';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
-import type { Participant } from '../pangu/participant-contract.ts';
+import type { Participant, PreparingTransaction } from '../pangu/participant-contract.ts';
 import { checkReads, type ReadSet } from './commit/check-reads.ts';
 import { logCommit } from './commit/commit-log.ts';
 import { addStep, readSteps, rebaseSteps, withFailedSteps } from './commit/step-reads.ts';
 import { followNewColumns, writeRecords } from './commit/write-records.ts';
 import type { Output } from './contract.ts';
-import { isPath } from './core/locations.ts';
-import type { LineageChange, ReadInput } from './publish-contract.ts';
+import { LineageError } from './contract.ts';
+import { isPath, outputName } from './core/locations.ts';
+import type { LineageChange, OutputVersion, ReadInput } from './publish-contract.ts';
 import { Snapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
 import { withoutBatch } from './versions.ts';
@@ -41,6 +42,7 @@ export const recordLineage = (storage: Storage): Participant<LineageChange, Prep
     if (outputs.length === 0) return undefined;
     await transaction.serialize();
     const columns = await lockTables(storage, transaction.tx, outputs);
+    await checkExpected(storage, transaction, change.expected ?? []);
     const earlier = await readSteps(transaction.tx, change.run);
     await checkReads(storage, transaction, { run: change.run, outputs, earlier, own });
     return { reads: [...earlier, own].flatMap(({ reads }) => reads), columns };
@@ -54,14 +56,29 @@ export const recordLineage = (storage: Storage): Participant<LineageChange, Prep
     const outputs = sharedOutputs(change);
     await rebaseSteps(new Snapshot(tx, storage), run, outputs);
     await logCommit(tx, run, prepared.reads, outputs);
-    const columns = await lockTables(storage, tx, outputs);
-    for (const [table, before] of prepared.columns)
-      if (!isDeepStrictEqual(before, columns.get(table))) await followNewColumns(storage, tx, table);
+    await followChangedColumns(storage, tx, prepared.columns);
   },
 });
 
+/** @param earlier the columns that `lockTables` has returned before the change */
+export async function followChangedColumns(storage: Storage, tx: Queryable, earlier: ColumnsByTable): Promise<void> {
+  for (const [table, before] of earlier) {
+    const columns = await storage.lockTable(tx, table);
+    if (columns && !isDeepStrictEqual(before, columns)) await followNewColumns(storage, tx, table);
+  }
+}
+
+/** Errors: OutputChanged. */
+async function checkExpected(storage: Storage, transaction: PreparingTransaction, expected: readonly OutputVersion[]): Promise<void> {
+  const snapshot = new Snapshot(transaction.tx, storage);
+  for (const { output, version } of expected) {
+    if (isPath(output.location)) await storage.fence(transaction, output.location);
+    if ((await snapshot.outputVersion(output)) !== version) throw new LineageError('OutputChanged', `${outputName(output)} changed`);
+  }
+}
+
 /** Locks the existing tables among the outputs, in the order of their names. */
-async function lockTables(storage: Storage, tx: Queryable, outputs: readonly Output[]): Promise<ColumnsByTable> {
+export async function lockTables(storage: Storage, tx: Queryable, outputs: readonly Output[]): Promise<ColumnsByTable> {
   const columns: ColumnsByTable = new Map();
   for (const name of new Set(outputs.map(({ location }) => location).sort())) {
     const found = isPath(name) ? undefined : await storage.lockTable(tx, name);

@@ -47,6 +47,32 @@ export interface LineageChange {
   outputs: PublishedOutput[];
   /** The packed file list of each input, by its version. The lists of very large inputs are left out. */
   fileLists: Record<string, string>;
+  /** How long the publication can be undone, and the names of the cursors that it moves. Workers of older versions don't send it. */
+  undoable?: { forMs: number; cursors: string[] } | undefined;
+  /** For a promotion: the versions that its trial has seen. */
+  expected?: OutputVersion[] | undefined;
+}
+
+export interface OutputVersion {
+  output: Output;
+  /** Absent if the output does not exist. */
+  version?: string | undefined;
+}
+
+/** A publication, as the journal for undos lists it. */
+export interface JournalEntry {
+  runId: string;
+  publishedAt: Date;
+  /** `replaces` is the run whose output was there before, as far as lineage knows. */
+  outputs: { output: Output; replaces?: Pick<Run, 'job' | 'workflowId' | 'period'> | undefined }[];
+  cursors: number;
+  state: 'kept' | 'released' | 'undone';
+}
+
+/** The change for the participant `undo`. A preview ends with the error RolledBack. */
+export interface UndoChange {
+  runIds: string[];
+  isPreview: boolean;
 }
 
 /** A table or partition that is as a load has left it. */

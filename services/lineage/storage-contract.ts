@@ -3,7 +3,7 @@
 import type { Queryable } from '../base/database.ts';
 import type { FileVersion, PatternSource, TableSelection } from '../fuxi/inputs-contract.ts';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
-import type { PreparingTransaction } from '../pangu/participant-contract.ts';
+import type { PreparingTransaction, Reversible, Space } from '../pangu/participant-contract.ts';
 
 export type { FileVersion, InputSource } from '../fuxi/inputs-contract.ts';
 
@@ -23,6 +23,8 @@ export interface Storage {
   lockTable(tx: Queryable, name: string): Promise<PartitionedRows['columns'] | undefined>;
   /** The paths that each recent merge of a table's small files has added and removed, the newest first. */
   recentCompactions(db: Queryable, name: string): Promise<{ added: string[]; removed: string[] }[]>;
+  /** Describes the versions of a table since this time, the oldest first. */
+  changesSince(db: Queryable, name: string, since: Date): Promise<string[]>;
   /** As in `StoredRows`. */
   readFirstDays(db: Queryable, name: string): Promise<Record<string, string>>;
   /** Keeps other writers from a directory or prefix that the transaction replaces. */
@@ -39,4 +41,16 @@ export interface Storage {
   tableName(written: string): string;
   /** The Zhongkui resources that guard a location. The right to read any one of them is enough; a connection's path needs `run`. */
   permissionResources(location: string, cluster: string): string[];
+}
+
+/** How the journal keeps and restores each kind of data. */
+export interface UndoStorage {
+  directory: Reversible<{ location: string }>;
+  objects: Reversible<{ location: string }>;
+  table: Reversible<{ location: string; partitions: Record<string, string>[] }>;
+  cursors: Reversible<{ names: string[]; tables: string[]; wholeTables: string[] }>;
+  /** What the quotas that count kept data still allow. */
+  spaceWithinQuotas(db: Queryable): Promise<Space>;
+  /** As in `PreparingTransaction`. */
+  serialize(tx: Queryable): Promise<void>;
 }

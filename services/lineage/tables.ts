@@ -1,8 +1,8 @@
 import { sql } from 'drizzle-orm';
-import { boolean, index, integer, jsonb, pgSchema, primaryKey, text } from 'drizzle-orm/pg-core';
-import { time } from '../base/sql-columns.ts';
+import { bigserial, boolean, index, integer, jsonb, pgSchema, primaryKey, text } from 'drizzle-orm/pg-core';
+import { count, time } from '../base/sql-columns.ts';
 import type { LineageRecord, Output } from './contract.ts';
-import type { LineageChange, PartNames, ReadInput, StepFailure } from './publish-contract.ts';
+import type { JournalEntry, LineageChange, PartNames, ReadInput, StepFailure } from './publish-contract.ts';
 import type { InputSource } from './storage-contract.ts';
 
 /**
@@ -100,4 +100,27 @@ export const stepReads = lineage.table(
     failure: jsonb('failure').$type<StepFailure>(),
   },
   (row) => [index('step_reads_parent_run').on(row.parentRunId)],
+);
+
+/** What each recent publication has replaced (undo/journal.ts). */
+export const journal = lineage.table(
+  'journal',
+  {
+    runId: text('run_id').primaryKey(),
+    parentRunId: text('parent_run_id'),
+    /** The order of the publications. */
+    position: bigserial('position', { mode: 'number' }).notNull(),
+    publishedAt: time('published_at').notNull().default(sql`clock_timestamp()`),
+    keepUntil: time('keep_until').notNull(),
+    outputs: jsonb('outputs').$type<JournalEntry['outputs']>().notNull(),
+    cursors: integer('cursors').notNull(),
+    state: text('state').$type<JournalEntry['state']>().notNull(),
+    /** Compressed JSON with all that an undo needs. Empty unless the state is `kept`, and so is `fileLists`. */
+    packed: text('packed').notNull(),
+    /** The file lists of the replaced records. */
+    fileLists: jsonb('file_lists').$type<string[]>().notNull(),
+    bytes: count('bytes').notNull(),
+    files: count('files').notNull(),
+  },
+  (row) => [index('journal_parent_run').on(row.parentRunId), index('journal_kept').on(row.position).where(sql`${row.state} = 'kept'`)],
 );

@@ -2,6 +2,7 @@ import { boolean, index, jsonb, pgSchema, primaryKey, text, uuid } from 'drizzle
 import { count, time } from '../base/sql-columns.ts';
 import type { SqlFunction } from '../fuxi/query-contract.ts';
 import type { FileRanges, TableColumn } from './core/table-columns.ts';
+import type { StoredTable } from './store/stored-table.ts';
 
 /**
  * The table catalogue. Each change publishes a table's next version (a "state"), with a number and a timestamp. Invariants:
@@ -68,17 +69,22 @@ export const tableFiles = odps.table(
   (row) => [index('table_files_table').on(row.table)],
 );
 
-/** Files removed from a table, including those of dropped tables. */
+/** Files removed from a table, including those of dropped tables. If an undo has added a file again, `removedAt` of its old row is infinite. */
 export const pastFiles = odps.table(
   'past_files',
   {
     ...file,
+    path: text('path').notNull(),
     tableId: uuid('table_id').notNull(),
     ...fileMetadata,
     removed: count('removed').notNull(),
     removedAt: time('removed_at').notNull(),
   },
-  (row) => [index('past_files_table').on(row.tableId, row.removed), index('past_files_removed_at').on(row.removedAt)],
+  (row) => [
+    primaryKey({ name: 'past_files_pkey', columns: [row.path, row.removed] }),
+    index('past_files_table').on(row.tableId, row.removed),
+    index('past_files_removed_at').on(row.removedAt),
+  ],
 );
 
 /** Files that are in Pangu but not yet in a version. Their writer renews a lease on each (store/pending-files.ts). */
@@ -129,3 +135,22 @@ export const cursors = odps.table('cursors', {
   tableIds: jsonb('table_ids').$type<string[]>().notNull(),
   isAppended: boolean('is_appended').notNull(),
 });
+
+/** Versions that can be undone. The files that they, and all later compactions, have removed don't expire (store/replaced-rows.ts). */
+export const pins = odps.table('pins', { tableId: uuid('table_id').notNull(), version: count('version').notNull() }, (row) => [
+  primaryKey({ name: 'pins_pkey', columns: [row.tableId, row.version] }),
+]);
+
+/** The tables of trials (loads/trial-tables.ts). */
+export const trialTables = odps.table(
+  'trial_tables',
+  {
+    runId: text('run_id').notNull(),
+    name: text('name').notNull(),
+    /** The table as the trial would leave it. */
+    after: jsonb('after').$type<StoredTable>().notNull(),
+    /** The table as it was, with only the files that the trial would remove. Null if there was none. */
+    removed: jsonb('removed').$type<StoredTable>(),
+  },
+  (row) => [primaryKey({ name: 'trial_tables_pkey', columns: [row.runId, row.name] })],
+);

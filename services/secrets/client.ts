@@ -6,7 +6,7 @@ import { DAYU_MASTER_SERVICE } from '../dayu/contract.ts';
 import type { Implementation, KuafuClient, ServiceClient } from '../kuafu/contract.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 import type { SecretsContext } from './context.ts';
-import { type Binding, type Bound, secretsService } from './contract.ts';
+import { type Bound, type GrantedBinding, secretsService } from './contract.ts';
 import type { SecretStore } from './store.ts';
 
 export type { SecretsContext } from './context.ts';
@@ -21,7 +21,7 @@ export interface Secrets {
   /** The values by reference. For Tubo and the worker. Errors: UnknownSecret, UnreadableSecret. */
   read(group: string, names: readonly string[]): Promise<Record<string, string>>;
   /** Stores the current credentials of the resources. For the worker, which checks `bindingPermissions`. Errors: UnknownResource, CannotBind. */
-  bind(group: string, binding: Binding): Promise<Bound>;
+  bind(group: string, binding: GrantedBinding): Promise<Bound>;
   connections(group: string): Promise<Connection[]>;
 }
 

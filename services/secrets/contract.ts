@@ -71,6 +71,10 @@ export const bindingSchema = z.strictObject({
 });
 export type Binding = z.output<typeof bindingSchema>;
 
+/** With `isReadOnly`, the key can't write to the bucket and the table. */
+const grantedBindingSchema = bindingSchema.extend({ isReadOnly: z.literal(true).optional() });
+export type GrantedBinding = z.output<typeof grantedBindingSchema>;
+
 /** The variables of a binding. `secrets` has references, and `env` has plain values. */
 const boundSchema = z.object({ secrets: z.record(z.string(), z.string()), env: z.record(z.string(), z.string()) });
 export type Bound = z.output<typeof boundSchema>;
@@ -177,7 +181,7 @@ export const secretsService = defineService('secrets', {
     }),
     /** Errors: UnknownResource, CannotBind. */
     bind: idempotentMethod({
-      request: z.object({ group: groupName, binding: bindingSchema }),
+      request: z.object({ group: groupName, binding: grantedBindingSchema }),
       response: boundSchema,
       access: { operation: 'admin', on: rootResourceOf('fuxi') },
     }),

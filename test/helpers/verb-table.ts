@@ -70,6 +70,8 @@ const jobs: Row[] = [
     ...['status', 'watch', 'logs', 'trace', 'run-again'].map((verb) => `job ${verb} tulip-done`),
     ['job retry tulip-done', /has succeeded/],
     `lineage ${D}/tulip-out`,
+    'job submit job.json --id tulip-trial --trial --wait',
+    ...['diff', 'promote', 'undo'].map((verb) => `job ${verb} tulip-trial`),
     'job submit waiting.json --id tulip-waits',
     'job pause tulip-waits',
     'job resume tulip-waits',

@@ -16,7 +16,7 @@ const { planFailureTasks } = proxyActivities<Activities>(PLAN_OPTIONS);
 const FAILURE_TEXT_MAX = 8_192;
 
 export const hasTasksFor = (run: JobRun, when: NonNullable<Task['when']>): boolean =>
-  Object.values(run.job.tasks).some((task) => task.when === when);
+  !run.state.isTrial && Object.values(run.job.tasks).some((task) => task.when === when);
 
 export async function runAfterPublishing(run: JobRun, masters: TaskMasters): Promise<void> {
   // FuxiMaster looks for the TaskMasters of jobs in this phase when it restarts.

@@ -1,12 +1,11 @@
-import { isCancellation, proxyActivities, setCurrentDetails, workflowInfo } from '@temporalio/workflow';
+import { proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { withCodeBlocks } from '../../services/base/code-block.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
 import { withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { JobForecast } from '../../services/fuxi/forecast-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
-import { rootCauseOf } from '../root-cause.ts';
 import { PLAN_OPTIONS } from './job-run.ts';
+import { withDetails } from './with-details.ts';
 
 const { forecastJob } = proxyActivities<Activities>(PLAN_OPTIONS);
 
@@ -15,15 +14,11 @@ export async function fuxiForecast(document: unknown): Promise<JobForecast> {
   const parsed = parseJob(withDate(document, Date.now()));
   if (!parsed.ok) throw invalidDocument('InvalidJob', parsed.problems);
   const summary = `compare the programs and inputs of ${parsed.job.name} with its earlier runs`;
-  const show = (phase: string, text?: string): void => setCurrentDetails(withCodeBlocks(`**Plan of a job**: ${phase}`, text));
-  show('running');
-  try {
-    const forecast = await forecastJob.executeWithOptions({ summary }, [{ runId: workflowInfo().runId, job: parsed.job }]);
-    const lines = Object.entries(forecast).map(([task, { outcome, because }]) => `${task} (${outcome}): ${because}`);
-    show('done', lines.join('\n'));
-    return forecast;
-  } catch (error) {
-    show(isCancellation(error) ? 'cancelled' : 'failed', rootCauseOf(error).message);
-    throw error;
-  }
+  const describe = (forecast: JobForecast): string =>
+    Object.entries(forecast)
+      .map(([task, { outcome, because }]) => `${task} (${outcome}): ${because}`)
+      .join('\n');
+  return await withDetails('Plan of a job', describe, () =>
+    forecastJob.executeWithOptions({ summary }, [{ runId: workflowInfo().runId, job: parsed.job }]),
+  );
 }

@@ -42,7 +42,8 @@ export async function cleanUp(
   { willRestart }: { willRestart: boolean },
 ): Promise<void> {
   const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
-  if (!willRestart) countMetric('jobs', 1, { outcome });
+  const { isTrial } = run.state;
+  if (!willRestart && !isTrial) countMetric('jobs', 1, { outcome });
   if (failure !== undefined) {
     run.state.failedTask ??= failedTaskOf(failure)?.task;
     run.state.markFailed(isCancellation(failure) ? undefined : rootCauseOf(failure).message, Date.now());
@@ -58,16 +59,24 @@ export async function cleanUp(
   const usage = usageOf(run.job, run.state.plan, progress, Object.keys(run.planned?.finished?.done ?? {}), (task) =>
     run.state.busy.msOf(task, Date.now()),
   );
-  const record = jobRecordOf(run.document, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
+  const record = jobRecordOf(isTrial ? { ...(run.document as object), trial: true } : run.document, {
+    outcome,
+    atMs: Date.now(),
+    reason: progress.failure ?? '',
+    usage,
+  });
   const input = {
     runId,
     ...(copies.length > 0 ? { copies } : {}),
     ...keep,
-    ...grownMemory(run),
+    ...(isTrial ? outcome === 'done' && { isHeld: true as const } : grownMemory(run)),
     ...keptForRetry,
     ...(willRestart ? {} : { record, ...endedStep(run, failure) }),
   };
-  const summary = `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
+  const summary =
+    isTrial && outcome === 'done'
+      ? 'record the trial'
+      : `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
   const cleaned = await runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {
     isLocal: has('short-steps'),
   });
@@ -77,7 +86,7 @@ export async function cleanUp(
 }
 
 /** The finished tasks to keep for a retry. Without any, the others may still have saved work. */
-function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
+export function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
   const { digest, tasks: planned = {} } = run.planned ?? {};
   const done = run.state.finishedTasks();
   if (digest === undefined) return {};

@@ -14,16 +14,19 @@ export async function indexOutputs(run: JobRun): Promise<void> {
   const request = outputsToIndex(run);
   if (!request) return;
   const summary = 'list the outputs that later runs can reuse';
-  recordIndexed(run, await runStep(PLAN_OPTIONS, (steps) => steps.indexOutputs.executeWithOptions({ summary }, [request])));
+  recordIndexed(run, request, await runStep(PLAN_OPTIONS, (steps) => steps.indexOutputs.executeWithOptions({ summary }, [request])));
 }
 
 export function outputsToIndex(run: JobRun): IndexRequest | undefined {
   const tasks = run.planned?.kept && !run.indexed ? tasksToKeep(run) : [];
-  return tasks.length > 0 ? { runId: workflowInfo().runId, scope: run.planned!.kept!, tasks, shared: run.sharedFiles } : undefined;
+  if (tasks.length === 0) return undefined;
+  const scope = { ...run.planned!.kept!, ...(run.job.trial && { indexes: [] }) };
+  return { runId: workflowInfo().runId, scope, tasks, shared: run.sharedFiles };
 }
 
-export function recordIndexed(run: JobRun, indexed: IndexedOutputs): void {
+export function recordIndexed(run: JobRun, request: IndexRequest, indexed: IndexedOutputs): void {
   run.indexed = indexed;
+  run.indexRequest = request;
   if (indexed.problem !== undefined) noteNotKept(run, indexed.problem);
 }
 
@@ -46,9 +49,14 @@ function tasksToKeep({ planned, state, linkedJob }: JobRun): TaskToKeep[] {
 }
 
 /** For the clean-up: the tasks whose private directories have files that later runs can use. */
-export async function outputsToKeep(run: JobRun): Promise<{ keep?: { directory: string; tasks: string[] } }> {
+export async function outputsToKeep(run: JobRun): Promise<ReturnType<typeof directoriesToKeep>> {
+  if (run.job.trial) return {};
   // An unpublished job has failed or was cancelled. Ignore an indexing error, so that it does not hide that outcome.
   if (!run.state.isPublished && !run.planned?.finished?.isPublished) await indexOutputs(run).catch(() => {});
+  return directoriesToKeep(run);
+}
+
+export function directoriesToKeep(run: JobRun): { keep?: { directory: string; tasks: string[] } } {
   const tasks = tasksToMove(run);
   return tasks.length > 0 ? { keep: { directory: run.planned!.kept!.directory, tasks } } : {};
 }
@@ -60,7 +68,9 @@ export async function outputsToKeep(run: JobRun): Promise<{ keep?: { directory: 
 function tasksToMove({ indexed, linkedJob, state }: JobRun): string[] {
   return Object.keys(indexed?.files ?? {}).filter((name) => {
     const task = linkedJob.tasks[name]!;
-    return state.isPublished ? tablePositionOf(task) >= 0 || task.batchFiles || publishedOutput(task)?.isTree : !hasShuffle(task);
+    return state.isPublished || linkedJob.trial
+      ? tablePositionOf(task) >= 0 || task.batchFiles || publishedOutput(task)?.isTree
+      : !hasShuffle(task);
   });
 }
 

@@ -8,6 +8,7 @@ import { maySkip } from '../../services/fuxi/core/reuse/skipping.ts';
 import { conflictedRunOf } from './job-restart.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { waitForPrerequisites, watchDeadline } from './job-times.ts';
+import { promote } from './job-trial.ts';
 import { plannerOf, runStep } from './short-steps.ts';
 import { has, plansAgainAfter, readEarlyVersion } from './version.ts';
 
@@ -18,9 +19,12 @@ export async function plan(run: JobRun): Promise<void> {
   readEarlyVersion();
   // The marker makes a rollback wait for this run.
   if (hasConnectionFields(run.job)) has('connections');
+  const { trial, promotes, keepReplacedMs } = run.job;
+  if (trial || promotes || keepReplacedMs !== undefined) has('trials');
+  if (promotes) await promote(run, promotes);
   run.maySkipTasks = maySkip(run.job) && has('skips-unchanged');
-  if (run.job.due) await watchDeadline(run.job, run.document);
-  if (run.job.after) {
+  if (run.job.due && !trial && !promotes) await watchDeadline(run.job, run.document);
+  if (run.job.after && !promotes) {
     run.enter('waiting');
     run.state.recordDependencies(await waitForPrerequisites(run.job), Date.now());
     run.timeoutStartMs = Date.now();
@@ -28,7 +32,7 @@ export async function plan(run: JobRun): Promise<void> {
   }
   const planned = await planForThisRun(run);
   run.usePlan(planned);
-  const retryOf = conflictedRunOf(run) ?? run.job.retryOf;
+  const retryOf = conflictedRunOf(run) ?? run.job.retryOf ?? promotes;
   if (retryOf !== undefined) run.state.recordRetryOf(retryOf, planned.finished?.done ?? {}, Date.now());
   run.repairs = planned.finished?.repairs ?? 0;
 }

@@ -9,10 +9,12 @@ import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { needsCurrentWorker } from '../../services/fuxi/core/plan/task-settings.ts';
 import { withMovedTable } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
+import { undoableMsOf } from '../../services/fuxi/trials-contract.ts';
 import { cursorsOf } from './job-connections.ts';
 import { indexOutputs, outputsToIndex, recordIndexed } from './job-kept.ts';
 import { lineageOf } from './job-lineage.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun, preparesTables, tableOf } from './job-run.ts';
+import { hold } from './job-trial.ts';
 import { compareLoads, publishesLocally, publishLocally } from './old-histories.ts';
 import { runMerge, runWriter, writerOf } from './table-writer.ts';
 import type { TaskMasters } from './task-masters.ts';
@@ -33,7 +35,7 @@ type ComparedLoads = Awaited<ReturnType<Activities['compareLoads']>>;
 export async function publish(run: JobRun, masters: TaskMasters): Promise<void> {
   // A small job publishes within milliseconds, so skip the search attribute update, which costs Temporal one more write.
   run.enter('publishing', { updatesSearchAttribute: !(has('fewer-reports') && run.hasInlineTaskMasters) });
-  if (hasConnectionFields(run.parsedJob)) await mergeAndCommit(run, masters);
+  if (hasConnectionFields(run.parsedJob) || run.job.trial) await mergeAndCommit(run, masters);
   else if (preparesTables(run)) await checkAndCommit(run, masters, ...(await prepareTables(run, masters)));
   else if (!run.planned!.finished?.isPublished) {
     await indexOutputs(run);
@@ -41,7 +43,7 @@ export async function publish(run: JobRun, masters: TaskMasters): Promise<void> 
     if (run.state.loads().length > 0) await checkAndCommit(run, masters, await compareLoads(run));
     else if (run.state.publications().length > 0) await checkAndCommit(run, masters, []);
   }
-  run.state.markPublished(Date.now());
+  if (!run.job.trial) run.state.markPublished(Date.now());
 }
 
 /** Writes the files of each SQL table, unless it has these rows already. The first activity also returns the containers, and the last indexes the outputs. */
@@ -53,9 +55,10 @@ async function prepareTables(run: JobRun, masters: TaskMasters): Promise<[Compar
     const request = { load, release: masters.takeRelease(), index: i === loads.length - 1 ? index : undefined };
     const prepared = await prepareTable.executeWithOptions({ summary }, [request]);
     if (prepared.isUnreleased) masters.releaseContainers();
-    if (prepared.indexed) recordIndexed(run, prepared.indexed);
+
     const { loaded } = prepared;
     if (index && loaded?.movesTo) index = withMovedTable(index, load.table, loaded.movesTo);
+    if (prepared.indexed) recordIndexed(run, index!, prepared.indexed);
     if (loaded) tables.push(loaded.writing ? await runWriter(run, masters, load.table.task, loaded) : loaded);
     if (loaded && load.destination.key) tables.push(await runMerge(run, masters, load.table.task, tables.pop()!));
     compared.push(prepared.compared);
@@ -143,11 +146,16 @@ async function loadTables(run: JobRun, masters: TaskMasters, compared: ComparedL
 function commit(run: JobRun, compared: ComparedLoads, tables: LoadedTable[]): Promise<void> {
   const [publications, loads] = [run.state.publications(), run.state.loads()];
   const summary = `publish ${[...publications.map(({ directory }) => directory), ...loads.map(({ destination }) => destination.table)].join(', ')}`;
-  const lineage = { ...lineageOf(run), loads: compared };
+  const [cursors, forMs] = [cursorsOf(run), undoableMsOf(run.job)];
+  const lineage = {
+    ...lineageOf(run),
+    loads: compared,
+    ...(forMs > 0 && { undoable: { forMs, cursors: cursors.map(({ name }) => name) } }),
+  };
   const request = { runId: workflowInfo().runId, publications, lineage, ...(tables.length > 0 ? { tables } : {}) };
   return CancellationScope.nonCancellable(() => {
-    if (hasConnectionFields(run.parsedJob))
-      return publishChanges.executeWithOptions({ summary }, [{ ...request, cursors: cursorsOf(run) }]);
+    if (run.job.trial) return hold(run, { ...request, cursors });
+    if (hasConnectionFields(run.parsedJob)) return publishChanges.executeWithOptions({ summary }, [{ ...request, cursors }]);
     if (publications.some(({ isTree }) => isTree)) return publishTrees.executeWithOptions({ summary }, [request]);
     if (needsCurrentWorker(run.parsedJob) || publications.some(({ reused }) => reused))
       return publishOutputs.executeWithOptions({ summary }, [request]);

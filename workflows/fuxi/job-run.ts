@@ -11,7 +11,7 @@ import { historyWeightOf, INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/
 import type { NeededMemory } from '../../services/fuxi/core/plan/start-resources.ts';
 import { type SharedFiles, sharedFilesOf } from '../../services/fuxi/core/plan/task-settings.ts';
 import { withStages } from '../../services/fuxi/core/plan/task-stages.ts';
-import type { IndexedOutputs } from '../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { IndexedOutputs, IndexRequest } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { withoutUnaskedBackups } from '../../services/fuxi/core/task-master/backup.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { pageUrlOf } from '../page-links.ts';
@@ -45,6 +45,8 @@ export class JobRun {
   planned: PlannedJob | undefined;
   /** Set once the outputs of its finished tasks are listed for later runs. */
   indexed: IndexedOutputs | undefined;
+  indexRequest: IndexRequest | undefined;
+
   /** Set once this run, or the one that it retries, has published. */
   publication: Publication | undefined;
   /** Queue of the shuffle outputs that readers have reported as lost. */

@@ -50,7 +50,7 @@ export function validate({ document, problems, notes }: JobStart, controls: JobC
   const parsed: ParsedJob = problems.length > 0 ? { ok: false, problems } : readDocument(document);
   if (!parsed.ok) {
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'failed' }]);
-    countMetric('jobs', 1, { outcome: 'failed' });
+    if (!(document as JsonObject | null)?.trial) countMetric('jobs', 1, { outcome: 'failed' });
     throw invalidDocument('InvalidJob', parsed.problems);
   }
   const run = new JobRun(parsed.job, document);

@@ -72,8 +72,22 @@ async function startInTurn(run: JobRun): Promise<ChildWorkflowHandle<Workflow>> 
   const { workflow, taskQueue } = run.job.pipeline!;
   const identity = identityOf(run.document, runStart());
   const { name, user, quotaGroup, date, parameters } = identity;
-  const { priority, timezone, schedule, files, programs, requirements, fresh } = run.document as JsonObject;
-  const fields = { name, user, quotaGroup, date, parameters, priority, timezone, schedule, files, programs, requirements, fresh };
+  const { priority, timezone, schedule, files, programs, requirements, fresh, keepReplaced } = run.document as JsonObject;
+  const fields = {
+    name,
+    user,
+    quotaGroup,
+    date,
+    parameters,
+    priority,
+    timezone,
+    schedule,
+    files,
+    programs,
+    requirements,
+    fresh,
+    keepReplaced,
+  };
   const workflowId = pipelineWorkflowId(identity);
   const args = [{ date: date.slice(0, 10), time: date.slice(11), parameters }];
   const keepsRows = workflowInfo().memo?.[KEEPS_ROWS_MEMO];

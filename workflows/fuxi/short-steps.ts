@@ -82,7 +82,7 @@ export const exchangeOf = (steps: Steps, { want, holding }: { want: number; hold
 
 /** These are all `planJob`, under names that older workers lack. A local activity can't reach those. */
 export const plannerOf = (steps: Steps, job: Job): Steps['planJob'] =>
-  steps !== local && hasConnectionFields(job)
+  steps !== local && (hasConnectionFields(job) || job.trial || job.promotes)
     ? steps.planConnectedJob
     : !needsCurrentWorker(job) || (steps === local && has('job-version-7'))
       ? steps.planJob

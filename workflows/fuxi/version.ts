@@ -44,6 +44,7 @@ const PATCHES = {
   'lost-batches-are-left': undefined,
   'sized-by-cluster': undefined,
   'tasks-on-files': undefined,
+  trials: undefined,
 } as const satisfies Record<string, Version | undefined>;
 type Patch = keyof typeof PATCHES;
 

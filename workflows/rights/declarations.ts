@@ -1,9 +1,11 @@
 /** The rights that each workflow type needs, and the messages that it takes. docs/permissions.md has the same for users. */
+
 import { SIGNALS } from '../../services/fuxi/contract.ts';
 import { STEPS_SIGNAL } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type * as workflows from '../index.ts';
 import { type Declaration, inputOf, type Messages } from './needs.ts';
 import {
+  aboutRun,
   administrator,
   adminOf,
   backups,
@@ -73,12 +75,14 @@ export const DECLARATIONS: Readonly<Record<keyof typeof workflows, Declaration>>
   ecsStop: { ...guest(['run', 'write']), messages: PROGRESS },
   fuxiBackfill: { ...innerJob, messages: PROGRESS },
   fuxiBackfillPlan: { ...innerJob, messages: NONE },
+  fuxiDiff: { ...aboutRun, messages: NONE },
   fuxiForecast: { ...job, messages: NONE },
   fuxiJob: { ...job, messages: JOB },
   fuxiRepair: { ...repairedJobs, messages: PROGRESS },
   fuxiReport: { ...internal(job), messages: NONE },
   fuxiTask: { ...internal(innerJob), messages: TASK },
   fuxiTrigger: { ...internal(job), messages: NONE },
+  fuxiUndo: { ...aboutRun, messages: NONE },
   odpsCompact: { ...internal(adminOf('odps')), messages: NONE },
   odpsQuery: { ...query, messages: PROGRESS },
   ossCompact: { ...adminOf('oss'), messages: LONG_WORK },

@@ -13,12 +13,15 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'planConnectedTask',
   'planFailureTasks',
   'forecastJob',
+  'admitPromotion',
+  'planDiff',
+  'planUndo',
   'checkAfter',
   'planQuery',
 ] satisfies (keyof Activities)[];
 
 /** These types write the documents of the jobs that they start. */
-const COMPOSING_TYPES = ['acePush', 'aceCron', 'odpsQuery'];
+const COMPOSING_TYPES = ['acePush', 'aceCron', 'fuxiDiff', 'odpsQuery'];
 
 export function passStamp(): Required<Pick<WorkflowInterceptors, 'inbound' | 'outbound'>> {
   let stamp: Stamp | undefined;

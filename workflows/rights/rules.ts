@@ -81,6 +81,9 @@ export function ofJobs(find: (input: Input) => unknown[]): Rules {
 
 const asJob = ofJobs((document) => [document]);
 
+/** The workflow checks that the run is of this quota group, and the rights on its outputs. */
+export const aboutRun: Rules = { start: asJob.start, see: asJob.see, control: asJob.control };
+
 /** ODPS checks the rights on a query's data when it plans the query, so only it may bring a plan. */
 export const query: Rules = {
   start: ({ quotaGroup, planned }) => [planned === undefined ? inGroup(['run'], quotaGroup) : ADMINISTRATOR],

@@ -105,7 +105,7 @@ export function checkAdmitted(resolved: ResolvedTask, admitted: readonly string[
 
 const functionsOf = ({ program }: Task): string[] => ('sql' in program ? (program.functions ?? []).map(({ name }) => name) : []);
 
-const refusalBy =
+export const refusalBy =
   (may: ActivityCaller['may']) =>
   (operation: string, resource: string): string | undefined =>
     may(operation, resource) ? undefined : `that needs the right ${resource}:${operation}`;
@@ -138,8 +138,16 @@ export function missingRight(
 
 /** The rights that a linked job needs: on its quota group, files, tables, secrets and bindings. Failure: PermissionDenied, for an invalid path. */
 function jobPermissions(signer: Pick<Caller, 'refusal'>, linked: Job, cluster: string): RequiredPermission[] {
-  const ofTasks = Object.values(linked.tasks).flatMap((task) => taskPermissions(signer, task, cluster));
-  return [{ operation: 'run', resource: quotaResource(linked.quotaGroup, cluster) }, ...filePermissions(linked, cluster), ...ofTasks];
+  // A trial only reads its destinations.
+  const needed = (operation: string): string => (linked.trial && operation === 'write' ? 'read' : operation);
+  const refusal: Caller['refusal'] = (operation, resource) => signer.refusal(needed(operation), resource);
+  const ofTasks = Object.values(linked.tasks).flatMap((task) => taskPermissions({ refusal }, task, cluster));
+  const wanted = [
+    { operation: 'run', resource: quotaResource(linked.quotaGroup, cluster) },
+    ...filePermissions(linked, cluster),
+    ...ofTasks,
+  ];
+  return wanted.map(({ operation, resource }) => ({ operation: needed(operation), resource }));
 }
 
 const filePermissions = (job: Pick<Job, 'tasks' | 'after'>, cluster: string): RequiredPermission[] =>
@@ -162,7 +170,7 @@ function taskPermissions(signer: Pick<Caller, 'refusal'>, task: Task, cluster: s
 }
 
 /** The resource name of a path: in a directory that all nodes mount, in a bucket, or in Pangu. */
-function resourceAt(path: string, cluster: string): string {
+export function resourceAt(path: string, cluster: string): string {
   try {
     if (isSharedDirectoryPath(path)) return resourceOf('fuxi', cluster, 'files', ...pathOnNode(path).split('/').filter(Boolean));
     if (isOutsidePath(path)) return quotaResource(parseOutsidePath(path).group, cluster);

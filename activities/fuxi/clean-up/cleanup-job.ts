@@ -13,10 +13,12 @@ import { type EndedStep, recordStep } from './record-step.ts';
 /** Timeout for recording the job, because a job must end even while Shennong is down. */
 const RECORD_MS_MAX = 1_000;
 
-interface Cleanup {
+export interface Cleanup {
   runId: string;
   copies?: string[];
   failed?: true;
+  /** The run is a trial that has succeeded, so its private files stay. */
+  isHeld?: true;
   finished?: FinishedTasks;
   shared?: SharedFiles;
   record?: JobRecord;
@@ -42,6 +44,7 @@ export function createCleanupJob(services: FuxiServices) {
     runId,
     copies = [],
     failed,
+    isHeld,
     finished,
     shared,
     record,
@@ -67,7 +70,7 @@ export function createCleanupJob(services: FuxiServices) {
         if (!(error instanceof PanguError)) throw error;
       });
     }
-    await pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
+    if (!isHeld) await pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
     return notKept === undefined ? recording : { ...(await recording), notKept };
   };
 }

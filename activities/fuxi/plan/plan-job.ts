@@ -3,6 +3,7 @@ import { newId } from '../../../services/base/ids.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { makeArchive } from '../../../services/dayu/client.ts';
 import { inlineFilesPath } from '../../../services/fuxi/contract.ts';
+import { trialNotes } from '../../../services/fuxi/core/document/effects.ts';
 import { countOf } from '../../../services/fuxi/core/document/for-each.ts';
 import { type Job, shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { plannedSourcesOf, waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
@@ -18,7 +19,7 @@ import { columnProblems } from '../admit/check-columns.ts';
 import { assertDestinationIsFree } from '../admit/check-destination.ts';
 import { asJobFailure } from '../failures.ts';
 import { continueFailedRun } from '../reuse/finished-tasks.ts';
-import { keptRunsOf, keptScopeOf, readIndexes } from '../reuse/kept-indexes.ts';
+import { findKeptScope, keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts';
 import { readNeededMemory } from '../reuse/needed-memory.ts';
 import { planOrSkip } from '../reuse/plan-or-skip.ts';
 import type { TaskPrograms } from '../reuse/program-hashes.ts';
@@ -72,7 +73,7 @@ export function createPlanJob(services: FuxiServices) {
       const programs = await admittedPrograms(pangu, admitted);
       for (const [name, hash] of Object.entries(definitions)) programs[name]!.hashes[DEFINITION] = hash;
       const { digest, finished } = await continueFailedRun(services, runId, { parsed, job, programs });
-      const scope = keptScopeOf(job);
+      const scope = await findKeptScope(services, job);
       const indexes = skips ? await readIndexes(pangu, scope) : [];
       const verdicts = skips ? await skipTasks(services, { runId, job, programs, indexes, finished }) : new Map<string, Verdict>();
       const toRun = job.order.filter((name) => !Object.hasOwn(finished?.done ?? {}, name) && verdicts.get(name)?.kind !== 'skipped');
@@ -89,7 +90,7 @@ export function createPlanJob(services: FuxiServices) {
           tasks[name] = finished!.planned[name]!;
           continue;
         }
-        const secrets = await planSecrets(services, job.quotaGroup, task);
+        const secrets = await planSecrets(services, job, task);
         const sources = (task.input.kind === 'shuffle' ? task.input.from : []).map((each) => ({
           ...tasks[each]!,
           name: each,
@@ -120,11 +121,13 @@ export function createPlanJob(services: FuxiServices) {
       const steps = toRun.filter((name) => tasks[name]!.stepAfter !== undefined);
       await inParallel(steps, DIRECTORIES_AT_ONCE, (name) => makeDirectories(pangu, runId, job.tasks[name]!));
       const { done, repairs, isPublished, publication } = finished ?? {};
+      const jobNotes = isPublished ? [] : [...trialNotes(resolved), ...((await services.otherRuns?.replacedOutputNotes(job)) ?? [])];
       return {
         runId,
         tasks,
         digest,
         neededMemory: await neededMemory,
+        ...(jobNotes.length > 0 && { notes: jobNotes }),
         ...(Object.keys(links).length > 0 ? { links } : {}),
         ...(Object.keys(stages).length > 0 ? { stages } : {}),
         ...(Object.values(tasks).some((task) => task.skipping) ? { kept: scope } : {}),
@@ -181,7 +184,7 @@ export function createPlanFailureTasks(services: FuxiServices) {
         parsed.order.map((name): [string, PlannedTask] => [name, { ...NO_INPUT, instances: 0, isDeferred: true }]),
       );
       for (const [name, task] of handlers)
-        Object.assign(tasks[name]!, await planSecrets(services, job.quotaGroup, task), admittedInputs(services, resolved, name));
+        Object.assign(tasks[name]!, await planSecrets(services, job, task), admittedInputs(services, resolved, name));
       return { runId, tasks, links };
     } catch (error) {
       throw asJobFailure(error, 'planning');

@@ -24,7 +24,7 @@ import { readStored } from '../plan/store-plan.ts';
 import { withUsedFiles } from '../reuse/program-hashes.ts';
 import type { ComparedLoad } from './compare-loads.ts';
 
-export interface JobLineage {
+export interface JobLineage extends Pick<LineageChange, 'undoable' | 'expected'> {
   run: Run;
   startedAtMs?: number;
   /** Those of the job's tasks that run before it publishes. */
@@ -48,12 +48,12 @@ type Written = Omit<PublishedOutput, 'programs' | 'inputs' | 'untracked'>;
 /** @param destinations of the loaded tables. @returns undefined if there is nothing to record */
 export async function lineageChange(
   pangu: PanguClient,
-  { run, startedAtMs, tasks, shared, loads, valuesFrom = [] }: JobLineage,
+  { run, startedAtMs, tasks, shared, loads, valuesFrom = [], undoable, expected }: JobLineage,
   publications: readonly ComparedPublication[],
   destinations: readonly (TableDestination | undefined)[],
 ): Promise<LineageChange | undefined> {
   const written = [...writtenFiles(publications), ...writtenTables(loads, destinations)];
-  if (written.length === 0) return undefined;
+  if (written.length === 0 && !undoable?.cursors.length) return undefined;
   const { inputs, fileLists } = await readInputs(pangu, tasks, valuesFrom);
   const programs = new Map<string, Fingerprints>();
   for (const [name, { programs: hashes, used }] of Object.entries(tasks))
@@ -69,7 +69,12 @@ export async function lineageChange(
       untracked: names.flatMap((name) => (tasks[name]!.untracked ? [`task ${name}: ${tasks[name]!.untracked}`] : [])),
     };
   });
-  return { ...sanitizeForPostgres({ run, startedAtMs, outputs, reads: distinctReads([...inputs.values()].flat()) }), fileLists };
+  return {
+    ...sanitizeForPostgres({ run, startedAtMs, outputs, reads: distinctReads([...inputs.values()].flat()) }),
+    fileLists,
+    undoable,
+    expected,
+  };
 }
 
 /** The change for a step of a pipeline that publishes nothing. */
@@ -89,7 +94,7 @@ export async function readsChange(
 const sanitizeForPostgres = <Value>(value: Value): Value =>
   JSON.parse(JSON.stringify(value), (_, each) => (typeof each === 'string' ? String(Buffer.from(each.replaceAll('\0', ''))) : each));
 
-const writtenFiles = (publications: readonly ComparedPublication[]): Written[] =>
+export const writtenFiles = (publications: readonly ComparedPublication[]): Written[] =>
   publications
     .map(({ task, directory, winners, ending = '', isTree, keptVersion }) => ({
       keptVersion,
@@ -99,7 +104,7 @@ const writtenFiles = (publications: readonly ComparedPublication[]): Written[] =
     }))
     .filter(({ output }) => !UNRECORDED_DIRECTORIES.some((directory) => isWithin(output.location, directory)));
 
-function writtenTables(loads: readonly ComparedLoad[], destinations: readonly (TableDestination | undefined)[]): Written[] {
+export function writtenTables(loads: readonly ComparedLoad[], destinations: readonly (TableDestination | undefined)[]): Written[] {
   const remaining = [...destinations];
   return loads.flatMap(({ task, content, unchanged }): Written[] => {
     if (unchanged) return [{ task, content, output: unchanged.output, keptVersion: unchanged.version }];

@@ -36,15 +36,8 @@ export interface PublishRequest {
  * StorageFailed, InvalidJob (rows no longer fit their table), OutputChanged, Conflict.
  */
 export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServices, 'pangu' | 'ossFiles' | 'sqlTables'>) {
-  /** The objects of a skipped task are not published again if they are still in their bucket. They get a `keptVersion`. */
-  async function markKeptObjects(publication: TaskPublication): Promise<ComparedPublication> {
-    const { directory, reused, ending = '' } = publication;
-    if (!reused || !isOssPath(directory)) return publication;
-    return { ...publication, keptVersion: await keptObjectsVersion(ossFiles, await readStored<KeptFiles>(pangu, reused), ending) };
-  }
-
   async function publish({ runId, publications, tables = [], cursors, lineage }: PublishRequest): Promise<void> {
-    const compared = await Promise.all(publications.map(markKeptObjects));
+    const compared = await Promise.all(publications.map((publication) => markKeptObjects({ pangu, ossFiles }, publication)));
     const changed = compared.filter(({ keptVersion }) => keptVersion === undefined);
     const all = await Promise.all(changed.map((publication) => withFiles(pangu, runId, publication)));
     const directories = all.filter(({ directory }) => !isOssPath(directory));
@@ -91,7 +84,7 @@ export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServic
 }
 
 /** An instance whose winning attempt has the number 0 has no file. A skipped instance has a kept file, and publishing fails if that has changed. */
-async function withFiles(pangu: PanguClient, runId: string, publication: TaskPublication): Promise<Required<Publication>> {
+export async function withFiles(pangu: PanguClient, runId: string, publication: TaskPublication): Promise<Required<Publication>> {
   const { task, directory, overwrite, useTrash, ending = '', winners } = publication;
   if (publication.isTree) {
     const files = (await treeFiles(pangu, runId, publication)).map(({ path, name, content }) => ({ from: path, name, version: content }));
@@ -149,4 +142,11 @@ async function* namesIn({ pangu, ossFiles }: Listers, directory: string): AsyncG
     for (const object of page.objects) yield object.key.slice(key.length + 1);
     after = page.next;
   } while (after !== undefined);
+}
+
+/** The objects of a skipped task are not published again if they are still in their bucket. They get a `keptVersion`. */
+export async function markKeptObjects({ pangu, ossFiles }: Listers, publication: TaskPublication): Promise<ComparedPublication> {
+  const { directory, reused, ending = '' } = publication;
+  if (!reused || !isOssPath(directory)) return publication;
+  return { ...publication, keptVersion: await keptObjectsVersion(ossFiles, await readStored<KeptFiles>(pangu, reused), ending) };
 }

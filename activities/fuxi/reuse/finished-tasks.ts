@@ -18,6 +18,7 @@ import { attachmentsIn, rejectedDirectory, SAVED_DIRECTORY } from '../../../serv
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import type { InputServices } from '../inputs/find-input.ts';
+import { noTrial } from '../trials/stored-trial.ts';
 import { type TaskPrograms, withUsedFiles } from './program-hashes.ts';
 import { changesSincePlan, examineTask } from './task-key.ts';
 
@@ -63,25 +64,31 @@ interface Retry {
   programs: Record<string, TaskPrograms>;
 }
 
+const digestOf = (...parts: unknown[]): string =>
+  parts.reduce<Hash>((hash, part) => hash.update(JSON.stringify(part) ?? ''), createHash('sha256')).digest('base64url');
+
+/** Programs are compared task by task, while the digests of older versions cover them. A trial takes over no failed run of production. */
+export const tasksDigest = (parsed: Job, linked: Job): string =>
+  digestOf(
+    Object.values(parsed.tasks).map(({ programs: _, package: __, image: ___, ...task }) => task),
+    ...linked.order.filter((name) => !Object.hasOwn(parsed.tasks, name)),
+    parsed.trial,
+  );
+
 /** Returns the job's digest, and if it retries a failed run, the finished tasks of that run that are still valid. Idempotent. */
 export async function continueFailedRun(
   services: InputServices,
   runId: string,
   { parsed, job, programs }: Retry,
 ): Promise<{ digest: string; finished?: FinishedTasks | undefined }> {
-  const digestOf = (...parts: unknown[]): string =>
-    parts.reduce<Hash>((hash, part) => hash.update(JSON.stringify(part) ?? ''), createHash('sha256')).digest('base64url');
-  // Programs are compared task by task. The digests of older versions cover them.
-  const added = job.order.filter((name) => !Object.hasOwn(parsed.tasks, name));
-  const digest = digestOf(
-    Object.values(parsed.tasks).map(({ programs: _, package: __, image: ___, ...task }) => task),
-    ...added,
-  );
-  if (job.retryOf === undefined) return { digest };
-  const taken = await takeOverFinished(services.pangu, { runId, from: job.retryOf, digests: [digest, digestOf(parsed.tasks, job.files)] });
+  const digest = tasksDigest(parsed, job);
+  const digests = job.trial ? [digest] : [digest, digestOf(parsed.tasks, job.files)];
+  let taken: FinishedTasks | undefined;
+  for (const from of [job.retryOf, job.promotes]) if (from) taken ??= await takeOverFinished(services.pangu, { runId, from, digests });
+  if (job.promotes && !taken?.isPublished) throw noTrial();
   if (!taken?.isPublished) return { digest, finished: taken && (await dropOutdated(services, runId, job, taken, programs)) };
   // What is published stays, unless the user has asked for some of it again.
-  const isAskedFor = Array.isArray(job.fresh) && job.order.some((name) => !job.tasks[name]!.when && isFresh(job, name));
+  const isAskedFor = !job.promotes && Array.isArray(job.fresh) && job.order.some((name) => !job.tasks[name]!.when && isFresh(job, name));
   if (!isAskedFor) return { digest, finished: taken };
   await services.pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
   return { digest };

@@ -1,9 +1,11 @@
 /** Reads and writes the indexes of a job's kept outputs (core/reuse/kept-outputs.ts). */
+
 import { ignoreCodes, tryOr } from '../../../services/base/errors.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { type KeptIndex, type KeptScope, type KeptTask, keptDirectoryOf } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
+import type { FuxiServices } from '../services.ts';
 
 /**
  * A run looks at the last run for its hour, for its day, and for any date, in this order. So a backfill finds its own day, and a task that does not depend
@@ -16,6 +18,12 @@ export function keptScopeOf(job: Job): KeptScope {
   const periods = date === undefined ? [] : [date.slice(0, 13), date.slice(0, 10)];
   const scopes = [...[parameters, {}].flatMap((values) => periods.map((period) => [period, values])), []];
   return { directory, indexes: [...new Set(scopes.map((scope) => `${directory}/${hashOf([user, scope])}.json`))] };
+}
+
+/** A trial also reads the indexes of the user for whom production runs. It writes none. */
+export async function findKeptScope({ otherRuns }: Pick<FuxiServices, 'otherRuns'>, job: Job): Promise<KeptScope> {
+  const [own, user] = [keptScopeOf(job), job.trial && (await otherRuns?.lastUserOf(job))];
+  return user && user !== job.user ? { ...own, indexes: [...keptScopeOf({ ...job, user }).indexes, ...own.indexes] } : own;
 }
 
 export const readIndexes = (pangu: PanguClient, { indexes }: KeptScope): Promise<KeptIndex[]> =>

@@ -144,6 +144,8 @@ async function applyFile(file: string, options: ScheduleOptions, withTimes: Docu
   const sent = await prepareJob(file, dir, (written) => {
     const document = withParametersAndDate(withTimes(written), options);
     if (!document.schedule) throw new UsageError(`${file} has no "schedule"; give the times with: feitian job schedule FILE "15 2 * * *"`);
+    if (document.trial || document.promotes)
+      throw new UsageError(`${file} has "trial" or "promotes", which are for a single run; remove that`);
     if (document.date !== undefined) throw new UsageError(`${file} has a "date", which all runs would have; remove it`);
     return document;
   });

@@ -7,6 +7,7 @@ import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
 import { type StartOptions, startAndFollow } from '../shared/start-workflow.ts';
 import { type Verb, verb } from '../shared/verb.ts';
+import { confirmReplacing } from './confirm-replacing.ts';
 import { followJob } from './follow-job.ts';
 import { newJobId } from './job-document.ts';
 import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption } from './job-values.ts';
@@ -18,6 +19,7 @@ import { printPlanNotes } from './watch-job.ts';
 interface SubmitOptions extends StartOptions {
   sign?: boolean;
   fresh?: boolean;
+  trial?: boolean;
 }
 
 const FRESH_HELP = 'run all tasks, also those whose programs and inputs are unchanged';
@@ -46,6 +48,7 @@ export function registerSubmit(job: Command): void {
   )
     .option('--id <id>', 'workflow id (default: the name of the job and a short random id)')
     .option('--date <date>', 'for {date} and {hour}, such as 2026-01-31 or 2026-01-31T02:15 (default: now)')
+    .option('--trial', 'read production, but publish nothing until "job promote"')
     .option('--fresh', FRESH_HELP)
     .option(
       '--sign',
@@ -56,13 +59,14 @@ export function registerSubmit(job: Command): void {
     const sent = await prepareJob(
       file,
       options.dir,
-      (document) => withDate(withParametersAndDate(document, options), Date.now()) as JsonObject,
+      (document) =>
+        withDate({ ...withParametersAndDate(document, options), ...(options.trial && { trial: true }) }, Date.now()) as JsonObject,
     );
     if (hasUnfilledDate(sent.document))
       process.stderr.write(
         'feitian: {date} and {hour} stay plain text here; to fill them in, add --date, or a "timezone" to the document\n',
       );
-    if (sent.document.schedule && !options.date)
+    if (sent.document.schedule && !options.date && !options.trial)
       process.stderr.write(withNpxPrefix('feitian: this runs it once; to run it by its schedule: feitian job apply FILE\n'));
     await submit(sent, options);
   });
@@ -96,9 +100,12 @@ export function registerSubmit(job: Command): void {
 async function submit({ document: given, source }: PreparedJob, options: SubmitOptions): Promise<void> {
   const document = options.fresh ? { ...given, fresh: true } : given;
   const id = options.id ?? newJobId(document);
-  const start = (client: Client, cluster: ClusterInfo) => startJob({ client, cluster }, { document, source }, { id, sign: options.sign });
+  const start = async (client: Client, cluster: ClusterInfo) => {
+    await confirmReplacing({ client, cluster }, options.dir, document);
+    return startJob({ client, cluster }, { document, source }, { id, sign: options.sign });
+  };
   const waitForEarlyEnd = async (handle: WorkflowHandle): Promise<boolean> => {
-    if (hasQuery(document) && !options.json) await printPlanNotes(handle);
+    if ((hasQuery(document) || document.trial) && !options.json) await printPlanNotes(handle);
     return false;
   };
   await startAndFollow(options, start, { ...followJob, waitForEarlyEnd });

@@ -24,6 +24,7 @@ import { registerNotify } from './job-notify.ts';
 import { registerPlan } from './job-plan.ts';
 import { registerSchedules } from './job-schedules.ts';
 import { registerSubmit } from './job-submit.ts';
+import { registerTrials } from './job-trials.ts';
 import { describeStatus, jobTable } from './job-view.ts';
 import { type Trace, tracePage } from './trace-page.ts';
 
@@ -40,6 +41,7 @@ export function register(program: Command): void {
   registerInit(job);
   registerSubmit(job);
   registerPlan(job);
+  registerTrials(job);
 
   job
     .command('schema')

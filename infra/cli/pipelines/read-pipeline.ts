@@ -32,6 +32,8 @@ const RESERVED_FIELDS = [
   'date',
   'fresh',
   'retryOf',
+  'trial',
+  'promotes',
   'submitter',
 ];
 const FUNCTION_FILE = /(?<=['"`])[^'"`\n{}]+\.(py|[cm]?[jt]s)(?=#)/g;

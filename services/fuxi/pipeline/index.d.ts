@@ -21,7 +21,19 @@ export interface Run<Parameter extends string = string> {
 export type PipelineConfig = Partial<
   Omit<
     JobDocument,
-    'tasks' | 'pipes' | 'pipeline' | 'partOf' | 'valuesFrom' | 'files' | 'programs' | 'date' | 'fresh' | 'retryOf' | 'submitter'
+    | 'tasks'
+    | 'pipes'
+    | 'pipeline'
+    | 'partOf'
+    | 'valuesFrom'
+    | 'files'
+    | 'programs'
+    | 'date'
+    | 'fresh'
+    | 'retryOf'
+    | 'trial'
+    | 'promotes'
+    | 'submitter'
   >
 >;
 

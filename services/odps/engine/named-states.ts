@@ -30,9 +30,14 @@ export function removeAtClause(
   return { wanted: sql.slice(arrow.end, close.start), edit: { start: tokens[at]!.start, end: close.end, text: '' } };
 }
 
+/** The run id of a trial, as a literal. */
+const TRIAL_VERSION = /^\s*'([0-9a-f]{8}-[0-9a-f-]{27})(?: (added|removed))?'\s*$/;
+
 /** Evaluates the expression for the version or timestamp. Errors: InvalidSql. */
 export async function evaluateAtClause(connection: DuckDBConnection, { table, unit, wanted }: NamedState): Promise<VersionChoice> {
   const isVersion = unit === 'VERSION';
+  const [, trial, only] = (isVersion && TRIAL_VERSION.exec(wanted)) || [];
+  if (trial) return { trial, only };
   const value = isVersion ? `cast((${wanted}\n) as bigint)` : `epoch_ms(cast((${wanted}\n) as timestamptz))`;
   const chosen = (await connection.runAndReadAll(`select ${value}`)).getRows()[0]![0];
   if (chosen === null) throw new SqlError('InvalidSql', `the ${unit.toLowerCase()} of the table ${table} is null`);

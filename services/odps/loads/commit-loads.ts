@@ -10,6 +10,7 @@ import { SqlError } from '../contract.ts';
 import { filesOfBatch, inBatch } from '../core/batches.ts';
 import { isSameLayout, type TableLayout } from '../core/load-target.ts';
 import { markProvisional, provisionalIds } from '../core/provisional-columns.ts';
+import { setNextLayout } from '../store/alter-table.ts';
 import { createTable } from '../store/create-table.ts';
 import { publish } from '../store/publish.ts';
 import { readDefinition } from '../store/read-tables.ts';
@@ -65,7 +66,8 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
     const remove = [...new Set([...replaced, ...(rewritten?.remove ?? [])])];
     const change = !keepsRows(loads[0]!) ? 'overwrite' : key || remove.length > 0 ? 'merge' : 'insert';
     if (change !== 'overwrite' && add.length + remove.length === 0) return;
-    if (provisionalIds(table).length > 0 || !isSameLayout(layout, table)) await updateProvisional(tx, table, layout, withoutValues);
+    const provisional = withoutValues.filter((each) => !hasColumn(table, each) || provisionalIds(table).includes(each));
+    if (provisionalIds(table).length > 0 || !isSameLayout(layout, table)) await setNextLayout(tx, table, layout, provisional);
     return publish(tx, id, { change, add, remove });
   }
   await createTable(tx, { id, name, owner, ...layout, columns: markProvisional(layout.columns, withoutValues, 1), files: add }).catch(
@@ -93,19 +95,6 @@ const fitsTable = ({ layout, replaces, rewritten }: StagedLoad, table: TableRow)
   table.columns.every(({ id }) => hasColumn(layout, id) || provisionalIds(table).includes(id));
 
 const hasColumn = ({ columns }: TableLayout, id: number): boolean => columns.some((column) => column.id === id);
-
-/** Sets the columns of the table's next version. Those that still have no value stay provisional. */
-async function updateProvisional(tx: Queryable, table: TableRow, layout: TableLayout, withoutValues: readonly number[]): Promise<void> {
-  const until = table.version + 1;
-  const provisional = withoutValues.filter((id) => !hasColumn(table, id) || provisionalIds(table).includes(id));
-  // A comment may be newer than the load.
-  const columns = layout.columns.map((column) => table.columns.find(({ id }) => id === column.id) ?? column);
-  const past = isSameLayout(layout, table) ? [] : [{ until, columns: table.columns }];
-  await tx.execute(
-    sql`update odps.tables set columns = ${JSON.stringify(markProvisional(columns, provisional, until))}::jsonb,
-      partitioned_by = ${JSON.stringify(layout.partitionedBy)}::jsonb, past_columns = past_columns || ${JSON.stringify(past)}::jsonb where id = ${table.id}`,
-  );
-}
 
 function refuseOverlap(name: string, loads: readonly StagedLoad[]): void {
   if (

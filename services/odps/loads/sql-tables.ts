@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Database } from '../../base/database.ts';
-import { ignoreCodes } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { onDemand } from '../../base/on-demand.ts';
 import { Slots } from '../../base/slots.ts';
@@ -40,6 +40,7 @@ import { mergeCandidates } from './plan-merge.ts';
 import { queryAfterLoads } from './query-after.ts';
 import { rewriteZeros, stageFiles } from './stage-files.ts';
 import { storedRows } from './table-rows.ts';
+import { forgetTrialTables, storeTrialTables } from './trial-tables.ts';
 
 /** Together these bound the memory that loads take in a worker. Further loads wait. */
 const LOADS_AT_ONCE = 2;
@@ -188,6 +189,15 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       }),
 
     readCursor: (cursor) => readCursor(catalogue(), cursor),
+
+    storeTrial: (runId, tables, change) =>
+      withJobErrors(() =>
+        storeTrialTables(catalogue(), runId, tables, change as LoadChange[]).catch((error) =>
+          hasCode(error, 'Conflict', 'TransactionConflict') ? (error.code as 'Conflict' | 'TransactionConflict') : Promise.reject(error),
+        ),
+      ),
+
+    forgetTrial: async (runId) => db && forgetTrialTables(db, runId),
 
     async change(loads) {
       const changes: LoadChange[] = [];

@@ -2,6 +2,8 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
 import type { Alteration } from '../core/alter-columns.ts';
+import { isSameLayout, type TableLayout } from '../core/load-target.ts';
+import { markProvisional } from '../core/provisional-columns.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { tableExists } from './create-table.ts';
 import { addVersion } from './publish.ts';
@@ -60,4 +62,22 @@ async function lockTable(tx: Queryable, id: string): Promise<Altered> {
   );
   if (!table) throw new SqlError('UnknownTable', 'the table was dropped meanwhile');
   return { ...table, columns: withColumnIds(table.columns) };
+}
+
+/** Sets the columns of the table's next version. Call `publish` afterwards. */
+export async function setNextLayout(
+  tx: Queryable,
+  table: TableLayout & Pick<TableRow, 'id' | 'version'>,
+  layout: TableLayout,
+  provisional: readonly number[],
+): Promise<void> {
+  const until = table.version + 1;
+
+  // A comment may be newer than the layout.
+  const columns = layout.columns.map((column) => table.columns.find(({ id }) => id === column.id) ?? column);
+  const past = isSameLayout(layout, table) ? [] : [{ until, columns: table.columns }];
+  await tx.execute(
+    sql`update odps.tables set columns = ${JSON.stringify(markProvisional(columns, provisional, until))}::jsonb,
+      partitioned_by = ${JSON.stringify(layout.partitionedBy)}::jsonb, past_columns = past_columns || ${JSON.stringify(past)}::jsonb where id = ${table.id}`,
+  );
 }

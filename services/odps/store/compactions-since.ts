@@ -14,7 +14,7 @@ export function compactionsSince(db: Queryable, tables: Iterable<TableRow>): Pro
 }
 
 /** The files that each compaction of a table has added and removed, the newest first. One whose old files have begun to expire is left out. */
-export function recentCompactions(db: Queryable, name: string): Promise<{ added: string[]; removed: string[] }[]> {
+export function recentCompactions(db: Queryable, name: string): Promise<{ version: number; added: string[]; removed: string[] }[]> {
   return rows(
     db,
     sql`with own as (select id from odps.tables where name = ${name}),
@@ -24,7 +24,7 @@ export function recentCompactions(db: Queryable, name: string): Promise<{ added:
         from (select added, path, rows from odps.table_files where "table" = ${name} union all select added, path, rows from past) files group by added
       ),
       removed as (select removed as version, jsonb_agg(path) as paths, sum(rows) as rows from past group by removed)
-      select added.paths as added, removed.paths as removed from added join removed using (version, rows) join odps.table_states using (version)
+      select version, added.paths as added, removed.paths as removed from added join removed using (version, rows) join odps.table_states using (version)
       where table_id = (table own) and change = 'compact' order by version desc`,
   );
 }

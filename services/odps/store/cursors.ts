@@ -5,16 +5,17 @@
 
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { eq, sql } from 'drizzle-orm';
+import { eq, type SQL, sql } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import type { CursorChange, CursorFile, TaskCursor } from '../../fuxi/connections-contract.ts';
 import { LineageError } from '../../lineage/contract.ts';
-import type { Participant } from '../../pangu/participant-contract.ts';
+import type { Participant, Reversible } from '../../pangu/participant-contract.ts';
 import { jobTableName } from '../core/table-name.ts';
 import { cursors } from '../tables.ts';
 import { readDefinition, readTables } from './read-tables.ts';
+import { textRowsSql } from './text-list.ts';
 
-const idOf = ({ name }: TaskCursor): string => createHash('sha256').update(name).digest('base64url');
+const idOf = ({ name }: Pick<TaskCursor, 'name'>): string => createHash('sha256').update(name).digest('base64url');
 
 const tableIdsOf = async (db: Queryable, { tables }: TaskCursor): Promise<string[]> =>
   (await readTables(db, tables.map(jobTableName), { withoutFiles: true })).map(({ id }) => id);
@@ -62,4 +63,52 @@ export const moveCursors: Participant<readonly CursorChange[], CursorFile[]> = {
         .onConflictDoUpdate({ target: cursors.id, set: fields });
     }
   },
+};
+
+type CursorRow = typeof cursors.$inferSelect;
+
+interface TouchedCursors {
+  /** The names of the job's own cursors. */
+  names: string[];
+  /** The tables that it loads, and those of them that it loads as a whole. */
+  tables: string[];
+  wholeTables: string[];
+}
+
+const idsOfTables = (names: readonly string[]): SQL => sql`array(select id::text from odps.tables where name in (${textRowsSql(names)}))`;
+
+/** Another job's cursor is restored only if the undo proves that its tables are as they were, or if rows would be appended twice without it. */
+const readTouched = async (tx: Queryable, { names, tables, wholeTables }: TouchedCursors): Promise<CursorRow[]> =>
+  await tx
+    .select()
+    .from(cursors)
+    .where(
+      sql`id in (${textRowsSql(names.map((name) => idOf({ name })))})
+      or table_ids ?| ${idsOfTables(tables)} and (is_appended or table_ids <@ to_jsonb(${idsOfTables(wholeTables)}))`,
+    )
+    .for('update');
+
+/** Undoes what a publication has done to cursors: it has moved its own, and ended those of the tables that it has replaced. */
+export const replacedCursors: Reversible<TouchedCursors, CursorRow[], { id: string; before?: CursorRow; version?: string }[]> = {
+  inspect: readTouched,
+
+  async keep(tx, target, before) {
+    const after = await readTouched(tx, target);
+    const saved = [...new Set([...before, ...after].map(({ id }) => id))]
+      .map((id) => ({ id, before: before.find((row) => row.id === id), version: after.find((row) => row.id === id)?.version }))
+      .filter((each) => each.before?.version !== each.version);
+    return { saved, bytes: 0, files: 0 };
+  },
+
+  async restore(tx, _target, saved) {
+    for (const { id, before, version } of saved) {
+      const [present] = await tx.delete(cursors).where(eq(cursors.id, id)).returning();
+      if (present && present.version !== version) return 'changed';
+      // A cursor that has ended since stays ended.
+      if (before && present?.version === version) await tx.insert(cursors).values(before);
+    }
+    return 'restored';
+  },
+
+  async release() {},
 };

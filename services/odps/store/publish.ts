@@ -12,7 +12,7 @@ import { textRowsSql } from './text-list.ts';
 
 /** The files that a table's next version adds and removes. */
 export interface Publication {
-  change: 'create' | 'alter' | 'insert' | 'overwrite' | 'delete' | 'update' | 'merge' | 'truncate' | 'compact';
+  change: 'create' | 'alter' | 'insert' | 'overwrite' | 'delete' | 'update' | 'merge' | 'truncate' | 'compact' | 'undo';
   add: readonly TableFile[];
   /** The columns that the added files were written for, if the table may have been altered since. */
   columns?: readonly TableColumn[];
@@ -36,7 +36,7 @@ export async function publish(tx: Queryable, id: string, { change, add, remove, 
   await addVersion(tx, id, version, change);
   const removed = remove.length > 0 ? await retireFiles(tx, id, name, version, sql`path in (${textRowsSql(remove)})`) : [];
   if (removed.length < remove.length) throw conflict(name);
-  await addFiles(tx, name, version, markMixed(add, removed));
+  await addFiles(tx, name, version, change === 'undo' ? add : markMixed(add, removed));
   if (removed.length > 0) await forgetCursors(tx, { id, name }, { isOverwritten: change === 'overwrite' });
 }
 
@@ -62,7 +62,7 @@ export async function isOverwrittenSince(
         select added, partition from odps.table_files where "table" = (select name from odps.tables where id = ${id})
         union all select added, partition from odps.past_files where table_id = ${id} and removed > ${version}
       ) f join odps.table_states s on s.table_id = ${id} and s.version = f.added
-      where f.added > ${version} and s.change = 'overwrite' and ${isInPartitions} limit 1`,
+      where f.added > ${version} and s.change in ('overwrite', 'undo') and ${isInPartitions} limit 1`,
   );
   return found.length > 0;
 }

@@ -2,10 +2,13 @@ import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
 import { FILES_JSON_SQL, TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
-import type { StoredTable, TableRow, VersionChoice } from './stored-table.ts';
+import { readTrialTable } from './read-trial-table.ts';
+import type { StoredTable, TableRow, TrialChoice, VersionChoice } from './stored-table.ts';
 
 /** How long a version stays readable after it is superseded. */
 const RETENTION = sql`interval '24 hours'`;
+
+type PastVersion = Exclude<VersionChoice, TrialChoice>;
 
 export interface VersionInfo {
   version: number;
@@ -17,13 +20,14 @@ export interface VersionInfo {
 
 /** Reads a current or past version of a table. Error codes and `table_states` call a version a *state*. Errors: UnknownTable, UnknownState. */
 export async function readTableAt(db: Queryable, name: string, choice: VersionChoice): Promise<StoredTable> {
+  if ('trial' in choice) return readTrialTable(db, name, choice);
   const [table] = await rows<TableRow>(db, sql`select ${TABLE_ROW_SQL} from odps.tables where name = ${name}`);
   if (!table) throw new SqlError('UnknownTable', `there is no table ${name}`);
   return readTableRowAt(db, table, choice);
 }
 
 /** Like `readTableAt`, but ignores versions newer than the given row. Errors: UnknownState. */
-export async function readTableRowAt(db: Queryable, table: TableRow, choice: VersionChoice): Promise<StoredTable> {
+export async function readTableRowAt(db: Queryable, table: TableRow, choice: PastVersion): Promise<StoredTable> {
   const { pastColumns, dependsOn: _, spelling: __, ...current } = table;
   const versions = (await readVersions(db, table.id)).filter(({ version }) => version <= table.version);
   const state = versions.findLast((each) => ('version' in choice ? each.version === choice.version : each.atMs <= choice.atMs));
@@ -63,7 +67,7 @@ export function filesOfVersionSql(id: string | SQL, version: number | SQL): SQL 
     select ${columns} from odps.past_files where table_id = ${id} and added <= ${version} and removed > ${version}`;
 }
 
-function unknownVersion(name: string, choice: VersionChoice, kept: readonly VersionInfo[]): SqlError {
+function unknownVersion(name: string, choice: PastVersion, kept: readonly VersionInfo[]): SqlError {
   const wanted = 'version' in choice ? `version ${choice.version}` : `state at ${timeText(choice.atMs)}`;
   if (kept.length === 0) return new SqlError('UnknownState', `the table ${name} has no ${wanted}: it has no committed version`);
   const range = [kept[0]!, kept.at(-1)!].map(({ version, atMs }) => `${version} (${timeText(atMs)})`);

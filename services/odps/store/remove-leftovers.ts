@@ -15,6 +15,10 @@ const PAST_VERSION_MS = 25 * HOUR_MS;
 const UNPUBLISHED_MS = 24 * HOUR_MS;
 const FILES_AT_ONCE = 1_000;
 
+const IS_PINNED = sql`(exists (select from odps.pins where table_id = f.table_id and version = f.removed)
+  or exists (select from odps.table_states s join odps.pins p using (table_id)
+    where table_id = f.table_id and s.version = f.removed and s.change = 'compact' and p.version < f.removed))`;
+
 type Files = Pick<PanguClient, 'glob' | 'unlink' | 'rm'>;
 
 export async function removeLeftovers(db: Database, pangu: Files, nowMs: number): Promise<void> {
@@ -36,10 +40,14 @@ export async function removeLeftovers(db: Database, pangu: Files, nowMs: number)
 async function removeExpiredVersions(db: Database, pangu: Files, until: string): Promise<void> {
   await db.execute(
     sql`delete from odps.table_states s using (select table_id, max(version) as version from odps.table_states where at < ${until} group by table_id) kept
-      where s.table_id = kept.table_id and s.version < kept.version`,
+      where s.table_id = kept.table_id and s.version < kept.version
+        and not exists (select from odps.pins where table_id = s.table_id and version < s.version)`,
   );
   for (;;) {
-    const past = await rows<{ path: string }>(db, sql`select path from odps.past_files where removed_at < ${until} limit ${FILES_AT_ONCE}`);
+    const past = await rows<{ path: string }>(
+      db,
+      sql`select path from odps.past_files f where removed_at < ${until} and not ${IS_PINNED} limit ${FILES_AT_ONCE}`,
+    );
     if (past.length === 0) return;
     await unlinkAll(pangu, past);
     await db.execute(sql`delete from odps.past_files where path in (${textRowsSql(past.map(({ path }) => path))})`);

@@ -32,5 +32,11 @@ export interface TableRow extends Omit<StoredTable, 'files'> {
   spelling: string | null;
 }
 
-/** Selects a table version by number, or the one that was current at a timestamp. */
-export type VersionChoice = { version: number } | { atMs: number };
+/** Selects a table version by number, the one that was current at a timestamp, or that of a trial. */
+export type VersionChoice = { version: number } | { atMs: number } | TrialChoice;
+
+/** `only` selects the files that the trial would add or remove. */
+export interface TrialChoice {
+  trial: string;
+  only?: string | undefined;
+}

@@ -6,6 +6,7 @@
  * - At every level, if two transactions rewrite the same file or definition, the first to commit wins.
  * - A `serializable` transaction that writes also requires its read set to be unchanged, so the commit order is a serial order.
  */
+
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type Database, inTransaction } from '../../base/database.ts';
@@ -22,6 +23,7 @@ import { sizesAt } from './list-tables.ts';
 import { NEXT_VERSION, NO_CHANGES, overlay, type PendingChanges, withEdit, withPublication } from './pending-changes.ts';
 import { areFilesCurrent, type Publication } from './publish.ts';
 import { filesAt, readTableRowAt, readVersions } from './read-table-at.ts';
+import { readTrialTable } from './read-trial-table.ts';
 import { checkDroppable, noSchema, type SchemaStore } from './schema-store.ts';
 import { readSnapshot, type SchemaRow, type Snapshot } from './snapshot.ts';
 import type { StoredTable, TableFile, TableRow } from './stored-table.ts';
@@ -128,6 +130,7 @@ export class Transaction {
     },
     areCurrent: async (tables) => isDeepStrictEqual(await this.catalogue.read(tables.map(({ name }) => name)), [...tables].sort(byName)),
     readAt: async (name, choice) => {
+      if ('trial' in choice) return readTrialTable(this.#db, name, choice);
       const table = this.#tableNamed(name);
       if (!table) throw new SqlError('UnknownTable', `there is no table ${name}`);
       this.addReads([table]);

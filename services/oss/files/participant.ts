@@ -27,7 +27,8 @@ export const publishObjects: Participant<readonly PrefixPublication[]>['commit']
   await deleteOldPublications(tx);
 };
 
-/** Holds up all other writes to a bucket until the transaction ends, because a key that does not exist yet can't be locked. */
-export async function lockBucket(tx: Queryable, name: string): Promise<void> {
-  await tx.select({ id: buckets.id }).from(buckets).where(eq(buckets.name, name)).for('update');
+/** Holds up all other writes to a bucket until the transaction ends, because a key that does not exist yet can't be locked. @returns its id */
+export async function lockBucket(tx: Queryable, name: string): Promise<number | undefined> {
+  const [bucket] = await tx.select({ id: buckets.id }).from(buckets).where(eq(buckets.name, name)).for('update');
+  return bucket?.id;
 }

@@ -59,6 +59,7 @@ export async function emptiestPack({ db, packs }: Pick<CompactContext, 'db' | 'p
     db,
     sql`
       select id from oss.files where is_pack and reference_count > 0 and bytes is not null and live_bytes < bytes * ${LIVE_SHARE_MIN}::float8
+      and exists (select from oss.versions where pack = files.id)
       order by live_bytes::float8 / bytes limit 1`,
   );
   return pack;

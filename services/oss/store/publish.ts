@@ -1,6 +1,7 @@
-import { eq, lt, sql } from 'drizzle-orm';
+import { eq, lt, type SQL, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
+import { newId } from '../../base/ids.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import { isPartName } from '../../base/part-names.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
@@ -93,14 +94,25 @@ function addReferences(references: FileReferences, files: readonly number[], sig
   for (const id of files) references.add({ extents: [[id, 0, 0]] }, sign);
 }
 
-export async function deleteOldPublications(tx: Queryable): Promise<void> {
-  const old = await tx
-    .delete(publications)
-    .where(lt(publications.startedAt, new Date(Date.now() - KEPT_MS)))
-    .returning();
+/** Keeps data files for up to KEPT_MS, as a publication that never finishes. @returns its id */
+export async function holdFiles(tx: Queryable, files: readonly number[]): Promise<string> {
+  const [id, references] = [newId('hold'), new FileReferences()];
+  addReferences(references, files, 1);
+  await references.apply(tx);
+  await tx.insert(publications).values({ id, files });
+  return id;
+}
+
+export const deleteOldPublications = (tx: Queryable): Promise<number> =>
+  deletePublications(tx, lt(publications.startedAt, new Date(Date.now() - KEPT_MS)));
+
+/** @returns their number */
+export async function deletePublications(tx: Queryable, which: SQL): Promise<number> {
+  const old = await tx.delete(publications).where(which).returning();
   const references = new FileReferences();
   for (const { files, isDone } of old) if (!isDone) addReferences(references, files, -1);
   await references.apply(tx);
+  return old.length;
 }
 
 /** Records the publication. @returns the file ids for its objects; undefined if it is already done */

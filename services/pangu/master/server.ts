@@ -13,6 +13,7 @@ import { followTicketKeys } from './access/ticket-keys.ts';
 import { type GarbageOptions, startGarbageLoop } from './background/garbage.ts';
 import { type LeaseOptions, startLeaseLoop } from './background/leases.ts';
 import { startMeasuring } from './background/measure.ts';
+import { startParticipantsLoop } from './background/participants.ts';
 import { startTrashLoop, type TrashOptions } from './background/trash.ts';
 import { batchOperations, openBatchDatabase } from './batch/batch-operations.ts';
 import { watchChunkServers } from './chunks/chunk-servers.ts';
@@ -75,6 +76,7 @@ export function startMaster(config: RoleConfig, options: MasterOptions = {}): Pr
         const loops = [
           startGarbageLoop(context, options.garbage),
           startTrashLoop(context, options.trash),
+          startParticipantsLoop(context),
           startLeaseLoop(context, writers, options.leases),
           ...(options.control === 'off' ? [] : [startControl(context, { name: instance, connect: connectControl }, options.control)]),
         ];

@@ -1,5 +1,4 @@
-/** The owners and names under which secrets are stored, and which quota groups' secrets a group can see. */
-import type { Binding } from '../contract.ts';
+import type { GrantedBinding } from '../contract.ts';
 
 export const groupOwner = (group: string): string => `group:${group}`;
 
@@ -10,7 +9,7 @@ export function visibleGroups(group: string): string[] {
 }
 
 /** The name under which a variable of a binding is stored, such as `bind:bucket=photos:AWS_SECRET_ACCESS_KEY`. */
-export function bindingReference(binding: Binding, variable: string): string {
+export function bindingReference(binding: GrantedBinding, variable: string): string {
   const resources = (['database', 'bucket', 'table'] as const).flatMap((kind) => (binding[kind] ? `${kind}=${binding[kind]}` : []));
-  return `bind:${resources.join(',')}:${variable}`;
+  return `bind:${resources.join(',')}${binding.isReadOnly ? ',read' : ''}:${variable}`;
 }

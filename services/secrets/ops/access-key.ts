@@ -1,4 +1,5 @@
 /** Binds a bucket and a table. AWS clients read one access key from the environment, so both share a key, which can use nothing else. */
+
 import { checkKey, createKey, ensureClusterKey } from '../../access-keys/client.ts';
 import type { KeyPair } from '../../access-keys/contract.ts';
 import { inTransaction } from '../../base/database.ts';
@@ -7,7 +8,15 @@ import { NOBODY } from '../../kuafu/guard-contract.ts';
 import { OSS_SERVICE, ossService } from '../../oss/contract.ts';
 import { OTS_SERVICE, otsService } from '../../ots/contract.ts';
 import type { SecretsContext } from '../context.ts';
-import { type Binding, BUCKET_VARIABLE, bindingPermissions, type Endpoints, SecretsError, TABLE_VARIABLE } from '../contract.ts';
+import {
+  BUCKET_VARIABLE,
+  bindingPermissions,
+  type Endpoints,
+  type GrantedBinding,
+  type Permission,
+  SecretsError,
+  TABLE_VARIABLE,
+} from '../contract.ts';
 import { bindingReference } from '../core/owners.ts';
 
 const KEY_ID_VARIABLE = 'AWS_ACCESS_KEY_ID';
@@ -15,7 +24,7 @@ const SECRET_KEY_VARIABLE = 'AWS_SECRET_ACCESS_KEY';
 
 type Variables = Record<string, string>;
 
-export interface AccessKeyRequest extends Omit<Binding, 'database'> {
+export interface AccessKeyRequest extends Omit<GrantedBinding, 'database'> {
   owner: string;
   endpoints: Endpoints;
   user: string;
@@ -66,9 +75,9 @@ async function tableVariables({ kuafu, cluster }: SecretsContext, table: string,
 
 /** Reuses the owner's key for these resources, unless it was revoked. A new key is created and stored in one transaction. */
 function ensureKey({ cluster, db, store, log }: SecretsContext, request: AccessKeyRequest, clusterKey: Buffer): Promise<KeyPair> {
-  const { owner, bucket, table, user } = request;
-  const idName = bindingReference({ bucket, table }, KEY_ID_VARIABLE);
-  const secretName = bindingReference({ bucket, table }, SECRET_KEY_VARIABLE);
+  const { owner, bucket, table, isReadOnly, user } = request;
+  const idName = bindingReference({ bucket, table, isReadOnly }, KEY_ID_VARIABLE);
+  const secretName = bindingReference({ bucket, table, isReadOnly }, SECRET_KEY_VARIABLE);
   return inTransaction(db, async (tx) => {
     const keys = { cluster, db: tx, clusterKey, log };
     await store.lock(tx, owner);
@@ -76,7 +85,8 @@ function ensureKey({ cluster, db, store, log }: SecretsContext, request: AccessK
     const stored = { accessKeyId: values.get(idName) ?? '', secretAccessKey: values.get(secretName) ?? '' };
     if ((await checkKey(keys, stored)).works) return stored;
     const resources = new Set(bindingPermissions({ bucket, table }, cluster).map(({ resource }) => resource));
-    const capabilities = [...resources].map((resource) => ({ resource, operations: ['read' as const, 'write' as const] }));
+    const operations: Permission['operation'][] = isReadOnly ? ['read'] : ['read', 'write'];
+    const capabilities = [...resources].map((resource) => ({ resource, operations }));
     const name = `bind-${owner.replace(/[^\w.-]/g, '-')}`.slice(0, 64);
     const created = await createKey(keys, { name, capabilities }, NOBODY);
     await store.write(tx, { owner, name: idName }, created.accessKeyId, user);

@@ -2,14 +2,14 @@ import { inTransaction } from '../../base/database.ts';
 import type { Caller } from '../../kuafu/guard-contract.ts';
 import { connectionUrl, DatabaseRecords, passwordOf, readKey } from '../../rds/client.ts';
 import type { SecretsContext } from '../context.ts';
-import { type Binding, type Bound, DATABASE_VARIABLE, type Endpoints, SecretsError } from '../contract.ts';
+import { type Bound, DATABASE_VARIABLE, type Endpoints, type GrantedBinding, SecretsError } from '../contract.ts';
 import { bindingReference, groupOwner } from '../core/owners.ts';
 import { bindAccessKey } from './access-key.ts';
 
 /** Stores the current credentials of a binding for a quota group. Each job binds anew, so it gets a changed password or address. */
 export async function bind(
   context: SecretsContext,
-  { group, binding }: { group: string; binding: Binding },
+  { group, binding }: { group: string; binding: GrantedBinding },
   caller: Caller,
 ): Promise<Bound> {
   const { db, store } = context;

@@ -167,9 +167,11 @@ describe('pipelines from the command line', () => {
         day.publish({ path: '/rounds/' + round, format: 'csv' });
         if (round === 1) await continueAsNew(run, 2);
       }`;
-    await succeed('pipeline', 'run', `${await write('loops.ts', code)}#loops`, '--date', '2026-01-05');
+    const { id } = await succeed('pipeline', 'run', `${await write('loops.ts', code)}#loops`, '--date', '2026-01-05');
     expect(String(await cluster().pangu.readFile('/rounds/2/part-00000.csv'))).toBe('day,round\n2026-01-05,2\n');
     expect((await succeed('lineage', '/rounds')).records).toMatchObject(Array(2).fill({ job: 'loops', freshness: 'fresh' }));
+    await succeed('job', 'undo', id);
+    expect(await cluster().pangu.glob('/rounds/**')).toEqual([]);
   });
 
   it('Ctrl-C cancels a run on this computer', async () => {

@@ -111,7 +111,12 @@ export const skippingSuite = (cluster: () => TestCluster) =>
       await run('lost', tasks);
       await put('/skip/lost/part-00000.csv', 'x\n2\n');
       expect((await run('lost', tasks)).ran).toEqual({ b: 1 });
-      await cleanKeptOutputs({ pangu, log: createLogger({ role: 'test' }), nowMs: Date.now() + 16 * 86_400_000 });
+      await cleanKeptOutputs({
+        sqlTables: undefined as never,
+        pangu,
+        log: createLogger({ role: 'test' }),
+        nowMs: Date.now() + 16 * 86_400_000,
+      });
       expect((await run('lost', tasks)).ran).toEqual({ a: 1, b: 1 });
 
       const hold = { run: sh(`until [ -e ${dir}/go-on ]; do sleep 0.05; done`) };

@@ -9,6 +9,7 @@ import { connectPipes, refuseClashingOutputs } from './connect-pipes.ts';
 import { parseProbe } from './connection-fields.ts';
 import { completeCopy, parseCopy } from './copy-task.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
+import { checkTrial } from './effects.ts';
 import type { Job, ParsedJob, Task } from './job.ts';
 import { splitPartitions } from './partition-task.ts';
 import { expandShortForms } from './short-forms.ts';
@@ -35,6 +36,7 @@ export function buildJob(document: UsableDocument): ParsedJob {
   expandShortForms(document, tasks, refuse);
   expandTasks(document, tasks, refuse);
   refuseClashingOutputs(document, tasks, refuse);
+  if (document.trial) checkTrial(document, tasks, refuse);
   const order = orderTasks(tasks, refuse);
   if (JSON.stringify([document.files, Object.values(tasks).map(({ forEach }) => forEach)]).length > INLINE_MIB_MAX * 2 ** 20)
     refuse(
@@ -50,6 +52,7 @@ export function buildJob(document: UsableDocument): ParsedJob {
   if (problems.length > 0) return { ok: false, problems };
 
   const { name, user, quotaGroup, priority, timeout, retryOf, files, submitter, pipeline, partOf, valuesFrom } = document;
+  const { trial, promotes, keepReplaced } = document;
   const limits = timeout === undefined ? {} : { timeoutMs: parseMs(timeout)! };
   const retry = retryOf === undefined ? {} : { retryOf };
   const job: Job = {
@@ -59,6 +62,9 @@ export function buildJob(document: UsableDocument): ParsedJob {
     priority,
     ...limits,
     ...retry,
+    ...(trial && { trial }),
+    ...(promotes && { promotes }),
+    ...(keepReplaced && { keepReplacedMs: parseMs(keepReplaced)! }),
     ...(fresh ? { fresh } : {}),
     ...(files ? { files } : {}),
     ...(pipeline ? { pipeline } : {}),

@@ -1,7 +1,9 @@
 import { z } from 'zod';
+import { DAY_MS, parseMs } from '../../../base/units.ts';
 import { TABLE_FORMATS } from '../../../datasets/contract.ts';
 import { connectionName } from '../../connections-contract.ts';
 import { bindingSchema, requirementsSchema, SHUFFLES, tableOptionsSchema } from '../../contract.ts';
+import { REPLACED_DAYS_MAX } from '../../trials-contract.ts';
 import { STEP_TABLES_DIRECTORY } from '../job-master/pipelines.ts';
 import { INSTANCES_MAX } from '../plan/shards.ts';
 import { ATTEMPTS_DEFAULT } from '../task-master/failure-policy.ts';
@@ -172,7 +174,7 @@ function isInstances(value: unknown): boolean {
 }
 
 /** Written by `feitian job submit --sign`: see submission.ts. */
-const submitterSchema = z.strictObject({
+export const submitterSchema = z.strictObject({
   token: z.string().max(16_384),
   proof: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'must be a signature in base64url'),
   expires: z.int().min(0),
@@ -215,6 +217,15 @@ export const jobSchema = z.strictObject({
   retryOf: z
     .string()
     .regex(/^[\w-]{1,100}$/, 'must be the run id of a failed job')
+    .optional(),
+  trial: z.boolean().optional(),
+  promotes: z
+    .string()
+    .regex(/^[\w-]{1,100}$/, 'must be the run id of a trial')
+    .optional(),
+  keepReplaced: z
+    .string()
+    .refine((time) => parseMs(time)! <= REPLACED_DAYS_MAX * DAY_MS, `must be a time from "0s" to "${REPLACED_DAYS_MAX}d"`)
     .optional(),
   fresh: z.union([z.boolean(), z.array(z.string())], { error: 'must be true, or a list of tasks' }).optional(),
   submitter: submitterSchema.optional(),

@@ -163,6 +163,10 @@ export interface Job {
   due?: { at: string; timezone: string };
   /** Run id of a failed run of the same job. The outputs of its finished tasks are reused. */
   retryOf?: string;
+  trial?: true;
+  /** Run id of the trial whose outputs the job publishes. */
+  promotes?: string;
+  keepReplacedMs?: number;
   /** No task is skipped, or none of these and of the tasks that come after them. */
   fresh?: true | string[];
   /** The texts of the document's `files`, by path. */

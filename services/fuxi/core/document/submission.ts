@@ -18,7 +18,7 @@ export interface SubmitterStatement {
 }
 
 /** The text that is signed. It is built from the parsed job with its defaults, so the layout of the document does not matter. */
-export function submissionText(job: Job, workflowId: string, expires: number): string {
+export function submissionText(job: Pick<Job, 'submitter'>, workflowId: string, expires: number): string {
   const { submitter: _, ...signed } = job;
   return JSON.stringify(['feitian job 1', workflowId, expires, canonical(signed)]);
 }

@@ -26,7 +26,7 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, nam
       ]),
     );
   else if (progress.notes) lines.push(...codeBlock(progress.notes.join('\n')));
-  const ended = (progress.phase === 'failed' || progress.phase === 'cancelled') && !progress.isPublished;
+  const ended = progress.trial || ((progress.phase === 'failed' || progress.phase === 'cancelled') && !progress.isPublished);
   if (progress.outputs.length > 0 && !ended) lines.push('', `Output: ${progress.outputs.map(codeSpan).join(', ')}`);
   if (progress.tables && !ended) lines.push('', 'Tables:', ...codeBlock(progress.tables.join('\n')));
   return lines.join('\n');

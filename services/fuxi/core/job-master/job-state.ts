@@ -178,7 +178,7 @@ export class JobState {
         ? `run ${from} has finished ${names.join(', ')}; the other tasks run`
         : `nothing that run ${from} has finished is left; all tasks run`;
     this.decisions.push({ atMs: nowMs, rule: 'retry-job', because });
-    if (names.length > 0 && this.conflicts.length === 0)
+    if (names.length > 0 && this.conflicts.length === 0 && !this.#job.promotes)
       this.startNotes = [...this.startNotes, `reused from the failed run: ${names.join(', ')}`];
   }
 
@@ -197,6 +197,11 @@ export class JobState {
     return Object.fromEntries(
       kept.map(([task, winners]) => [task, { winners, ...this.#outcomes.get(task), progress: this.#taskProgress(task) }]),
     );
+  }
+
+  /** A promotion that is refused has changed nothing, so it still counts as a trial. */
+  get isTrial(): boolean {
+    return Boolean(this.#job.trial ?? this.#job.promotes) && !this.isPublished;
   }
 
   markPublished(nowMs: number): void {
@@ -326,6 +331,7 @@ export class JobState {
       isExport(program) ? { to: describeExport(program), isDone: this.isFinished(name) } : [],
     );
     if (exports.length > 0) progress.exports = exports;
+    if (this.isTrial) progress.trial = true;
     if (this.isPublished && this.phase !== 'done') progress.isPublished = true;
     const failures = [...this.#outcomes].flatMap(([task, { failed = [], report }]) =>
       [
@@ -335,7 +341,7 @@ export class JobState {
       ].map((note) => `${task}: ${note}`),
     );
     const restarts = [...new Set(this.conflicts)].map((conflict) => `${conflict}, so the job has started again`);
-    const notes = [...this.startNotes, ...restarts, ...this.#notes, ...failures, ...this.endNotes];
+    const notes = [...this.startNotes, ...(this.#planned?.notes ?? []), ...restarts, ...this.#notes, ...failures, ...this.endNotes];
     if (notes.length > 0) progress.notes = notes;
     if (this.#failure !== undefined) progress.failure = this.#failure;
     if (this.failedTask !== undefined) progress.failedTask = this.failedTask;

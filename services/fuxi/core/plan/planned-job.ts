@@ -87,6 +87,8 @@ export interface PlannedJob {
   digest?: string;
   links?: JobLinks;
   neededMemory?: NeededMemory;
+  /** Notices about the job as a whole. */
+  notes?: string[];
   /** Set if the output of any task is kept for later runs. */
   kept?: KeptScope;
   /** The stage tasks that replace an SQL task, by the name of that task (task-stages.ts). */

@@ -23,6 +23,8 @@ export const KEPT_DAYS = 15;
 export const FAILED_JOBS_DIRECTORY = `${KEPT_DIRECTORY}/.failed`;
 /** Releases before 0.3 keep failed runs here. */
 export const OLD_FAILED_DIRECTORY = `${JOBS_DIRECTORY}/failed`;
+/** A file for each trial, named for its run. Its outputs stay in the run's private directory. */
+export const TRIALS_DIRECTORY = `${KEPT_DIRECTORY}/.trials`;
 export const FAILED_KEPT_MS = 24 * 3_600_000;
 
 /** The subdirectory of a run's private directory for long lists of versions. A retry needs them after the directory of their task has moved. */

@@ -50,7 +50,8 @@ export function identityOf(document: unknown, { plannedMs, hasParent, memo }: Ru
   const hasDate = typeof fields.date === 'string' && !Number.isNaN(localMsOf(fields.date));
   const parameters = Object.entries(typeof fields.parameters === 'object' ? (fields.parameters ?? {}) : {});
   return {
-    name: textOr(fields.name, 'unnamed'),
+    // No job can have the name of a trial, so no `after` and no calendar counts one.
+    name: `${textOr(fields.name, 'unnamed')}${fields.trial ? ' (trial)' : ''}`,
     user: textOr(fields.user, 'default'),
     quotaGroup: textOr(fields.quotaGroup, 'default'),
     ...dateAndPeriodOf(timetable, hasDate ? (fields.date as string) : timetable.dateAt(plannedMs)),
@@ -58,7 +59,7 @@ export function identityOf(document: unknown, { plannedMs, hasParent, memo }: Ru
     parameters: Object.fromEntries(parameters.filter(([, value]) => typeof value === 'string')),
     isDated: isDated(document),
     // An undated child workflow is a step of a pipeline. The child jobs of a backfill have dates, so they are not.
-    isStep: fields.partOf !== undefined || (hasParent && !isDated(document)),
+    isStep: Boolean(fields.trial) || fields.partOf !== undefined || (hasParent && !isDated(document)),
   };
 }
 

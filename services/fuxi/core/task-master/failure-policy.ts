@@ -19,6 +19,8 @@ const KINDS: Record<FuxiCode, FailureKind> = {
   ProgramNotFound: 'counted',
   InstallFailed: 'fatal',
   OutputChanged: 'fatal',
+  TrialOutdated: 'fatal',
+  CannotUndo: 'fatal',
   Conflict: 'fatal',
   KeptOutputLost: 'fatal',
   SecretNotFound: 'fatal',

@@ -17,7 +17,7 @@ export interface TrashOptions {
 export function startTrashLoop(context: MasterContext, { intervalMs = 60_000 }: TrashOptions = {}): Loop {
   const { db, log } = context;
   const round = async (): Promise<void> => {
-    const emptied = await emptyTrash(context, { beforeMs: systemClock.nowMs() - (await trashRetentionMs(db)) });
+    const emptied = await emptyTrash(context, { beforeMs: systemClock.nowMs() - (await trashRetentionMs(db)), isExpiry: true });
     if (emptied > 0) log.info({ emptied }, 'trash.emptied');
   };
   return startLoop({ name: 'trash', intervalMs, firstMs: 0, clock: systemClock, log, isTransient: isDatabaseUnavailable, round });

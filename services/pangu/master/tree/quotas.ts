@@ -21,9 +21,11 @@
  * (reserve.ts). Bytes acknowledged before a quota was set are counted even above the limit (`SKIP_QUOTA_LIMITS`), because otherwise the file could
  * not be closed.
  */
+
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows, sqlState } from '../../../base/database.ts';
 import { PanguError, type Quota } from '../../contract.ts';
+import type { Space } from '../../participant-contract.ts';
 
 const OVER_QUOTA_STATE = 'PQ001';
 
@@ -117,4 +119,16 @@ export async function assertWithinQuota(
       where q.bytes + ${more}::bigint > q.bytes_max limit 1`,
   );
   if (full) throw overQuota({ ...full, limit: 'bytes' });
+}
+
+/** What the tightest quotas on these directories, or above them, still allow. */
+export async function spaceWithinQuotas(db: Queryable, paths: readonly string[]): Promise<Space> {
+  const [left] = await rows<Space>(
+    db,
+    sql`
+    select coalesce(min(bytes_max - bytes)::float8, 'infinity') as bytes, coalesce(min(files_max - files)::float8, 'infinity') as files
+    from pangu.quotas, pangu.path_of(directory) as own, jsonb_array_elements_text(${JSON.stringify(paths)}::jsonb) as path
+    where starts_with(path || '/', rtrim(own, '/') || '/')`,
+  );
+  return left!;
 }

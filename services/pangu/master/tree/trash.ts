@@ -1,11 +1,13 @@
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { newId } from '../../../base/ids.ts';
+import { formatPath } from '../../core/path.ts';
 import { bucketTimeMs, isDirectoryOfTrash, TRASH_NAME, trashPaths } from '../../core/trash.ts';
 import type { MasterContext } from '../context.ts';
 import { sealRemovedLogs } from '../logs/removed-logs.ts';
 import { type Inode, walkPaths } from './inodes.ts';
 import { lockQuotasForMove, lockTree } from './quotas.ts';
+import { rescueReplaced } from './replaced-directories.ts';
 import { detachInode, makeDirectories, moveInode } from './tree.ts';
 
 /**
@@ -38,7 +40,10 @@ interface Bucket {
 }
 
 /** Detaches the buckets from before `beforeMs`, of one user or of all, for garbage collection to delete. @returns their number */
-export async function emptyTrash(context: MasterContext, { user, beforeMs }: { user?: string; beforeMs: number }): Promise<number> {
+export async function emptyTrash(
+  context: MasterContext,
+  { user, beforeMs, isExpiry }: { user?: string; beforeMs: number; isExpiry?: true },
+): Promise<number> {
   const { db } = context;
   const [[, trash]] = (await walkPaths(db, [[TRASH_NAME]])) as [Inode[]];
   if (!trash) return 0;
@@ -55,6 +60,7 @@ export async function emptyTrash(context: MasterContext, { user, beforeMs }: { u
       await lockTree(tx);
       const bucket = (await walkPaths(tx, [[TRASH_NAME, owner, name]]))[0]![3];
       if (bucket?.id !== id) return undefined; // Another master has removed it, or a user has moved it out.
+      if (isExpiry) await rescueReplaced(tx, formatPath([TRASH_NAME, owner, name]));
       await lockQuotasForMove(tx, bucket.parent, null);
       await detachInode(tx, bucket);
       return bucket;

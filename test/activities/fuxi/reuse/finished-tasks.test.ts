@@ -62,7 +62,8 @@ it('a failed run keeps just its finished tasks, and one other run gets them', as
 });
 
 it('nothing is kept for ever, or of a run without finished tasks', async () => {
-  const clean = (before: number) => cleanKeptOutputs({ pangu: cluster.pangu, log: silentLogger, nowMs: before + 86_400_000 });
+  const clean = (before: number) =>
+    cleanKeptOutputs({ sqlTables: undefined as never, pangu: cluster.pangu, log: silentLogger, nowMs: before + 86_400_000 });
   await failedRun('old');
   await clean(Date.now() - 60_000);
   expect(await left()).toHaveLength(2);
@@ -80,6 +81,6 @@ it('the failed runs of an earlier release are taken over, and expire', async () 
     await cluster.pangu.rename(`/.fuxi/kept/.failed/${run}`, `/.fuxi/failed/${run}`);
   }
   expect(await takeOverFinished(cluster.pangu, { runId: 'new', from: 'retried', digests: ['d'] })).toMatchObject({ done: finished.done });
-  await cleanKeptOutputs({ pangu: cluster.pangu, log: silentLogger, nowMs: Date.now() + 2 * 86_400_000 });
+  await cleanKeptOutputs({ sqlTables: undefined as never, pangu: cluster.pangu, log: silentLogger, nowMs: Date.now() + 2 * 86_400_000 });
   expect(await left()).toEqual(['new/finished.json', 'new/map/00000.1']);
 });

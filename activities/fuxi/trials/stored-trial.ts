@@ -1,0 +1,53 @@
+/** A trial is a publication that waits. Its file has the requests with which its run would have ended, and a promotion carries them out. */
+
+import { ignoreCodes } from '../../../services/base/errors.ts';
+import type { TableFormat } from '../../../services/datasets/contract.ts';
+import { jobDirectory } from '../../../services/fuxi/contract.ts';
+import { type IndexRequest, TRIALS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { TriedTable } from '../../../services/fuxi/tables-contract.ts';
+import { outputName } from '../../../services/lineage/core/locations.ts';
+import type { OutputVersion } from '../../../services/lineage/publish-contract.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import type { Cleanup } from '../clean-up/cleanup-job.ts';
+import { refuse } from '../failures.ts';
+import { readStored } from '../plan/store-plan.ts';
+import type { JobLineage } from '../publish/lineage-change.ts';
+import type { PublishRequest } from '../publish/publish-job.ts';
+import type { FuxiServices, OtherRuns } from '../services.ts';
+
+export interface TrialToHold {
+  publish: PublishRequest & { lineage: JobLineage };
+  index: IndexRequest | undefined;
+  /** The clean-up of a run that has published, and has the tasks with `when` left to run. */
+  cleanup: Pick<Cleanup, 'finished' | 'keep' | 'shared'>;
+  /** By task: how a diff reads and matches its rows. */
+  rows: Record<string, { key?: string[] | undefined; format?: TableFormat | undefined }>;
+}
+
+export interface StoredTrial extends TrialToHold {
+  targets: (OutputVersion & { task: string })[];
+  tables: TriedTable[];
+}
+
+export const trialPath = (runId: string): string => `${TRIALS_DIRECTORY}/${runId}`;
+
+export const noTrial = (): Error => refuse('TrialOutdated', 'the trial is not kept any more: it was promoted already, or has expired');
+
+export const readTrial = (pangu: PanguClient, runId: string): Promise<StoredTrial | undefined> =>
+  readStored<StoredTrial>(pangu, trialPath(runId)).catch(ignoreCodes('ENOENT'));
+
+export function otherRunsOf({ otherRuns }: FuxiServices): OtherRuns {
+  if (!otherRuns) throw refuse('InvalidJob', 'the worker needs the database for trials and undos; start it with FEITIAN_DATABASE_URL');
+  return otherRuns;
+}
+
+export async function changedTargets(services: FuxiServices, { targets }: StoredTrial): Promise<string[]> {
+  const present = await otherRunsOf(services).outputVersions(targets.map(({ output }) => output));
+  return present.filter(({ version }, i) => version !== targets[i]!.version).map(({ output }) => outputName(output));
+}
+
+/** Idempotent. */
+export async function removeTrial({ pangu, sqlTables }: Pick<FuxiServices, 'pangu' | 'sqlTables'>, runId: string): Promise<void> {
+  await sqlTables.forgetTrial(runId);
+  for (const path of [jobDirectory(runId), trialPath(runId)]) await pangu.rm(path, { recursive: true, force: true, skipTrash: true });
+}

@@ -1,0 +1,60 @@
+/** Compares and promotes trials, and undoes runs, for the command and the pages. Each function takes the description of one run of a job. */
+
+import type { Client, WorkflowExecutionDescription, WorkflowHandle } from '@temporalio/client';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { FUXI_DIFF, FUXI_UNDO, type UndoRequest, whyNoTrial } from '../../services/fuxi/trials-contract.ts';
+import { hasEnded } from '../temporal/running-workflows.ts';
+import { startWorkflow } from '../temporal/start-workflow.ts';
+import { workflowSummary } from '../temporal/workflow-summary.ts';
+import { jobDocumentOf } from './existing-job.ts';
+import { notEnded, submittedJob } from './rerun-job.ts';
+
+type Run = WorkflowExecutionDescription;
+
+/** Adds the user and, where the cluster requires it, a signature for `signedId`. Behind the gate, neither is needed. */
+export type SignRequest = (request: UndoRequest, signedId: string) => Promise<UndoRequest>;
+
+/** One run has one diff and one undo at a time. */
+const idOf = (verb: string, { workflowId, runId }: Run): string => `${workflowId}.${verb}.${runId.slice(-8)}`;
+
+async function startAbout(
+  client: Client,
+  type: string,
+  id: string,
+  run: Run,
+  more: { preview?: true },
+  sign?: SignRequest,
+): Promise<WorkflowHandle> {
+  const { quotaGroup } = await jobDocumentOf(client, run);
+  const request = { job: run.workflowId, runId: run.runId, quotaGroup: quotaGroup as string | undefined, ...more };
+  const staticSummary = `${more.preview ? 'preview: ' : ''}${workflowSummary(type, run.workflowId)}`;
+  return await startWorkflow(client, type, id, sign ? await sign(request, `${type} ${id}`) : request, {
+    staticSummary,
+    workflowIdConflictPolicy: 'USE_EXISTING',
+  });
+}
+
+/** The result is a `TrialDiff`. */
+export const startDiff = (client: Client, run: Run, sign?: SignRequest): Promise<WorkflowHandle> =>
+  startAbout(client, FUXI_DIFF, idOf('diff', run), run, {}, sign);
+
+/** The handle of the run's last diff, which may never have been started. */
+export const lastDiffOf = (client: Client, run: Run): WorkflowHandle => client.workflow.getHandle(idOf('diff', run));
+
+/** The result is an `UndoResult`. */
+export const startUndo = (client: Client, run: Run, sign?: SignRequest): Promise<WorkflowHandle> =>
+  startAbout(client, FUXI_UNDO, idOf('undo', run), run, {}, sign);
+
+/** Like `startUndo`, but nothing changes. */
+export const startUndoPreview = (client: Client, run: Run, sign?: SignRequest): Promise<WorkflowHandle> =>
+  startAbout(client, FUXI_UNDO, idOf('preview', run), run, { preview: true }, sign);
+
+/** The document that promotes a trial, without a user. Submit it under the trial's workflow id. */
+export async function promotionOf(client: Client, run: Run): Promise<JsonObject> {
+  if (!hasEnded(run.status.name)) throw new Error(notEnded(run.workflowId));
+  const { document } = await submittedJob(client, run);
+  const problem = whyNoTrial(run.workflowId, document, run.status.name === 'COMPLETED');
+  if (problem) throw new Error(problem);
+  const { trial: _trial, user: _user, ...fields } = document;
+  return { promotes: run.runId, ...fields };
+}

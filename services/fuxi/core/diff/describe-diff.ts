@@ -1,0 +1,41 @@
+/** Describes the results of `fuxiDiff` and `fuxiUndo`, for the command, the pages and the Web UI. */
+
+import { quantity } from '../../../base/units.ts';
+import { CHANGE_KINDS, type Changes, type OutputDiff, type TrialDiff, type UndoResult } from '../../trials-contract.ts';
+
+/** Such as `3 rows changed, 1 added`. */
+const describeCounts = (changes: Changes | undefined, unit: string): string =>
+  CHANGE_KINDS.filter((kind) => changes?.[kind].count)
+    .map((kind, i) => `${i === 0 ? quantity(changes![kind].count, unit) : changes![kind].count} ${kind}`)
+    .join(', ');
+
+function describeColumn({ name, before, after }: OutputDiff['columns'][number]): string {
+  if (before && after) return `column "${name}" is ${after} instead of ${before}`;
+  return after ? `new column "${name}"` : `column "${name}" is gone`;
+}
+
+export function summarizeOutput({ isNew, rows, columns, files }: OutputDiff): string {
+  const parts = [isNew && 'new', describeCounts(rows, 'row'), ...columns.map(describeColumn), describeCounts(files, 'file')].filter(
+    Boolean,
+  );
+  return parts.join('; ') || 'no change';
+}
+
+export function describeDiff({ outputs, notes }: TrialDiff): string {
+  const lines = outputs.flatMap((output) => [
+    `${output.name}: ${summarizeOutput(output)}`,
+    ...CHANGE_KINDS.flatMap((kind) =>
+      (output.rows ?? output.files)![kind].examples.map((example) => `  ${kind.padEnd(8)}${example.replaceAll('\n', '\\n')}`),
+    ),
+  ]);
+  return [...(outputs.length > 0 ? lines : ['the trial has no output in the cluster']), ...notes.map((note) => `note: ${note}`)].join('\n');
+}
+
+export function describeUndo({ job, isPreview, publishedAtMs, outputs, cursors, notUndone }: UndoResult): string {
+  return [
+    `these ${isPreview ? 'would be' : 'are'} as they were before ${job} published, at ${new Date(publishedAtMs).toISOString()}:`,
+    ...outputs.map(({ name, from }) => `  ${name}${from ? `, from ${from}` : ''}`),
+    ...(cursors > 0 ? [`  ${quantity(cursors, 'cursor')}`] : []),
+    ...notUndone.map((effect) => `not taken back: ${effect}`),
+  ].join('\n');
+}

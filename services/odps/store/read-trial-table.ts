@@ -1,0 +1,34 @@
+import { and, eq, sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../base/database.ts';
+import { SqlError } from '../contract.ts';
+import { trialTables } from '../tables.ts';
+import { TABLES_DIRECTORY } from './store-files.ts';
+import type { StoredTable, TableFile, TrialChoice } from './stored-table.ts';
+import { textRowsSql } from './text-list.ts';
+
+/** A trial's new files are still in the private directory of its run. */
+export const isOfTrial = ({ path }: TableFile): boolean => !path.startsWith(`${TABLES_DIRECTORY}/`);
+
+/** Reads a table as a trial would leave it. Errors: UnknownState. */
+export async function readTrialTable(db: Queryable, name: string, { trial, only }: TrialChoice): Promise<StoredTable> {
+  const [found] = await db
+    .select()
+    .from(trialTables)
+    .where(and(eq(trialTables.runId, trial), eq(trialTables.name, name)));
+  if (!found)
+    throw new SqlError(
+      'UnknownState',
+      `no trial with the run id ${trial} has the table ${name}; it may have been promoted, or have expired`,
+    );
+  const { after, removed } = found;
+  const table =
+    only === 'removed' ? (removed ?? { ...after, files: [] }) : only ? { ...after, files: after.files.filter(isOfTrial) } : after;
+  const deleted = await rows(
+    db,
+    sql`select from (${textRowsSql(table.files.flatMap((file) => (isOfTrial(file) ? [] : file.path)))}) as shared (path)
+      where not exists (select from odps.table_files where path = shared.path) and not exists (select from odps.past_files where path = shared.path) limit 1`,
+  );
+  if (deleted.length > 0)
+    throw new SqlError('UnknownState', `the version of ${name} on which the trial is based has expired; run the trial again`);
+  return table;
+}

@@ -1,0 +1,124 @@
+/**
+ * Undoes a job's loads into one table, as a new version with the earlier files. The *scope* of the loads is the partitions or the batch that they
+ * replace, or else the whole table. Rows outside it may have changed since. Inside it only compactions may have run, and the undo reverses them too.
+ */
+
+import { createHash } from 'node:crypto';
+import { and, eq, type SQL, sql } from 'drizzle-orm';
+import { type Queryable, rows, TransactionConflict } from '../../base/database.ts';
+import { BATCH_COLUMN } from '../../fuxi/tables-contract.ts';
+import type { Reversible } from '../../pangu/participant-contract.ts';
+import { isSameLayout, partitionColumns } from '../core/load-target.ts';
+import { provisionalIds } from '../core/provisional-columns.ts';
+import { pins } from '../tables.ts';
+import { sizeOfFiles } from '../tasks/table-work.ts';
+import { setNextLayout } from './alter-table.ts';
+import { recentCompactions } from './compactions-since.ts';
+import { dropTable } from './drop-table.ts';
+import { publish } from './publish.ts';
+import { readDefinition } from './read-tables.ts';
+import type { TableFile, TableRow } from './stored-table.ts';
+import { textRowsSql } from './text-list.ts';
+
+interface LoadedParts {
+  location: string;
+  /** One for each load, as lineage records it. Empty for the whole table. */
+  partitions: Record<string, string>[];
+}
+
+type Scope = 'all' | { batch: string } | { partitions: string[][] };
+type Definition = Pick<TableRow, 'id' | 'version' | 'columns' | 'partitionedBy'>;
+
+/** Null if the loads have changed nothing. */
+type SavedRows = {
+  before: Definition | undefined;
+  after: Definition;
+  scope: Scope;
+  published: string;
+  added: string[];
+  removed: string[];
+} | null;
+
+async function lockDefinition(tx: Queryable, { location }: LoadedParts): Promise<Definition | undefined> {
+  const table = await readDefinition(tx, location, { lock: true });
+  return table && { id: table.id, version: table.version, columns: table.columns, partitionedBy: table.partitionedBy };
+}
+
+function scopeOf({ partitions }: LoadedParts, before: Definition | undefined, after: Definition): Scope {
+  if ((before && !isSameLayout(before, after)) || partitions.some((each) => Object.keys(each).length === 0)) return 'all';
+  const batch = partitions[0]![BATCH_COLUMN];
+  return batch === undefined ? { partitions: partitions.map((each) => partitionColumns(after).map(({ name }) => each[name]!)) } : { batch };
+}
+
+function isIn(scope: Scope): SQL {
+  if (scope === 'all') return sql`true`;
+  if ('partitions' in scope) return sql`partition in (select jsonb_array_elements(${JSON.stringify(scope.partitions)}::jsonb))`;
+  return sql`ranges -> 'batch' @> ${JSON.stringify({ min: scope.batch, nulls: 0 })}::jsonb`;
+}
+
+const filesIn = (tx: Queryable, name: string, scope: Scope): Promise<{ path: string; added: number }[]> =>
+  rows(tx, sql`select path, added from odps.table_files where "table" = ${name} and ${isIn(scope)}`);
+
+const pathsOf = (files: readonly { path: string }[]): string[] => files.map(({ path }) => path);
+const hashOf = (paths: Iterable<string>): string =>
+  createHash('sha256')
+    .update(JSON.stringify([...paths].sort()))
+    .digest('base64url');
+
+function reverse(paths: Set<string>, { added, removed }: { added: string[]; removed: string[] }): void {
+  if (!added.every((path) => paths.has(path))) return;
+  for (const path of added) paths.delete(path);
+  for (const path of removed) paths.add(path);
+}
+
+export const replacedRows: Reversible<LoadedParts, Definition | undefined, SavedRows> = {
+  inspect: lockDefinition,
+
+  async keep(tx, target, before) {
+    const after = (await lockDefinition(tx, target))!;
+    const { id, version } = after;
+    if (version === before?.version) return { saved: null, bytes: 0, files: 0 };
+    // A table that does not exist can't be locked.
+    if (!before && version > 1) throw new TransactionConflict(`${target.location} was created meanwhile`);
+    const scope = scopeOf(target, before, after);
+    const files = await filesIn(tx, target.location, scope);
+    const removed = await rows<Pick<TableFile, 'path' | 'size'>>(
+      tx,
+      sql`select path, bytes as size from odps.past_files where table_id = ${id} and removed = ${version}`,
+    );
+    await tx.insert(pins).values({ tableId: id, version });
+    const added = pathsOf(files.filter((file) => file.added === version));
+    return {
+      saved: { before, after, scope, published: hashOf(pathsOf(files)), added, removed: pathsOf(removed) },
+      bytes: sizeOfFiles(removed),
+      files: removed.length,
+    };
+  },
+
+  async restore(tx, target, saved) {
+    if (!saved) return 'restored';
+    const [{ before, after, scope }, name] = [saved, target.location];
+    const table = await lockDefinition(tx, target);
+    if (table?.id !== after.id || !isSameLayout(table, after)) return 'changed';
+    const current = new Set(pathsOf(await filesIn(tx, name, scope)));
+    const wanted = new Set(current);
+    for (const compaction of await recentCompactions(tx, name)) if (compaction.version > after.version) reverse(wanted, compaction);
+    if (hashOf(wanted) !== saved.published) return 'changed';
+    reverse(wanted, saved);
+    const revived = [...wanted].filter((path) => !current.has(path));
+    const add = await rows<TableFile>(
+      tx,
+      sql`update odps.past_files set removed_at = 'infinity' where isfinite(removed_at) and path in (${textRowsSql(revived)})
+        returning path, bytes as size, rows, partition, ranges`,
+    );
+    if (add.length < revived.length) return 'gone';
+    if (before && scope === 'all') await setNextLayout(tx, table, before, provisionalIds(before));
+    await publish(tx, table.id, { change: 'undo', add, remove: [...current].filter((path) => !wanted.has(path)) });
+    if (!before && (await filesIn(tx, name, 'all')).length === 0) await dropTable(tx, name);
+    return 'restored';
+  },
+
+  async release(tx, saved) {
+    if (saved) await tx.delete(pins).where(and(eq(pins.tableId, saved.after.id), eq(pins.version, saved.after.version)));
+  },
+};

@@ -1,0 +1,23 @@
+import { executeChild, proxyActivities, workflowInfo } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { describeDiff } from '../../services/fuxi/core/diff/describe-diff.ts';
+import { rowChanges } from '../../services/fuxi/core/diff/diff-query.ts';
+import type { RunRequest, TrialDiff } from '../../services/fuxi/trials-contract.ts';
+import { fuxiJob } from './fuxi-job.ts';
+import { PLAN_OPTIONS } from './job-run.ts';
+import { withDetails } from './with-details.ts';
+
+const { planDiff } = proxyActivities<Activities>(PLAN_OPTIONS);
+
+/** Compares the outputs of a trial with those that it would replace. */
+export function fuxiDiff(request: RunRequest): Promise<TrialDiff> {
+  return withDetails('Diff of a trial', describeDiff, async () => {
+    const jobId = `${workflowInfo().workflowId}/rows`;
+    const { job, outputs, notes } = await planDiff.executeWithOptions({ summary: 'compare the columns and files' }, [{ request, jobId }]);
+    const { values = {} } = job ? await executeChild(fuxiJob, { workflowId: jobId, args: [job], staticSummary: 'compare the rows' }) : {};
+    return {
+      outputs: outputs.map((output, i) => (output.rows ? { ...output, rows: rowChanges(values[`rows${i}`] ?? []) } : output)),
+      notes,
+    };
+  });
+}

@@ -1,0 +1,48 @@
+/** A trial stores the requests with which it would publish and end. A promotion carries them out before it plans, and so has no task left to run. */
+
+import { CancellationScope, proxyActivities, workflowInfo } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { shellWord } from '../../services/base/shell-words.ts';
+import type { TaskSpec } from '../../services/fuxi/core/document/document-schema.ts';
+import { publishedOutput } from '../../services/fuxi/core/document/job.ts';
+import { TRIAL_DAYS } from '../../services/fuxi/trials-contract.ts';
+import { finishedTasks } from './job-end.ts';
+import { directoriesToKeep } from './job-kept.ts';
+import { lineageOf } from './job-lineage.ts';
+import { JOB_ACTIVITY_OPTIONS, type JobRun, PLAN_OPTIONS } from './job-run.ts';
+
+const { admitPromotion } = proxyActivities<Activities>(PLAN_OPTIONS);
+const { holdTrial, publishTrial, endTrial } = proxyActivities<Activities>({ ...JOB_ACTIVITY_OPTIONS, startToCloseTimeout: '1 day' });
+
+export async function hold(run: JobRun, publish: Parameters<Activities['holdTrial']>[0]['publish']): Promise<void> {
+  const { runId, workflowId } = workflowInfo();
+  const specs = (run.document as { tasks: Record<string, TaskSpec> }).tasks;
+  const rows = Object.values(run.linkedJob.tasks).map((task) => [
+    task.name,
+    { key: task.load?.key ?? specs[task.name]?.checks?.unique, format: publishedOutput(task)?.format },
+  ]);
+  const cleanup = { ...finishedTasks(run), ...directoriesToKeep(run), shared: run.sharedFiles };
+  await holdTrial.executeWithOptions({ summary: 'keep the outputs for a promotion' }, [
+    { publish, cleanup, index: run.indexRequest, rows: Object.fromEntries(rows) },
+  ]);
+  const table = run.state.loads()[0]?.destination.table;
+  run.state.endNotes.push(
+    `nothing is published. Within ${TRIAL_DAYS} days, see the changes with "feitian job diff ${shellWord(workflowId)}", and publish them with "feitian job promote ${shellWord(workflowId)}"`,
+    ...(table ? [`to query a table of the trial: from ${table} at (version => '${runId}')`] : []),
+  );
+}
+
+export async function promote(run: JobRun, trialRunId: string): Promise<void> {
+  run.enter('publishing');
+  const admitted = await admitPromotion.executeWithOptions({ summary: 'see whether the inputs and targets of the trial are unchanged' }, [
+    run.parsedJob,
+  ]);
+  if (!admitted) return;
+  const publication = { runId: trialRunId, atMs: Date.now() };
+  await CancellationScope.nonCancellable(async () => {
+    await publishTrial.executeWithOptions({ summary: 'publish the outputs of the trial' }, [{ trialRunId, run: lineageOf(run).run }]);
+    run.state.markPublished(Date.now());
+    await endTrial.executeWithOptions({ summary: 'take over the finished tasks of the trial' }, [{ publication, ...admitted }]);
+  });
+  run.state.startNotes = [`it has published the outputs of the trial with the run id ${trialRunId}`];
+}

@@ -1,0 +1,21 @@
+import { isCancellation, setCurrentDetails } from '@temporalio/workflow';
+import { withCodeBlocks } from '../../services/base/code-block.ts';
+import { rootCauseOf } from '../root-cause.ts';
+
+/** Shows the phase of a short workflow in the Web UI, and then its result or failure. */
+export async function withDetails<Result>(
+  title: string,
+  describe: (result: Result) => string,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const show = (phase: string, text?: string): void => setCurrentDetails(withCodeBlocks(`**${title}**: ${phase}`, text));
+  show('running');
+  try {
+    const result = await work();
+    show('done', describe(result));
+    return result;
+  } catch (error) {
+    show(isCancellation(error) ? 'cancelled' : 'failed', rootCauseOf(error).message);
+    throw error;
+  }
+}
