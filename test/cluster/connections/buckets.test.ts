@@ -175,6 +175,25 @@ describe.skipIf(lacksSeaweedFs() || lacksFirewall())('a job that reads a bucket'
     await expect(apply({ ...job, schedule: { onChange: true } })).rejects.toThrow('it would start itself');
   });
 
+  test('exports only after its checks, says that an export has failed, and repeats only that', async () => {
+    await weed.put('source.csv', 'n\n1\n1\n');
+    const task = { input: lake('source.csv'), run: { sql: 'from input' }, output: { ...lake('sent'), format: 'csv' } };
+    await failureOf(await submit(jobOf('sent', { ...task, checks: { unique: ['n'] } })));
+    expect(await weed.objects('sent/')).toEqual({});
+
+    relay.intercept = ({ method }, response) => method === 'PUT' && response.writeHead(403).end('<Error><Code>AccessDenied</Code></Error>');
+    const handle = await submit(jobOf('sent', {}, { tasks: { t: task, kept: { run: { sql: 'from t' }, output: csv('sent') } } }));
+    expect((await failureOf(handle)).message).toContain('AccessDenied');
+    expect(await lines('sent')).toEqual(['1', '1', 'n']);
+    const { stdout } = await secure.ann.feitian('job', 'status', handle.workflowId);
+    expect(stdout).toContain('sent of lake: FAILED, although the job is published');
+
+    relay.intercept = () => {};
+    await weed.put('source.csv', 'n\n2\n');
+    await feitianJob('retry', handle.workflowId, '--wait');
+    expect(await weed.objects('sent/')).toMatchObject({ 'part-00000.csv': Buffer.from('n\n1\n1\n'), _SUCCESS: Buffer.alloc(0) });
+  });
+
   test('reaches no closed address, also by a name', async () => {
     await connect('closed', weed.url({ endpoint: closed.endpoint.replace('127.0.0.1', 'localhost') }));
     expect((await failureOf(await submit(cat('closed', lake('ready', 'closed'))))).message).toContain("sandbox's firewall");
