@@ -29,6 +29,10 @@ export async function submittedJob(
   return { document: withDate(withScheduleFields(given, memo), planned.getTime()) as JsonObject, wasFresh: fresh === true };
 }
 
+/** A trial is promoted only once. A promotion runs again as a normal job, or as a trial if it has not succeeded. */
+export const forNewRun = ({ promotes, ...document }: JsonObject, { status }: WorkflowExecutionDescription): JsonObject =>
+  promotes && status.name !== 'COMPLETED' ? { ...document, trial: true } : document;
+
 export const notEnded = (id: string): string =>
   `${id} has not ended; see it with: feitian job watch ${shellWord(id)}, or end it with: feitian job cancel ${shellWord(id)}`;
 

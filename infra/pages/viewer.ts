@@ -65,7 +65,7 @@ async function delegatedIdentity({ identity }: RoleConfig, name: string, capabil
 }
 
 /** A role that was started by hand may have no cluster.json, and then its pages lack some links. */
-export async function clusterOf({ cluster: name, temporal }: RoleConfig, isBehindGate: boolean): Promise<ClusterInfo> {
+async function clusterOf({ cluster: name, temporal }: RoleConfig, isBehindGate: boolean): Promise<ClusterInfo> {
   const dir = process.env.FEITIAN_DIR;
   const info = dir ? await readClusterInfo(dir).catch(() => undefined) : undefined;
   const { address, namespace } = temporal!;

@@ -150,7 +150,9 @@ export function lastSuccesses(db: Database, scheduled: readonly ScheduledJob[]):
       from jsonb_to_recordset(${JSON.stringify(scheduled, (_, value) => (typeof value === 'string' ? storable(value) : value))}::text::jsonb)
         as s(name text, "quotaGroup" text, parameters jsonb)
       left join lateral (select at, started_at from shennong.jobs j where j.name = s.name and quota_group = s."quotaGroup"
-        and j.parameters = s.parameters and outcome = 'done' and not is_step order by at desc limit 1) latest on true`,
+        and j.parameters = s.parameters and outcome = 'done' and not is_step
+        and not exists (select from shennong.jobs undone where undone.run_id = j.run_id and undone.outcome = 'cancelled')
+        order by at desc limit 1) latest on true`,
   );
 }
 

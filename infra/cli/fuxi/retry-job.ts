@@ -2,7 +2,7 @@
 import type { WorkflowExecutionDescription } from '@temporalio/client';
 import type { Temporal } from '../../connect/temporal.ts';
 import { requireJob } from '../../operations/existing-job.ts';
-import { notEnded, submittedJob, whyNoRetry } from '../../operations/rerun-job.ts';
+import { forNewRun, notEnded, submittedJob, whyNoRetry } from '../../operations/rerun-job.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { ask } from '../../terminal/ask.ts';
@@ -35,7 +35,10 @@ export async function prepareRetry(temporal: Temporal, id: string, { dir, progra
   if (present.state === 'unknown' && !program) say(`it runs with the programs that were sent, which can't be compared: ${present.why}`);
   const document = present.state === 'changed' && chosen === 'new' ? await uploadNewPrograms(temporal, present.packed, dir) : job.document;
   const fresh = from === undefined ? wasFresh : [from];
-  return { ...job, document: { ...document, ...(refusal ? {} : { retryOf: run.runId }), ...(fresh ? { fresh } : {}) } };
+  return {
+    ...job,
+    document: { ...(refusal ? forNewRun(document, run) : { ...document, retryOf: run.runId }), ...(fresh ? { fresh } : {}) },
+  };
 }
 
 /** Reruns a job from the start, with the same document and date but by default with the current programs. */
@@ -43,9 +46,9 @@ export async function prepareRunAgain(temporal: Temporal, id: string, { dir, pro
   const run = await requireJob(temporal.client, id);
   if (!hasEnded(run.status.name)) throw new Error(notEnded(id));
   const { job, present } = await loadSubmittedJob(temporal, run);
-  if (present.state === 'same' || program === 'old') return job;
+  if (present.state === 'same' || program === 'old') return { ...job, document: forNewRun(job.document, run) };
   if (present.state === 'unknown') throw noPrograms(present.why);
-  return { ...job, document: await uploadNewPrograms(temporal, present.packed, dir) };
+  return { ...job, document: forNewRun(await uploadNewPrograms(temporal, present.packed, dir), run) };
 }
 
 async function uploadNewPrograms({ client }: Temporal, packed: PackedPrograms, dir: string): Promise<JsonObject> {

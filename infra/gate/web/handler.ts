@@ -4,7 +4,6 @@ import { LOGIN } from '../../../services/audit/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';
 import { PAGES_ROUTE } from '../../../services/base/page-links.ts';
-import { userOfIdentity } from '../../../services/fuxi/core/document/job-user.ts';
 import { STATUS } from '../../errors.ts';
 import { ACTIONS_ROUTE } from '../../pages/actions/button.ts';
 import { assertSameOrigin, httpStatusOf, json, parseRequest, type Reply, redirect, type WebRequest } from '../../pages/http.ts';
@@ -59,13 +58,8 @@ export function createWebHandler(gate: Gate, options: WebOptions): WebHandler {
     assertSameOrigin(request);
     const caller = await callerOf(request);
     const client = callerClient(host.client, gate, caller, request.signal);
-    const requester = {
-      client,
-      principal: caller,
-      user: userOfIdentity(caller.name),
-      report: reportTo(audit, caller, { name: 'PressButton' }),
-    };
-    return await (await import('../../pages/actions/handler.ts')).serveAction(host, request, requester);
+    const loggedIn = { client, author: caller, report: reportTo(audit, caller, { name: 'PressButton' }) };
+    return await (await import('../../pages/actions/handler.ts')).serveAction(host, request, loggedIn);
   }
 
   async function callApi(request: WebRequest): Promise<Reply> {

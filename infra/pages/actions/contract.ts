@@ -1,10 +1,9 @@
 import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
-import type { Temporal } from '../../connect/temporal.ts';
-import type { Query } from '../contract.ts';
+import type { Query, Viewer } from '../contract.ts';
 import type { Content } from '../html.ts';
 
 /** Who has pressed a button. The client has that person's rights, and its changes go to the audit log. */
-export interface Actor extends Temporal {
+export interface Actor extends Viewer {
   /** Undefined without a login. */
   user: string | undefined;
   /** Throws, and records the refusal, unless the person may control this job. Temporal can't tell the copy of a job from a new one. */
@@ -35,4 +34,4 @@ export interface Dialog {
 /** Unlike the parameters of an address, `fields` can be empty. */
 export type Action = (actor: Actor, fields: Query) => Promise<Dialog>;
 
-export type ActionName = 'retry' | 'cancel' | 'run' | 'repair';
+export type ActionName = 'retry' | 'cancel' | 'run' | 'repair' | 'diff' | 'promote' | 'undo';

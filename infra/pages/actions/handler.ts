@@ -6,20 +6,23 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { describeError } from '../../terminal/action.ts';
-import type { Query } from '../contract.ts';
+import type { Query, Viewer } from '../contract.ts';
 import { type Content, html } from '../html.ts';
 import { json, type Reply, type WebRequest } from '../http.ts';
-import type { PagesHost } from '../viewer.ts';
+import { type PagesHost, withViewer } from '../viewer.ts';
 import { heading, warning } from '../widgets.ts';
-import { actorOf, type Requester } from './actor.ts';
+import { actorOf, type LoggedIn } from './actor.ts';
 import { ACTIONS_ROUTE, actionForm, button } from './button.ts';
 import { cancel } from './cancel.ts';
 import type { Action, ActionName, Actor } from './contract.ts';
+import { diff } from './diff.ts';
+import { promote } from './promote.ts';
 import { repair } from './repair.ts';
 import { retry } from './retry.ts';
 import { run } from './run.ts';
+import { undo } from './undo.ts';
 
-const ACTIONS: Record<ActionName, Action> = { retry, cancel, run, repair };
+const ACTIONS: Record<ActionName, Action> = { retry, cancel, run, repair, diff, promote, undo };
 const BODY_BYTES_MAX = 1 << 20;
 
 const bodySchema = z.object({ confirmed: z.string().optional(), requestId: z.uuid().optional() }).catchall(z.string());
@@ -27,7 +30,7 @@ const bodySchema = z.object({ confirmed: z.string().optional(), requestId: z.uui
 type Answer = { markup: string } | { url: string };
 
 /** @param loggedIn is given behind the gate */
-export async function serveAction(host: PagesHost, request: WebRequest, loggedIn?: Requester): Promise<Reply> {
+export async function serveAction(host: PagesHost, request: WebRequest, loggedIn?: LoggedIn): Promise<Reply> {
   if (request.method !== 'POST') return { status: 405, headers: { allow: 'POST' } };
   if (!isFromOwnPage(request)) return { status: 403, body: 'This request did not come from one of the pages.\n' };
   const name = request.url.pathname.slice(ACTIONS_ROUTE.length);
@@ -38,8 +41,8 @@ export async function serveAction(host: PagesHost, request: WebRequest, loggedIn
     .catch(() => undefined);
   if (!body) return { status: 400 };
   try {
-    const actor = await actorOf(host, loggedIn, request.address, body.requestId);
-    return json(await actor.client.withAbortSignal(request.signal, () => answer(name, actor, body)));
+    const act = (viewer: Viewer) => answer(name, actorOf(host, viewer, loggedIn, request.address, body.requestId), body);
+    return json(await withViewer(host, loggedIn, request.signal, act));
   } catch (error) {
     return json(shown(warning(describeError(error))));
   }

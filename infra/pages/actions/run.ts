@@ -1,7 +1,7 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { isDated, type JsonObject, withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { requireJob, requireSchedule } from '../../operations/existing-job.ts';
-import { submittedJob } from '../../operations/rerun-job.ts';
+import { forNewRun, submittedJob } from '../../operations/rerun-job.ts';
 import { submitJob } from '../../operations/submit-job.ts';
 import type { Query } from '../contract.ts';
 import { hiddenFields, hint, lines } from '../widgets.ts';
@@ -38,7 +38,7 @@ export const run: Action = async (actor, fields) => {
     propose: async () => ({
       content: [
         lines([`A new job starts, with the document and the programs of ${id ?? 'the schedule'}. It skips the tasks that are unchanged.`]),
-        jobFacts(dated),
+        await jobFacts(actor, dated),
         stored.schedule !== undefined && hint('It does not wait for other runs of the schedule, and reruns nothing that depends on it.'),
       ],
       confirmation: {
@@ -61,5 +61,5 @@ async function findDocument({ client }: Actor, { job = '', id, run: runId }: Que
   }
   const earlier = await requireJob(client, id);
   assertIsShown(earlier, runId);
-  return { document: (await submittedJob(client, earlier)).document, source: earlier.memo?.source };
+  return { document: forNewRun((await submittedJob(client, earlier)).document, earlier), source: earlier.memo?.source };
 }

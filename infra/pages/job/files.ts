@@ -17,7 +17,7 @@ const FILES_MAX = 50;
 export async function renderOutputFiles(viewer: Viewer, { overview }: Run): Promise<Content> {
   const { progress, plan } = (await overview()) ?? {};
   const trees = plan?.outputs.filter(({ isTree }) => isTree) ?? [];
-  if (trees.length === 0 || !(progress!.phase === 'done' || progress!.isPublished)) return undefined;
+  if (trees.length === 0 || progress!.trial || !(progress!.phase === 'done' || progress!.isPublished)) return undefined;
   return usePangu(viewer, (pangu) =>
     Promise.all(
       trees.map(async ({ task, directory }) => {

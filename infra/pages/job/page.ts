@@ -2,6 +2,7 @@ import type { Page } from '../contract.ts';
 import { hint } from '../widgets.ts';
 import { renderAttempts } from './attempts.ts';
 import { renderDependents } from './dependents.ts';
+import { renderDiff } from './diff.ts';
 import { renderOutputFiles } from './files.ts';
 import { renderLogs } from './logs.ts';
 import { ofRun } from './run.ts';
@@ -20,6 +21,7 @@ export const jobPage: Page = ({ id, run }): ReturnType<Page> =>
         title: id,
         sections: {
           summary: { render: ofRun(renderSummary, MISSING) },
+          diff: { render: ofRun(renderDiff) },
           graph: { render: ofRun(renderGraph) },
           files: { render: ofRun(renderOutputFiles), isSlow: true },
           attempts: { render: ofRun(renderAttempts), isSlow: true },

@@ -2,6 +2,7 @@ import { pageUrl } from '../../../services/base/page-links.ts';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { whyNotRerun } from '../../../services/fuxi/core/job-master/pipelines.ts';
+import { whyNoTrial } from '../../../services/fuxi/trials-contract.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import { jobDocumentOf } from '../../operations/existing-job.ts';
 import { jobAttributesOf } from '../../operations/job-list.ts';
@@ -14,6 +15,7 @@ import { dataLink } from '../data/links.ts';
 import type { Content } from '../html.ts';
 import { badge, command, facts, inRow, lines, link, textBlock, warning } from '../widgets.ts';
 import { type Run, statusBadge } from './run.ts';
+import { undoneAtMs } from './undone.ts';
 
 export async function renderSummary({ client, cluster }: Viewer, { described, isOpen, overview, url }: Run): Promise<Content> {
   const { workflowId: id, runId, startTime, closeTime, searchAttributes } = described;
@@ -35,23 +37,31 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
           .catch(() => undefined),
     jobDocumentOf(client, described),
   ]);
-  const calendar = job && `${document.partOf ?? job}`;
+  const calendar = job && !document.trial && `${document.partOf ?? job}`;
   const phase = status === 'running' && progress && phaseOf(progress);
   const ui = workflowRunUrl(cluster, id, runId);
   const outputs = lines([...(progress?.outputs ?? []), ...(progress?.tables ?? [])].map((name) => dataLink(name)));
   const isRepeatable = !isOpen && job !== undefined && !whyNotRerun(id, document);
   const target = { id, run: runId };
-  const isPublished = status === 'completed' || progress?.isPublished;
+  const isTrial = Boolean(document.trial ?? progress?.trial);
+  const isPublished = !isTrial && (status === 'completed' || progress?.isPublished);
+  const isPromotable = !isOpen && isTrial && !whyNoTrial(id, document, status === 'completed');
+  // The earlier steps of a failed pipeline may have published.
+  const isUndoable = !isOpen && !document.partOf && Boolean(document.pipeline ?? (isPublished && outputs.length > 0));
+  const undoneMs = isUndoable && (await undoneAtMs(client, described));
+  const tense = document.trial || isPromotable ? 'A promotion would' : isOpen ? 'Will' : 'Did not';
   const exports = progress?.exports ?? [];
   return [
     inRow(
       phase ? badge(phase === 'paused' || phase === 'waiting' ? 'waiting' : 'running', phase) : statusBadge(status),
+      isTrial && badge('skipped', 'trial'),
+      undoneMs && badge('stale', `undone at ${formatTime(undoneMs)}`),
       link(url({}, 'logs'), 'Logs'),
       calendar && link(pageUrl('calendar', { job: calendar, group }), `Calendar of ${calendar}`),
       ui && link(ui, 'Temporal Web UI'),
       latest && latest.runId !== runId && link(pageUrl('job', { id, run: latest.runId }), 'A later run has this id'),
     ),
-    !isOpen && progress?.isPublished && warning(describePublished(progress, status)),
+    !isOpen && !undoneMs && progress?.isPublished && warning(describePublished(progress, status)),
     facts({
       'For the date': progress?.date?.replace('T', ' '),
       Started: formatTime(startTime.getTime()),
@@ -60,20 +70,24 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
       Group: group,
       'Waits for': isOpen && lines(progress?.waitsFor ?? []),
       After: lines((progress?.after ?? []).map(({ workflowId: id, runId: run }) => link(pageUrl('job', { id, run }), id))),
-      [isPublished ? 'Published' : isOpen ? 'Will publish' : 'Did not publish']: outputs,
+      [isPublished ? 'Published' : `${tense} publish`]: outputs,
       Exported: lines(exports.flatMap(({ to, isDone }) => (isDone ? to : []))),
-      [isOpen ? 'Will export' : isPublished ? 'Export not confirmed' : 'Did not export']: lines(
-        exports.flatMap(({ to, isDone }) => (isDone ? [] : to)),
-      ),
+      [isPublished && !isOpen ? 'Export not confirmed' : `${tense} export`]: lines(exports.flatMap(({ to, isDone }) => (isDone ? [] : to))),
     }),
     failure && textBlock(describeFailure(failure), 'failed'),
     isOpen && progress && waitLines(progress.tasks).map(warning),
-    // Operations act on the latest run of an id.
-    latest?.runId === runId &&
-      inRow(
+    inRow(
+      // These operations act on the latest run of an id.
+      latest?.runId === runId && [
         isOpen && [button('cancel', 'Cancel…', target), !document.pipeline && command('job', progress?.paused ? 'resume' : 'pause', id)],
-        isRepeatable && [!whyNoRetry(described) && button('retry', 'Retry…', target), button('run', 'Run again…', target)],
-      ),
+        isPromotable && button('promote', 'Promote…', target),
+        isRepeatable && [
+          !isPromotable && !undoneMs && !whyNoRetry(described) && button('retry', 'Retry…', target),
+          button('run', 'Run again…', target),
+        ],
+      ],
+      isUndoable && !undoneMs && button('undo', 'Undo…', target),
+    ),
   ];
 }
 

@@ -21,7 +21,7 @@ export const seesWholeCluster = ({ rights, cluster }: Viewer): boolean =>
   ['fuxi', 'shennong'].every((scheme) => coveringCapability(rights, 'read', `${scheme}://${cluster.name}/`));
 
 export async function renderHealth(viewer: Viewer): Promise<Content> {
-  if (!seesWholeCluster(viewer)) return hint("Your key may not read the cluster's health, nodes and quota groups.");
+  if (!seesWholeCluster(viewer)) return undefined;
   if (!latest || Date.now() - latest.atMs > REUSE_MS) latest = { atMs: Date.now(), answer: runHealth() };
   const checked = hint(`Checked at ${formatTime(latest.atMs).slice(-8)} by `, command('health', '--all'));
   const health = await latest.answer;
@@ -30,7 +30,11 @@ export async function renderHealth(viewer: Viewer): Promise<Content> {
   const problems = health.problems.filter(({ job }) => job === undefined);
   const isWell = problems.length === 0;
   return [
-    inRow(isWell ? badge('done', 'The cluster is well') : badge('failed', quantity(problems.length, 'problem')), health.summary, checked),
+    inRow(
+      isWell ? badge('done', 'The cluster is healthy') : badge('failed', quantity(problems.length, 'problem')),
+      health.summary,
+      checked,
+    ),
     !isWell &&
       html`<ul>${problems.slice(0, PROBLEMS_MAX).map(({ problem, advice }) => html`<li>${problem}<span class="hint">; ${advice}</span></li>`)}</ul>`,
     problems.length > PROBLEMS_MAX && hint('The command lists the others.'),

@@ -1,11 +1,14 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { DAY_MS } from '../../../services/base/units.ts';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import { GenerationCache } from '../../../services/zhongkui/generations.ts';
 import { fuxiMasterOf } from '../../connect/fuxi.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { workflowsUrl } from '../../connect/temporal.ts';
 import { type ListedJob, listJobs } from '../../operations/job-list.ts';
 import { queryProgress } from '../../temporal/follow-workflow.ts';
+import { workflowInputOf } from '../../temporal/running-workflows.ts';
+import { ignoreNotFound } from '../../temporal/workflow-access.ts';
 import { formatBytes, formatCount, formatMs, formatTime } from '../../terminal/units.ts';
 import type { Page, Viewer } from '../contract.ts';
 import { type Content, type Html, html } from '../html.ts';
@@ -77,7 +80,7 @@ async function renderJobs(viewer: Viewer): Promise<Content> {
       LIVE,
     ];
   const shown = open.slice(0, JOBS_MAX);
-  const states = await Promise.all(shown.map((job) => openState(viewer, job)));
+  const states = await Promise.all(shown.map(async (job) => [await trialBadge(viewer, job), await openState(viewer, job)]));
   return [
     heading('Running or waiting'),
     jobTable('Running or waiting', shown, states) || hint('No job is running.'),
@@ -87,11 +90,22 @@ async function renderJobs(viewer: Viewer): Promise<Content> {
       jobTable(
         'Recently done or cancelled',
         ended,
-        ended.map(({ status }) => statusBadge(status)),
+        await Promise.all(ended.map(async (job) => [await trialBadge(viewer, job), statusBadge(job.status)])),
       ),
     ],
     LIVE,
   ];
+}
+
+/** By run id. Only a job's document tells. */
+const trials = new GenerationCache<boolean>(1_000);
+
+async function trialBadge({ client }: Viewer, { id: workflowId, runId }: ListedJob): Promise<Content> {
+  if (trials.get(runId) === undefined) {
+    const document = (await workflowInputOf(client, { workflowId, runId }).catch(ignoreNotFound)) as { trial?: unknown } | undefined;
+    trials.set(runId, document?.trial === true);
+  }
+  return trials.get(runId) && [badge('skipped', 'trial'), ' '];
 }
 
 async function openState(viewer: Viewer, { id, status, phase }: ListedJob): Promise<Content> {
@@ -124,7 +138,7 @@ const meter = (share: number, text: string): Html => html`<progress value="${sha
 const formatMiB = (count: number): string => formatBytes(count * 2 ** 20);
 
 async function renderResources(viewer: Viewer): Promise<Content> {
-  if (!seesWholeCluster(viewer)) return undefined;
+  if (!seesWholeCluster(viewer)) return hint("Your key may not read the cluster's health, nodes and quota groups.");
   const master = fuxiMasterOf(viewer);
   const [{ nodes }, { groups }] = await Promise.all([master.nodes({}, CALL_OPTIONS), master.groups({}, CALL_OPTIONS)]);
   const nodeRows = nodes.map(({ id, cpu, cpuUsed, memoryMiB, memoryMiBUsed, containers, problem }) => [

@@ -15,6 +15,7 @@ import { DASHBOARDS } from '../../../dashboards/index.ts';
 import { releaseHello } from '../../../infra/cli/demo/hello-releases.ts';
 import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { LOGS_BYTES_MAX } from '../../../infra/supervisor/limit-logs.ts';
+import { applySchedule } from '../../../infra/temporal/job-schedules.ts';
 import type { KeyPair } from '../../../services/oss/contract.ts';
 import { queriesOf } from '../../dashboards/queries-of.ts';
 import { newStoreDirectory } from '../../helpers/backup-store.ts';
@@ -80,6 +81,8 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
       expect(await feitian(['ots', 'create', 'carts', '--key', 'id', '--dir', dir])).toMatchObject({ code: 0 });
       expect(await feitian(['ots', 'limit', 'carts', '--writes', '1', '--dir', dir])).toMatchObject({ code: 0 });
       expect(await feitian(['rds', 'create', 'shop', '--dir', dir])).toMatchObject({ code: 0 });
+      // It never fires, but makes the first of the following jobs a scheduled one.
+      await applySchedule(test.temporal, { ...job('work-0', 'cat'), schedule: { cron: '0 0 29 2 *' } });
       working = keepWorking();
       const role = { volumes: { data: { copyEveryMs: 1_000 } } };
       await releaseHello(test, '1.0.0', {}, role);

@@ -7,13 +7,12 @@ import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { addDays } from '../../../infra/repair/periods.ts';
 import { applySchedule } from '../../../infra/temporal/job-schedules.ts';
 import { failureOf, openCluster, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { startOutsideDatabase } from '../../helpers/outside-databases.ts';
 import { type Visit, visitPages } from '../../helpers/pages.ts';
-import { withPostgres } from '../../helpers/postgres.ts';
 import { lacks } from '../../helpers/requirements.ts';
 import { hasBrowser, WebUi } from '../../helpers/web-ui.ts';
 import { COMMAND, feitian } from '../../infra/feitian.ts';
@@ -37,6 +36,7 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
   it('each failure is listed once, and unresolved ones first', async () => {
     for (const name of ['broken', 'broken', 'flaky']) await failureOf(await test.submit({ name, tasks: shell('false') }, name));
     await resultOf(await test.submit({ name: 'flaky', tasks: shell('true') }));
+    await failureOf(await test.submit({ name: 'broken', trial: true, tasks: shell('false') }, 'broken-trial'));
     await visit.open('overview');
     await visit.shows('#failed', /brokenthe last of 2 runs.*flaky.*succeeded later/s);
     await visit.shows('#health', 'Checked at');
@@ -48,7 +48,7 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
       name: 'weekly',
       schedule: { cron: '0 0 29 2 *' },
       parameters: { word: 'a' },
-      tasks: shell('echo {word} {date} >&2'),
+      tasks: shell('echo $FEITIAN_PARAMETER_WORD {date} >&2'),
     });
     await expect.poll(() => visit.open('calendar').then(() => ui.page.textContent('#months'))).toContain('weekly');
     await visit.shows('#months', /Scheduledweekly.*Not scheduledbroken.*flaky/s);
@@ -75,7 +75,7 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
     const answers = await Promise.all([visit.send('run', fields), visit.send('run', fields)]);
     await visit.confirm('Start the job');
     await visit.shows('#summary', '✓ done');
-    await visit.shows('#logs', '<i>b 2026-02-03');
+    await visit.shows('#logs', '"<i>b" 2026-02-03');
     for (const answer of [...answers, await visit.send('run', fields)]) expect(ui.page.url()).toContain(JSON.parse(answer).url);
     await expect
       .poll(async () => (await feitian(['audit', '--dir', test.dir])).stdout)
@@ -156,10 +156,9 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
   });
 
   it('an append from an outside database has a page, and its failed export is stated', async ({ onTestFinished }) => {
-    const outside = await withPostgres();
-    const sql = postgres(outside.url);
-    onTestFinished(() => sql.end().then(() => outside.stop()));
-    await sql`create table clicks as select 41 as n; create table report (n int primary key check (n < 0))`.simple();
+    const outside = await startOutsideDatabase('postgres');
+    onTestFinished(() => outside.stop());
+    await outside.query('create table clicks as select 41 as n; create table report (n int primary key check (n < 0))');
     const setting = promisify(execFile)(process.execPath, [COMMAND, 'connection', 'set', 'shop', '--dir', test.dir]);
     setting.child.stdin!.end(outside.url);
     await setting;

@@ -113,6 +113,40 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
     await ann.shows('dialog', /ann may not start.*teams\/ads/);
   });
 
+  it('compares a trial, promotes it, and undoes that', async () => {
+    const totals = (rows: string) => ({
+      name: 'totals',
+      tasks: { sum: { run: { sql: `from (values ${rows}) t(city, total)` }, output: { table: 'sales.totals', key: ['city'] } } },
+    });
+    const published = async () => (await cleo.feitian('sql', '-e', 'select sum(total) from sales.totals')).stdout;
+    await (await submit('totals', totals("('Lyon', 100), ('Ulm', 11)"))).result();
+    await (await submit('try1', { ...totals("('Lyon', 700), ('<b>Wuxi', 66)"), trial: true })).result();
+    await ann.open('overview');
+    await ann.shows('#jobs', 'try1» trial');
+    await ann.open('job', { id: 'try1' });
+    await ann.press('Compare…');
+    await ann.confirm('Start the comparison');
+    await ann.shows('#diff', /1 row changed, 1 added.*700.*<b>Wuxi/s);
+    await ann.press('Promote…');
+    await ann.shows('dialog', /merges into sales.totals.*1 row changed/s);
+    await expectBobRefused('promote');
+    expect(await published()).toContain('111');
+    await ann.confirm('Publish the outputs');
+    await ann.shows('#summary', /Published.*Undo/s);
+
+    await ann.press('Undo…');
+    await ann.shows('dialog', 'the output of totals');
+    await expectBobRefused('undo');
+    expect(await published()).toContain('777');
+    await ann.confirm('Undo the run');
+    await ann.shows('#summary', 'undone at');
+    expect(await published()).toContain('111');
+    await ann.press('Run again…');
+    await ann.confirm('Start the job');
+    await ann.shows('#summary', '✓ done');
+    expect(await published()).toContain('777');
+  });
+
   it('cancels a job', async () => {
     await submit('nap', { name: 'nap', tasks: { nap: { run: { command: ['sleep', '600'] } } } });
     await ann.open('job', { id: 'nap' });

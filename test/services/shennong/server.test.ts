@@ -259,7 +259,17 @@ test('the metrics have the last success of each scheduled job, in its group and 
   const { db, close } = openDatabase(postgres.url);
   onTestFinished(() => close());
   const nightly = { name: 'nightly', quotaGroup: 'sales', parameters: { region: 'eu' } };
-  const differences = [{}, {}, { outcome: 'failed' }, { quotaGroup: 'ads' }, { parameters: {} }, { isStep: true }, { name: 'once' }];
+  const differences = [
+    {},
+    {},
+    { outcome: 'failed' },
+    { quotaGroup: 'ads' },
+    { parameters: {} },
+    { isStep: true },
+    { name: 'once' },
+    { runId: 'undone' },
+    { runId: 'undone', outcome: 'cancelled' },
+  ];
   const startSeconds = Math.floor(Date.now() / 1000);
   for (const [i, difference] of differences.entries()) {
     const run = { workflowId: 'id', runId: `${i}`, user: 'ann', date: '2026-01-01', isDated: true, isStep: false, outcome: 'done' };
