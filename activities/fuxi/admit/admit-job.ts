@@ -8,7 +8,7 @@ import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.t
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { refuse } from '../failures.ts';
-import { pendingLoadsOf } from '../inputs/pending-tables.ts';
+import { pendingLoadsOf, selfAppendProblems } from '../inputs/pending-tables.ts';
 import { needsViewTask, resolveJob } from '../inputs/resolve-task.ts';
 import { jobPrograms, type TaskPrograms } from '../reuse/program-hashes.ts';
 import { NO_FILES } from '../reuse/read-program-files.ts';
@@ -40,6 +40,7 @@ export async function admitJob(services: FuxiServices, signed: Job, wanted: Job,
   checkCaller(resolved);
   if (!linked.ok) throw invalidJob(linked.problems);
 
+  assertNoProblems(selfAppendProblems(resolved));
   const links: JobLinks = { ...linked.links };
   for (const [name, task] of Object.entries(linked.job.tasks)) {
     const pendingLoads = pendingLoadsOf(resolved, resolved.tasks[name]!);

@@ -1,7 +1,9 @@
 /** Checks see a table that their job loads as it will be: with the new rows in place of those that they replace. */
 
+import type { Problem } from '../../../services/base/problems.ts';
 import type { SqlView } from '../../../services/datasets/contract.ts';
 import { type Job, type SqlTableSource, sqlTablesOf, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { SqlProgram } from '../../../services/fuxi/query-contract.ts';
 import type { PendingLoad } from '../../../services/fuxi/tables-contract.ts';
 import { keepsRows } from '../../../services/fuxi/tables-contract.ts';
@@ -49,3 +51,15 @@ export async function withPendingLoads(
   const program = task.program as SqlProgram;
   return { tables, task: views.length === 0 ? task : { ...task, program: { ...program, views: [...views, ...(program.views ?? [])] } } };
 }
+
+/** Another run for the date would see the rows that it is about to replace, so `where id not in (from t)` would lose them. */
+export const selfAppendProblems = ({ tasks }: Job): Problem[] =>
+  Object.values(tasks).flatMap(({ name, load }) => {
+    const readsOwn =
+      load?.batch &&
+      upstreamOf(tasks, name)
+        .flatMap(sqlTablesOf)
+        .some(([, source]) => loadsInto(source, [{ task: name, ...load }]).length > 0);
+    const message = `can't be made from the table ${load?.table} itself, because another run for the date would read the rows that it replaces; use a "key" or a "partition" instead`;
+    return readsOwn ? { path: `tasks.${name}.output.append`, message } : [];
+  });

@@ -99,7 +99,15 @@ async function sideOf(
   const reading = await services.sql.read({ ...input, format, options }, new Set(), () => heartbeat());
   const columns = reading.columns.map(({ name, type }) => ({ name, type: options ? 'VARCHAR' : type }));
   const table = options && { ...options, types: Object.fromEntries(columns.map(({ name, type }) => [name, type])) };
-  return { columns, from, sources: patterns.map((filePattern) => ({ filePattern, format, table })) };
+  return {
+    columns,
+    from,
+    sources: patterns.map((filePattern) => ({
+      filePattern: filePattern.replace(/^\//, `pangu://${services.pangu.cluster}/`),
+      format,
+      table,
+    })),
+  };
 }
 
 export async function compareDirectory(
@@ -122,11 +130,9 @@ export async function compareDirectory(
   const diff = { name, isNew: before.length === 0, files };
   if (!format || publication.isTree) return { diff };
   try {
-    return {
-      diff,
-      key,
-      sides: [await sideOf(services, before.filter(differs), 'production'), await sideOf(services, after.filter(differs), 'trial', format)],
-    };
+    const production = await sideOf(services, before.filter(differs), 'input');
+    // A task with a side input needs a main one.
+    return { diff, key, sides: [production, await sideOf(services, after.filter(differs), production.from ? 'trial' : 'input', format)] };
   } catch (error) {
     if (!hasCode(error, 'InvalidJob', 'InputCorrupt')) throw error;
     return { diff, note: `the rows of ${name} are not compared: ${error.reason}` };

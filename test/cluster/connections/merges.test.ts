@@ -117,6 +117,11 @@ describe('an append', () => {
     await day('2026-01-04', '5,1\n');
   });
 
+  it('is refused if it has a date and reads its own table', async () => {
+    const rows = load('select 1 as id where 1 not in (select id from events)', { table: 'events', append: true });
+    expect((await fail(rows, { date: '2026-01-01' })).message).toContain('would read the rows that it replaces');
+  });
+
   it('adds the rows of each run of a job without a date', async () => {
     for (const _ of [1, 2]) await run(load(values('(1, 1)'), { table: 'log', append: true }));
     expect(await all('log')).toHaveLength(2);

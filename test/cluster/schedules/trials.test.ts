@@ -126,7 +126,7 @@ it('neither a trial nor an undone run counts for "after", and a failed trial is 
   expect(await hasSucceeded()).toBe(false);
   await promote(id);
   const handler = { run: sh(`touch ${test.dir}/handled`), when: 'failed' };
-  await failureOf(await start({ t: query("select error('no')"), handler }, { ...job, trial: true }));
+  await failureOf(await start({ t: query('select 1', { checks: { rowsMin: 2 } }), handler }, { ...job, trial: true }));
   expect(existsSync(`${test.dir}/handled`)).toBe(false);
   await eventually(async () => expect(await hasSucceeded()).toBe(true));
   await undo(id);
