@@ -11,6 +11,9 @@ import { deliverResult } from '../sql/deliver-result.ts';
 import { openCursor } from './attempt-cursor.ts';
 import type { ConnectionAttempt } from './prepare-connection.ts';
 
+/** The width of the rows is unknown, and this lets DuckDB limit a row group by bytes. One thread keeps their order, and is as fast as the server's one. */
+export const EXTRACT_DATABASE = { threads: 1, settings: { preserve_insertion_order: 'false' } };
+
 export async function extract(session: DatabaseSession, { source }: ExtractProgram, attempt: ConnectionAttempt): Promise<ProgramOutcome> {
   const { assignment, services, workspace, output, counts } = attempt;
   const { job, task, instance, variables } = assignment;

@@ -1,8 +1,10 @@
 /** Runs the operators `probe`, `extract` and `export`. They connect as the sandbox user, so the firewall treats them like the job's own programs. */
 
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ConnectionError, kindOfUrl } from '../../connections/contract.ts';
-import type { DatabaseSession } from '../../connections/database-contract.ts';
+import type { DatabaseSession, Workspace } from '../../connections/database-contract.ts';
+import { loadDriver } from '../../connections/databases.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { createMask } from '../../secrets/client.ts';
 import { type ConnectionProgram, URL_SECRET } from '../connections-contract.ts';
@@ -13,11 +15,8 @@ import type { AttemptOutput } from '../runner/output.ts';
 import type { PreparedProgram, ProgramOutcome, RunnerServices } from '../runner/runner-services.ts';
 import { becomeUser } from '../runner/sandbox.ts';
 import { partsToExport, rowsToExport } from './export-rows.ts';
-import { extract } from './extract.ts';
+import { EXTRACT_DATABASE, extract } from './extract.ts';
 import '../functions/read-schema.ts';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import type { Workspace } from '../../connections/database-contract.ts';
-import { loadDriver } from '../../connections/databases.ts';
 
 export interface ConnectionAttempt {
   assignment: AttemptAssignment;
@@ -50,8 +49,11 @@ export async function prepareConnection(
     async run(input, output, counts) {
       const directory = await mkdtemp(join(services.scratchDirectory, 'connection-'));
       try {
-        return await withDatabase(assignment.resources, directory, (connection) =>
-          work({ assignment, services, workspace: { connection, directory }, input, output, counts }),
+        return await withDatabase(
+          assignment.resources,
+          directory,
+          (connection) => work({ assignment, services, workspace: { connection, directory }, input, output, counts }),
+          program.operator === 'extract' ? EXTRACT_DATABASE : {},
         );
       } catch (error) {
         if (!(error instanceof ConnectionError)) throw error;

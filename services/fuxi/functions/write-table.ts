@@ -44,7 +44,10 @@ export async function writeTable(
   const casts = columns.map(({ name, type }) => ({ name, from: typeSql(type), to: typeSql(storedType(type)) }));
   const metadata = `kv_metadata {${quoted(COLUMNS_KEY)}: encode(${quoted(JSON.stringify(columns))})}`;
   const groupRows = Math.min(GROUP_ROWS_MAX, VECTOR_ROWS * Math.max(1, Math.floor(GROUP_BYTES / rowBytes / VECTOR_ROWS)));
-  const options = `format parquet, row_group_size ${groupRows}, ${metadata}${fieldIdsOption(columns)}`;
+  // DuckDB refuses a limit in bytes while it preserves the order of rows.
+  const [[isOrdered] = []] = await runQuery(connection, "select current_setting('preserve_insertion_order')");
+  const groupBytes = isOrdered ? '' : `, row_group_size_bytes ${GROUP_BYTES}`;
+  const options = `format parquet, row_group_size ${groupRows}${groupBytes}, ${metadata}${fieldIdsOption(columns)}`;
   try {
     const [[count] = []] = await runQuery(connection, `copy (${castQuery(rows, casts) ?? `from ${rows}`}) to ${quoted(path)} (${options})`);
     return Number(count);
