@@ -1,5 +1,5 @@
 /**
- * Ten million rows from Postgres, beside dlt: `npm run bench -- extract --peers DIR`, where DIR has `dlt[sql_database,filesystem,parquet]`,
+ * Ten million rows from Postgres, beside dlt: `npm run bench -- extract --peers DIR`, where DIR has `dlt[sql-database,filesystem,parquet]`,
  * `connectorx` and `psycopg2-binary`. Feitian loads a SQL table, and dlt writes local Parquet files without syncing. A tenth of the rows chooses
  * dlt's fastest backend. Then 1,000 recent rows are merged into both tables. It needs Linux.
  */
@@ -31,13 +31,6 @@ const ordersSql = (table: string, rows: number): string => `
   alter table ${table} add primary key (id), alter updated_at set not null;
   create index on ${table} (updated_at)`;
 
-async function secondsOf(work: () => Promise<unknown>): Promise<number> {
-  await untilQuiet();
-  const startMs = performance.now();
-  await work();
-  return (performance.now() - startMs) / 1_000;
-}
-
 export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 0.1 : 1, peers: directory }: BenchOptions): Promise<Row[]> {
   const [dlt] = (await startPythonPeers(directory, [DLT], say)).peers;
   if (!dlt) throw new Error('give --peers a Python environment with dlt, connectorx and psycopg2');
@@ -50,6 +43,13 @@ export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 
   const jobs = shortJobs(() => test);
   const onDlt = (table: Table, backend: object) =>
     secondsOf(() => dlt.run({ ...backend, url: source.url.replace(':', '+psycopg2:'), table, rows: counts[table] }));
+
+  async function secondsOf(work: () => Promise<unknown>): Promise<number> {
+    if (!quick) await untilQuiet();
+    const startMs = performance.now();
+    await work();
+    return (performance.now() - startMs) / 1_000;
+  }
 
   async function onFeitian(table: Table, { merges = false } = {}) {
     const task = {

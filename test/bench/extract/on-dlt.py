@@ -6,7 +6,7 @@ import shutil
 import sys
 
 threads, scratch = sys.argv[1:3]
-os.environ.update(HOME=scratch, DLT_DATA_DIR=scratch, RUNTIME__DLTHUB_TELEMETRY='false')
+os.environ.update(HOME=scratch, DLT_DATA_DIR=scratch, RUNTIME__DLTHUB_TELEMETRY='false', RUNTIME__LOG_LEVEL='ERROR')
 dlt = importlib.import_module('dlt')
 sql_table = importlib.import_module('dlt.sources.sql_database').sql_table
 
