@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { quoted } from '../../../services/base/sql-quote.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
 import { failureOf, openCluster, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { eventually } from '../../helpers/eventually.ts';
@@ -12,6 +13,7 @@ import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
 import { COMMAND, feitian } from '../../infra/feitian.ts';
+import { MYSQL_TYPES, POSTGRES_TYPES } from '../../services/connections/databases/type-cases.ts';
 
 let test: TestCluster;
 beforeAll(async () => {
@@ -31,6 +33,9 @@ const DIALECTS = {
     readers: "select pid as id from pg_stat_activity where usename = 'app' and wait_event = 'PgSleep'",
     kill: 'select pg_terminate_backend',
     sleep: 'length(pg_sleep(60)::text)',
+    types: POSTGRES_TYPES.filter(([type]) => !['mood', 'pair', 'price'].includes(type)),
+    literal: quoted,
+    printed: (column: string) => `${column}::text`,
   },
   mysql: {
     time: 'timestamp(6)',
@@ -38,12 +43,15 @@ const DIALECTS = {
     readers: "select id from information_schema.processlist where user = 'app' and state = 'User sleep'",
     kill: 'kill',
     sleep: 'sleep(60)',
+    types: MYSQL_TYPES,
+    literal: (text: string) => (text.startsWith('0x') ? text : quoted(text.replaceAll('\\', '\\\\'))),
+    printed: (column: string) => `hex(cast(${column} as binary))`,
   },
 };
 
 for (const kind of ['postgres', 'mysql'] as const)
   describe.skipIf(kind === 'mysql' && lacks('mariadb-install-db'))(kind, () => {
-    const { time, now, readers, kill, sleep } = DIALECTS[kind];
+    const { time, now, readers, kill, sleep, types, literal, printed } = DIALECTS[kind];
     let source: OutsideDatabase;
     beforeAll(async () => {
       source = await startOutsideDatabase(kind);
@@ -166,7 +174,47 @@ for (const kind of ['postgres', 'mysql'] as const)
       expect(await outside('mirror')).toEqual(await outside('origin'));
     });
 
+    it('keeps the extreme values of all types through a table, a merge and an export', async () => {
+      const rows = Array.from({ length: Math.max(...types.map(({ length }) => length)) }, (_, id) => {
+        const given = types.map(([, , ...values]) => [values[id]].flat()[0]);
+        return `(${id}, ${given.map((value) => (value === undefined ? 'null' : literal(value)))})`;
+      });
+      await source.query(`create table typed (id int, ${types.map(([type], i) => `c${i} ${type}`)});
+        insert into typed values ${rows}; create table returned (like typed)`);
+      for (const from of [{ table: 'typed' }, { query: 'select * from typed where id = 1' }])
+        await run(copy('typed', { input: { connection: kind, ...from } }));
+      await run({ back: query(`from ${kind}_typed`, { output: { connection: kind, table: 'returned' } }) });
+      const texts = (table: string) =>
+        source.query(`select ${types.map((_, i) => `${printed(`c${i}`)} as c${i}`)} from ${table} order by id`);
+      expect(await texts('returned')).toEqual(await texts('typed'));
+    });
+
     if (kind !== 'postgres') return;
+
+    it('follows a source that begins empty and gets a column, in a table and an export', async () => {
+      await create('growing');
+      const [changes, input] = [
+        { key: ['id'], newColumns: 'add' },
+        { connection: kind, table: 'growing', since: 'updated_at' },
+      ];
+      const tasks = {
+        orders: query('from input', { input, output: { table: 'growing', ...changes } }),
+        report: query('select * exclude (updated_at) from orders', { output: { connection: kind, table: 'grown', ...changes } }),
+      };
+      await run(tasks);
+      await source.query('insert into growing values (1, 0), (2, 0)');
+      await run(tasks);
+      await source.query("update growing set updated_at = '2020-01-01'; alter table growing add city text default 'Lyon'");
+      await run(tasks);
+      await source.query('update growing set v = 7, updated_at = now() where id = 2');
+      expect((await run(tasks)).tables).toMatchObject([{ rows: 1 }]);
+      const rows = [
+        [1, 0, 'Lyon'],
+        [2, 7, 'Lyon'],
+      ];
+      expect(await sql('select id, v, city from growing order by id')).toEqual(rows);
+      expect((await source.query('table grown order by id')).map(Object.values)).toEqual(rows);
+    });
 
     it('reads a large table in parallel, in one snapshot', async () => {
       await source.query(
@@ -183,6 +231,13 @@ for (const kind of ['postgres', 'mysql'] as const)
       await client.end();
       expect((await result).tasks.all!.instances).toBe(3);
       expect(await sql('select count(*)::int, count(distinct id)::int, sum(v)::int from accounts')).toEqual([[220_000, 220_000, 0]]);
+    });
+
+    it('reads wide rows that are larger than its memory', async () => {
+      const input = { connection: kind, query: 'select id, repeat(md5(id::text), 600) as body from generate_series(1, 30000) id' };
+      const limits = { resources: { memoryMiB: 512 }, retry: { maxAttempts: 1, memoryMiBMax: 512 } };
+      const { tables } = await run({ wide: query('from input', { input, ...limits, output: { table: 'wide' } }) });
+      expect(tables).toMatchObject([{ rows: 30_000 }]);
     });
 
     it("runs the README's first job", async () => {

@@ -49,7 +49,7 @@ it("merges from a team's connection, which another team can't use", async () => 
   expectSuccess(await copy(ann, input, { table: 'sales.orders', key: ['id'] }));
   await open.query('update orders set updated_at = now(); insert into orders values (1, now())');
   expectSuccess(await copy(ann, input, { table: 'sales.orders', key: ['id'] }));
-  expect((await ann.feitian('sql', '-c', 'select sum(id)::text from sales.orders')).stdout).toContain('4712');
+  expect((await ann.feitian('sql', '-e', 'select sum(id)::text from sales.orders')).stdout).toContain('4712');
   expect(await copy(bob, input, { table: 'ads.orders', key: ['id'] })).toMatchObject(failure(/connection set shop/));
   expect(set(bob, open.url, 'shop', '--group', 'sales')).toMatchObject(failure(/PermissionDenied/));
 });
@@ -75,7 +75,7 @@ it("writes and reads a team's database of RDS by its name", async () => {
   expectSuccess(set(ann, '', 'reports', '--database', 'reports'));
   expectSuccess(await copy(ann, { connection: 'shop', table: 'orders' }, table));
   expectSuccess(await copy(ann, { ...table, since: 'updated_at' }, { table: 'sales.back', key: ['id'] }));
-  expect((await ann.feitian('sql', '-c', 'select sum(id)::text from sales.back')).stdout).toContain('4712');
+  expect((await ann.feitian('sql', '-e', 'select sum(id)::text from sales.back')).stdout).toContain('4712');
 });
 
 it('has the password in no history, log or metric', async () => {
