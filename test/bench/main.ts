@@ -52,6 +52,7 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   router: () => import('./router.ts'),
   scale: () => import('./scale.ts'),
   scheduler: () => import('./scheduler.ts'),
+  trials: () => import('./trials.ts'),
 };
 
 const CONFORMANCE: typeof BENCHES = { oss: () => import('./oss-conformance.ts'), ots: () => import('./ots-conformance.ts') };

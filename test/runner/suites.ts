@@ -23,8 +23,9 @@ export const isSuite = (name: string): name is Suite => (SUITES as readonly stri
 const SUITES_BY_FOLDERS: Record<string, readonly Suite[]> = {
   'fuxi temporal operations': ['jobs', 'schedules', 'scale', 'sql', 'connections', 'teams', 'install'],
   connections: ['connections', 'jobs', 'security'],
-  'libraries pages examples': ['jobs', 'services', 'install'],
-  'lineage repair pipelines': ['schedules', 'jobs', 'teams', 'install'],
+  'libraries examples': ['jobs', 'services', 'install'],
+  pages: ['jobs', 'schedules', 'services', 'security', 'teams', 'install'],
+  'lineage repair pipelines': ['schedules', 'jobs', 'connections', 'teams', 'install'],
   'odps datasets': ['sql', 'jobs', 'connections', 'teams', 'install'],
   pangu: ['storage', 'jobs', 'teams', 'backup', 'install'],
   'oss ots': ['storage', 'jobs', 'databases', 'teams', 'operations', 'install'],
