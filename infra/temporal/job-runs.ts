@@ -100,7 +100,7 @@ function bufferedRuns({ document, described }: JobSchedule, identity: RunIdentit
 }
 
 export function identityOfRun(
-  { searchAttributes, startTime, parentExecution, memo }: WorkflowExecutionInfo,
+  { searchAttributes, startTime, parentExecution, memo }: Omit<WorkflowExecutionInfo, 'raw'>,
   document: unknown,
 ): RunIdentity {
   const [planned = startTime] = (searchAttributes.TemporalScheduledStartTime ?? []) as Date[];

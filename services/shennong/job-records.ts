@@ -109,7 +109,7 @@ export function usage(
   );
 }
 
-/** Of the record `j`. A job `isMended` if it has succeeded since, for the same period and parameters. */
+/** The record `j` as a `JobProblem`. A job `isMended` if it has succeeded since, for the same period and parameters. */
 const PROBLEM_COLUMNS = sql`workflow_id as "workflowId", run_id as "runId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
         exists (select from shennong.jobs later where later.name = j.name and later.at > j.at and later.outcome = 'done'
           and later.quota_group = j.quota_group and later.parameters = j.parameters

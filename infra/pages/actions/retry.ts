@@ -30,7 +30,8 @@ export const retry: Action = async (actor, { id = '', run: runId }) => ({
         lines([
           document.pipeline
             ? 'The pipeline starts again, and skips its unchanged steps.'
-            : `The job goes on with its unfinished tasks${unfinished.length > 0 ? `: ${unfinished.join(', ')}` : ''}. Finished tasks run again if their inputs may have changed.`,
+            : `The job goes on with its unfinished tasks${unfinished.length > 0 ? `: ${unfinished.join(', ')}` : ''}.`,
+          !document.pipeline && !progress?.isPublished && 'Finished tasks run again if their inputs may have changed.',
         ]),
         progress?.isPublished ? lines(['Its outputs are published already.']) : await jobFacts(actor, document),
         hint('It uses the programs that were sent with it. For edited ones: ', command('job', 'retry', id, '--program', 'new')),

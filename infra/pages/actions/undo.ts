@@ -30,7 +30,7 @@ export const undo: Action = async (actor, { id = '', run: runId }) => ({
         table(
           'Outputs',
           ['Output', 'Returns to'],
-          outputs.map(({ name, from }) => [name, prose(from ? `the output of ${from}` : 'what was there before, if anything')]),
+          outputs.map(({ name, from }) => [name, prose(from ? `the output of the run ${from}` : 'what was there before, if anything')]),
         ),
         notUndone.map((effect) => warning(`Not taken back: ${effect}`)),
       ],

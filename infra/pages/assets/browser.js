@@ -36,11 +36,11 @@ async function load(section) {
   loadDueSections();
 }
 
-/** Replacing a section would lose what a person has selected or typed there. */
+/** Replacing a section would lose what a person has selected, typed or is clicking there. */
 function isInUse(section) {
   const selection = getSelection();
   const isEdited = [...section.querySelectorAll('input')].some((input) => input.value !== input.defaultValue);
-  return isEdited || (!selection.isCollapsed && section.contains(selection.anchorNode));
+  return isEdited || section.querySelector('button:active') || (!selection.isCollapsed && section.contains(selection.anchorNode));
 }
 
 /** Keeps the focus and the scroll positions. */

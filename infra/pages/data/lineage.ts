@@ -19,6 +19,7 @@ import { dataLink, dataUrl, linkedReason } from './links.ts';
 const STATES = { fresh: ['done', 'fresh'], stale: ['stale', 'stale'], unknown: ['unknown', 'may be stale'] } as const;
 /** With more outputs than this, the graph has one node for those of each task. */
 const NODES_MAX = 12;
+const WITHHELD = '(not shown)';
 
 const badgeOf = ({ freshness }: CheckedRecord): Content => badge(STATES[freshness][0], STATES[freshness][1]);
 const runLink = ({ workflowId: id, runId: run }: CheckedRecord): Content => link(pageUrl('job', { id, run }), id);
@@ -127,7 +128,12 @@ function nodesOf(target: string, { records, upstream, downstream }: Lineage, isG
     for (const { source, outputs } of inputs) {
       const { after } = nodes.get(nameOf(output))!;
       after.push(...outputs.map(nameOf));
-      if (outputs.length > 0 || source === undefined) continue;
+      if (outputs.length > 0) continue;
+      if (source === undefined) {
+        nodes.set(WITHHELD, { name: WITHHELD, after: [], lines: ['input', 'its name needs more rights'], url: undefined });
+        after.push(WITHHELD);
+        continue;
+      }
       const name = isGrouped || records.length > 1 ? source.replace(/\d[\d-]{3,}/g, '*') : source;
       const location = isPath(name) ? rootOf({ pattern: name }) : source;
       if (!nodes.has(name))

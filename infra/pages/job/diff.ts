@@ -34,7 +34,8 @@ export async function renderDiff({ client }: Viewer, { described, overview }: Ru
   const last = await lastComparison(client, described);
   const title = heading('What this trial changes');
   if (last.kind === 'running') return [title, inRow(badge('running', 'comparing')), LIVE];
-  const compare = button('diff', last.kind === 'none' ? 'Compare…' : 'Compare again…', { id, run });
+  const isLatest = (await client.workflow.getHandle(id).describe()).runId === run;
+  const compare = isLatest && button('diff', last.kind === 'none' ? 'Compare…' : 'Compare again…', { id, run });
   if (last.kind !== 'done')
     return [
       title,

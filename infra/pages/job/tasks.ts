@@ -13,10 +13,8 @@ import { taskState } from './task-state.ts';
 const STEPS_MAX = 500;
 
 /** The rows of a Parquet input are not counted. */
-const inputOf = ({ recordsIn, bytesIn }: TaskProgress): Content => [
-  recordsIn > 0 && `${quantity(recordsIn, 'row')}, `,
-  bytesIn > 0 && formatBytes(bytesIn),
-];
+const inputOf = ({ recordsIn, bytesIn }: TaskProgress): string =>
+  [recordsIn > 0 && quantity(recordsIn, 'row'), bytesIn > 0 && formatBytes(bytesIn)].filter(Boolean).join(', ');
 const outputOf = (name: string, { recordsOut, bytesOut }: TaskProgress): string =>
   recordsOut + bytesOut === 0 || name.endsWith('.checks') ? '' : `${quantity(recordsOut, 'row')}, ${formatBytes(bytesOut)}`;
 

@@ -26,7 +26,7 @@ export async function reportSchedules(
   ];
   const round = async (): Promise<void> => {
     const newestFirst = (await lastSuccesses(db, await jobRuns.scheduledJobs())).sort((a, b) => b.atSeconds - a.atSeconds);
-    // Of several schedules of one job, that with the oldest success counts.
+    // A job with several schedules reports the oldest of their last successes.
     successes = [...new Map(newestFirst.map((each) => [`${each.name} ${each.group}`, each])).values()];
   };
   // All errors count as transient, because Temporal and Postgres have their own alerts.

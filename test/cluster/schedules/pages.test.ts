@@ -172,7 +172,8 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
     await visit.open('calendar', { job: 'clicks', day: DAY });
     await ui.page.getByRole('link', { name: 'appended for' }).click();
     await visit.shows('#content', /integer41/);
-    await visit.shows('#lineage', /Made by.*database:.*outside input/s);
+    await visit.shows('#lineage', 'Made byclicks');
+    await visit.shows('.graph a:not([href])', 'input');
     expect(await ui.page.locator('a[href*=database], section .warning').count()).toBe(0);
   });
 });

@@ -135,7 +135,7 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
     await ann.shows('#summary', /Published.*Undo/s);
 
     await ann.press('Undo…');
-    await ann.shows('dialog', 'the output of totals');
+    await ann.shows('dialog', 'the output of the run totals');
     await expectBobRefused('undo');
     expect(await published()).toContain('777');
     await ann.confirm('Undo the run');
