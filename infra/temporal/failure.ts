@@ -1,4 +1,5 @@
 import { describeProblem } from '../../services/base/problems.ts';
+import type { FailureFacts } from '../../services/fuxi/contract.ts';
 import { isWrappedRefusal } from '../terminal/action.ts';
 import { sanitizeText } from '../terminal/sanitize.ts';
 
@@ -14,6 +15,8 @@ export interface JobFailure {
   because: string[];
   /** Mistakes in a document that was refused. */
   problems?: { path: string; message: string }[];
+  /** The call of a function that `job debug` can repeat. */
+  call?: { task: string; instance: number };
 }
 
 interface Failure extends Error {
@@ -34,6 +37,8 @@ export function explainFailure(error: unknown): JobFailure {
   const failure: JobFailure = { type: first.type ?? first.name, message: first.message, because };
   if ((failure.type === 'InvalidJob' || failure.type === 'InvalidRollout') && Array.isArray(first.details?.[0]))
     failure.problems = first.details[0] as JobFailure['problems'];
+  const { task, facts } = (first.details?.[0] ?? {}) as { task?: string; facts?: FailureFacts };
+  if (task && facts?.recordedInstance !== undefined) failure.call = { task, instance: facts.recordedInstance };
   return failure;
 }
 

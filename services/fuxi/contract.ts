@@ -17,7 +17,8 @@ import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import type { LibraryRequest } from '../libraries/contract.ts';
 import type { ConnectionProgram } from './connections-contract.ts';
 import type { SortOrder } from './core/document/sort-options.ts';
-import type { FileSettings, Rejected, Rest, SliceOrder } from './files-contract.ts';
+import type { InputRight } from './debug-contract.ts';
+import type { FileSettings, Rejected, Rest, SliceOrder, UnitRange } from './files-contract.ts';
 import { tailRequest, tailResponse } from './log-contract.ts';
 import type { SqlProgram } from './query-contract.ts';
 
@@ -283,6 +284,8 @@ export interface BatchRequest extends FileSettings {
   /** The names of the job's other secrets. The program does not get them, but its input may have their values, so they are masked too. */
   otherSecrets?: string[];
   libraries?: LibraryRequest;
+  /** What a user needs to fetch the input of a function's failed call, or the Pangu path of a JSON file with that. */
+  inputRights?: InputRight[] | string;
   /** The values of `forEach` by instance, or the Pangu path of a JSON file that has them. */
   instanceValues?: InstanceValues[] | string;
   /** The SQL types of these values by name, if they are the rows of a task. */
@@ -332,6 +335,8 @@ export interface AttemptOutcome {
   /** It has used work of an attempt that may have failed, so not all reads of the program were observed. */
   isResumed?: true;
   rejected?: Rejected;
+  /** For Tubo: the first of the rejected rows. */
+  failedRows?: UnitRange | undefined;
   report?: AttemptReport;
 }
 
@@ -347,6 +352,8 @@ export type AttemptResult =
       /** The outputs that must be produced again after `ShuffleLost`. */
       lost?: { task: string; instances: number[] };
       isOutOfMemory?: true;
+      /** For Tubo: the rows of the batch that has failed. */
+      failedRows?: UnitRange | undefined;
       /** Absent if a node of an older version ran the attempt. */
       facts?: FailureFacts;
     };
@@ -358,6 +365,8 @@ export interface FailureFacts {
   /** A file that an earlier run has kept could not be read. */
   isKeptOutputLost?: boolean;
   suggestion?: TypeSuggestion;
+  /** The failed instance, if its node has recorded the call for `job debug`. */
+  recordedInstance?: number;
 }
 
 /** The files that a task has read, as ranges `[from, to)` of positions among the `count` files that came with its job (core/reuse/used-files.ts). */

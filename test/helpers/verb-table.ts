@@ -68,6 +68,7 @@ const jobs: Row[] = [
   ...team(
     'job submit job.json --id tulip-done --wait',
     ...['status', 'watch', 'logs', 'trace', 'run-again'].map((verb) => `job ${verb} tulip-done`),
+    ['job debug tulip-done t', /not a Python or TypeScript function/],
     ['job retry tulip-done', /has succeeded/],
     `lineage ${D}/tulip-out`,
     'job submit job.json --id tulip-trial --trial --wait',

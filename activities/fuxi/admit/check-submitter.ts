@@ -103,7 +103,7 @@ export function checkAdmitted(resolved: ResolvedTask, admitted: readonly string[
     );
 }
 
-const functionsOf = ({ program }: Task): string[] => ('sql' in program ? (program.functions ?? []).map(({ name }) => name) : []);
+export const functionsOf = ({ program }: Task): string[] => ('sql' in program ? (program.functions ?? []).map(({ name }) => name) : []);
 
 export const refusalBy =
   (may: ActivityCaller['may']) =>
@@ -153,7 +153,7 @@ function jobPermissions(signer: Pick<Caller, 'refusal'>, linked: Job, cluster: s
 const filePermissions = (job: Pick<Job, 'tasks' | 'after'>, cluster: string): RequiredPermission[] =>
   fileAccessesOf(job).map((access) => filePermission(access, cluster));
 
-const filePermission = ({ operation, path }: FileAccess, cluster: string): RequiredPermission => ({
+export const filePermission = ({ operation, path }: FileAccess, cluster: string): RequiredPermission => ({
   operation: isOutsidePath(path) ? 'run' : operation,
   resource: resourceAt(path, cluster),
 });

@@ -67,6 +67,7 @@ export function createPlanDeferredTask(services: FuxiServices) {
           ...planned,
           ...(notes.length > 0 ? { notes } : {}),
           ...(deferred.programs ? { programs: deferred.programs } : {}),
+          ...(deferred.inputRights && { inputRights: deferred.inputRights }),
           ...(deferred.bound ? { bound: deferred.bound } : {}),
         };
         return plan;

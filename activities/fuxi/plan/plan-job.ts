@@ -17,6 +17,7 @@ import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { admitJob, admittedInputs, admittedPrograms, assertNoProblems, assertQueriesAreValid } from '../admit/admit-job.ts';
 import { columnProblems } from '../admit/check-columns.ts';
 import { assertDestinationIsFree } from '../admit/check-destination.ts';
+import { planInputRights } from '../admit/input-rights.ts';
 import { asJobFailure } from '../failures.ts';
 import { continueFailedRun } from '../reuse/finished-tasks.ts';
 import { findKeptScope, keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts';
@@ -116,6 +117,7 @@ export function createPlanJob(services: FuxiServices) {
           ...outdatedNotes(name, finished),
         ];
         tasks[name] = { ...tasks[name]!, programs: programs[name]!.hashes, ...secrets, ...signed, ...(notes.length > 0 ? { notes } : {}) };
+        if (toRun.includes(name)) Object.assign(tasks[name], await planInputRights(pangu, runId, resolved, name));
         heartbeat(name);
       }
       const steps = toRun.filter((name) => tasks[name]!.stepAfter !== undefined);
@@ -184,7 +186,12 @@ export function createPlanFailureTasks(services: FuxiServices) {
         parsed.order.map((name): [string, PlannedTask] => [name, { ...NO_INPUT, instances: 0, isDeferred: true }]),
       );
       for (const [name, task] of handlers)
-        Object.assign(tasks[name]!, await planSecrets(services, job, task), admittedInputs(services, resolved, name));
+        Object.assign(
+          tasks[name]!,
+          await planSecrets(services, job, task),
+          admittedInputs(services, resolved, name),
+          await planInputRights(services.pangu, runId, resolved, name),
+        );
       return { runId, tasks, links };
     } catch (error) {
       throw asJobFailure(error, 'planning');

@@ -63,6 +63,8 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   if (!progress && hasEnded(job.status))
     lines.push('', 'no worker answered in time, so the outputs and the state of the tasks are missing here; ask again');
   if (job.failure) lines.push('', describeFailure(job.failure));
+  if (job.failure?.call)
+    lines.push('', `to repeat the call on this computer: feitian job debug ${shellWord(job.id)} ${shellWord(job.failure.call.task)}`);
   return sanitizeText(lines.join('\n'));
 }
 

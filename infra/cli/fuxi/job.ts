@@ -14,6 +14,7 @@ import { action, printJson } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
+import { registerDebug } from './debug/register.ts';
 import { followJob, jobStatus } from './follow-job.ts';
 import { registerBackfill, untilBackfillEnds } from './job-backfill.ts';
 import { registerControlVerbs } from './job-control.ts';
@@ -123,6 +124,7 @@ export function register(program: Command): void {
   registerBackfill(job);
   registerNotify(job);
   registerLogs(job);
+  registerDebug(job);
 }
 
 async function traceOf(client: Client, id: string): Promise<Trace> {

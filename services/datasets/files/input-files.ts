@@ -67,6 +67,8 @@ export interface Storage {
   objects(): Promise<ObjectFiles>;
   /** The bytes of this version of a file, if they are in memory. */
   cached?(path: string, version: string): Buffer | undefined;
+  /** If set, all files are read through it. */
+  open?(path: string): OpenRange['file'];
 }
 
 const isInPangu = (path: string): boolean => !isSharedDirectoryPath(path) && !isObjectPath(path);
@@ -76,6 +78,7 @@ export class FileInput {
   readonly #shared: SharedFiles;
   readonly #objects: Storage['objects'];
   readonly #cached: Storage['cached'];
+  readonly #openAny: Storage['open'];
   readonly #format: InputFormat;
   #splits: { path: string; file: PlannedFiles } | undefined;
   /** Files with fixed-length records whose size was already checked. */
@@ -83,10 +86,11 @@ export class FileInput {
   /** Detected compression of files in which an instance's range does not start at offset 0. */
   readonly #compressions = new Map<string, Promise<TextCompression | undefined>>();
 
-  constructor({ pangu, objects, cached }: Storage, sharedDirectories: readonly string[], format: InputFormat) {
+  constructor({ pangu, objects, cached, open }: Storage, sharedDirectories: readonly string[], format: InputFormat) {
     this.#pangu = pangu;
     this.#objects = objects;
     this.#cached = cached;
+    this.#openAny = open;
     this.#shared = new SharedFiles(sharedDirectories);
     this.#format = format;
   }
@@ -138,7 +142,7 @@ export class FileInput {
     try {
       const recordBytes = this.#format.kind === 'fixed' ? this.#format.bytes : 1;
       const trimmer = formatTraits(this.#format).cut === 'lines' ? trimLines(offset, length) : trimFixed(offset, length, recordBytes);
-      if (recordBytes > 1 && isInPangu(path)) await this.#checkLength(path, recordBytes);
+      if (recordBytes > 1 && isInPangu(path) && !this.#openAny) await this.#checkLength(path, recordBytes);
       const range: OpenRange = {
         path,
         file: await this.#openFile(path, version),
@@ -158,6 +162,7 @@ export class FileInput {
   }
 
   async #openFile(path: string, version: string): Promise<OpenRange['file']> {
+    if (this.#openAny) return this.#openAny(path);
     const bytes = this.#cached?.(path, version);
     if (bytes) return { read: async (at, length) => Buffer.from(bytes.subarray(at, at + length)), close: async () => {} };
     if (isObjectPath(path)) return (await this.#objects()).open(path, version);

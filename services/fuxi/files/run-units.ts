@@ -79,6 +79,7 @@ class UnitRun {
   #end: number;
   #isSlice: boolean;
   #isRecorded = true;
+  #firstRejected: RowRange | undefined;
   /** Since the program was loaded. */
   #pace: { startMs: number; savedAtMs: number; units: Set<number>; bytes: number; setupMs: number; loadMs: number } | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -138,7 +139,12 @@ class UnitRun {
     }
     if (to - from === 1) {
       const which = input.fileRows ? { name: input.fileRows.files[from]!.name } : { row: await caller.describeRow!(from) };
-      return this.#rejected.add({ ...which, error: this.#journal.failureOf(rows)!.error }, input.bounds.at(-1));
+      this.#firstRejected ??= rows;
+      try {
+        return this.#rejected.add({ ...which, error: this.#journal.failureOf(rows)!.error }, input.bounds.at(-1));
+      } catch (error) {
+        throw withRows(error, this.#firstRejected);
+      }
     }
     const middle = Math.floor((from + to) / 2);
     await this.#process({ from, to: middle });
@@ -176,7 +182,7 @@ class UnitRun {
 
   async #recordFailure(rows: RowRange, error: unknown, out: OutDirectory | undefined): Promise<undefined> {
     const { assignment, caller } = this.#context;
-    if (!assignment.narrowing || !isCausedByRows(error)) throw withFileNames(error, this.#filesOf(rows));
+    if (!assignment.narrowing || !isCausedByRows(error)) throw withRows(withFileNames(error, this.#filesOf(rows)), rows);
     this.#journal.addFailure(rows, this.#context.log.mask.text(error.reason).split('\n', 1)[0]!);
     if (out) await removeUntrusted(out.local);
     if (!caller.hasCrashed?.()) return undefined;
@@ -278,6 +284,7 @@ class UnitRun {
       });
     return {
       ...(await this.#rejected.write(services)),
+      failedRows: this.#firstRejected,
       ...(this.#tree && { tree: this.#results.flatMap(({ tree }) => tree) }),
       ...(output.kind === 'none' && { recordsOut: this.#results.reduce((sum, { droppedRows }) => sum + droppedRows, 0) }),
     };
@@ -303,6 +310,11 @@ function inBackground<T>(work: Promise<T>): Promise<T> {
   work.catch(() => {});
   return work;
 }
+
+const withRows = (error: unknown, failedRows: RowRange): unknown =>
+  error instanceof FuxiError
+    ? new FuxiError(error.code, error.reason, { cause: error.cause, details: { ...error.details, failedRows } })
+    : error;
 
 function withFileNames(error: unknown, files: readonly NamedFile[] | undefined): unknown {
   if (!files || !isCausedByRows(error)) return error;

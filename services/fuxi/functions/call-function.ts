@@ -3,7 +3,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
-import { openCursor } from '../connections/attempt-cursor.ts';
+import { type AttemptCursor, openCursor } from '../connections/attempt-cursor.ts';
 import { type FunctionProgram, FuxiError, type OneOutput, outputsOf } from '../contract.ts';
 import { parseType, TEXT_PATTERNS } from '../core/columns/column-type.ts';
 import { COLUMNS_KEY } from '../core/columns/merge-columns.ts';
@@ -11,7 +11,7 @@ import { encodeValue } from '../core/columns/value-types.ts';
 import { fetchAllRows, readFileRows, seenTaskPath } from '../files/local-files.ts';
 import { runUnits } from '../files/run-units.ts';
 import { TreeOutput } from '../files/tree-output.ts';
-import { bytesOfFiles } from '../files-contract.ts';
+import { bytesOfFiles, type FileRows } from '../files-contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { AttemptOutput } from '../runner/output.ts';
@@ -38,35 +38,43 @@ const FILE_COLUMNS: InputColumn[] = Object.entries({ name: 'VARCHAR', size: 'BIG
   type: parseType(type),
 }));
 
-interface FunctionAttempt {
+interface CallContext {
   program: FunctionProgram;
   assignment: AttemptAssignment;
   services: RunnerServices;
-  log: AttemptLog;
-  running: RunningFunction;
+  running: Pick<RunningFunction, 'location'>;
   variables: Record<string, string>;
   planned: PlannedInput | undefined;
   open: OpenInput;
-  output: AttemptOutput;
   counts: InputCounts;
 }
 
+interface FunctionAttempt extends CallContext {
+  log: AttemptLog;
+  running: RunningFunction;
+  output: AttemptOutput;
+}
+
+interface PreparedCall {
+  request: CallRequest;
+  inputs: Record<string, FunctionInput>;
+  fileRows: FileRows | undefined;
+  /** The bounds of the instance's units, if it has any. */
+  bounds: number[] | undefined;
+  cursor: AttemptCursor | undefined;
+}
+
 export async function callFunction(attempt: FunctionAttempt): Promise<ProgramOutcome> {
-  const { program, assignment, services, log, running, output, counts } = attempt;
+  const { assignment, services, log, running, output, counts } = attempt;
   const [startMs, outputs] = [performance.now(), outputsOf<OneOutput>(assignment.output)];
   const directory = mkdtempSync(join(services.tmpDirectory, '.feitian-'));
-  const [inputs, fileRows] = [await prepareInputs(attempt, directory), await readFileRows(assignment, services)];
-  const request = requestOf(attempt, inputs, directory);
+  const { request, inputs, fileRows, bounds, cursor } = await prepareCall(attempt, directory);
   const caller = new FunctionCaller({ process: running.process, request, inputs, log, directory, isLast: assignment.isLast ?? false });
-  const cursor = program.hasCursor && (await openCursor(assignment, await services.pangu()));
-  if (cursor) request.cursor = cursor.value ?? 'null';
   let nextCursor: string | undefined;
   let outcome: ProgramOutcome;
   try {
-    if (assignment.isDivided && (fileRows || inputs.input!.rows > 0)) {
-      const input = fileRows
-        ? { fileRows, bounds: fileRows.bounds, bytes: bytesOfFiles(fileRows.files) }
-        : { bounds: unitBounds(inputs.input!.rows, program.batchRows!), bytes: inputs.input!.bytes };
+    if (bounds) {
+      const input = { fileRows, bounds, bytes: fileRows ? bytesOfFiles(fileRows.files) : inputs.input!.bytes };
       const setupMs = performance.now() - startMs;
       await caller.begin();
       outcome = await runUnits({ assignment, services, log, counts, caller, directory, input: { ...input, setupMs } });
@@ -93,8 +101,20 @@ export async function callFunction(attempt: FunctionAttempt): Promise<ProgramOut
   return cursor ? { ...outcome, report: { isIncremental: request.cursor !== 'null' } } : outcome;
 }
 
+/** Decides all that the function gets. `job debug` uses it too. */
+export async function prepareCall(context: CallContext, directory: string): Promise<PreparedCall> {
+  const { program, assignment, services } = context;
+  const [inputs, fileRows] = [await prepareInputs(context, directory), await readFileRows(assignment, services)];
+  const request = requestOf(context, inputs, directory);
+  const cursor = program.hasCursor && (await openCursor(assignment, await services.pangu()));
+  if (cursor) request.cursor = cursor.value ?? 'null';
+  const hasUnits = assignment.isDivided && (fileRows || inputs.input!.rows > 0);
+  const bounds = hasUnits ? (fileRows?.bounds ?? unitBounds(inputs.input!.rows, program.batchRows!)) : undefined;
+  return { request, inputs, fileRows, bounds, cursor };
+}
+
 async function prepareInputs(
-  { program, assignment, services, planned, open, counts }: FunctionAttempt,
+  { program, assignment, services, planned, open, counts }: CallContext,
   directory: string,
 ): Promise<Record<string, FunctionInput>> {
   const inputs: Record<string, FunctionInput> = {};
@@ -109,7 +129,7 @@ async function prepareInputs(
 }
 
 function requestOf(
-  { program, assignment, services, running, variables, planned }: FunctionAttempt,
+  { program, assignment, services, running, variables, planned }: CallContext,
   { input, ...tables }: Record<string, FunctionInput>,
   directory: string,
 ): CallRequest {

@@ -33,6 +33,8 @@ export interface CallRequest {
   /** The process answers at once, and then takes steps. */
   hasSteps?: true;
   hasOutput: boolean;
+  /** The call runs under pdb or Node's inspector. */
+  hasDebugger?: boolean;
   /** How long the process waits for work that the function has left running. */
   waitMsMax: number;
   /** The key under which a Parquet segment declares its columns. */

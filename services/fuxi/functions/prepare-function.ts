@@ -131,9 +131,14 @@ async function spawn(
   return process;
 }
 
-async function locate({ function: reference }: FunctionProgram, services: RunnerServices): Promise<RunningFunction['location']> {
+export function splitReference(reference: string): { path: string; name: string } {
   const [, path = '', name] = /^(.+)#([^#]+)$/s.exec(reference) ?? [];
   if (!name) throw new FuxiError('ProgramNotFound', `${reference} must name a file and a function, as in model.py#fit`);
+  return { path, name };
+}
+
+async function locate({ function: reference }: FunctionProgram, services: RunnerServices): Promise<RunningFunction['location']> {
+  const { path, name } = splitReference(reference);
   const inside = path.includes('://') ? undefined : insidePath(path);
   // Use a relative path, which is valid inside an image too.
   if (inside !== undefined && existsSync(join(services.workDirectory, inside))) return { programDirectory: '.', file: inside, name };

@@ -32,19 +32,28 @@ export const canEndFunction = (language: FunctionProgram['language'], { sandbox 
 
 export function startFunction({ language }: FunctionProgram, assignment: AttemptAssignment, services: RunnerServices): CommandProcess {
   const { sandbox, tmpDirectory, workDirectory } = services;
-  const server = seenByProgram(copyServer(language, join(tmpDirectory, '.feitian', SERVER_PACKAGE), sandbox?.uid), services);
-  const command = [
-    'sh',
-    '-c',
-    REDIRECT,
-    'feitian',
-    ...(language === 'python' ? pythonCommand(server, services) : nodeCommand(server, assignment)),
-  ];
+  const command = ['sh', '-c', REDIRECT, 'feitian', ...functionCommand(language, assignment, services, { mayFork: true })];
   const options = { workDirectory, tmpDirectory, ...sandboxOptionsOf(assignment) };
   const start = sandbox ? sandboxed(command, sandbox, options) : { command, options: {}, env: {} };
-  const threads = Object.fromEntries(THREAD_VARIABLES.map((name) => [name, String(threadsFor(assignment.resources))]));
-  const env = { ...threads, ...programEnvironment(assignment, services), ...start.env };
+  const env = { ...functionEnvironment(assignment, services), ...start.env };
   return spawnCommand({ command: start.command, directory: workDirectory, env, hasInput: true }, start.options);
+}
+
+/** The command reads requests from descriptor 3, and answers on 4. */
+export function functionCommand(
+  language: FunctionProgram['language'],
+  assignment: AttemptAssignment,
+  services: RunnerServices,
+  { mayFork }: { mayFork: boolean },
+): string[] {
+  const { sandbox, tmpDirectory } = services;
+  const server = seenByProgram(copyServer(language, join(tmpDirectory, '.feitian', SERVER_PACKAGE), sandbox?.uid), services);
+  return language === 'python' ? pythonCommand(server, services, mayFork) : nodeCommand(server, assignment);
+}
+
+export function functionEnvironment(assignment: AttemptAssignment, services: RunnerServices): Record<string, string> {
+  const threads = Object.fromEntries(THREAD_VARIABLES.map((name) => [name, String(threadsFor(assignment.resources))]));
+  return { ...threads, ...programEnvironment(assignment, services) };
 }
 
 /** The server's files are copied, because the sandbox user may be unable to read Feitian's directory, and an image lacks it. */
@@ -61,10 +70,10 @@ function copyServer(language: FunctionProgram['language'], directory: string, ui
   return directory;
 }
 
-function pythonCommand(server: string, services: RunnerServices): string[] {
+function pythonCommand(server: string, services: RunnerServices, mayFork: boolean): string[] {
   // The server's directory replaces the working directory on the path.
   const main = `import sys; sys.path = [sys.argv.pop(), *filter(None, sys.path)]; from ${SERVER_PACKAGE}.serve import main; main()`;
-  const forks = canEndFunction('python', services) ? [services.sandbox ? 'namespace' : 'group'] : [];
+  const forks = mayFork && canEndFunction('python', services) ? [services.sandbox ? 'namespace' : 'group'] : [];
   return ['python3', '-u', '-c', main, ...forks, dirname(server)];
 }
 

@@ -54,14 +54,20 @@ export async function runAttempt(
   // A query stage does its own I/O, because it exchanges table rows instead of records.
   if ('operator' in program && program.operator === 'query')
     return (await import('../sql/run-stage.ts')).runStage(program, assignment, services, counts, log);
-  const [first, ...others] = outputsOf<OneOutput>(assignment.output);
-  const hasTree = first?.kind === 'files' && first.isTree;
-  const output: TaskOutput = others.length > 0 ? { kind: 'several', outputs: others } : { kind: 'none' };
-  const { tree, ...outcome } = await runProgram(program, hasTree ? { ...assignment, output, hasTree } : assignment, services, counts, log);
-  if (hasTree || assignment.fileInputs || assignment.sideInputs) await removeAttemptFiles(services);
+  const [first] = outputsOf<OneOutput>(assignment.output);
+  const forProgram = withoutTree(assignment);
+  const { tree, ...outcome } = await runProgram(program, forProgram, services, counts, log);
+  if (forProgram.hasTree || assignment.fileInputs || assignment.sideInputs) await removeAttemptFiles(services);
   return tree
     ? { ...outcome, ...(await writeManifest(await openAttemptFile(await services.pangu(), first!, assignment, services.node), tree)) }
     : outcome;
+}
+
+/** Takes the tree out of the outputs, so that only those for rows are left. */
+export function withoutTree(assignment: AttemptAssignment): AttemptAssignment {
+  const [first, ...others] = outputsOf<OneOutput>(assignment.output);
+  const output: TaskOutput = others.length > 0 ? { kind: 'several', outputs: others } : { kind: 'none' };
+  return first?.kind === 'files' && first.isTree ? { ...assignment, output, hasTree: true } : assignment;
 }
 
 async function runProgram(
@@ -123,7 +129,11 @@ function prepareOperator(
   return program.operator === 'partition' ? preparePartition() : prepareSort(program);
 }
 
-async function withInput<T>(assignment: AttemptAssignment, services: RunnerServices, use: (input: OpenInput) => Promise<T>): Promise<T> {
+export async function withInput<T>(
+  assignment: AttemptAssignment,
+  services: RunnerServices,
+  use: (input: OpenInput) => Promise<T>,
+): Promise<T> {
   const { input, instance } = assignment;
   if (input.kind === 'none') return use({ kind: 'none' });
   if (input.kind === 'files') {

@@ -1,5 +1,5 @@
 /** The process that runs a task's command, and how to start it with Node's `spawn`. fork-server.ts has a faster way. */
-import { type SpawnOptions, spawn } from 'node:child_process';
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 
 export interface CommandStart {
@@ -25,6 +25,11 @@ export interface CommandProcess {
   kill(): void;
 }
 
+export const exitOf = (child: ChildProcess): Promise<Exit> =>
+  new Promise((resolve, reject) => {
+    child.on('error', reject).on('exit', (exitCode, signal) => resolve({ exitCode, signal }));
+  });
+
 export function spawnCommand(start: CommandStart, user: Pick<SpawnOptions, 'uid' | 'gid'> = {}): CommandProcess {
   const { command, directory, env, hasInput } = start;
   const child = spawn(command[0]!, command.slice(1), {
@@ -33,8 +38,6 @@ export function spawnCommand(start: CommandStart, user: Pick<SpawnOptions, 'uid'
     env,
     stdio: [hasInput ? 'pipe' : 'ignore', 'pipe', 'pipe'],
   });
-  const exited = new Promise<Exit>((resolve, reject) => {
-    child.on('error', reject).on('exit', (exitCode, signal) => resolve({ exitCode, signal }));
-  });
+  const exited = exitOf(child);
   return { pid: child.pid, stdin: child.stdin, stdout: child.stdout!, stderr: child.stderr!, exited, kill: () => child.kill('SIGKILL') };
 }

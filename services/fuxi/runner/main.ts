@@ -19,7 +19,7 @@ import type { FileInput, Storage } from '../../datasets/files/input-files.ts';
 import type { ObjectFiles } from '../../datasets/files/object-files.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { SHARED_MEMORY } from '../../sandbox/contract.ts';
-import type { Rest } from '../files-contract.ts';
+import type { Rest, UnitRange } from '../files-contract.ts';
 import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
 import { assertNoLateEmit } from './emit.ts';
@@ -173,11 +173,22 @@ function failureResult(error: unknown): (RunnerMessage & { kind: 'result' })['re
   log.writeOthers();
   // For an error thrown by a module, write its stack to the log, where a command's standard error would be.
   if (failure.code === 'ProgramFailed' && failure.cause instanceof Error) log.write(Buffer.from(`${failure.cause.stack}\n`));
-  const { task, instances } = failure.details as { task?: string; instances?: number[] };
+  const { task, instances, failedRows } = failure.details as { task?: string; instances?: number[]; failedRows?: UnitRange };
   const lost = failure.code === 'ShuffleLost' && task && instances ? { lost: { task, instances } } : {};
   const memory = failure.details.isOutOfMemory ? ({ isOutOfMemory: true } as const) : {};
   const facts = failureFacts(failure);
-  return { instance, attempt, ok: false, ms: elapsedMs(), code: failure.code, message: failure.reason, facts, ...lost, ...memory };
+  return {
+    instance,
+    attempt,
+    ok: false,
+    ms: elapsedMs(),
+    code: failure.code,
+    message: failure.reason,
+    facts,
+    failedRows,
+    ...lost,
+    ...memory,
+  };
 }
 
 function sendToTubo(message: RunnerMessage, then?: () => void): void {

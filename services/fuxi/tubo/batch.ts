@@ -28,6 +28,7 @@ import {
 } from '../contract.ts';
 import type { NodeHealth } from '../core/node/node-health.ts';
 import { joinUsedFiles } from '../core/reuse/used-files.ts';
+import type { CallStore } from '../debug/call-store.ts';
 import type { Rest } from '../files-contract.ts';
 import { attemptFailure } from '../runner/failures.ts';
 import type { Assignments } from './assignments.ts';
@@ -46,6 +47,7 @@ export interface BatchServices {
   table: AttemptTable;
   assignments: Assignments;
   namedInputs: NamedInputs;
+  failedCalls: CallStore;
   metrics?: AttemptMetrics;
   health?: NodeHealth;
   /** Absent if the cluster does not authenticate callers. */
@@ -188,6 +190,7 @@ class Batch {
         if (result?.ok && this.#container.uid === undefined) namedInputs.assertUnchanged(inputs, runner);
         if (!result) await this.#container.end();
       }
+      result = await this.#services.failedCalls.record(this.#request, result, { ...settings, ...run.order });
     } catch (error) {
       const failure = attemptFailure(error);
       result = { instance, attempt, ok: false, ms: Date.now() - startedAtMs, code: failure.code, message: failure.reason };

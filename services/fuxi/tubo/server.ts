@@ -33,6 +33,8 @@ import {
 import { deviceIds, GPU, withoutDevices } from '../core/node/devices.ts';
 import { NodeHealth } from '../core/node/node-health.ts';
 import { attributesOf, attributesOfServices, type ServicesUsage } from '../core/pool/registration.ts';
+import { CallStore } from '../debug/call-store.ts';
+import { serveFailedCalls } from '../debug/server.ts';
 import { FILES_NODE_LABEL } from '../files-contract.ts';
 import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
 import { STAGES_NODE_LABEL } from '../query-contract.ts';
@@ -143,8 +145,14 @@ export async function startTubo(
     const dial: UserDialer['dial'] = (...target) =>
       dialer?.dial(...target) ?? Promise.reject(new Error('the node has no sandbox at present'));
     const outsideObjects = serveOutsideObjects(cluster, { secrets, caFile: config.caFile, ...(config.useSandbox && { dial }) });
+    const storage = { pangu, objects: async () => connectObjects(kuafu, cluster, outsideObjectsClient(kuafu, cluster, node.id)) };
+    const failedCalls = new CallStore(directories.attempts, pangu, log);
     return {
-      implementations: [implement(tuboService, handlers), outsideObjects],
+      implementations: [
+        implement(tuboService, handlers),
+        outsideObjects,
+        serveFailedCalls(failedCalls, storage, config.sharedDirectories ?? []),
+      ],
       registration: 'own', // Tubo registers itself in Nuwa below, unless the node is leaving
       async begin({ address }) {
         const packages = new Packages(directories.packages, pangu);
@@ -160,11 +168,8 @@ export async function startTubo(
           workflows: ports.workflows,
           table,
           assignments: new Assignments({ pangu, secrets, host: hostOf(address), caFile: config.caFile }),
-          namedInputs: new NamedInputs(
-            packages,
-            { pangu, objects: async () => connectObjects(kuafu, cluster, outsideObjectsClient(kuafu, cluster, node.id)) },
-            config.sharedDirectories ?? [],
-          ),
+          namedInputs: new NamedInputs(packages, storage, config.sharedDirectories ?? []),
+          failedCalls,
           metrics,
           health,
           identities,

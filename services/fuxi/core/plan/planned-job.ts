@@ -63,6 +63,7 @@ export interface PlannedTask extends InstanceInputs {
   /** Set if the workflow can plan the deferred task from the table of this one (plan-step.ts). Its directories exist already. */
   stepAfter?: string;
   instanceValues?: BatchRequest['instanceValues'];
+  inputRights?: BatchRequest['inputRights'];
   valueTypes?: BatchRequest['valueTypes'];
   /** The variables and secrets that `bind` gives. */
   bound?: { env: Record<string, string>; secrets: Record<string, string> };

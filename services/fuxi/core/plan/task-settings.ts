@@ -9,12 +9,21 @@ import type { PlannedTask } from './planned-job.ts';
 /** The fields of a batch that a Tubo of version 0.1 would ignore. */
 export type TaskSettings = Pick<
   BatchRequest,
-  'files' | 'env' | 'secrets' | 'otherSecrets' | 'libraries' | 'instanceValues' | 'valueTypes' | 'timeoutMs' | keyof FileSettings
+  | 'files'
+  | 'env'
+  | 'secrets'
+  | 'otherSecrets'
+  | 'libraries'
+  | 'instanceValues'
+  | 'valueTypes'
+  | 'inputRights'
+  | 'timeoutMs'
+  | keyof FileSettings
 >;
 
 /** @param jobSecrets the names of the secrets of all tasks */
 export function taskSettingsOf(runId: string, job: Job, task: Task, planned: PlannedTask, jobSecrets: readonly string[]): TaskSettings {
-  const { bound, instanceValues, valueTypes } = planned;
+  const { bound, instanceValues, valueTypes, inputRights } = planned;
   const secrets = bound ? { ...withoutKeys(bound.secrets, task.env), ...task.secrets } : task.secrets;
   const otherSecrets = jobSecrets.filter((name) => !Object.values(secrets ?? {}).includes(name));
   const settings = {
@@ -26,6 +35,7 @@ export function taskSettingsOf(runId: string, job: Job, task: Task, planned: Pla
     libraries: task.libraries,
     instanceValues,
     valueTypes,
+    inputRights,
     timeoutMs: task.timeoutMs,
   };
   return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));

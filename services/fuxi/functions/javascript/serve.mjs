@@ -46,7 +46,9 @@ async function answer(message) {
   send(message);
 }
 
-async function load({ programDirectory, file, name }, inputs) {
+async function load({ programDirectory, file, name, hasDebugger }, inputs) {
+  const debugging = hasDebugger ? await import('./debugger.mjs') : undefined;
+  debugging?.awaitDebugger();
   await useLoader(programDirectory, file);
   unfinished = watchListeners();
   startTracking(() => failAndEnd(new Refusal('the function waits for a promise that can never settle', 'ProgramFailed')));
@@ -62,9 +64,13 @@ async function load({ programDirectory, file, name }, inputs) {
       'ProgramNotFound',
     );
   }
-  if (!/^class\b/.test(Function.prototype.toString.call(found))) return found;
+  if (!/^class\b/.test(Function.prototype.toString.call(found))) {
+    debugging?.stopAtNextCall(found);
+    return found;
+  }
   const instance = Object.keys(inputs).length > 0 ? new found(inputs) : new found();
   if (typeof instance.run !== 'function') throw new Refusal(`the class ${name} of ${file} has no method run`, 'ProgramNotFound');
+  debugging?.stopAtNextCall(instance.run);
   return instance.run.bind(instance);
 }
 

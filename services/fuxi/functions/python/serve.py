@@ -1,10 +1,11 @@
 """
 Calls a user's Python function for each attempt of its task. It reads requests from file descriptor 3 and answers on 4, as JSON lines (see
 function-messages.ts). This package is imported before the user's directory is on the path, so that no file of the user shadows a module it needs.
-None of its files is imported later, because the runner removes them after the first task.
+On a node, none of its files is imported later, because the runner removes them after the first task.
 """
 import faulthandler
 import functools
+import importlib
 import inspect
 import json
 import logging
@@ -126,7 +127,8 @@ def _is_collection(value):
 
 
 class Server:
-    def __init__(self, channel, directory):
+    def __init__(self, channel, directory, debugger):
+        self._debugger = debugger
         self._channel = channel
         self._directory = directory
         self._pid = os.getpid()
@@ -177,6 +179,8 @@ class Server:
         if self._cursor:
             self._values['cursor'] = self._cursor.given
         check_signature(self._function, request['name'], ['table'] if self._reader else [], self._values)
+        if self._debugger:
+            self._debugger.stop_at_next_call(self._directory)
 
     def _call(self, step):
         tables = [self._reader.from_rows(step['files'])] if 'files' in step else self._between(step['from'], step['to'], step.get('keepsFrom', step['to']))
@@ -313,7 +317,8 @@ def main():
         if os.getpid() == pid and not is_success(error):
             channel.send(describe(error, directory))
 
-    server, shutdown = Server(channel, directory), Shutdown(directory, report)
+    debugger = importlib.import_module('.debugger', __package__) if request.get('hasDebugger') else None
+    server, shutdown = Server(channel, directory, debugger), Shutdown(directory, report)
     while request.get('kind') != 'end':
         try:
             answer = {'kind': 'done', **server.run(request)}
@@ -322,7 +327,7 @@ def main():
         except BaseException as error:
             if os.getpid() != pid:
                 raise  # A process that the function has forked is ending.
-            answer = describe(error, directory)
+            answer = describe(debugger.post_mortem(error, directory) if debugger else error, directory)
         if os.getpid() != pid:
             os._exit(0)
         for stream in (sys.stdout, sys.stderr):

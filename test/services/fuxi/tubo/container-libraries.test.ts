@@ -5,6 +5,7 @@ import { newId } from '../../../../services/base/ids.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { processStartTime } from '../../../../services/base/process.ts';
 import type { BatchRequest } from '../../../../services/fuxi/contract.ts';
+import { CallStore } from '../../../../services/fuxi/debug/call-store.ts';
 import { passedEnvironment } from '../../../../services/fuxi/runner/environment.ts';
 import { toEnvironment } from '../../../../services/fuxi/runner/messages.ts';
 import { Assignments } from '../../../../services/fuxi/tubo/assignments.ts';
@@ -92,6 +93,7 @@ function start(fields: Partial<BatchRequest>, { sandbox, signal }: { sandbox?: S
     workflows,
     assignments,
     namedInputs: new NamedInputs({} as never, { pangu } as never, []),
+    failedCalls: new CallStore(logsDirectory, pangu, silentLogger),
     table: new AttemptTable(),
     logsDirectory,
     log: silentLogger,
