@@ -13,7 +13,7 @@ class Cursor:
         self.given = json.loads(text)
         self._next: list[Any] = []
 
-    def rows_of(self, result: Any) -> Any:
+    def rows_of(self, result: object) -> object:
         if inspect.isawaitable(result):
             return self._awaited(result)
         if inspect.isgenerator(result):
@@ -23,10 +23,10 @@ class Cursor:
         self._next = [result[1]]
         return result[0]
 
-    async def _awaited(self, result: Awaitable[Any]) -> Any:
+    async def _awaited(self, result: Awaitable[object]) -> object:
         return self.rows_of(await result)
 
-    def _yielded(self, rows: Generator[Any, None, Any]) -> Generator[Any, None, None]:
+    def _yielded(self, rows: Generator[Any, Any, Any]) -> Generator[Any, None, None]:
         self._next = [(yield from rows)]
 
     def answer(self, has_rows: bool) -> dict[str, str]:
