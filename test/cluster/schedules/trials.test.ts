@@ -281,6 +281,6 @@ it('seeded runs, trials, promotions, undos, SQL writes and kills leave what a mo
     await Promise.all([steps[name]!(n), isKilled && kill(random.int(2) ? 'worker' : 'pangu-master', 100 + random.int(700))]);
     const read = async (from: string) => (await eventually(() => sql(`select id::int, v::int from ${from}`))).sort();
     expect(await read('merged'), `${n} ${name}`).toEqual(state.merged.toSorted());
-    for (const from of ['last', "'/last'", "'oss://trials/last'"]) expect(await read(from), `${n} ${name}`).toEqual(state.last.toSorted());
+    for (const from of ['last', "'pangu://local/last/*.csv'", "'oss://trials/last/*.parquet'"]) expect(await read(from), `${n} ${name}`).toEqual(state.last.toSorted());
   }
 }, 900_000);

@@ -30,9 +30,9 @@ export const FAILED_KEPT_MS = 24 * 3_600_000;
 /** The subdirectory of a run's private directory for long lists of versions. A retry needs them after the directory of their task has moved. */
 export const VERSION_LISTS_DIRECTORY = '.versions';
 
-/** A quota on the directory of a group limits what its jobs keep. */
+/** A quota on the directory of a group limits what its jobs keep. Names with a leading dot are the cluster's own. */
 export const keptDirectoryOf = ({ quotaGroup, name }: Pick<Job, 'quotaGroup' | 'name'>): string =>
-  `${KEPT_DIRECTORY}/${escapeSegment(quotaGroup).replaceAll('/', '%2F')}/${name}`;
+  `${KEPT_DIRECTORY}/${escapeSegment(quotaGroup).replaceAll('/', '%2F').replace(/^\./, '%2E')}/${name}`;
 
 /** Where the private directory of a task goes. */
 export const keptTaskDirectory = (keptDirectory: string, runId: string, task: string): string => `${keptDirectory}/${runId}.${task}`;
