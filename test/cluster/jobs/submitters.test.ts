@@ -73,6 +73,29 @@ it('a job that any Temporal client starts without a statement, or with that of a
   });
 });
 
+it('a trial and its diff need the right to read, and a promotion and an undo the right to write', async () => {
+  const trial = {
+    name: 'tried',
+    trial: true,
+    tasks: { t: { run: { sql: 'select 1 as n' }, output: { path: '/in/tried', format: 'csv' } } },
+  };
+  const run = (verb: string, env = {}): Promise<Ended> => feitian(['job', verb, 'tried', '--dir', test.dir], env);
+  const refused = { code: 1, stderr: expect.stringContaining('user/alice may not write pangu://local/in/tried') };
+  expect(await submitAs('alice', trial)).toMatchObject({ code: 0 });
+  expect(await run('diff', keyOf('alice'))).toMatchObject({ stdout: expect.stringContaining('/in/tried: new; 1 row added') });
+  expect(await run('promote', keyOf('alice'))).toMatchObject(refused);
+  expect(await run('promote')).toMatchObject({ code: 0 });
+  expect(await run('undo', keyOf('alice'))).toMatchObject(refused);
+  const unsigned = await test.temporal.workflow.start('fuxiUndo', {
+    taskQueue: FEITIAN_QUEUE,
+    workflowId: 'unsigned',
+    args: [{ job: 'tried' }],
+  });
+  expect(await unsigned.result().catch(explainFailure)).toMatchObject({ type: 'SubmitterUnknown' });
+  expect(await run('undo')).toMatchObject({ code: 0 });
+  await expect(test.pangu.stat('/in/tried')).rejects.toMatchObject({ code: 'ENOENT' });
+});
+
 it('a large query runs with the signature of the service that planned it, and with none that a client sends', async () => {
   const ask = (workflowId: string, document: object): Promise<unknown> =>
     test.temporal.workflow.execute(ODPS_QUERY, { taskQueue: FEITIAN_QUEUE, workflowId, args: [document] });
