@@ -11,6 +11,9 @@ import { fieldIds } from './field-ids.ts';
 const FILE_SIZE = '256MB';
 /** For a table that jobs merge into. It is just above what compaction would join again. */
 export const MERGED_FILE_SIZE = '20MB';
+/** DuckDB's default. It keeps a whole row group in memory. */
+const GROUP_ROWS_MAX = 122_880;
+const GROUP_BYTES = 32 << 20;
 /** Longest string kept as a column's maximum. Longer ones help little, and DuckDB truncates very long ones. */
 const BOUND_LENGTH_MAX = 100;
 
@@ -33,7 +36,7 @@ export async function writeFiles(
   query: string,
   { columns, partitionedBy }: Pick<StoredTable, 'columns' | 'partitionedBy'>,
   directory: string,
-  fileSize = FILE_SIZE,
+  { fileSize = FILE_SIZE, groupRows = GROUP_ROWS_MAX }: { fileSize?: string | undefined; groupRows?: number } = {},
 ): Promise<TableFile[]> {
   const selected = columns.map((column, i) => `cast(c${i} as ${column.type}) as ${quotedName(nameInFiles(column))}`);
   const rows = `select ${selected.join(', ')} from (${query}\n) as given(${columns.map((_, i) => `c${i}`).join(', ')})`;
@@ -48,7 +51,7 @@ export async function writeFiles(
       : `file_size_bytes '${fileSize}'`;
   const to = await mkdtemp(join(directory, 'written-'));
   const answer = await connection.runAndReadAll(
-    `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, field_ids {${ids.join(', ')}}, ${splitOptions})`,
+    `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, row_group_size ${groupRows}, field_ids {${ids.join(', ')}}, ${splitOptions})`,
   );
   const written = answer.getRowObjectsJS() as unknown as WrittenFile[];
   return written
@@ -60,6 +63,14 @@ export async function writeFiles(
       partition: keys.map((key) => findValue(file.partition_keys!, key)!),
       ranges: Object.fromEntries(columns.flatMap((column) => rangeOf(column, file))),
     }));
+}
+
+/** The size of row groups for the rows of these local Parquet files. */
+export async function groupRowsFor(connection: DuckDBConnection, paths: readonly string[]): Promise<number> {
+  const answer = await connection.runAndReadAll(
+    `select sum(row_group_bytes) / sum(row_group_num_rows) from parquet_metadata([${paths.map(quoted)}])`,
+  );
+  return Math.min(GROUP_ROWS_MAX, Math.ceil(GROUP_BYTES / (Number(answer.getRows()[0]![0]) || 1)));
 }
 
 function rangeOf(column: TableColumn, { column_statistics: all }: WrittenFile): [id: number, ColumnRange][] {

@@ -8,7 +8,7 @@ import { isNullType, partitionColumns, targetColumn } from '../core/load-target.
 import { findColumn, nameInFiles, type TableColumn } from '../core/table-columns.ts';
 import { defaultSql } from '../core/values-query.ts';
 import { type AssignedColumn, checkValues } from '../engine/check-values.ts';
-import { MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
+import { groupRowsFor, MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
 import type { LoadPlan, Workspace } from './plan-load.ts';
 
@@ -23,10 +23,10 @@ export async function convertFiles(
   for (const group of await groupBySchema(connection, paths)) queries.push(await checkedQuery(connection, group, columns, plan));
   const query = queries.join(' union all ');
   const { layout, partition, key } = plan;
-  const fileSize = key && MERGED_FILE_SIZE;
-  if (partition.length === 0) return writeFiles(connection, query, layout, directory, fileSize);
+  const sizes = { fileSize: key && MERGED_FILE_SIZE, groupRows: await groupRowsFor(connection, paths) };
+  if (partition.length === 0) return writeFiles(connection, query, layout, directory, sizes);
   // All rows are in one partition, so DuckDB need not sort them into partitions, and can limit the size of the files.
-  const files = await writeFiles(connection, query, { ...layout, partitionedBy: [] }, directory, fileSize);
+  const files = await writeFiles(connection, query, { ...layout, partitionedBy: [] }, directory, sizes);
   return files.map((file) => ({ ...file, partition }));
 }
 

@@ -9,7 +9,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { knownColumn } from '../core/alter-columns.ts';
 import { inBatch } from '../core/batches.ts';
 import type { WrittenFiles } from '../engine/changes/rewrite-file.ts';
-import { MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
+import { groupRowsFor, MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
 import type { Workspace } from '../loads/plan-load.ts';
 import { uploadFiles } from '../loads/stage-files.ts';
 import type { Files, TableWork } from './table-work.ts';
@@ -53,7 +53,8 @@ export async function removeKeys(
     await pipeline(pangu.createReadStream(path), createWriteStream(local));
     const { query } = await parquetQuery(connection, [{ path: local, source: path }], layout.columns);
     const others = `from (${query}) anti join (from matches where "/file" = ${index}) using (${keys})`;
-    const written = await writeFiles(connection, others, { ...layout, partitionedBy: [] }, directory, MERGED_FILE_SIZE);
+    const sizes = { fileSize: MERGED_FILE_SIZE, groupRows: await groupRowsFor(connection, [local]) };
+    const written = await writeFiles(connection, others, { ...layout, partitionedBy: [] }, directory, sizes);
     for (const file of await uploadFiles(pangu, inBatch(written, batches[path]), to, signal))
       done.add.push({ ...file, partition: partitions[path]! });
     done.remove.push(path);

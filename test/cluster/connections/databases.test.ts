@@ -233,11 +233,13 @@ for (const kind of ['postgres', 'mysql'] as const)
       expect(await sql('select count(*)::int, count(distinct id)::int, sum(v)::int from accounts')).toEqual([[220_000, 220_000, 0]]);
     });
 
-    it('reads wide rows that are larger than its memory', async () => {
+    it('reads and merges wide rows that are larger than its memory', async () => {
       const input = { connection: kind, query: 'select id, repeat(md5(id::text), 600) as body from generate_series(1, 30000) id' };
       const limits = { resources: { memoryMiB: 512 }, retry: { maxAttempts: 1, memoryMiBMax: 512 } };
-      const { tables } = await run({ wide: query('from input', { input, ...limits, output: { table: 'wide' } }) });
+      const { tables } = await run({ wide: query('from input', { input, ...limits, output: { table: 'wide', key: ['id'] } }) });
       expect(tables).toMatchObject([{ rows: 30_000 }]);
+      await run({ wide: query("select 1 as id, '' as body", { output: { table: 'wide', key: ['id'] } }) });
+      expect(await sql('select count(*)::int from wide')).toEqual([[30_000]]);
     });
 
     it("runs the README's first job", async () => {
