@@ -9,6 +9,8 @@ export interface LineageContext {
   snapshot: Snapshot;
   cluster: string;
   mayRead(location: string): boolean;
+  /** Listing a connection's bucket uses its credentials, which needs more than seeing the names that a job has recorded. */
+  mayList(location: string): boolean;
 }
 
 export function publicRecord(record: StoredRecord): LineageRecord {

@@ -22,12 +22,15 @@ export function implementLineage(db: Database, storage: Storage, cluster: string
   const handle =
     <Request, Reply>(op: (context: LineageContext, request: Request) => Promise<Reply>) =>
     async (request: Request, { caller }: CallContext): Promise<Reply> => {
-      const mayRead = memoize((location: string) =>
+      const may = (operation: string, location: string): boolean =>
         tryOr(() => storage.permissionResources(location, cluster), []).some(
-          (resource) => caller.refusal(isOfConnection(location) ? 'run' : 'read', resource) === undefined,
-        ),
+          (resource) => caller.refusal(operation, resource) === undefined,
+        );
+      const mayList = (location: string): boolean => may(isOfConnection(location) ? 'run' : 'read', location);
+      const mayRead = memoize((location: string) => may('read', location) || mayList(location));
+      const reply = await guard(() => withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, mayRead, mayList }, request)))(
+        request,
       );
-      const reply = await guard(() => withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, mayRead }, request)))(request);
       if (Buffer.byteLength(JSON.stringify(reply)) > REPLY_BYTES_MAX)
         throw new LineageError('TooManyRecords', 'the lineage has more than 8 MB; ask for fewer days, or for one directory or partition');
       return reply;

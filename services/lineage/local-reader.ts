@@ -10,7 +10,7 @@ import type { Storage } from './storage-contract.ts';
 /** Lineage for a worker, straight from the database. Its key has no rights on SQL tables, so the service would withhold their records. */
 export function localLineage(db: Database, storage: Storage, cluster: string): LineageReader & Pick<LineageClient, 'publishersOf'> {
   const read = <Reply>(op: (context: LineageContext) => Promise<Reply>): Promise<Reply> =>
-    withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, mayRead: () => true }));
+    withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, mayRead: () => true, mayList: () => true }));
   return {
     recordsOfJob: (request) => read((context) => recordsOfJob(context, request)),
     readersOf: (request) => read((context) => readersOf(context, request)),

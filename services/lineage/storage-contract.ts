@@ -39,7 +39,7 @@ export interface Storage {
   partitionFileSelector(table: PartitionedRows): (selection: TableSelection) => PartitionedRows['files'];
   /** The name of a table in the catalogue. */
   tableName(written: string): string;
-  /** The Zhongkui resources that guard a location. The right to read any one of them is enough; a connection's path needs `run`. */
+  /** The Zhongkui resources that guard a location. The right to read any one of them is enough; listing a connection's path needs `run`. */
   permissionResources(location: string, cluster: string): string[];
 }
 

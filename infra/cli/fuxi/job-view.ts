@@ -44,8 +44,9 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   const paused = Object.entries(progress?.tasks ?? {}).flatMap(([name, task]) => (task.paused ? [name] : []));
   if (paused.length > 0 && !hasEnded(job.status)) lines.push(`paused   ${paused.join(', ')}`);
   const published = progress?.isPublished || (!ended && progress?.phase !== 'failed' && progress?.phase !== 'cancelled');
-  for (const directory of (published && progress?.outputs) || []) lines.push(`output   ${directory}`);
-  for (const table of (published && progress?.tables) || []) lines.push(`table    ${table}`);
+  const state = progress?.trial ? ' (trial: not published)' : '';
+  for (const directory of (published && progress?.outputs) || []) lines.push(`output   ${directory}${state}`);
+  for (const table of (published && progress?.tables) || []) lines.push(`table    ${table}${state}`);
   for (const { to, isDone } of progress?.exports ?? []) lines.push(`export   ${to}${isDone ? '' : `: ${whyNotExported(job)}`}`);
   for (const [task, rows] of Object.entries(job.values ?? {}))
     for (const row of rows) lines.push(`result   ${task}: ${describeValues(row)}`);
@@ -69,6 +70,7 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
 }
 
 function whyNotExported({ id, status, progress }: JobStatus): string {
+  if (progress!.trial) return 'only after a promotion';
   if (!hasEnded(status)) return 'not yet';
   if (!progress!.isPublished) return 'not done';
   return status === 'FAILED'

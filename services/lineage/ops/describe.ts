@@ -21,7 +21,8 @@ interface Found {
 export async function describe(context: LineageContext, request: Output): Promise<Lineage> {
   const { snapshot, mayRead } = context;
   const target = parseTarget(context, request);
-  if (!mayRead(target.location)) throw new KuafuError('PermissionDenied', `the lineage of ${target.location} needs the right to read it`);
+  if (!context.mayList(target.location))
+    throw new KuafuError('PermissionDenied', `the lineage of ${target.location} needs the right to read it`);
   const found = isPath(target.location) ? await findAtPath(snapshot, target.location) : await findAtTable(snapshot, target);
   if (!found.exists)
     throw new LineageError('InvalidTarget', `there is no ${isPath(target.location) ? 'file at' : 'table'} ${target.location}`);
