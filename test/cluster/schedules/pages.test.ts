@@ -173,7 +173,7 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
     await ui.page.getByRole('link', { name: 'appended for' }).click();
     await visit.shows('#content', /integer41/);
     await visit.shows('#lineage', 'Made byclicks');
-    await visit.shows('.graph a:not([href])', 'input');
+    await visit.shows('.graph a:not([href])', /database:.*outside input/s);
     expect(await ui.page.locator('a[href*=database], section .warning').count()).toBe(0);
   });
 });
