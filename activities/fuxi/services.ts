@@ -14,6 +14,7 @@ import type { ossFilesService } from '../../services/oss/files-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import type { Secrets } from '../../services/secrets/client.ts';
 import type { shennongService } from '../../services/shennong/contract.ts';
+import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import type { Submitters } from './admit/check-submitter.ts';
 
 /** Dependencies of Fuxi's activities on the task queue `feitian`. */
@@ -51,8 +52,7 @@ export interface OtherRuns {
   /** The publications of a run, with those of its pipeline's steps. The newest comes first. */
   journalOf(workflowId: string, run: FoundRun): Promise<JournalEntry[]>;
   outputVersions(outputs: readonly Output[]): Promise<OutputVersion[]>;
-  /** The user of the job's last successful run. */
-  lastUserOf(job: Job): Promise<string | undefined>;
+  lastSuccessOf(job: Job): Promise<Pick<JobRecord, 'workflowId' | 'user' | 'atMs'> | undefined>;
   /** Says which outputs of other, scheduled jobs this one replaces. */
   replacedOutputNotes(job: Job): Promise<string[]>;
 }

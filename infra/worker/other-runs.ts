@@ -51,12 +51,13 @@ export function createOtherRuns(client: Client, db: Database, cluster: string): 
         Promise.all(outputs.map(async (output) => ({ output, version: await snapshot.outputVersion(output) }))),
       ),
 
-    async lastUserOf({ name, quotaGroup }) {
-      const [last] = await rows<{ user: string }>(
+    async lastSuccessOf({ name, quotaGroup }) {
+      const [last] = await rows<{ workflowId: string; user: string; atMs: number }>(
         db,
-        sql`select "user" from shennong.jobs where name = ${name} and quota_group = ${quotaGroup} and outcome = 'done' order by at desc limit 1`,
+        sql`select workflow_id as "workflowId", "user", (extract(epoch from at) * 1000)::float8 as "atMs" from shennong.jobs
+          where name = ${name} and quota_group = ${quotaGroup} and outcome = 'done' order by at desc limit 1`,
       );
-      return last?.user;
+      return last;
     },
 
     replacedOutputNotes: (job) => replacedOutputNotes(client, localLineage(db, lineageStorage, cluster), job),

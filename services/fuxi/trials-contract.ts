@@ -67,7 +67,8 @@ export interface TrialDiff {
 
 /** Why an ended run has no trial to compare or promote. A promotion that was refused still stands for its trial. */
 export function whyNoTrial(id: string, { trial, promotes }: Readonly<Record<string, unknown>>, hasSucceeded: boolean): string | undefined {
-  if (promotes) return hasSucceeded ? `${id} is promoted already` : undefined;
+  if (promotes)
+    return hasSucceeded ? `${id} was promoted already, which is possible once, also after an undo; run another trial` : undefined;
   if (!trial) return `${id} is no trial; start one with: feitian job submit FILE --trial`;
   return hasSucceeded ? undefined : `the trial ${id} has not succeeded`;
 }

@@ -5,7 +5,9 @@ import type { Activities } from '../../activities/index.ts';
 import { shellWord } from '../../services/base/shell-words.ts';
 import type { TaskSpec } from '../../services/fuxi/core/document/document-schema.ts';
 import { publishedOutput } from '../../services/fuxi/core/document/job.ts';
+import { isFresh } from '../../services/fuxi/core/reuse/skipping.ts';
 import { TRIAL_DAYS } from '../../services/fuxi/trials-contract.ts';
+import { cursorsOf } from './job-connections.ts';
 import { finishedTasks } from './job-end.ts';
 import { directoriesToKeep } from './job-kept.ts';
 import { lineageOf } from './job-lineage.ts';
@@ -21,12 +23,19 @@ export async function hold(run: JobRun, publish: Parameters<Activities['holdTria
     task.name,
     { key: task.load?.key ?? specs[task.name]?.checks?.unique, format: publishedOutput(task)?.format },
   ]);
+  const notes = cursorsOf(run)
+    .filter(({ task, isAppended }) => isAppended || !isFresh(run.linkedJob, task))
+    .map(
+      ({ task, isAppended }) =>
+        `${task} has read only what is new since its cursor${isAppended ? '' : '; to try a change on all rows, add --fresh'}`,
+    );
   const cleanup = { ...finishedTasks(run), ...directoriesToKeep(run), shared: run.sharedFiles };
   await holdTrial.executeWithOptions({ summary: 'keep the outputs for a promotion' }, [
-    { publish, cleanup, index: run.indexRequest, rows: Object.fromEntries(rows) },
+    { publish, cleanup, notes, index: run.indexRequest, rows: Object.fromEntries(rows) },
   ]);
   const table = run.state.loads()[0]?.destination.table;
   run.state.endNotes.push(
+    ...notes,
     `nothing is published. Within ${TRIAL_DAYS} days, see the changes with "feitian job diff ${shellWord(workflowId)}", and publish them with "feitian job promote ${shellWord(workflowId)}"`,
     ...(table ? [`to query a table of the trial: from ${table} at (version => '${runId}')`] : []),
   );
@@ -38,11 +47,11 @@ export async function promote(run: JobRun, trialRunId: string): Promise<void> {
     run.parsedJob,
   ]);
   if (!admitted) return;
-  const publication = { runId: trialRunId, atMs: Date.now() };
+
   await CancellationScope.nonCancellable(async () => {
     await publishTrial.executeWithOptions({ summary: 'publish the outputs of the trial' }, [{ trialRunId, run: lineageOf(run).run }]);
     run.state.markPublished(Date.now());
-    await endTrial.executeWithOptions({ summary: 'take over the finished tasks of the trial' }, [{ publication, ...admitted }]);
+    await endTrial.executeWithOptions({ summary: 'take over the finished tasks of the trial' }, [admitted]);
   });
   run.state.startNotes = [`it has published the outputs of the trial with the run id ${trialRunId}`];
 }

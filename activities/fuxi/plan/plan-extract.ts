@@ -3,6 +3,7 @@
 import { type CursorFile, cursorPath, READER_BYTES_MIN, sizeTaskOf } from '../../../services/fuxi/connections-contract.ts';
 import { allowsParts, isExtract, type Job, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import type { FuxiServices } from '../services.ts';
 import type { TaskToPlan } from './plan-task.ts';
@@ -51,9 +52,11 @@ export function createSizeExtract({ fuxiMaster }: Pick<FuxiServices, 'fuxiMaster
 /** A sum over only the new rows looks plausible, and would replace the right one. */
 export async function partialInputNotes(
   { sql }: Pick<FuxiServices, 'sql'>,
-  { tasks }: Job,
-  { name, program, checksOf }: Task,
+  { tasks, fresh }: Job,
+  { name, program, checksOf, cursor: own }: Task,
 ): Promise<string[]> {
+  if (own?.isAppended && isFresh({ tasks, fresh }, name))
+    return ['it keeps its cursor in a fresh run, because it would append its rows twice'];
   const source = upstreamOf(tasks, name).find(({ cursor }) => cursor);
   if (!source || checksOf || !('sql' in program) || (await sql.analyze(program)).isRowByRow) return [];
   return [`its query sees only the rows that ${source.name} has read in this run; compute totals in another job, from the merged table`];

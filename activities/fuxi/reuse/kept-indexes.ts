@@ -22,7 +22,7 @@ export function keptScopeOf(job: Job): KeptScope {
 
 /** A trial also reads the indexes of the user for whom production runs. It writes none. */
 export async function findKeptScope({ otherRuns }: Pick<FuxiServices, 'otherRuns'>, job: Job): Promise<KeptScope> {
-  const [own, user] = [keptScopeOf(job), job.trial && (await otherRuns?.lastUserOf(job))];
+  const [own, user] = [keptScopeOf(job), job.trial && (await otherRuns?.lastSuccessOf(job))?.user];
   return user && user !== job.user ? { ...own, indexes: [...keptScopeOf({ ...job, user }).indexes, ...own.indexes] } : own;
 }
 

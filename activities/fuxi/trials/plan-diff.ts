@@ -70,6 +70,7 @@ export function createPlanDiff(services: FuxiServices & Pick<AceServices, 'jobSi
       .map(({ program }) => program)
       .filter(isExport);
     const notes = [
+      ...trial.notes,
       ...comparisons.flatMap(({ note }) => note ?? []),
       ...exports.map((program) => `a promotion also exports to ${describeExport(program)}, which is not compared`),
       ...(changed.length > 0 ? [`${describeChanges(changed)} since the trial, so it can't be promoted`] : []),

@@ -2,7 +2,7 @@
 
 import { ApplicationFailure } from '@temporalio/activity';
 import type { Publication } from '../../../services/fuxi/connections-contract.ts';
-import { type Job, programFiles } from '../../../services/fuxi/core/document/job.ts';
+import { isExport, type Job, programFiles } from '../../../services/fuxi/core/document/job.ts';
 import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { changedNames, describeChanges } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { undoableMsOf } from '../../../services/fuxi/trials-contract.ts';
@@ -18,7 +18,13 @@ import { tasksDigest } from '../reuse/finished-tasks.ts';
 import { createIndexOutputs } from '../reuse/keep-outputs.ts';
 import { keptScopeOf } from '../reuse/kept-indexes.ts';
 import type { FuxiServices } from '../services.ts';
-import { changedTargets, noTrial, readTrial, removeTrial } from './stored-trial.ts';
+import { changedTargets, noTrial, otherRunsOf, readTrial, removeTrial } from './stored-trial.ts';
+
+interface AdmittedPromotion {
+  digest: string;
+  /** It has the time of the trial, so the marker of an export protects the rows of later runs. */
+  publication: Publication;
+}
 
 const outdated = (reason: string): Error => refuse('TrialOutdated', `${reason}, so nothing is published; run the trial again`);
 
@@ -37,12 +43,12 @@ async function changedInputs(services: FuxiServices, job: Job, { planned, done }
 export function createPromotion(services: FuxiServices) {
   const { pangu } = services;
 
-  async function admit(parsed: Job): Promise<{ digest: string } | undefined> {
+  async function admit(parsed: Job): Promise<AdmittedPromotion | undefined> {
     const { job } = await admitJob(services, parsed, parsed);
     const trial = await readTrial(pangu, job.promotes!);
     if (!trial && job.retryOf) return undefined;
     if (trial?.publish.lineage.run.quotaGroup !== job.quotaGroup) throw noTrial();
-    const [{ run, undoable }, finished] = [trial.publish.lineage, trial.cleanup.finished!];
+    const [{ run, undoable, startedAtMs }, finished] = [trial.publish.lineage, trial.cleanup.finished!];
     if (
       run.job !== job.name ||
       (undoable?.forMs ?? 0) !== undoableMsOf(job) ||
@@ -55,9 +61,12 @@ export function createPromotion(services: FuxiServices) {
       );
     const changed = new Set([...(await changedTargets(services, trial)), ...(await changedInputs(services, job, finished))]);
     if (changed.size > 0) throw outdated(`${describeChanges([...changed])} since the trial`);
+    // An outside target has no version.
+    const last = Object.values(job.tasks).some(({ program }) => isExport(program)) && (await otherRunsOf(services).lastSuccessOf(job));
+    if (last && last.atMs > startedAtMs!) throw outdated(`${last.workflowId} has exported since the trial began`);
     for (const task of Object.values(job.tasks)) if (task.when) await planSecrets(services, job, task);
     if (trial.index) await createIndexOutputs(services)({ ...trial.index, scope: keptScopeOf(job) });
-    return { digest: tasksDigest(parsed, job) };
+    return { digest: tasksDigest(parsed, job), publication: { runId: run.runId, atMs: startedAtMs! } };
   }
 
   function asOutdated(error: unknown): never {
@@ -80,7 +89,7 @@ export function createPromotion(services: FuxiServices) {
     },
 
     /** Idempotent. */
-    async endTrial({ publication, digest }: { publication: Publication; digest: string }): Promise<void> {
+    async endTrial({ publication, digest }: AdmittedPromotion): Promise<void> {
       const { runId } = publication;
       const { cleanup } = (await readTrial(pangu, runId)) ?? {};
       if (cleanup)

@@ -20,6 +20,8 @@ export interface TrialToHold {
   index: IndexRequest | undefined;
   /** The clean-up of a run that has published, and has the tasks with `when` left to run. */
   cleanup: Pick<Cleanup, 'finished' | 'keep' | 'shared'>;
+  /** What a reader of the diff must know. */
+  notes: string[];
   /** By task: how a diff reads and matches its rows. */
   rows: Record<string, { key?: string[] | undefined; format?: TableFormat | undefined }>;
 }

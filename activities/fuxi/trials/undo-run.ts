@@ -4,6 +4,7 @@ import { activityInfo } from '@temporalio/activity';
 import { reasonOf } from '../../../services/base/errors.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import { irreversibleEffects } from '../../../services/fuxi/core/document/effects.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { FAILED_JOBS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { UndoRequest, UndoResult } from '../../../services/fuxi/trials-contract.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
@@ -20,6 +21,12 @@ interface UndoPlan {
   result: UndoResult;
   /** Set if no earlier run has published these outputs for the same period, which must then stop counting as done. */
   record?: JobRecord | undefined;
+}
+
+function whyNothing({ status }: FoundRun, job: Job | undefined): string {
+  if (job?.trial) return 'it is a trial';
+  if (job?.keepReplacedMs === 0) return 'it has "keepReplaced": "0s"';
+  return `${status === 'succeeded' ? 'it has no output in the cluster' : 'it ended before it published'}, or ran on a release without undo`;
 }
 
 export function createUndo(services: FuxiServices) {
@@ -41,9 +48,7 @@ export function createUndo(services: FuxiServices) {
       const entries = await withHeartbeats(() => findEntries(job, run));
       const notUndone = parsed.ok && !parsed.job.trial ? irreversibleEffects(parsed.job) : [];
       if (entries.length === 0) {
-        const why = document.trial
-          ? 'it is a trial'
-          : 'it has published nothing in the cluster, has "keepReplaced": "0s", or ran on a release without undo';
+        const why = whyNothing(run, parsed.ok ? parsed.job : undefined);
         throw refuse(
           'CannotUndo',
           `${job} has nothing to undo: ${why}${notUndone.map((effect) => `. No undo takes back ${effect}`).join('')}`,

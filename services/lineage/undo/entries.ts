@@ -14,6 +14,8 @@ export type Kind = 'directory' | 'objects' | 'table' | 'cursors';
 export interface Target {
   kind: Kind;
   location: string;
+  /** For a table, as in `UndoStorage`. */
+  partitions?: Record<string, string>[];
 }
 
 /** The column `packed`. */

@@ -1,6 +1,6 @@
 /** The participant `undo`: reverses publications, the newest first, in one transaction of a Pangu master. */
 
-import { and, desc, gt } from 'drizzle-orm';
+import { and, desc, gt, isNull } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import type { Participant } from '../../pangu/participant-contract.ts';
 import { LineageError } from '../contract.ts';
@@ -59,17 +59,26 @@ const publishedBy = ({ workflowId, runId, parentRunId, job, location, partition 
   );
 
 /** Only jobs leave their names. */
-async function whoHasChanged(storage: Storage, tx: Queryable, { kind, location }: Target, since: Date): Promise<LineageError> {
+async function whoHasChanged(
+  storage: Storage,
+  tx: Queryable,
+  { kind, location, partitions = [{}] }: Target,
+  since: Date,
+): Promise<LineageError> {
+  // A job with the same partition would have been found by its record.
+  const mayOverlap = partitions.some((each) => Object.keys(each).length === 0) ? undefined : isNull(records.partition);
   const writers = await tx
     .select({ id: records.workflowId })
     .from(records)
-    .where(and(overlaps(records.location, location), gt(records.publishedAt, since)))
+    .where(and(overlaps(records.location, location), gt(records.publishedAt, since), mayOverlap))
     .orderBy(desc(records.publishedAt))
     .limit(NAMED_MAX);
   const changes = kind === 'table' ? await storage.changesSince(tx, location, since) : [];
   const known = [
-    ...(changes.length > 0 ? [`its last changes are ${changes.slice(-NAMED_MAX).join(', ')}`] : []),
-    writers.length > 0 ? `the last jobs that wrote there are ${writers.map(({ id }) => id).join(', ')}` : 'no job did that',
+    ...(changes.length > 0 ? [`the last changes of the table are ${changes.slice(-NAMED_MAX).join(', ')}`] : []),
+    writers.length > 0
+      ? `the last jobs that wrote there are ${writers.map(({ id }) => id).join(', ')}`
+      : 'no job is known to have done that',
   ];
   return new LineageError('CannotUndo', [`${location} was changed or removed since`, ...(kind === 'cursors' ? [] : known)].join('; '));
 }

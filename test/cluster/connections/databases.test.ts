@@ -242,6 +242,25 @@ for (const kind of ['postgres', 'mysql'] as const)
       expect(await sql('select count(*)::int from wide')).toEqual([[30_000]]);
     });
 
+    it('exports a trial only with its promotion, and not over the rows of a later run', async () => {
+      const job = (v: number) => ({
+        name: 'tried',
+        tasks: { t: query(`select 1 as id, ${v} as v`, { output: { connection: kind, table: 'tried', key: ['id'] } }) },
+      });
+      const ended = async (document: object) => {
+        const handle = await test.submit(document);
+        await handle.result();
+        return (await handle.describe()).runId;
+      };
+      const outdated = await ended({ ...job(1), trial: true });
+      await ended(job(2));
+      await expect(ended({ ...job(1), promotes: outdated })).rejects.toMatchObject({ cause: { type: 'TrialOutdated' } });
+      const current = await ended({ ...job(3), trial: true });
+      expect(await source.query('select v::text from tried')).toEqual([{ v: '2' }]);
+      await ended({ ...job(3), promotes: current });
+      expect(await source.query('select v::text from tried')).toEqual([{ v: '3' }]);
+    });
+
     it("runs the README's first job", async () => {
       await source.query("create table orders as select 1 as id, 'Lyon' as city, 9.5::numeric(8, 2) as amount, now() as updated_at");
       setConnection(source.url, 'shop', '--no-check');

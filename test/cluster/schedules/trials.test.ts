@@ -142,6 +142,7 @@ it('a cursor moves with the promotion, and back with the undo', async () => {
   await run(tasks, job);
   const [lost, trial] = [await run(tasks, { ...job, trial: true }), await run(tasks, { ...job, trial: true })];
   expect(await notesOf(trial)).toContain('the programs of api have the network');
+  expect(await diff(trial)).toContain('api has read only what is new since its cursor');
   await promote(trial);
   await expect(promote(lost)).rejects.toThrow('pages, its cursor changed since the trial');
   expect(await undo(await run(tasks, job))).toMatchObject({ cursors: 1 });
@@ -281,6 +282,7 @@ it('seeded runs, trials, promotions, undos, SQL writes and kills leave what a mo
     await Promise.all([steps[name]!(n), isKilled && kill(random.int(2) ? 'worker' : 'pangu-master', 100 + random.int(700))]);
     const read = async (from: string) => (await eventually(() => sql(`select id::int, v::int from ${from}`))).sort();
     expect(await read('merged'), `${n} ${name}`).toEqual(state.merged.toSorted());
-    for (const from of ['last', "'pangu://local/last/*.csv'", "'oss://trials/last/*.parquet'"]) expect(await read(from), `${n} ${name}`).toEqual(state.last.toSorted());
+    for (const from of ['last', "'pangu://local/last/*.csv'", "'oss://trials/last/*.parquet'"])
+      expect(await read(from), `${n} ${name}`).toEqual(state.last.toSorted());
   }
 }, 900_000);

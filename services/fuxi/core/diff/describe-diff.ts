@@ -28,6 +28,8 @@ export function describeDiff({ outputs, notes }: TrialDiff): string {
       (output.rows ?? output.files)![kind].examples.map((example) => `  ${kind.padEnd(8)}${example.replaceAll('\n', '\\n')}`),
     ),
   ]);
+  const lacksKey = outputs.some(({ key, rows }) => !key && rows?.added.count && rows.removed.count);
+  if (lacksKey) lines.push('note: without a "key" or "checks.unique", a changed row counts as removed and added');
   return [...(outputs.length > 0 ? lines : ['the trial has no output in the cluster']), ...notes.map((note) => `note: ${note}`)].join('\n');
 }
 
