@@ -73,7 +73,7 @@ function stateOf(all: readonly LedgerRun[], parameters: object): Omit<Period, 'p
     return { ...earlier, state: 'running', reasons: running.outcome === 'queued' ? ['it waits for its turn'] : [], run: running };
   const [run] = ended;
   if (run?.outcome === 'done') return { state: 'done', reasons: [], run };
-  if (run) return { ...earlier, state: 'failed', reasons: run.outcome === 'cancelled' ? ['it was cancelled'] : [], run };
+  if (run) return { ...earlier, state: 'failed', reasons: run.outcome === 'cancelled' ? [run.reason || 'it was cancelled'] : [], run };
   const other = all.find(({ outcome }) => outcome === 'done');
   return other ? { state: 'stale', reasons: [ranWith(other.parameters)], run: other } : { state: 'missing', reasons: [] };
 }

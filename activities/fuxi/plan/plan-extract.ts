@@ -1,10 +1,11 @@
 /** Plans the tasks that read a database or have a cursor. Only containers may connect, so the task `<name>.size` first measures a table. */
 
 import { type CursorFile, cursorPath, READER_BYTES_MIN, sizeTaskOf } from '../../../services/fuxi/connections-contract.ts';
-import { allowsParts, isExtract, type Job, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { allowsParts, isExport, isExtract, type Job, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import type { TaskToPlan } from './plan-task.ts';
 
@@ -49,15 +50,23 @@ export function createSizeExtract({ fuxiMaster }: Pick<FuxiServices, 'fuxiMaster
   };
 }
 
-/** A sum over only the new rows looks plausible, and would replace the right one. */
+/** A sum over only the new rows looks plausible, and would replace the right one. With other tables, the query may be right. Failure: InvalidJob. */
 export async function partialInputNotes(
   { sql }: Pick<FuxiServices, 'sql'>,
   { tasks, fresh }: Job,
-  { name, program, checksOf, cursor: own }: Task,
+  { name, program, checksOf, cursor: own, tables = {} }: Task,
 ): Promise<string[]> {
   if (own?.isAppended && isFresh({ tasks, fresh }, name))
     return ['it keeps its cursor in a fresh run, because it would append its rows twice'];
   const source = upstreamOf(tasks, name).find(({ cursor }) => cursor);
-  if (!source || checksOf || !('sql' in program) || (await sql.analyze(program)).isRowByRow) return [];
-  return [`its query sees only the rows that ${source.name} has read in this run; compute totals in another job, from the merged table`];
+  if (!source || checksOf || !('sql' in program)) return [];
+  const { isRowByRow, addsUp } = await sql.analyze(program);
+  if (isRowByRow) return [];
+  const note = `its query sees only the rows that ${source.name} has read in this run; compute totals in another job, from the merged table`;
+  const readsOnlyNew = isExtract(source.program) && Object.values(tables).every((table) => 'task' in table && table.task === source.name);
+  const isStored = Object.values(tasks).some(
+    (each) => (each.load || isExport(each.program)) && upstreamOf(tasks, each.name).includes(tasks[name]!),
+  );
+  if (addsUp && readsOnlyNew && isStored) throw refuse('InvalidJob', `task ${name} would replace totals by partial ones: ${note}`);
+  return [note];
 }

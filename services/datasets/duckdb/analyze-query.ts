@@ -4,6 +4,7 @@
  */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { calledFunctions } from '../../odps/engine/read-statement.ts';
 import type { QueryText } from '../contract.ts';
 import { textsOf } from '../core/query-texts.ts';
 import { type Node, nodesIn, parseSql } from './syntax-tree.ts';
@@ -14,6 +15,8 @@ export interface QueryAnalysis {
   isRowByRow: boolean;
   /** The query reads all columns, as `select *` does. */
   isStar: boolean;
+  /** It sums, counts or averages whole rows. */
+  addsUp?: true;
 }
 
 /** Only the query itself can read a task's `input`, so its views don't matter for `isRowByRow`. */
@@ -31,7 +34,16 @@ export async function analyzeQuery(connection: DuckDBConnection, sql: string): P
   for (const { class: kind, column_names: names, using_columns: shared } of nodesIn(node))
     for (const name of ((kind === 'COLUMN_REF' ? names : shared) ?? []) as string[]) columns.add(name.toLowerCase());
   const isStar = nodesIn(node).some(({ class: kind }) => kind === 'STAR');
-  return { columns, isStar, isRowByRow: dependenceOfQuery(node, new Map(), await aggregates(connection)) === 'each' };
+  const calls = calledFunctions(nodesIn(node));
+  const addsUp =
+    calls.some((name) => ['sum', 'count', 'count_star', 'avg'].includes(name)) &&
+    !calls.some((name) => ['unnest', 'json_each', 'json_tree'].includes(name));
+  return {
+    columns,
+    isStar,
+    ...(addsUp && { addsUp }),
+    isRowByRow: dependenceOfQuery(node, new Map(), await aggregates(connection)) === 'each',
+  };
 }
 
 let cachedAggregates: Promise<ReadonlySet<string>> | undefined;

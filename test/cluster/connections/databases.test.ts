@@ -242,6 +242,12 @@ for (const kind of ['postgres', 'mysql'] as const)
       expect(await sql('select count(*)::int from wide')).toEqual([[30_000]]);
     });
 
+    it('refuses totals of only the new rows', async () => {
+      const input = { connection: kind, table: 'orders', since: 'updated_at' };
+      const totals = query('select city, sum(amount) from input group by city', { input, output: { table: 'totals', key: ['city'] } });
+      await expect(run({ totals })).rejects.toThrow('would replace totals by partial ones');
+    });
+
     it('exports a trial only with its promotion, and not over the rows of a later run', async () => {
       const job = (v: number) => ({
         name: 'tried',

@@ -177,7 +177,7 @@ export class JobState {
       names.length > 0
         ? `run ${from} has finished ${names.join(', ')}; the other tasks run`
         : `nothing that run ${from} has finished is left; all tasks run`;
-    this.decisions.push({ atMs: nowMs, rule: 'retry-job', because });
+    this.decisions.push({ atMs: nowMs, rule: this.#job.promotes ? 'promote' : 'retry-job', because });
     if (names.length > 0 && this.conflicts.length === 0 && !this.#job.promotes)
       this.startNotes = [...this.startNotes, `reused from the failed run: ${names.join(', ')}`];
   }
