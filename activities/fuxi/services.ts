@@ -51,6 +51,7 @@ export interface OtherRuns {
   findRun(workflowId: string, runId: string | undefined): Promise<FoundRun | undefined>;
   /** The publications of a run, with those of its pipeline's steps. The newest comes first. */
   journalOf(workflowId: string, run: FoundRun): Promise<JournalEntry[]>;
+  laterEntries(entry: JournalEntry): Promise<JournalEntry[]>;
   outputVersions(outputs: readonly Output[]): Promise<OutputVersion[]>;
   lastSuccessOf(job: Job): Promise<Pick<JobRecord, 'workflowId' | 'user' | 'atMs'> | undefined>;
   /** Says which outputs of other, scheduled jobs this one replaces. */

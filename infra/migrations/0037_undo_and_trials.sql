@@ -1,6 +1,7 @@
 CREATE TABLE "lineage"."journal" (
 	"run_id" text PRIMARY KEY NOT NULL,
 	"parent_run_id" text,
+	"run" jsonb NOT NULL,
 	"position" bigserial NOT NULL,
 	"published_at" timestamp with time zone DEFAULT clock_timestamp() NOT NULL,
 	"keep_until" timestamp with time zone NOT NULL,

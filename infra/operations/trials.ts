@@ -9,6 +9,7 @@ import { workflowSummary } from '../temporal/workflow-summary.ts';
 import { jobDocumentOf } from './existing-job.ts';
 import { notEnded, submittedJob } from './rerun-job.ts';
 
+type UndoOptions = Pick<UndoRequest, 'preview' | 'andLater'>;
 type Run = WorkflowExecutionDescription;
 
 /** Adds the user and, where the cluster requires it, a signature for `signedId`. Behind the gate, neither is needed. */
@@ -22,7 +23,7 @@ async function startAbout(
   type: string,
   id: string,
   run: Run,
-  more: { preview?: true },
+  more: UndoOptions,
   sign?: SignRequest,
 ): Promise<WorkflowHandle> {
   const { quotaGroup } = await jobDocumentOf(client, run);
@@ -42,12 +43,15 @@ export const startDiff = (client: Client, run: Run, sign?: SignRequest): Promise
 export const lastDiffOf = (client: Client, run: Run): WorkflowHandle => client.workflow.getHandle(idOf('diff', run));
 
 /** The result is an `UndoResult`. */
-export const startUndo = (client: Client, run: Run, sign?: SignRequest): Promise<WorkflowHandle> =>
-  startAbout(client, FUXI_UNDO, idOf('undo', run), run, {}, sign);
-
-/** Like `startUndo`, but nothing changes. */
-export const startUndoPreview = (client: Client, run: Run, sign?: SignRequest): Promise<WorkflowHandle> =>
-  startAbout(client, FUXI_UNDO, idOf('preview', run), run, { preview: true }, sign);
+export const startUndo = (client: Client, run: Run, options: UndoOptions = {}, sign?: SignRequest): Promise<WorkflowHandle> =>
+  startAbout(
+    client,
+    FUXI_UNDO,
+    idOf(`${options.preview ? 'preview' : 'undo'}${options.andLater ? '-later' : ''}`, run),
+    run,
+    options,
+    sign,
+  );
 
 /** The document that promotes a trial, without a user. Submit it under the trial's workflow id. */
 export async function promotionOf(client: Client, run: Run): Promise<JsonObject> {

@@ -5,7 +5,7 @@ import type { Database } from '../../services/base/database.ts';
 import { rows } from '../../services/base/database.ts';
 import { localLineage } from '../../services/lineage/local-reader.ts';
 import { withSnapshot } from '../../services/lineage/snapshot.ts';
-import { readJournal } from '../../services/lineage/undo/entries.ts';
+import { readJournal, readLaterEntries } from '../../services/lineage/undo/entries.ts';
 import { isDeclared } from '../../workflows/rights/decide.ts';
 import { jobDocumentOf } from '../operations/existing-job.ts';
 import { replacedOutputNotes } from '../operations/replaced-outputs.ts';
@@ -45,6 +45,8 @@ export function createOtherRuns(client: Client, db: Database, cluster: string): 
 
     journalOf: async (workflowId, { runId, document }) =>
       readJournal(db, document.pipeline ? await pipelineRuns(workflowId, runId) : [runId]),
+
+    laterEntries: (entry) => readLaterEntries(db, entry),
 
     outputVersions: (outputs) =>
       withSnapshot(db, lineageStorage, (snapshot) =>

@@ -28,6 +28,8 @@ export interface RunRequest {
 export interface UndoRequest extends RunRequest {
   /** Nothing changes. The workflow fails as the undo would, or has its result. */
   preview?: boolean;
+  /** Also undoes the later runs of the same job that have replaced its outputs. */
+  andLater?: boolean;
 }
 
 export interface UndoResult {
@@ -38,6 +40,7 @@ export interface UndoResult {
   /** `from` is the job whose output is there again, if lineage knows one. */
   outputs: { name: string; from?: string | undefined }[];
   cursors: number;
+  laterRuns: number;
   /** What can't be taken back, such as exports. */
   notUndone: string[];
 }

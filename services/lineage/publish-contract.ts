@@ -61,7 +61,7 @@ export interface OutputVersion {
 
 /** A publication, as the journal for undos lists it. */
 export interface JournalEntry {
-  runId: string;
+  run: Run;
   publishedAt: Date;
   /** `replaces` is the run whose output was there before, as far as lineage knows. */
   outputs: { output: Output; replaces?: Pick<Run, 'job' | 'workflowId' | 'period'> | undefined }[];

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { bigserial, boolean, index, integer, jsonb, pgSchema, primaryKey, text } from 'drizzle-orm/pg-core';
 import { count, time } from '../base/sql-columns.ts';
-import type { LineageRecord, Output } from './contract.ts';
+import type { LineageRecord, Output, Run } from './contract.ts';
 import type { JournalEntry, LineageChange, PartNames, ReadInput, StepFailure } from './publish-contract.ts';
 import type { InputSource } from './storage-contract.ts';
 
@@ -108,6 +108,7 @@ export const journal = lineage.table(
   {
     runId: text('run_id').primaryKey(),
     parentRunId: text('parent_run_id'),
+    run: jsonb('run').$type<Run>().notNull(),
     /** The order of the publications. */
     position: bigserial('position', { mode: 'number' }).notNull(),
     publishedAt: time('published_at').notNull().default(sql`clock_timestamp()`),

@@ -13,14 +13,14 @@ const { commitUndo } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
 /** Reverses all that a run of a job has published, in one transaction. */
 export function fuxiUndo(request: UndoRequest): Promise<UndoResult> {
   return withDetails('Undo of a job', describeUndo, async () => {
-    const { runIds, result, record } = await planUndo.executeWithOptions({ summary: 'find what the job has published' }, [request]);
+    const { runIds, result, records } = await planUndo.executeWithOptions({ summary: 'find what the job has published' }, [request]);
     const { runId, isPreview } = result;
     await CancellationScope.nonCancellable(async () => {
       const summary = isPreview ? 'try the undo, and roll it back' : 'restore what the job has replaced';
       await commitUndo.executeWithOptions({ summary }, [{ runId, runIds, isPreview }]).catch((error) => {
         throw rootFailureOf(error, { prefix: `${result.job} can't be undone: ` });
       });
-      if (record && !isPreview) await startReport(record, ParentClosePolicy.ABANDON);
+      for (const record of isPreview ? [] : records) await startReport(record, ParentClosePolicy.ABANDON, record.runId);
     });
     return result;
   });

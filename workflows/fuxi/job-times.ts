@@ -74,8 +74,8 @@ export async function watchDeadline(job: Job, document: unknown): Promise<void> 
   );
 }
 
-export async function startReport(record: JobRecord, parentClosePolicy: ParentClosePolicy): Promise<void> {
-  const { workflowId, runId } = workflowInfo();
+export async function startReport(record: JobRecord, parentClosePolicy: ParentClosePolicy, runId = workflowInfo().runId): Promise<void> {
+  const { workflowId } = workflowInfo();
   const staticSummary = record.outcome === 'late' ? 'tell the team if the job is late' : 'give the record of the job to Shennong';
   await startChild(fuxiReport, {
     workflowId: `${workflowId}/${record.outcome}.${runId.slice(-8)}`,

@@ -24,6 +24,7 @@ const requestSchema = z.strictObject({
   quotaGroup: z.string().default(DEFAULT_GROUP),
   user: z.string().optional(),
   preview: z.boolean().optional(),
+  andLater: z.boolean().optional(),
   submitter: submitterSchema.optional(),
 });
 

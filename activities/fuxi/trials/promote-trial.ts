@@ -26,7 +26,11 @@ interface AdmittedPromotion {
   publication: Publication;
 }
 
-const outdated = (reason: string): Error => refuse('TrialOutdated', `${reason}, so nothing is published; run the trial again`);
+const outdated = (reason: string): Error =>
+  refuse(
+    'TrialOutdated',
+    `${reason}, so nothing is published; run the trial again. If the job's schedule keeps overtaking it, pause that meanwhile`,
+  );
 
 /** A database has no versions, and counts as of the trial's snapshot. */
 async function changedInputs(services: FuxiServices, job: Job, { planned, done }: FinishedTasks): Promise<string[]> {

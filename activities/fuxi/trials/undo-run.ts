@@ -2,10 +2,12 @@
 
 import { activityInfo } from '@temporalio/activity';
 import { reasonOf } from '../../../services/base/errors.ts';
+import type { EarlierRun } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import { irreversibleEffects } from '../../../services/fuxi/core/document/effects.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { FAILED_JOBS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { RunIdentity } from '../../../services/fuxi/core/schedule/run-identity.ts';
 import type { UndoRequest, UndoResult } from '../../../services/fuxi/trials-contract.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
 import type { JournalEntry, UndoChange } from '../../../services/lineage/publish-contract.ts';
@@ -19,9 +21,17 @@ import { otherRunsOf } from './stored-trial.ts';
 interface UndoPlan {
   runIds: string[];
   result: UndoResult;
-  /** Set if no earlier run has published these outputs for the same period, which must then stop counting as done. */
-  record?: JobRecord | undefined;
+  /** For the runs whose period no earlier run had published, and which must stop counting as done. */
+  records: JobRecord[];
 }
+
+/** Each has a record in the workflow's history. */
+const LATER_RUNS_MAX = 1_000;
+
+/** By name. If several publications have one output, the first has replaced what comes back. */
+const outputsOf = (entries: readonly JournalEntry[]) => [
+  ...new Map(entries.flatMap((entry) => entry.outputs).map((each) => [outputName(each.output), each])),
+];
 
 function whyNothing({ status }: FoundRun, job: Job | undefined): string {
   if (job?.trial) return 'it is a trial';
@@ -54,15 +64,27 @@ export function createUndo(services: FuxiServices) {
           `${job} has nothing to undo: ${why}${notUndone.map((effect) => `. No undo takes back ${effect}`).join('')}`,
         );
       }
-      // If several steps have one output, the first has replaced what comes back.
-      const outputs = [...new Map(entries.flatMap((entry) => entry.outputs).map((each) => [outputName(each.output), each]))];
+      if (request.andLater && document.pipeline) throw refuse('CannotUndo', 'the runs of a pipeline are undone one by one');
+      const later = request.andLater ? await otherRunsOf(services).laterEntries(entries[0]!) : [];
+      if (later.length > LATER_RUNS_MAX)
+        throw refuse(
+          'CannotUndo',
+          `more than ${LATER_RUNS_MAX} later runs are in the way; begin with ${later[LATER_RUNS_MAX]!.run.workflowId}`,
+        );
+      const outputs = outputsOf([...later, ...entries]);
       assertMay(
         'write',
         outputs.map(([, { output }]) => output),
       );
-      const wasDone = outputs.every(([, { replaces }]) => replaces?.job === identity.name && replaces.period === identity.period);
+      const restored = new Map(outputs);
+      const recordOf = (ended: RunIdentity & EarlierRun, own: readonly JournalEntry[]): JobRecord[] =>
+        outputsOf(own)
+          .map(([name]) => restored.get(name)!.replaces)
+          .every((earlier) => earlier?.job === ended.name && earlier.period === ended.period)
+          ? []
+          : [{ ...ended, outcome: 'cancelled', atMs: Date.now(), reason: 'it was undone' }];
       return {
-        runIds: entries.map((entry) => entry.runId),
+        runIds: [...later, ...entries].map((entry) => entry.run.runId),
         result: {
           job,
           runId,
@@ -70,11 +92,13 @@ export function createUndo(services: FuxiServices) {
           publishedAtMs: entries[0]!.publishedAt.getTime(),
           outputs: outputs.map(([name, { replaces }]) => ({ name, from: replaces?.workflowId })),
           cursors: entries[0]!.cursors,
+          laterRuns: later.length,
           notUndone,
         },
-        record: wasDone
-          ? undefined
-          : { ...identity, workflowId: job, runId, outcome: 'cancelled', atMs: Date.now(), reason: 'it was undone' },
+        records: [
+          ...recordOf({ ...identity, workflowId: job, runId }, entries),
+          ...later.flatMap((entry) => recordOf({ ...identity, ...entry.run }, [entry])),
+        ],
       };
     },
 
@@ -83,7 +107,8 @@ export function createUndo(services: FuxiServices) {
       try {
         await withHeartbeats(() => services.pangu.publish(activityInfo().workflowExecution!.runId, [], { undo }));
         // A retry must not export what is undone.
-        await services.pangu.rm(`${FAILED_JOBS_DIRECTORY}/${runId}`, { recursive: true, force: true, skipTrash: true });
+        for (const id of new Set([runId, ...undo.runIds]))
+          await services.pangu.rm(`${FAILED_JOBS_DIRECTORY}/${id}`, { recursive: true, force: true, skipTrash: true });
       } catch (error) {
         if (participantCode(error) === 'RolledBack') return;
         throw participantCode(error) ? refuse('CannotUndo', reasonOf(error)) : asJobFailure(error, 'undoing');

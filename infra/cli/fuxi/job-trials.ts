@@ -6,7 +6,7 @@ import { commandIdentity } from '../../connect/identity.ts';
 import { onTemporal } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { jobDocumentOf, requireJob } from '../../operations/existing-job.ts';
-import { promotionOf, type SignRequest, startDiff, startUndo, startUndoPreview } from '../../operations/trials.ts';
+import { promotionOf, type SignRequest, startDiff, startUndo } from '../../operations/trials.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
@@ -53,14 +53,18 @@ export function registerTrials(job: Command): void {
     'feitian job undo nightly-1a2b3c',
   )
     .option('--run <run-id>', 'an earlier run with the same id (default: the last one)')
+    .option('--and-later', 'also undo the later runs of this job that have replaced its outputs')
     .option('--dry-run', 'only say what would happen')
     .run(
       onTemporal,
-      async ({ client, cluster }, id: string, options: VerbOptions & { run?: string; dryRun?: boolean }) => {
+      async ({ client, cluster }, id: string, options: VerbOptions & { run?: string; dryRun?: boolean; andLater?: boolean }) => {
         const last = await requireJob(client, id);
         const run = options.run ? await client.workflow.getHandle(id, options.run).describe() : last;
         await assertMayControl(cluster, id, await jobDocumentOf(client, run));
-        return resultOf<UndoResult>('for the undo', await (options.dryRun ? startUndoPreview : startUndo)(client, run, signerFor(cluster)));
+        return resultOf<UndoResult>(
+          'for the undo',
+          await startUndo(client, run, { preview: options.dryRun, andLater: options.andLater }, signerFor(cluster)),
+        );
       },
       (result) => sanitizeText(describeUndo(result)),
     );

@@ -74,7 +74,7 @@ function whyNotExported({ id, status, progress }: JobStatus): string {
   if (!hasEnded(status)) return 'not yet';
   if (!progress!.isPublished) return 'not done';
   return status === 'FAILED'
-    ? `FAILED, although the job is published; to repeat only the export: feitian job retry ${shellWord(id)}`
+    ? `FAILED, although the job is published; unless the error advises otherwise, repeat only the export: feitian job retry ${shellWord(id)}`
     : 'not confirmed, although the job is published';
 }
 

@@ -3,7 +3,7 @@ import type { WorkflowHandle } from '@temporalio/client';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import type { UndoResult } from '../../../services/fuxi/trials-contract.ts';
 import { jobDocumentOf } from '../../operations/existing-job.ts';
-import { startUndo, startUndoPreview } from '../../operations/trials.ts';
+import { startUndo } from '../../operations/trials.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { formatTime, quantity } from '../../terminal/units.ts';
 import { undoneAtMs } from '../job/undone.ts';
@@ -20,7 +20,7 @@ export const undo: Action = async (actor, { id = '', run: runId }) => ({
     const { client } = actor;
     const run = await client.workflow.getHandle(id, runId).describe();
     actor.assertMayControl(id, await jobDocumentOf(client, run));
-    const preview = await resultOf(await startUndoPreview(client, run));
+    const preview = await resultOf(await startUndo(client, run, { preview: true }));
     const { publishedAtMs, outputs, cursors, notUndone } = preview;
     return {
       content: [

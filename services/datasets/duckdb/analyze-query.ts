@@ -16,7 +16,9 @@ export interface QueryAnalysis {
   /** The query reads all columns, as `select *` does. */
   isStar: boolean;
   /** It sums, counts or averages whole rows. */
-  addsUp?: true;
+  addsUp?: boolean;
+  /** It has a join, an aggregate or a window. */
+  combinesRows?: boolean;
 }
 
 /** Only the query itself can read a task's `input`, so its views don't matter for `isRowByRow`. */
@@ -28,21 +30,25 @@ export async function analyzeWithViews(connection: DuckDBConnection, query: Quer
 export async function analyzeQuery(connection: DuckDBConnection, sql: string): Promise<QueryAnalysis> {
   const { statements } = await parseSql(connection, sql);
   // DuckDB can't serialise a pivot.
-  if (statements?.length !== 1) return { columns: new Set(), isRowByRow: false, isStar: true };
+  if (statements?.length !== 1) return { columns: new Set(), isRowByRow: false, isStar: true, combinesRows: true };
   const { node } = statements[0]!;
   const columns = new Set<string>();
   for (const { class: kind, column_names: names, using_columns: shared } of nodesIn(node))
     for (const name of ((kind === 'COLUMN_REF' ? names : shared) ?? []) as string[]) columns.add(name.toLowerCase());
   const isStar = nodesIn(node).some(({ class: kind }) => kind === 'STAR');
   const calls = calledFunctions(nodesIn(node));
+  const known = await aggregates(connection);
+  const combinesRows =
+    calls.some((name) => known.has(name)) || nodesIn(node).some((each) => each.class === 'WINDOW' || each.type === 'JOIN');
   const addsUp =
     calls.some((name) => ['sum', 'count', 'count_star', 'avg'].includes(name)) &&
     !calls.some((name) => ['unnest', 'json_each', 'json_tree'].includes(name));
   return {
     columns,
     isStar,
-    ...(addsUp && { addsUp }),
-    isRowByRow: dependenceOfQuery(node, new Map(), await aggregates(connection)) === 'each',
+    addsUp,
+    combinesRows,
+    isRowByRow: dependenceOfQuery(node, new Map(), known) === 'each',
   };
 }
 

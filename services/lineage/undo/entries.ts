@@ -4,6 +4,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { and, desc, eq, or, type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { Reversible, Space } from '../../pangu/participant-contract.ts';
+import { outputName } from '../core/locations.ts';
 import type { JournalEntry } from '../publish-contract.ts';
 import { isAnyOf, type StoredRecord } from '../read-records.ts';
 import type { UndoStorage } from '../storage-contract.ts';
@@ -31,14 +32,30 @@ export const storeOf = (stores: UndoStorage, { kind }: Target): Reversible<unkno
 export const packReplaced = (replaced: Replaced): string => gzipSync(JSON.stringify(replaced), { level: 1 }).toString('base64');
 export const unpackReplaced = (packed: string): Replaced => JSON.parse(String(gunzipSync(Buffer.from(packed, 'base64'))));
 
+async function readEntries(db: Queryable, which: SQL | undefined): Promise<JournalEntry[]> {
+  const { run, publishedAt, outputs, cursors, state, position } = journal;
+  return await db.select({ run, publishedAt, outputs, cursors, state }).from(journal).where(which).orderBy(desc(position));
+}
+
 /** The publications of these runs and of their steps, the newest first. */
-export async function readJournal(db: Queryable, runIds: readonly string[]): Promise<JournalEntry[]> {
-  const { runId, parentRunId, publishedAt, outputs, cursors, state, position } = journal;
-  return await db
-    .select({ runId, publishedAt, outputs, cursors, state })
-    .from(journal)
-    .where(or(isAnyOf(runId, runIds), isAnyOf(parentRunId, runIds)))
-    .orderBy(desc(position));
+export const readJournal = (db: Queryable, runIds: readonly string[]): Promise<JournalEntry[]> =>
+  readEntries(db, or(isAnyOf(journal.runId, runIds), isAnyOf(journal.parentRunId, runIds)));
+
+/** The later publications of the same job that have replaced one of this one's outputs, or one of theirs. The newest comes first. */
+export async function readLaterEntries(db: Queryable, { run: { runId, job, quotaGroup }, outputs }: JournalEntry): Promise<JournalEntry[]> {
+  const later = await readEntries(
+    db,
+    sql`run @> ${JSON.stringify({ job, quotaGroup })}::jsonb and parent_run_id is null and state <> 'undone'
+      and position > (select position from lineage.journal where run_id = ${runId})`,
+  );
+  const [names, found] = [new Set(outputs.map(({ output }) => outputName(output))), [] as JournalEntry[]];
+  for (const entry of later.reverse()) {
+    const own = entry.outputs.map(({ output }) => outputName(output));
+    if (!own.some((name) => names.has(name))) continue;
+    for (const name of own) names.add(name);
+    found.push(entry);
+  }
+  return found.reverse();
 }
 
 /** The transaction must be serialised. */

@@ -58,6 +58,7 @@ async function addEntry(stores: UndoStorage, tx: Queryable, change: LineageChang
   await tx.insert(journal).values({
     runId,
     parentRunId,
+    run: change.run,
     outputs,
     keepUntil: sql`now() + ${forMs} * interval '1 ms'`,
     cursors: cursors.length,

@@ -3,7 +3,7 @@
 import { and, desc, gt, isNull } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import type { Participant } from '../../pangu/participant-contract.ts';
-import { LineageError } from '../contract.ts';
+import { LineageError, type Run } from '../contract.ts';
 import { outputName } from '../core/locations.ts';
 import { followChangedColumns, lockTables } from '../participant.ts';
 import type { UndoChange } from '../publish-contract.ts';
@@ -38,7 +38,7 @@ async function undoEntry(storage: Storage, stores: UndoStorage, tx: Queryable, e
       .where(isAnyOf(records.id, outputs.map(recordId)))
       .returning()
   ).find(({ runId }) => runId !== entry.runId);
-  if (later) throw publishedBy(later);
+  if (later) throw publishedBy(later, entry.run);
   for (const { target, saved } of replaced.targets) {
     const outcome = await storeOf(stores, target).restore(tx, target, saved);
     if (outcome === 'gone') throw new LineageError('CannotUndo', `the earlier content of ${target.location} ${NOT_KEPT}`);
@@ -52,10 +52,10 @@ async function undoEntry(storage: Storage, stores: UndoStorage, tx: Queryable, e
   await releaseEntry(stores, tx, entry.runId, 'undone');
 }
 
-const publishedBy = ({ workflowId, runId, parentRunId, job, location, partition }: typeof records.$inferSelect): LineageError =>
+const publishedBy = ({ workflowId, runId, parentRunId, job, location, partition }: typeof records.$inferSelect, own: Run): LineageError =>
   new LineageError(
     'CannotUndo',
-    `${parentRunId ? `a run of the pipeline ${job}` : `${workflowId} (run ${runId})`} has published ${outputName({ location, partition: partition ?? {} })} since, and would have to be undone first`,
+    `${parentRunId ? `a run of the pipeline ${job}` : `${workflowId} (run ${runId})`} has published ${outputName({ location, partition: partition ?? {} })} since, and would have to be undone first${job === own.job && !parentRunId ? '; --and-later includes all later runs of this job that are in the way' : ''}`,
   );
 
 /** Only jobs leave their names. */

@@ -125,6 +125,7 @@ describe('an append', () => {
   it('adds the rows of each run of a job without a date', async () => {
     for (const _ of [1, 2]) await run(load(values('(1, 1)'), { table: 'log', append: true }));
     expect(await all('log')).toHaveLength(2);
+    expect((await fail(load(values('(1, 1)'), { table: 'log', append: true }), { timezone: 'UTC' })).message).toContain('has no period');
   });
 });
 

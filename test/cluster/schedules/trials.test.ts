@@ -145,7 +145,10 @@ it('a cursor moves with the promotion, and back with the undo', async () => {
   expect(await diff(trial)).toContain('api has read only what is new since its cursor');
   await promote(trial);
   await expect(promote(lost)).rejects.toThrow('pages, its cursor changed since the trial');
-  expect(await undo(await run(tasks, job))).toMatchObject({ cursors: 1 });
+  const bad = await run(tasks, job);
+  await run(tasks, job);
+  await expect(undo(bad)).rejects.toThrow('--and-later');
+  expect(await succeed('job', 'undo', bad, '--and-later')).toMatchObject({ cursors: 1, laterRuns: 1 });
   await run(tasks, job);
   expect((await sql('select n::int from pages order by n')).flat()).toEqual([1, 2, 3]);
 });

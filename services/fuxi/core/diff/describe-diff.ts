@@ -33,11 +33,12 @@ export function describeDiff({ outputs, notes }: TrialDiff): string {
   return [...(outputs.length > 0 ? lines : ['the trial has no output in the cluster']), ...notes.map((note) => `note: ${note}`)].join('\n');
 }
 
-export function describeUndo({ job, isPreview, publishedAtMs, outputs, cursors, notUndone }: UndoResult): string {
+export function describeUndo({ job, isPreview, publishedAtMs, outputs, cursors, laterRuns, notUndone }: UndoResult): string {
   return [
     `these ${isPreview ? 'would be' : 'are'} as they were before ${job} published, at ${new Date(publishedAtMs).toISOString()}:`,
-    ...outputs.map(({ name, from }) => `  ${name}${from ? `, from ${from}` : ''}`),
+    ...outputs.map(({ name, from }) => `  ${name}${from ? `, from ${from}` : ' (removed, if the job has created it)'}`),
     ...(cursors > 0 ? [`  ${quantity(cursors, 'cursor')}`] : []),
+    ...(laterRuns > 0 ? [`that includes ${quantity(laterRuns, 'later run')}`] : []),
     ...notUndone.map((effect) => `not taken back: ${effect}`),
   ].join('\n');
 }

@@ -15,7 +15,7 @@ import type { Job, ParsedJob } from './job.ts';
 import { isExport } from './job.ts';
 import { fillDocument, variablesOf } from './placeholders.ts';
 import { withQueryFiles } from './query-files.ts';
-import { periodOfRows } from './row-changes.ts';
+import { hasVaguePeriod, periodOfRows } from './row-changes.ts';
 import { groupAndName, isSeveralTimesADay, RUN_FIELDS, runFieldsSchema } from './run-fields.ts';
 
 export function parseJob(given: unknown): ParsedJob {
@@ -47,6 +47,7 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   if (parameters.data) job.parameters = parameters.data as Record<string, string>;
   if (Object.values(job.tasks).some(({ load, program }) => load?.append || isExport(program)))
     job.period = periodOfRows(document, job.date!);
+  if (job.period && hasVaguePeriod(document, date)) job.hasVaguePeriod = true;
   const variables = variablesOf(values);
   const { FEITIAN_DATE: _date, FEITIAN_HOUR: _hour, ...undated } = variables;
   // A program that could read the date would have to process all its files again each day.

@@ -25,7 +25,7 @@ export const mayHaveEffects = ({ program, network }: Task): boolean =>
 export function irreversibleEffects({ tasks, pipeline }: Job): string[] {
   if (pipeline) return ["whatever the pipeline's own code, programs and exports have done elsewhere"];
   return Object.values(tasks).flatMap((task) => {
-    if (isExport(task.program)) return `the export to ${describeExport(task.program)}`;
+    if (isExport(task.program)) return `any rows that it has exported to ${describeExport(task.program)}`;
     if (copyDestinationOf(task)) return `the copy to ${copyDestinationOf(task)}`;
     return mayHaveEffects(task) && task.when !== 'failed' ? `whatever the program of ${task.name} has done elsewhere` : [];
   });

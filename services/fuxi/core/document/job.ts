@@ -158,6 +158,7 @@ export interface Job {
   parameters?: Record<string, string>;
   /** Set if the job has a date, and appends or exports: the prefix of the date that its rows are for. */
   period?: string;
+  hasVaguePeriod?: true;
   after?: JobPrerequisites;
   /** The job's deadline, and its time zone. */
   due?: { at: string; timezone: string };

@@ -12,7 +12,7 @@ import { helperQueryOf } from './helper-query.ts';
 import type { Job, OneDestination, ParsedJob, TableSource, Task } from './job.ts';
 import { hasCursor } from './job.ts';
 import { cursorOf } from './link-cursors.ts';
-import { batchOf } from './row-changes.ts';
+import { batchOf, refuseVagueAppend } from './row-changes.ts';
 import { connectionsOf } from './task-connections.ts';
 import { ancestorsOf, orderTasks, predecessorsOf, tableSourcesOf } from './task-graph.ts';
 
@@ -41,6 +41,7 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
   if (problems.length > 0) return { ok: false, problems };
 
   for (const task of Object.values(tasks)) {
+    refuseVagueAppend({ ...job, tasks }, task, refuse);
     const batch = task.load?.append && batchOf({ ...job, tasks }, task.name);
     if (batch) task.load = { ...task.load!, batch };
     if (hasCursor(task.program)) task.cursor = cursorOf({ ...job, tasks }, task, refuse);

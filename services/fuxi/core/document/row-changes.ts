@@ -4,7 +4,7 @@ import type { TableDestination } from '../../tables-contract.ts';
 import { type JsonObject, mentionsDate, mentionsHour } from '../schedule/job-dates.ts';
 import { isDatabaseInput } from './connection-fields.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
-import { hasCursor, type Job } from './job.ts';
+import { hasCursor, isExport, type Job, type Task } from './job.ts';
 import { upstreamOf } from './task-graph.ts';
 /** Parses how an output changes the rows of its table: `key`, `append` and `newColumns`. */
 export type RowChanges = Pick<TableDestination, 'key' | 'append' | 'addsColumns'>;
@@ -32,6 +32,19 @@ export function periodOfRows(document: JsonObject, date: string): string {
   if (!mentionsDate(document)) return date.replace('T00:00', '');
   if (/\{(date|hour)[^{}]*mm/.test(JSON.stringify(document))) return date;
   return date.slice(0, (mentionsHour(document) ? 'yyyy-MM-ddTHH' : 'yyyy-MM-dd').length);
+}
+
+/** Such a date may be only the time of submission, and two runs in one minute must not replace each other's rows. */
+export const hasVaguePeriod = (document: JsonObject, date: string): boolean =>
+  !timetableOf(document).cron && !mentionsDate(document) && date.length > 'yyyy-MM-dd'.length;
+
+export function refuseVagueAppend(job: Job, { name, load, program }: Task, refuse: ReportProblem): void {
+  const { append }: RowChanges = isExport(program) ? (program.to as RowChanges) : (load ?? {});
+  if (append && job.hasVaguePeriod && batchOf(job, name))
+    refuse(
+      `tasks.${name.split('.')[0]}.output.append`,
+      'happens once for each period and parameters, but this job has no period; give it a "schedule", use {date} or {hour}, or give a day such as --date 2026-01-31. A job without "timezone", "parameters" and other fields of dates appends in every run',
+    );
 }
 
 /** Names the runs that write the same rows. */
