@@ -103,7 +103,7 @@ export interface SqlPlanner {
   /** The first rows of a small Parquet table. */
   values(splits: SplitsFile, rowsMax: number): Promise<InstanceValues[]>;
   /** The columns that a query names, in lowercase, and whether it works row by row, so that instances can each run it on a part of the input. */
-  analyze(query: QueryText): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean; combinesRows?: boolean; addsUp?: boolean }>;
+  analyze(query: QueryText): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean; combinesRows?: boolean; hasTotals?: boolean }>;
   /** Whether the queries certainly use neither the clock nor random numbers. */
   isRepeatable(queries: readonly string[]): Promise<boolean>;
   /** Finds the errors in a job's resolved queries that can be detected without its input. */

@@ -47,7 +47,6 @@ export async function promote(run: JobRun, trialRunId: string): Promise<void> {
     run.parsedJob,
   ]);
   if (!admitted) return;
-
   await CancellationScope.nonCancellable(async () => {
     await publishTrial.executeWithOptions({ summary: 'publish the outputs of the trial' }, [{ trialRunId, run: lineageOf(run).run }]);
     run.state.markPublished(Date.now());

@@ -60,13 +60,13 @@ export async function partialInputNotes(
     return ['it keeps its cursor in a fresh run, because it would append its rows twice'];
   const source = upstreamOf(tasks, name).find(({ cursor }) => cursor);
   if (!source || checksOf || !('sql' in program)) return [];
-  const { combinesRows, addsUp } = await sql.analyze(program);
+  const { combinesRows, hasTotals } = await sql.analyze(program);
   if (!combinesRows) return [];
   const note = `its query sees only the rows that ${source.name} has read in this run; compute totals in another job, from the merged table`;
   const readsOnlyNew = isExtract(source.program) && Object.values(tables).every((table) => 'task' in table && table.task === source.name);
   const isStored = Object.values(tasks).some(
     (each) => (each.load || isExport(each.program)) && upstreamOf(tasks, each.name).includes(tasks[name]!),
   );
-  if (addsUp && readsOnlyNew && isStored) throw refuse('InvalidJob', `task ${name} would replace totals by partial ones: ${note}`);
+  if (hasTotals && readsOnlyNew && isStored) throw refuse('InvalidJob', `task ${name} would replace totals by partial ones: ${note}`);
   return [note];
 }

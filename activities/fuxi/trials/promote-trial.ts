@@ -88,7 +88,6 @@ export function createPromotion(services: FuxiServices) {
       const trial = await readTrial(pangu, trialRunId);
       if (!trial) throw noTrial();
       const { publish, targets: expected } = trial;
-
       await createPublishJob(services)({ ...publish, lineage: { ...publish.lineage, run, expected } }).catch(asOutdated);
     },
 

@@ -15,8 +15,8 @@ export interface QueryAnalysis {
   isRowByRow: boolean;
   /** The query reads all columns, as `select *` does. */
   isStar: boolean;
-  /** It sums, counts or averages whole rows. */
-  addsUp?: boolean;
+  /** It aggregates whole rows, other than to choose the latest one. */
+  hasTotals?: boolean;
   /** It has a join, an aggregate or a window. */
   combinesRows?: boolean;
 }
@@ -40,13 +40,14 @@ export async function analyzeQuery(connection: DuckDBConnection, sql: string): P
   const known = await aggregates(connection);
   const combinesRows =
     calls.some((name) => known.has(name)) || nodesIn(node).some((each) => each.class === 'WINDOW' || each.type === 'JOIN');
-  const addsUp =
-    calls.some((name) => ['sum', 'count', 'count_star', 'avg'].includes(name)) &&
+  const hasTotals =
+    (calls.some((name) => known.has(name) && !['arg_max', 'argmax', 'max_by'].includes(name)) ||
+      nodesIn(node).some(({ type }) => type === 'WINDOW_AGGREGATE')) &&
     !calls.some((name) => ['unnest', 'json_each', 'json_tree'].includes(name));
   return {
     columns,
     isStar,
-    addsUp,
+    hasTotals,
     combinesRows,
     isRowByRow: dependenceOfQuery(node, new Map(), known) === 'each',
   };

@@ -244,7 +244,7 @@ for (const kind of ['postgres', 'mysql'] as const)
 
     it('refuses totals of only the new rows', async () => {
       const input = { connection: kind, table: 'orders', since: 'updated_at' };
-      const totals = query('select city, sum(amount) from input group by city', { input, output: { table: 'totals', key: ['city'] } });
+      const totals = query('select city, max(amount) from input group by city', { input, output: { table: 'totals', key: ['city'] } });
       await expect(run({ totals })).rejects.toThrow('would replace totals by partial ones');
     });
 

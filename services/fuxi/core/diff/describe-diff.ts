@@ -1,12 +1,12 @@
 /** Describes the results of `fuxiDiff` and `fuxiUndo`, for the command, the pages and the Web UI. */
 
-import { quantity } from '../../../base/units.ts';
+import { formatCount, quantity } from '../../../base/units.ts';
 import { CHANGE_KINDS, type Changes, type OutputDiff, type TrialDiff, type UndoResult } from '../../trials-contract.ts';
 
 /** Such as `3 rows changed, 1 added`. */
 const describeCounts = (changes: Changes | undefined, unit: string): string =>
   CHANGE_KINDS.filter((kind) => changes?.[kind].count)
-    .map((kind, i) => `${i === 0 ? quantity(changes![kind].count, unit) : changes![kind].count} ${kind}`)
+    .map((kind, i) => `${i === 0 ? quantity(changes![kind].count, unit) : formatCount(changes![kind].count)} ${kind}`)
     .join(', ');
 
 function describeColumn({ name, before, after }: OutputDiff['columns'][number]): string {

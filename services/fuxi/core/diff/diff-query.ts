@@ -71,14 +71,14 @@ export function diffQuery(before: DiffSide, after: DiffSide, key: readonly strin
       from (select ${totals.join(', ')} from matched)
     )
     select kind, count, ${exampleSql(names, keyNames.length)} as example
-    from (select *, from_json('[' || texts || ']', '[["VARCHAR"]]') as pair from examples)`;
+    from (select *, '[' || texts || ']' as pair from examples)`;
 }
 
 /** Such as `id = 7, total = 10 → 12`. A changed row shows only its key and what has changed. */
 function exampleSql(names: readonly string[], keyLength: number): string {
   const shortened = (text: string, length: number): string => `if(length(${text}) > ${length}, left(${text}, ${length}) || '…', ${text})`;
   const parts = names.map((name, i) => {
-    const [before, after] = [`pair[1][${i + 1}]`, `pair[2][${i + 1}]`];
+    const [before, after] = [`json_extract_string(pair, '$[0][${i}]')`, `json_extract_string(pair, '$[1][${i}]')`];
     const shown = (value: string): string => `coalesce(${shortened(value, VALUE_LENGTH_MAX)}, 'NULL')`;
     return `${quoted(`${name} = `)} || ${shown(before)} || case when ${before} is distinct from ${after} then ' → ' || ${shown(after)} when ${i < keyLength} or kind <> 'changed' then '' end`;
   });

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { diffQuery } from '../../../../services/fuxi/core/diff/diff-query.ts';
 import { AGGREGATES } from '../../../../services/odps/plan/aggregate-settings.ts';
 import { openQueriesUnderTest, type QueriesUnderTest } from './queries-under-test.ts';
 import { CALLS, callSql } from './random-aggregates.ts';
@@ -32,6 +33,12 @@ async function expectSplit(sql: string): Promise<void> {
 }
 
 describe('stages give the rows of one DuckDB', () => {
+  test.each([[['id']], [undefined]])('for the diff of a trial, by the key %j', (key) => {
+    const columns = (price: string) =>
+      Object.entries({ id: 'BIGINT', k: 'BIGINT', t: 'TIMESTAMPTZ', price }).map(([name, type]) => ({ name, type }));
+    return expectSplit(diffQuery({ from: 'a', columns: columns('DOUBLE') }, { from: 'b', columns: columns('DECIMAL(9,2)') }, key));
+  });
+
   test.each(
     lines(`
       order by id range between 2 preceding and current row
