@@ -70,7 +70,12 @@ test('values keep their types, also where files differ', async () => {
 });
 
 test.each([
-  [day('strict', '2026-01-01'), 'select 1 as id, 2 as other', 'has no column other; leave it out of the rows, or run: alter table', true],
+  [
+    day('strict', '2026-01-01'),
+    'select 1 as id, 2 as other',
+    'has no column other; set "newColumns": "add" in the output, leave it out of the rows, or run: alter table',
+    true,
+  ],
   [day('strict', '2026-01-01'), 'select 1.5 as amount', 'the column id of the table strict is not null, but the rows lack it', true],
   [day('strict', 'soon'), 'select 1 as id', 'soon does not fit into the column day', true],
   [{ table: 'strict', partition: { month: '1' } }, 'select 1 as id', 'is partitioned by day, not by month', true],
