@@ -62,7 +62,11 @@ const files: Row[] = [
 ];
 
 const jobs: Row[] = [
-  ...team('connection set tulip --group sales --slots 2', 'connection list --group sales', 'connection remove tulip --group sales'),
+  ...team(
+    'connection set tulip --group sales --slots 2 --no-check',
+    'connection list --group sales',
+    'connection remove tulip --group sales',
+  ),
   ...team('secret set TULIP --group sales', 'secret list --group sales', 'secret remove TULIP --group sales'),
   ...open('job plan plain.json'),
   ...team(

@@ -1,7 +1,11 @@
 /** Backfills, repairs and `onChange` of jobs that merge, append or export. */
-import { mkdir, writeFile } from 'node:fs/promises';
+
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { DaysView } from '../../../infra/cli/fuxi/days-view.ts';
+import { deleteClusterData } from '../../../infra/cluster/launch.ts';
 import type { RepairPlan } from '../../../services/fuxi/backfill-contract.ts';
 import { secretsClient } from '../../../services/secrets/client.ts';
 import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
@@ -13,14 +17,19 @@ import { feitian } from '../../infra/feitian.ts';
 
 vi.setConfig({ testTimeout: 300_000 });
 
+const home = await mkdtemp(join(tmpdir(), 'feitian-test-'));
 let database: OutsideDatabase;
 let cluster: TestCluster;
 beforeAll(async () => {
-  cluster = await openCluster({ nodes: 1, cpuPerNode: 4, memoryMiBPerNode: 4_096 });
+  cluster = await openCluster({ dir: join(home, 'cluster'), nodes: 1, cpuPerNode: 4, memoryMiBPerNode: 4_096 });
   database = await startOutsideDatabase('postgres');
   await secretsClient(cluster.kuafu, 'local').setConnection({ group: 'default', name: 'shop', url: database.url });
 });
-afterAll(() => Promise.all([cluster?.stop(), database?.stop()]));
+afterAll(async () => {
+  await Promise.all([cluster?.stop(), database?.stop()]);
+  await deleteClusterData(join(home, 'cluster'));
+  await rm(home, { recursive: true, force: true });
+});
 
 const { job, answer, saved, local, put } = jobCommand(() => cluster);
 const { sql } = shortJobs(() => cluster);

@@ -94,7 +94,9 @@ async function run(caller: Caller, line: string): Promise<{ code: number; stdout
   const args = line.match(/'.*?'|\S+/g)!.map((word) => placeholders[word] ?? word.replaceAll("'", ''));
   const { register } = await COMMANDS.get(args[0]!)!.load();
   for (const [name, value] of Object.entries(environments[caller])) vi.stubEnv(name, value);
-  const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(Readable.from([Buffer.from('a long secret')]) as never);
+  const stdin = vi
+    .spyOn(process, 'stdin', 'get')
+    .mockReturnValue(Readable.from([Buffer.from('postgresql://ann:a-long-secret@127.0.0.1/tulip')]) as never);
   try {
     return await runVerbs([(program) => register(program.enablePositionalOptions())], args);
   } finally {
