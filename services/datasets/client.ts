@@ -22,7 +22,7 @@ export { openPlanner, type Planner } from './duckdb/planner.ts';
 export { derivePushdown } from './duckdb/query-reads.ts';
 export { openTable, type SourceTable } from './duckdb/source-tables.ts';
 export { createStub, type Partitions } from './duckdb/stubs.ts';
-export { deserializeSql, type Node, nodesIn, type ParsedSql, parseSql, serializeSql } from './duckdb/syntax-tree.ts';
+export { calledFunctions, deserializeSql, type Node, nodesIn, type ParsedSql, parseSql, serializeSql } from './duckdb/syntax-tree.ts';
 export { writableRows } from './duckdb/writable-rows.ts';
 export { decompress } from './files/decompress.ts';
 export { findFiles } from './files/find-files.ts';

@@ -4,10 +4,9 @@
  */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { calledFunctions } from '../../odps/engine/read-statement.ts';
 import type { QueryText } from '../contract.ts';
 import { textsOf } from '../core/query-texts.ts';
-import { type Node, nodesIn, parseSql } from './syntax-tree.ts';
+import { calledFunctions, type Node, nodesIn, parseSql } from './syntax-tree.ts';
 
 export interface QueryAnalysis {
   /** Referenced column names, in lowercase. */

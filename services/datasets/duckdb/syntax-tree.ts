@@ -34,3 +34,7 @@ export const deserializeSql = async (connection: DuckDBConnection, json: string)
 
 export const parseSql = async (connection: DuckDBConnection, sql: string): Promise<ParsedSql> =>
   JSON.parse(await serializeSql(connection, sql));
+
+export const calledFunctions = (nodes: readonly Node[]): string[] => [
+  ...new Set(nodes.flatMap((each) => (each.class === 'FUNCTION' && !each.is_operator ? String(each.function_name).toLowerCase() : []))),
+];

@@ -2,8 +2,9 @@
  * Parses a statement with DuckDB's parser before it runs, to find the files that it references and to decide whether it may run. Many DuckDB
  * functions read files, so only an allowlist of table functions is accepted, and a query can read a file only by naming its path as a table.
  */
+
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { type Node, nodesIn, parseSql } from '../../datasets/client.ts';
+import { calledFunctions, type Node, nodesIn, parseSql } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { EditedSql } from '../core/edited-sql.ts';
 import { withoutStars } from '../core/rename-tables.ts';
@@ -47,10 +48,6 @@ export async function readStatement(connection: DuckDBConnection, sql: string, o
     query: isShown ? `from (${edited.sql.replace(/[\s;]+$/, '')}\n)` : edited.sql,
   };
 }
-
-export const calledFunctions = (nodes: readonly Node[]): string[] => [
-  ...new Set(nodes.flatMap((each) => (each.class === 'FUNCTION' && !each.is_operator ? String(each.function_name).toLowerCase() : []))),
-];
 
 async function parse(connection: DuckDBConnection, sql: string): Promise<Node> {
   const parsed = await parseSql(connection, sql);

@@ -2,7 +2,7 @@
 
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
-import { isRepeatable, nodesIn, parseSql } from '../../datasets/client.ts';
+import { calledFunctions, isRepeatable, nodesIn, parseSql } from '../../datasets/client.ts';
 import type { SqlView } from '../../datasets/contract.ts';
 import type { TableSelection } from '../../fuxi/inputs-contract.ts';
 import type { ColumnCondition, QueryNames, ResolvedQuery } from '../../fuxi/tables-contract.ts';
@@ -12,7 +12,6 @@ import { catalogueName, functionLocation, jobTableName } from '../core/table-nam
 import { is } from '../core/token-reader.ts';
 import { tableReferences } from '../engine/cte-references.ts';
 import { evaluateAtClause } from '../engine/named-states.ts';
-import { calledFunctions } from '../engine/read-statement.ts';
 import { builtInFunctionEdits, type NameCatalogue, resolveNames } from '../engine/resolve-names.ts';
 import { functionText, storedRows } from '../loads/table-rows.ts';
 import { asFilters } from './table-conditions.ts';

@@ -44,7 +44,7 @@ it.each([
   ["select '{date}'", {}, '2026-01-31 shop'],
   ["select '{date} {hour}'", {}, '2026-01-31T02 shop'],
   ["select '{date}'", { schedule: { cron: '15 * * * *' } }, '2026-01-31T02 shop'],
-  ['select 1', { parameters: { region: 'eu' } }, '2026-01-31T02:15 shop region="eu"'],
+  ['select 1', { date: '2026-01-31', parameters: { region: 'eu' } }, '2026-01-31 shop region="eu"'],
 ])('appends %s with %j as the batch %s', (sql, more, batch) => {
   expect(
     link({ a: { run: { sql }, output: { table: 't', append: true } } }, { date: '2026-01-31T02:15', ...more }).tasks.a!.load!.batch,
