@@ -1,5 +1,5 @@
 /**
- * Of the rows with one key, a table keeps the one that was merged last. So the periods of a job merge in the order of their dates, and one that
+ * For each key, a table keeps the row that was merged last. So the periods of a job merge in the order of their dates, and one that
  * runs again is harmless only if all later ones follow it.
  */
 import { append } from './append.ts';
