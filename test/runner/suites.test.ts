@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { filesBelow, importsOf, readSource } from '../helpers/source-files.ts';
@@ -51,4 +52,9 @@ test.each([
   ['test/fixtures/released/cluster/5c4ebee8.tar.br', ['quick', 'install']],
 ])('a change of %s concerns its suites', (file, suites) => {
   expect(concernedSuites([file])).toEqual(suites);
+});
+
+test('the modules that .ci/install imports exist, although CI itself needs none of them', () => {
+  const modules = readSource(ROOT, '.ci/install').match(/(?<=import\(')[^']+/g)!;
+  expect(modules.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
 });
