@@ -1,8 +1,7 @@
-import { createHash } from 'node:crypto';
+import { jsonHash } from '../../services/base/json-hash.ts';
 
 /** In base64 characters: 96 bits make a collision negligible and keep the plan small. */
 const HASH_LENGTH = 16;
 
 /** A short hash of a value's JSON. */
-export const hashOf = (value: unknown): string =>
-  createHash('sha256').update(JSON.stringify(value)).digest('base64url').slice(0, HASH_LENGTH);
+export const hashOf = (value: unknown): string => jsonHash(value).slice(0, HASH_LENGTH);

@@ -3,23 +3,23 @@
  * columns and one for each partition. The hash of a list is the version of the whole input or output.
  */
 
-import { createHash } from 'node:crypto';
-import { gunzipSync, gzipSync } from 'node:zlib';
+import { jsonHash } from '../base/json-hash.ts';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
 import { BATCH_COLUMN } from '../fuxi/tables-contract.ts';
 import type { Output } from './contract.ts';
 import { outputName } from './core/locations.ts';
+import { packJson, unpackJson } from './packed-json.ts';
 import type { FileVersion } from './storage-contract.ts';
 
 /** 128 bits. */
-const hashOf = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('base64url').slice(0, 22);
+const hashOf = (value: unknown): string => jsonHash(value).slice(0, 22);
 
 export const recordId = (output: Output): string => hashOf(outputName(output));
 
 export const hashFileList = (files: readonly FileVersion[]): string => hashOf([...files].sort(([a], [b]) => (a < b ? -1 : 1)));
 
-export const packFileList = (files: readonly FileVersion[]): string => gzipSync(JSON.stringify(files), { level: 1 }).toString('base64');
-export const unpackFileList = (packed: string): FileVersion[] => JSON.parse(gunzipSync(Buffer.from(packed, 'base64')).toString());
+export const packFileList = (files: readonly FileVersion[]): string => packJson(files);
+export const unpackFileList = (packed: string): FileVersion[] => unpackJson(packed);
 
 /** The paths of a table's files, by the name of their partition. */
 export function partitionsOf(location: string, { files, partitionedBy }: PartitionedRows): Map<string, string[]> {

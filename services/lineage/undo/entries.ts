@@ -1,10 +1,10 @@
 /** Reads the journal, and releases what its entries keep. */
 
-import { gunzipSync, gzipSync } from 'node:zlib';
 import { and, desc, eq, or, type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { Reversible, Space } from '../../pangu/participant-contract.ts';
 import { outputName } from '../core/locations.ts';
+import { packJson, unpackJson } from '../packed-json.ts';
 import type { JournalEntry } from '../publish-contract.ts';
 import { isAnyOf, type StoredRecord } from '../read-records.ts';
 import type { UndoStorage } from '../storage-contract.ts';
@@ -29,8 +29,8 @@ export interface Replaced {
 const SHARE_OF_FREE_SPACE = 0.2;
 
 export const storeOf = (stores: UndoStorage, { kind }: Target): Reversible<unknown> => stores[kind];
-export const packReplaced = (replaced: Replaced): string => gzipSync(JSON.stringify(replaced), { level: 1 }).toString('base64');
-export const unpackReplaced = (packed: string): Replaced => JSON.parse(String(gunzipSync(Buffer.from(packed, 'base64'))));
+export const packReplaced = (replaced: Replaced): string => packJson(replaced);
+export const unpackReplaced = (packed: string): Replaced => unpackJson(packed);
 
 async function readEntries(db: Queryable, which: SQL | undefined): Promise<JournalEntry[]> {
   const { run, publishedAt, outputs, cursors, state, position } = journal;

@@ -3,9 +3,9 @@
  * replace, or else the whole table. Rows outside it may have changed since. Inside it only compactions may have run, and the undo reverses them too.
  */
 
-import { createHash } from 'node:crypto';
 import { and, eq, type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows, TransactionConflict } from '../../base/database.ts';
+import { jsonHash } from '../../base/json-hash.ts';
 import { BATCH_COLUMN } from '../../fuxi/tables-contract.ts';
 import type { Reversible } from '../../pangu/participant-contract.ts';
 import { isSameLayout, partitionColumns } from '../core/load-target.ts';
@@ -60,10 +60,7 @@ const filesIn = (tx: Queryable, name: string, scope: Scope): Promise<{ path: str
   rows(tx, sql`select path, added from odps.table_files where "table" = ${name} and ${isIn(scope)}`);
 
 const pathsOf = (files: readonly { path: string }[]): string[] => files.map(({ path }) => path);
-const hashOf = (paths: Iterable<string>): string =>
-  createHash('sha256')
-    .update(JSON.stringify([...paths].sort()))
-    .digest('base64url');
+const hashOf = (paths: Iterable<string>): string => jsonHash([...paths].sort());
 
 function reverse(paths: Set<string>, { added, removed }: { added: string[]; removed: string[] }): void {
   if (!added.every((path) => paths.has(path))) return;

@@ -1,9 +1,9 @@
 /** Keeps the bytes of the objects that a publication has replaced, for an undo. They are in no bucket meanwhile, and count for no bucket's quota. */
 
-import { createHash, randomInt } from 'node:crypto';
+import { randomInt } from 'node:crypto';
 import { eq } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
-
+import { jsonHash } from '../../base/json-hash.ts';
 import type { Reversible } from '../../pangu/participant-contract.ts';
 import { LIST_MAX } from '../files-contract.ts';
 import { listObjects } from '../store/list.ts';
@@ -38,10 +38,7 @@ async function lockAndList(tx: Queryable, { location }: { location: string }): P
   return objects;
 }
 
-const hashOf = (objects: readonly StoredObject[]): string =>
-  createHash('sha256')
-    .update(JSON.stringify(objects.map(({ key, etag, details }) => [key, etag, details])))
-    .digest('base64url');
+const hashOf = (objects: readonly StoredObject[]): string => jsonHash(objects.map(({ key, etag, details }) => [key, etag, details]));
 
 export const replacedObjects: Reversible<{ location: string }, StoredObject[], SavedObjects> = {
   inspect: lockAndList,
