@@ -51,7 +51,7 @@ export { type GlobEntry, glob } from './client/glob.ts';
 export { type SavedOutcome, saveChunks } from './client/save-chunks.ts';
 export { CHUNKS_TO_SAVE, type ChunkToSave } from './core/chunks-to-save.ts';
 export { globMatcher } from './core/glob-match.ts';
-export { patternBelow } from './core/glob-pattern.ts';
+export { escapeGlob, patternBelow, patternsOfNames } from './core/glob-pattern.ts';
 export { pathResource } from './core/resources.ts';
 
 export interface PanguOptions {

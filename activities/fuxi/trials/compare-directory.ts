@@ -3,17 +3,18 @@
 import { posix } from 'node:path';
 import { heartbeat } from '@temporalio/activity';
 import { hasCode } from '../../../services/base/errors.ts';
-import { findObjects } from '../../../services/datasets/client.ts';
+import { findObjects, hiddenFileTest } from '../../../services/datasets/client.ts';
 import type { TableFormat } from '../../../services/datasets/contract.ts';
 import { isOssPath } from '../../../services/datasets/core/object-path.ts';
-import { FuxiError, partName } from '../../../services/fuxi/contract.ts';
+import { pathColumns } from '../../../services/datasets/core/path-columns.ts';
+import { partName } from '../../../services/fuxi/contract.ts';
 import { changesBy, type DiffSide } from '../../../services/fuxi/core/diff/diff-query.ts';
 import type { TaskPublication } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { OutputDiff } from '../../../services/fuxi/trials-contract.ts';
 import { plainPath } from '../../../services/lineage/core/locations.ts';
 import { publishedEtag } from '../../../services/oss/client.ts';
 import { objectContentVersion } from '../../../services/oss/files-contract.ts';
-import { patternBelow } from '../../../services/pangu/client.ts';
+import { escapeGlob, patternBelow, patternsOfNames } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { findInput } from '../inputs/find-input.ts';
 import { tableInputOf } from '../inputs/find-tables.ts';
@@ -39,8 +40,9 @@ interface ListedFile {
 }
 
 const EXAMPLES_MAX = 3;
-/** The document of the diff's job must fit a payload. A whole directory is one pattern. */
-const PATTERNS_MAX = 2_000;
+
+const isHidden = hiddenFileTest('**');
+const hasRows = ({ name, size }: ListedFile): boolean => size > 0 && !isHidden(name);
 
 async function publishedFiles({ pangu, ossFiles }: FuxiServices, location: string): Promise<ListedFile[]> {
   const found = isOssPath(location)
@@ -63,14 +65,15 @@ async function trialFiles(pangu: PanguClient, runId: string, publication: TaskPu
   }));
 }
 
-const escapePattern = (path: string): string => patternBelow(path).slice(0, -'/**'.length);
-
+/** The document of the diff's job must fit a payload, so it can't list each file. */
 async function patternsOf(services: FuxiServices, files: readonly ListedFile[]): Promise<string[]> {
+  const byDirectory = new Map<string, string[]>();
+  for (const { dir, base } of files.map(({ path }) => posix.parse(path))) byDirectory.get(dir)?.push(base) ?? byDirectory.set(dir, [base]);
   const patterns: string[] = [];
-  for (const directory of new Set(files.map(({ path }) => posix.dirname(path)))) {
-    const own = files.filter(({ path }) => posix.dirname(path) === directory);
-    const all = (await publishedFiles(services, plainPath(directory))).filter(({ name, size }) => size > 0 && !name.includes('/'));
-    patterns.push(...(own.length === all.length ? [`${escapePattern(directory)}/*`] : own.map(({ path }) => escapePattern(path))));
+  for (const [directory, names] of byDirectory) {
+    const own = patternsOfNames(names);
+    const isWhole = own.length > 1 && (await publishedFiles(services, plainPath(directory))).filter(hasRows).length === names.length;
+    for (const pattern of isWhole ? ['*'] : own) patterns.push(`${escapeGlob(directory)}/${pattern}`);
   }
   return patterns;
 }
@@ -78,14 +81,12 @@ async function patternsOf(services: FuxiServices, files: readonly ListedFile[]):
 /** CSV has no types, and is compared as text. */
 async function sideOf(
   services: FuxiServices,
-  listed: readonly ListedFile[],
+  location: string,
+  patterns: readonly string[],
   from: string,
   known?: TableFormat,
 ): Promise<NonNullable<Comparison['sides']>[number]> {
-  const files = listed.filter(({ name, size }) => size > 0 && !/(^|\/)[._]/.test(name));
-  if (files.length === 0) return { columns: [] };
-  const patterns = await patternsOf(services, files);
-  if (patterns.length > PATTERNS_MAX) throw new FuxiError('InvalidJob', `more than ${PATTERNS_MAX} of its files differ, but not all`);
+  if (patterns.length === 0) return { columns: [] };
   const input = tableInputOf(
     await findInput(
       services,
@@ -97,7 +98,11 @@ async function sideOf(
   const format = known ?? (await services.sql.formatOf(input));
   const options = format === 'csv' ? { header: true } : undefined;
   const reading = await services.sql.read({ ...input, format, options }, new Set(), () => heartbeat());
-  const columns = reading.columns.map(({ name, type }) => ({ name, type: options ? 'VARCHAR' : type }));
+  // A destination such as /sales/day=2026-01-01 gives the trial's files the same column, once they are there.
+  const ofLocation = pathColumns([`${location}/`]).map(({ name }) => name);
+  const columns = reading.columns
+    .filter(({ name, isOfPath }) => !(isOfPath && ofLocation.includes(name)))
+    .map(({ name, type }) => ({ name, type: options ? 'VARCHAR' : type }));
   const table = options && { ...options, types: Object.fromEntries(columns.map(({ name, type }) => [name, type])) };
   return {
     columns,
@@ -129,10 +134,14 @@ export async function compareDirectory(
   const files = changesBy((kind) => ({ count: found[kind].length, examples: found[kind].slice(0, EXAMPLES_MAX).map((file) => file.name) }));
   const diff = { name, isNew: before.length === 0, files };
   if (!format || publication.isTree) return { diff };
+  const toRead = (side: readonly ListedFile[]): ListedFile[] => side.filter(hasRows).filter(differs);
+  // What no job has written can have any names, in any number of directories.
+  const isAllRead = before.some(hasRows) && before.filter(hasRows).every(differs);
   try {
-    const production = await sideOf(services, before.filter(differs), 'input');
+    const production = await sideOf(services, name, isAllRead ? [patternBelow(name)] : await patternsOf(services, toRead(before)), 'input');
     // A task with a side input needs a main one.
-    return { diff, key, sides: [production, await sideOf(services, after.filter(differs), production.from ? 'trial' : 'input', format)] };
+    const tried = await sideOf(services, name, await patternsOf(services, toRead(after)), production.from ? 'trial' : 'input', format);
+    return { diff, key, sides: [production, tried] };
   } catch (error) {
     if (!hasCode(error, 'InvalidJob', 'InputCorrupt')) throw error;
     return { diff, note: `the rows of ${name} are not compared: ${error.reason}` };

@@ -2,7 +2,7 @@ import { PanguError } from '../contract.ts';
 import { piecesOf, readSet, unescaped } from './glob-set.ts';
 
 /** Maximum number of names to which `{a,b}{c,d}…` may expand. */
-const ALTERNATIVES_MAX = 1_000;
+export const ALTERNATIVES_MAX = 1_000;
 
 /** A test for one character, or `*` for any number of characters. Tokens are built from "pieces": the pattern's characters, each with its escape. */
 type Token = '*' | ((character: string) => boolean);
@@ -13,12 +13,17 @@ type Token = '*' | ((character: string) => boolean);
  * EINVAL (an unclosed `[` or `{`, or braces with too many alternatives).
  */
 export function globMatcher(pattern: string): (name: string) => boolean {
-  const alternatives = expandBraces(piecesOf(pattern)).map((pieces) => tokensOf(pieces, pattern));
+  const expanded = expandBraces(piecesOf(pattern));
+  const literals = new Set(expanded.filter(isLiteral).map((pieces) => pieces.map(unescaped).join('')));
+  const alternatives = expanded.filter((pieces) => !isLiteral(pieces)).map((pieces) => tokensOf(pieces, pattern));
   return (name) => {
     const characters = [...name];
-    return alternatives.some((tokens) => matches(tokens, characters));
+    return literals.has(name) || alternatives.some((tokens) => matches(tokens, characters));
   };
 }
+
+/** Only `*`, `?`, `[…]`, `{a,b}` and `\` are special. */
+export const isLiteral = (pieces: readonly string[]): boolean => !pieces.some((piece) => '*?[{'.includes(piece));
 
 function matches(tokens: readonly Token[], characters: readonly string[]): boolean {
   let [at, token] = [0, 0];

@@ -1,5 +1,5 @@
 import { PanguError } from '../contract.ts';
-import { globMatcher } from './glob-match.ts';
+import { ALTERNATIVES_MAX, globMatcher, isLiteral } from './glob-match.ts';
 import { piecesOf, unescaped } from './glob-set.ts';
 import { parsePath } from './path.ts';
 
@@ -23,13 +23,30 @@ export function parseGlob(pattern: string, cluster: string): GlobSegment[] {
       if (segment === '') throw new PanguError('EINVAL', `pattern "${pattern}" has an empty name`);
       if (segment === '**') return { kind: 'deep' };
       const pieces = piecesOf(segment);
-      // Only `*`, `?`, `[…]`, `{a,b}` and `\` are special.
-      if (!pieces.some((piece) => '*?[{'.includes(piece))) return { kind: 'literal', name: pieces.map(unescaped).join('') };
+      if (isLiteral(pieces)) return { kind: 'literal', name: pieces.map(unescaped).join('') };
       if (/(?<!\\)\{[^{},\\]*\.\.[^{},\\]*\}/.test(segment))
         throw new PanguError('EINVAL', `pattern "${pattern}" has a range in braces: write {1,2,3} or [1-3]`);
       return { kind: 'wild', matches: globMatcher(segment) };
     });
 }
 
+export const escapeGlob = (text: string): string => text.replace(/[*?[\]{}\\]/g, '\\$&');
+
 /** The pattern that matches all files below a directory, with the special characters of its path escaped. */
-export const patternBelow = (directory: string): string => `${directory.replace(/[*?[\]{}\\]/g, '\\$&').replace(/\/$/, '')}/**`;
+export const patternBelow = (directory: string): string => `${escapeGlob(directory).replace(/\/$/, '')}/**`;
+
+/** Short patterns that together match exactly these names, such as `part-{00001,00007}.csv`. */
+export function patternsOfNames(names: readonly string[]): string[] {
+  const groups = new Map<string, string[]>();
+  for (const name of names) {
+    // No name has a slash, so one can mark the place of the first number.
+    const [shape, digits] = [escapeGlob(name).replace(/\d+/, '/'), /\d+/.exec(name)?.[0] ?? ''];
+    groups.get(shape)?.push(digits) ?? groups.set(shape, [digits]);
+  }
+  return [...groups].flatMap(([shape, all]) =>
+    Array.from({ length: Math.ceil(all.length / ALTERNATIVES_MAX) }, (_, i) => {
+      const numbers = all.slice(i * ALTERNATIVES_MAX, (i + 1) * ALTERNATIVES_MAX);
+      return shape.replace('/', numbers.length > 1 ? `{${numbers.join(',')}}` : numbers[0]!);
+    }),
+  );
+}

@@ -4,15 +4,22 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startWorkflow } from '../../../infra/cli/shared/start-workflow.ts';
 import { requireJob } from '../../../infra/operations/existing-job.ts';
 import { promotionOf } from '../../../infra/operations/trials.ts';
 import { describeFailure, explainFailure } from '../../../infra/temporal/failure.ts';
 import { quantity } from '../../../infra/terminal/units.ts';
+import { cleanKeptOutputs } from '../../../infra/worker/background/clean-kept-outputs.ts';
+import { openDatabase } from '../../../services/base/database.ts';
 import { newId } from '../../../services/base/ids.ts';
+import { inParallel } from '../../../services/base/in-parallel.ts';
+import { silentLogger } from '../../../services/base/log.ts';
+import { DAY_MS } from '../../../services/base/units.ts';
+import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import { describeDiff } from '../../../services/fuxi/core/diff/describe-diff.ts';
 import type { UndoResult } from '../../../services/fuxi/trials-contract.ts';
+import { createSqlTables } from '../../../services/odps/client.ts';
 import { shennongService } from '../../../services/shennong/contract.ts';
 import { failureOf, leftovers, openCluster, progressOf, type TestCluster } from '../../helpers/cluster.ts';
 import { eventually } from '../../helpers/eventually.ts';
@@ -202,6 +209,37 @@ it('a promotion and an undo move the same files, and write none', async () => {
   expect(before.size).toBeGreaterThan(1);
   expect([...(await stored())].filter((file) => !before.has(file))).toEqual([]);
   expect(await sql('select count(*)::int from large where text = md5(id::text)')).toEqual([[400_000]]);
+});
+
+describe('the diff of a directory', () => {
+  const into = (path: string, text: string) => ({ t: query(text, { output: { path, format: 'csv' } }) });
+
+  it('compares the rows when thousands of files differ, but not all', async () => {
+    await run(into('/many', 'select 0 as n'));
+    await inParallel(Array(2_100).keys(), 32, (n) => put(`/many/extra-${n}.csv`, `n\n${n}\n`));
+    expect(await diff(await run(into('/many', 'select 0 as n'), { trial: true }))).toMatch(/\/many: 2,?100 rows removed/);
+  });
+
+  it("reads the columns of the directories below it, but reports none of the destination's own", async () => {
+    await put('/sales/day=1/_shop=a/old.csv', 'n\n1\n');
+    await put('/sales/day=1/_SUCCESS', 'done');
+    const id = await run(into('/sales/day=1', "select unnest([1, 2]) as n, 'a' as _shop"), { trial: true });
+    expect((await about('fuxiDiff', id)).outputs).toMatchObject([{ columns: [], rows: { added: { count: 1 }, removed: { count: 0 } } }]);
+  });
+});
+
+it('a trial expires after a week, with its tables and files', async () => {
+  const id = await run({ t: query('select 1 as n', { output: { table: 'expiring' } }) }, { trial: true });
+  const { runId } = await requireJob(test.temporal, id);
+  const { db, close } = openDatabase(test.cluster.info.postgres.url);
+  onTestFinished(close);
+  const services = { pangu: test.pangu, sqlTables: createSqlTables({ db, pangu: test.pangu, dataDir: test.dir }), log: silentLogger };
+  const readAfter = (days: number) =>
+    cleanKeptOutputs({ ...services, nowMs: Date.now() + days * DAY_MS }).then(() => sql(`from expiring at (version => '${runId}')`));
+  expect([await readAfter(6), await exists(jobDirectory(runId))]).toEqual([[[1]], true]);
+  await expect(readAfter(8)).rejects.toThrow('trial');
+  await expect(promote(id)).rejects.toThrow('has expired');
+  expect(await exists(jobDirectory(runId))).toBe(false);
 });
 
 it('an undo of a pipeline covers all its steps', async () => {

@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { parseGlob } from '../../../../services/pangu/core/glob-pattern.ts';
+import { globMatcher } from '../../../../services/pangu/core/glob-match.ts';
+import { parseGlob, patternsOfNames } from '../../../../services/pangu/core/glob-pattern.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 function matches(pattern: string, name: string): boolean {
   const [segment] = parseGlob(`/${pattern}`, 'local');
@@ -86,4 +89,14 @@ describe('glob patterns', () => {
   ])('refuses %j', (pattern) => {
     expect(() => parseGlob(pattern, 'local')).toThrow(expect.objectContaining({ code: 'EINVAL' }));
   });
+});
+
+it('the patterns of a seeded half of 20,000 names are short, and match each of those names once', () => {
+  const random = seededRandom(RUN_SEED);
+  const odd = Array.from({ length: 100 }, () => Array.from({ length: 3 }, () => '12a,{}[*\\$&'[random.int(11)]).join(''));
+  const names = [...new Set(odd), ...Array.from({ length: 20_000 }, (_, i) => `part-${i}.parquet`)];
+  const chosen = names.filter(() => random.int(2));
+  const patterns = patternsOfNames(chosen);
+  expect(patterns.flatMap((pattern) => names.filter(globMatcher(pattern))).sort()).toEqual(chosen.sort());
+  expect(patterns.join('').length).toBeLessThan(6 * chosen.length);
 });
