@@ -212,7 +212,7 @@ it('a promotion and an undo move the same files, and write none', async () => {
 });
 
 describe('the diff of a directory', () => {
-  const into = (path: string, text: string) => ({ t: query(text, { output: { path, format: 'csv' } }) });
+  const into = (path: string, text: string) => ({ t: query(text, { output: { path, format: 'csv', overwrite: true } }) });
 
   it('compares the rows when thousands of files differ, but not all', async () => {
     await run(into('/many', 'select 0 as n'));
