@@ -185,9 +185,7 @@ const NULL_STORE: ObjectStore = {
   put: async (_name, content) => {
     for await (const _ of content);
   },
-  get: (name) => {
-    throw new BackupError('NotStored', `${name} is not kept`);
-  },
+  get: (name) => ({ [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(new BackupError('NotStored', `${name} is not kept`)) }) }),
 };
 
 async function compareFiles({

@@ -8,7 +8,7 @@ import { crc } from '../crc.ts';
 export interface ObjectStore {
   /** Atomic: the object appears under its name only when it is complete. Errors thrown by `content` are rethrown. */
   put(name: string, content: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Returns the object's bytes from `start` on. Errors: NotStored. @default start 0 */
+  /** Returns the object's bytes from `start` on. Errors, at the first read: NotStored. @default start 0 */
   get(name: string, start?: number): AsyncIterable<Uint8Array>;
 }
 
