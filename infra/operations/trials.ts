@@ -3,6 +3,7 @@
 import type { Client, WorkflowExecutionDescription, WorkflowHandle } from '@temporalio/client';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { FUXI_DIFF, FUXI_UNDO, type UndoRequest, whyNoTrial } from '../../services/fuxi/trials-contract.ts';
+import { describeFailure, explainFailure } from '../temporal/failure.ts';
 import { hasEnded } from '../temporal/running-workflows.ts';
 import { startWorkflow } from '../temporal/start-workflow.ts';
 import { workflowSummary } from '../temporal/workflow-summary.ts';
@@ -16,7 +17,7 @@ type Run = WorkflowExecutionDescription;
 export type SignRequest = (request: UndoRequest, signedId: string) => Promise<UndoRequest>;
 
 /** One run has one diff and one undo at a time. */
-const idOf = (verb: string, { workflowId, runId }: Run): string => `${workflowId}.${verb}.${runId.slice(-8)}`;
+const idOf = (verb: string, { workflowId, runId }: Pick<Run, 'workflowId' | 'runId'>): string => `${workflowId}.${verb}.${runId.slice(-8)}`;
 
 async function startAbout(
   client: Client,
@@ -35,12 +36,23 @@ async function startAbout(
   });
 }
 
+/** A promotion that was refused shares the diff of its trial. */
+async function diffIdOf(client: Client, run: Run): Promise<string> {
+  const { promotes = run.runId } = await jobDocumentOf(client, run);
+  return idOf('diff', { workflowId: run.workflowId, runId: String(promotes) });
+}
+
 /** The result is a `TrialDiff`. */
-export const startDiff = (client: Client, run: Run, sign?: SignRequest): Promise<WorkflowHandle> =>
-  startAbout(client, FUXI_DIFF, idOf('diff', run), run, {}, sign);
+export const startDiff = async (client: Client, run: Run, sign?: SignRequest): Promise<WorkflowHandle> =>
+  startAbout(client, FUXI_DIFF, await diffIdOf(client, run), run, {}, sign);
 
 /** The handle of the run's last diff, which may never have been started. */
-export const lastDiffOf = (client: Client, run: Run): WorkflowHandle => client.workflow.getHandle(idOf('diff', run));
+export const lastDiffOf = async (client: Client, run: Run): Promise<WorkflowHandle> =>
+  client.workflow.getHandle(await diffIdOf(client, run));
+
+/** The workflow fails if the trial is outdated. */
+export const startTrialCheck = (client: Client, run: Run): Promise<WorkflowHandle> =>
+  startAbout(client, FUXI_DIFF, idOf('check', run), run, { preview: true });
 
 /** The result is an `UndoResult`. */
 export const startUndo = (client: Client, run: Run, options: UndoOptions = {}, sign?: SignRequest): Promise<WorkflowHandle> =>
@@ -62,3 +74,7 @@ export async function promotionOf(client: Client, run: Run): Promise<JsonObject>
   const { trial: _trial, user: _user, ...fields } = document;
   return { promotes: run.runId, ...fields };
 }
+
+/** Waits for a diff, a check or an undo. Throws its failure in words. */
+export const resultOf = <Result>(handle: WorkflowHandle): Promise<Result> =>
+  handle.result().catch((error) => Promise.reject(new Error(describeFailure(explainFailure(error)))));

@@ -87,7 +87,7 @@ export function rangeOf(history: JobHistory, given: Partial<DateRange>): DateRan
   // A repair also reads the day before the range.
   const earliest = addDays(to, 2 - Math.floor(PERIODS_MAX / (hours.length * minutes.length)));
   if (given.from !== undefined && given.from.slice(0, to.length) > to)
-    throw new UsageError(`--from is after ${given.to ? '--to' : 'today'}`);
+    throw new UsageError(`the first day (--from) is after ${given.to ? 'the last (--to)' : 'today'}`);
   return { from: given.from ?? (lifetime.from > earliest ? lifetime.from : earliest), to };
 }
 

@@ -5,10 +5,11 @@ import { inParallel } from '../../services/base/in-parallel.ts';
 import { BACKFILL_TYPES, backfilledJobId, backfilledJobs } from '../../services/fuxi/backfill-contract.ts';
 import { KuafuError } from '../../services/kuafu/contract.ts';
 import { type Action, ADMINISTRATOR_ONLY, jobsIn, refusalOf, resourcesOf, type Workflow } from '../../workflows/rights/decide.ts';
-import { isAdministrator, type Principal } from '../../workflows/rights/needs.ts';
+import { type Input, isAdministrator, type Principal } from '../../workflows/rights/needs.ts';
 import { STATUS } from '../errors.ts';
 import { claimNames } from './claim-names.ts';
 import { decode, type Execution, type Optional, type Run, type RunFinder, type Start, workflowOf } from './find-runs.ts';
+import { JOB_WORKFLOW_TYPE } from './job-schedules.ts';
 
 type Listed = NonNullable<
   Optional<{
@@ -70,7 +71,7 @@ export class WorkflowAccess {
           () => refusal === undefined,
         );
     }
-    this.#conclude(`${verb} ${workflow.type} ${id}`, START, workflow, refusal);
+    this.#conclude(`${verb} ${workflow.type} ${id}${kindOfRun(workflow)}`, START, workflow, refusal);
   }
 
   async assertMayUseId(
@@ -154,6 +155,12 @@ export class WorkflowAccess {
     const parent = await this.#runs.find(run.parent).catch(ignoreNotFound);
     return parent && (await this.#refusalOn(isReading(action) ? SEE : CONTROL, parent)) === undefined ? undefined : refusal;
   }
+}
+
+/** A trial, its promotion and a retry can have one id, so their audit records must say which of them could publish. */
+function kindOfRun({ type, args }: Workflow): string {
+  const { trial, promotes, retryOf }: Input = type === JOB_WORKFLOW_TYPE ? Object(args[0]) : {};
+  return trial ? ' (a trial)' : promotes ? ' (a promotion)' : retryOf ? ' (a retry)' : '';
 }
 
 export interface CommandReport {

@@ -23,11 +23,11 @@ export interface RunRequest {
   quotaGroup?: string | undefined;
   user?: string | undefined;
   submitter?: SubmitterStatement;
+  /** An undo changes nothing, but has its result or failure. A diff compares nothing, but fails if the trial is outdated. */
+  preview?: boolean;
 }
 
 export interface UndoRequest extends RunRequest {
-  /** Nothing changes. The workflow fails as the undo would, or has its result. */
-  preview?: boolean;
   /** Also undoes the later runs of the same job that have replaced its outputs. */
   andLater?: boolean;
 }

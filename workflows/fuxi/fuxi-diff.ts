@@ -11,7 +11,8 @@ const { planDiff } = proxyActivities<Activities>(PLAN_OPTIONS);
 
 /** Compares the outputs of a trial with those that it would replace. */
 export function fuxiDiff(request: RunRequest): Promise<TrialDiff> {
-  return withDetails('Diff of a trial', describeDiff, async () => {
+  const describe = request?.preview ? () => 'no input or target of the trial has changed' : describeDiff;
+  return withDetails('Diff of a trial', describe, async () => {
     const jobId = `${workflowInfo().workflowId}/rows`;
     const { job, outputs, notes } = await planDiff.executeWithOptions({ summary: 'compare the columns and files' }, [{ request, jobId }]);
     const { values = {} } = job ? await executeChild(fuxiJob, { workflowId: jobId, args: [job], staticSummary: 'compare the rows' }) : {};

@@ -1,5 +1,6 @@
 /** The activity of `fuxiDiff`. It compares columns and files, and writes the document of a job that compares the rows of the files that differ. */
 
+import { describeProblems } from '../../../services/base/problems.ts';
 import { quotedName } from '../../../services/base/sql-quote.ts';
 import { signedJob } from '../../../services/fuxi/client.ts';
 import { changedColumns, type DiffSide, diffQuery, rowChanges, usableKey } from '../../../services/fuxi/core/diff/diff-query.ts';
@@ -7,14 +8,17 @@ import { describeExport } from '../../../services/fuxi/core/document/connection-
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import { isExport } from '../../../services/fuxi/core/document/job.ts';
 import { describeChanges } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { isDated } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import type { TriedTable } from '../../../services/fuxi/tables-contract.ts';
 import { type OutputDiff, type RunRequest, type TrialDiff, whyNoTrial } from '../../../services/fuxi/trials-contract.ts';
 import type { AceServices } from '../../ace/services.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
+import { admitJob } from '../admit/admit-job.ts';
 import { asJobFailure, refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import { admitRequest } from './admit-request.ts';
 import { type Comparison, compareDirectory } from './compare-directory.ts';
+import { asOutdated, assertUpToDate } from './outdated-trial.ts';
 import { changedTargets, noTrial, readTrial, type StoredTrial } from './stored-trial.ts';
 
 interface DiffPlan extends TrialDiff {
@@ -51,6 +55,14 @@ export function createPlanDiff(services: FuxiServices & Pick<AceServices, 'jobSi
       trial.targets.map(({ output }) => output),
     );
 
+    const parsed = parseJob(isDated(run.document) ? { date: trial.publish.lineage.run.date, ...run.document } : run.document);
+    if (!parsed.ok) throw refuse('InvalidJob', describeProblems(parsed.problems));
+    if (request.preview) {
+      const { job } = await admitJob(services, parsed.job, parsed.job, request.job).catch(asOutdated);
+      await assertUpToDate(services, job, trial).catch(asOutdated);
+      return { outputs: [], notes: [] };
+    }
+
     const comparisons = trial.tables.map((table) => compareTable(trial, table));
     for (const publication of trial.publish.publications) comparisons.push(await compareDirectory(services, trial, publication));
     const [tasks, pipes]: [Record<string, object>, object[]] = [{}, []];
@@ -65,8 +77,8 @@ export function createPlanDiff(services: FuxiServices & Pick<AceServices, 'jobSi
       return { ...diff, key, columns: known.length === 2 ? changedColumns(before, after) : [], rows: rowChanges([]) };
     });
 
-    const [changed, parsed] = [await changedTargets(services, trial), parseJob(run.document)];
-    const exports = Object.values(parsed.ok ? parsed.job.tasks : {})
+    const changed = await changedTargets(services, trial);
+    const exports = Object.values(parsed.job.tasks)
       .map(({ program }) => program)
       .filter(isExport);
     const notes = [

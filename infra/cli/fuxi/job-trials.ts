@@ -6,8 +6,7 @@ import { commandIdentity } from '../../connect/identity.ts';
 import { onTemporal } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { jobDocumentOf, requireJob } from '../../operations/existing-job.ts';
-import { promotionOf, type SignRequest, startDiff, startUndo } from '../../operations/trials.ts';
-import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { promotionOf, resultOf, type SignRequest, startDiff, startUndo } from '../../operations/trials.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { withWaitNotice } from '../../terminal/wait-notice.ts';
@@ -25,7 +24,7 @@ export function registerTrials(job: Command): void {
   verb(job, 'diff <id>', 'what a trial would change: columns, rows and files, with examples', 'feitian job diff try1').run(
     onTemporal,
     async ({ client, cluster }, id: string) =>
-      resultOf<TrialDiff>('for the comparison', await startDiff(client, await requireJob(client, id), signerFor(cluster))),
+      waitFor<TrialDiff>('for the comparison', await startDiff(client, await requireJob(client, id), signerFor(cluster))),
     (diff) => sanitizeText(describeDiff(diff)),
   );
 
@@ -61,7 +60,7 @@ export function registerTrials(job: Command): void {
         const last = await requireJob(client, id);
         const run = options.run ? await client.workflow.getHandle(id, options.run).describe() : last;
         await assertMayControl(cluster, id, await jobDocumentOf(client, run));
-        return resultOf<UndoResult>(
+        return waitFor<UndoResult>(
           'for the undo',
           await startUndo(client, run, { preview: options.dryRun, andLater: options.andLater }, signerFor(cluster)),
         );
@@ -70,8 +69,7 @@ export function registerTrials(job: Command): void {
     );
 }
 
-const resultOf = <Result>(what: string, handle: WorkflowHandle): Promise<Result> =>
-  withWaitNotice(what, handle.result()).catch((error) => Promise.reject(new Error(describeFailure(explainFailure(error)))));
+const waitFor = <Result>(what: string, handle: WorkflowHandle): Promise<Result> => withWaitNotice(what, resultOf<Result>(handle));
 
 const signerFor =
   (cluster: ClusterInfo): SignRequest =>

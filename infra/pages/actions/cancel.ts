@@ -1,17 +1,20 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { cancelJob, requireOpenJob } from '../../operations/cancel-job.ts';
+import { jobDocumentOf } from '../../operations/existing-job.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
 import { lines } from '../widgets.ts';
 import type { Action } from './contract.ts';
 import { assertIsShown } from './shown-run.ts';
 
 /** `feitian job cancel`. For a backfill, `job` names the calendar to return to. */
-export const cancel: Action = async ({ client }, { id = '', run: runId, job }) => ({
+export const cancel: Action = async ({ client, assertMayControl }, { id = '', run: runId, job }) => ({
   title: `Cancel ${id}`,
   async propose() {
     const run = await requireOpenJob(client, id);
     assertIsShown(run, runId);
     const isJob = run.type === JOB_WORKFLOW_TYPE;
+    // A child may also be controlled with the rights on its parent.
+    if (isJob && !run.parentExecution) assertMayControl(id, await jobDocumentOf(client, run));
     return {
       content: lines([
         isJob

@@ -3,7 +3,7 @@ import { describeProblems } from '../../../services/base/problems.ts';
 import { describeExport } from '../../../services/fuxi/core/document/connection-fields.ts';
 import { type DeclaredOutput, declaredOutputs } from '../../../services/fuxi/core/document/declared-data.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
-import { isExport } from '../../../services/fuxi/core/document/job.ts';
+import { isExport, type Job, publishedOutput } from '../../../services/fuxi/core/document/job.ts';
 import { describeParameters } from '../../../services/fuxi/core/document/run-fields.ts';
 import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
@@ -30,15 +30,16 @@ export async function jobFacts({ client, kuafu, cluster }: Viewer, document: Jso
   return [
     facts({
       ...identity,
-      Outputs: job.pipeline ? "those of the pipeline's steps" : lines(declaredOutputs(job).map(describeOutput)),
+      Outputs: job.pipeline ? "those of the pipeline's steps" : lines(declaredOutputs(job).map((output) => describeOutput(job, output))),
       'Exports to': lines(Object.values(job.tasks).flatMap(({ program }) => (isExport(program) ? describeExport(program) : []))),
     }),
     notes.map(warning),
   ];
 }
 
-function describeOutput(output: DeclaredOutput): string {
-  if ('directory' in output) return `writes ${plainPath(output.directory)}`;
+function describeOutput({ tasks }: Job, output: DeclaredOutput): string {
+  const isReplaced = publishedOutput(tasks[output.task]!)?.overwrite;
+  if ('directory' in output) return `${isReplaced ? 'replaces' : 'writes'} ${plainPath(output.directory)}`;
   const { table: location, partition, key, append } = output;
   return `${key ? 'merges into' : append ? 'appends to' : 'replaces'} ${outputName({ location, partition })}`;
 }

@@ -2,7 +2,7 @@ import { pageUrl } from '../../../services/base/page-links.ts';
 import { summarizeOutput } from '../../../services/fuxi/core/diff/describe-diff.ts';
 import { jobDocumentOf, requireJob } from '../../operations/existing-job.ts';
 import { submitJob } from '../../operations/submit-job.ts';
-import { promotionOf } from '../../operations/trials.ts';
+import { promotionOf, resultOf, startTrialCheck } from '../../operations/trials.ts';
 import { findVisibleSchedule } from '../../temporal/visible-schedule.ts';
 import { lastComparison } from '../job/diff.ts';
 import { command, facts, hint, lines } from '../widgets.ts';
@@ -19,10 +19,11 @@ export const promote: Action = async (actor, { id = '', run: runId }) => ({
     assertIsShown(run, runId);
     const [tried, document, last] = await Promise.all([jobDocumentOf(client, run), promotionOf(client, run), lastComparison(client, run)]);
     actor.assertMayControl(id, tried);
+    await resultOf(await startTrialCheck(client, run));
     const schedule = await findVisibleSchedule(client, document.name as string);
     return {
       content: [
-        lines(["The trial's outputs are published as they are, unless an input or a target has changed since."]),
+        lines(["The trial's outputs are published as they are. So far, no input or target has changed since the trial."]),
         await jobFacts(actor, document),
         facts({
           Changes:

@@ -34,6 +34,7 @@ export const repair: Action = async (actor, fields) => {
       const input = repairOf(request, plan, described.action.memo);
       return {
         content: [
+          lines([`The plan has ${quantity(plan.runs.length, 'run')}.`]),
           table(
             'Planned runs',
             ['Job', 'Period', 'Why'],

@@ -1,27 +1,31 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { WorkflowHandle } from '@temporalio/client';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import type { UndoResult } from '../../../services/fuxi/trials-contract.ts';
 import { jobDocumentOf } from '../../operations/existing-job.ts';
-import { startUndo } from '../../operations/trials.ts';
-import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { resultOf, startUndo } from '../../operations/trials.ts';
 import { formatTime, quantity } from '../../terminal/units.ts';
 import { undoneAtMs } from '../job/undone.ts';
-import { lines, prose, table, warning } from '../widgets.ts';
+import { hiddenFields, lines, prose, table, warning } from '../widgets.ts';
+import { checkbox } from './button.ts';
 import type { Action } from './contract.ts';
 
 /** The job's page finds the undo in Temporal's list, which lags. */
 const LIST_LAG_MS_MAX = 5_000;
 
 /** `feitian job undo --run` */
-export const undo: Action = async (actor, { id = '', run: runId }) => ({
+export const undo: Action = async (actor, { id = '', run: runId, later }) => ({
   title: `Undo ${id}`,
+  inputs: [
+    hiddenFields({ id, run: runId }),
+    checkbox('also the later runs of this job that are in the way (--and-later)', 'later', { later }),
+  ],
   async propose() {
     const { client } = actor;
     const run = await client.workflow.getHandle(id, runId).describe();
     actor.assertMayControl(id, await jobDocumentOf(client, run));
-    const preview = await resultOf(await startUndo(client, run, { preview: true }));
-    const { publishedAtMs, outputs, cursors, notUndone } = preview;
+    const andLater = Boolean(later);
+    const preview = await resultOf<UndoResult>(await startUndo(client, run, { preview: true, andLater }));
+    const { publishedAtMs, outputs, cursors, laterRuns, notUndone } = preview;
     return {
       content: [
         lines([
@@ -32,13 +36,14 @@ export const undo: Action = async (actor, { id = '', run: runId }) => ({
           ['Output', 'Returns to'],
           outputs.map(({ name, from }) => [name, prose(from ? `the output of the run ${from}` : 'what was there before, if anything')]),
         ),
+        laterRuns > 0 && warning(`This also undoes ${quantity(laterRuns, 'later run')}.`),
         notUndone.map((effect) => warning(`Not taken back: ${effect}`)),
       ],
       confirmation: {
         label: 'Undo the run',
         basis: preview,
         async carryOut() {
-          await resultOf(await startUndo(client, run));
+          await resultOf(await startUndo(client, run, { andLater }));
           for (const untilMs = Date.now() + LIST_LAG_MS_MAX; Date.now() < untilMs && !(await undoneAtMs(client, run)); ) await delay(200);
           return pageUrl('job', { id, run: run.runId });
         },
@@ -46,6 +51,3 @@ export const undo: Action = async (actor, { id = '', run: runId }) => ({
     };
   },
 });
-
-const resultOf = (handle: WorkflowHandle): Promise<UndoResult> =>
-  handle.result().catch((error) => Promise.reject(new Error(describeFailure(explainFailure(error)))));

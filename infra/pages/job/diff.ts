@@ -18,7 +18,7 @@ import type { Run } from './run.ts';
 type Comparison = { kind: 'none' | 'running' } | { kind: 'failed'; reason: string } | { kind: 'done'; diff: TrialDiff; atMs: number };
 
 export async function lastComparison(client: Client, trial: WorkflowExecutionDescription): Promise<Comparison> {
-  const found = await lastDiffOf(client, trial).describe().catch(ignoreNotFound);
+  const found = await (await lastDiffOf(client, trial)).describe().catch(ignoreNotFound);
   if (!found?.closeTime) return { kind: found ? 'running' : 'none' };
   try {
     return { kind: 'done', diff: await client.workflow.getHandle(found.workflowId, found.runId).result(), atMs: found.startTime.getTime() };

@@ -1,5 +1,6 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import { describeParameters } from '../../../services/fuxi/core/document/run-fields.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { whyNotRerun } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import { whyNoTrial } from '../../../services/fuxi/trials-contract.ts';
@@ -50,21 +51,24 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
   const isUndoable = !isOpen && !document.partOf && Boolean(document.pipeline ?? (isPublished && outputs.length > 0));
   const undoneMs = isUndoable && (await undoneAtMs(client, described));
   const tense = document.trial || isPromotable ? 'A promotion would' : isOpen ? 'Will' : 'Did not';
+  const later = latest?.runId !== runId && latest;
+  const isPromoted = isTrial && later && later.status.name === 'COMPLETED' && (await jobDocumentOf(client, later)).promotes === runId;
   const exports = progress?.exports ?? [];
   return [
     inRow(
       phase ? badge(phase === 'paused' || phase === 'waiting' ? 'waiting' : 'running', phase) : statusBadge(status),
-      isTrial && badge('skipped', 'trial'),
+      isTrial && badge('skipped', isPromoted ? 'trial, promoted' : 'trial'),
       undoneMs && badge('stale', `undone at ${formatTime(undoneMs)}`),
       link(url({}, 'logs'), 'Logs'),
       calendar && link(pageUrl('calendar', { job: calendar, group }), `Calendar of ${calendar}`),
       typeof document.promotes === 'string' && link(url({ run: document.promotes }), 'Its trial'),
       ui && link(ui, 'Temporal Web UI'),
-      latest && latest.runId !== runId && link(pageUrl('job', { id, run: latest.runId }), 'A later run has this id'),
+      later && link(pageUrl('job', { id, run: later.runId }), isPromoted ? 'Its promotion' : 'A later run has this id'),
     ),
     !isOpen && !undoneMs && progress?.isPublished && warning(describePublished(progress, status)),
     facts({
       'For the date': progress?.date?.replace('T', ' '),
+      Parameters: describeParameters(Object(document.parameters)),
       Started: formatTime(startTime.getTime()),
       Time: formatMs((closeTime?.getTime() ?? Date.now()) - startTime.getTime()),
       User: user,

@@ -57,7 +57,7 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
     await put('load.csv', 5);
     await ann.open('job', { id: 'load' });
     await ann.press('Retry…');
-    await ann.shows('dialog', /unfinished tasks.*writes \/teams\/sales\/loaded/s);
+    await ann.shows('dialog', /unfinished tasks.*replaces \/teams\/sales\/loaded/s);
     await expectBobRefused('retry');
     const withCookieAlone = {
       method: 'POST',
@@ -116,6 +116,7 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
   it('compares a trial, promotes it, and undoes that', async () => {
     const totals = (rows: string) => ({
       name: 'totals',
+      parameters: { region: 'all' },
       tasks: { sum: { run: { sql: `from (values ${rows}) t(city, total)` }, output: { table: 'sales.totals', key: ['city'] } } },
     });
     const published = async () => (await cleo.feitian('sql', '-e', 'select sum(total) from sales.totals')).stdout;
@@ -132,7 +133,8 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
     await expectBobRefused('promote');
     expect(await published()).toContain('111');
     await ann.confirm('Publish the outputs');
-    await ann.shows('#summary', /Published.*Undo/s);
+    await ann.shows('#summary', /region=all.*Published.*Undo/s);
+    await expect.poll(() => audit('ann')).toMatch(/allowed.*start fuxiJob try1 \(a promotion\)/);
 
     await ann.press('Undo…');
     await ann.shows('dialog', 'the output of the run totals');
@@ -145,6 +147,26 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
     await ann.confirm('Start the job');
     await ann.shows('#summary', '✓ done');
     expect(await published()).toContain('777');
+  });
+
+  it('is told beforehand that a trial is outdated, and undoes a run with its later ones', async () => {
+    const job = { name: 'copied', tasks: { copy: { run: { sql: "from '/teams/sales/copied.csv'" }, output: { table: 'sales.copied' } } } };
+    await put('copied.csv', 1);
+    for (const id of ['first', 'second']) await (await submit(id, job)).result();
+    await (await submit('try2', { ...job, trial: true })).result();
+    await put('copied.csv', 2);
+    await ann.open('job', { id: 'try2' });
+    await ann.press('Promote…');
+    await ann.shows('dialog', 'copied.csv changed since the trial');
+
+    await ann.open('job', { id: 'first' });
+    await ann.press('Undo…');
+    await ann.shows('dialog', 'would have to be undone first');
+    await ann.page.getByLabel('also the later runs').check();
+    await ann.press('Preview');
+    await ann.shows('dialog', 'also undoes 1 later run');
+    await ann.confirm('Undo the run');
+    await ann.shows('#summary', 'undone at');
   });
 
   it('cancels a job', async () => {

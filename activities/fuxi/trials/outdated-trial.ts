@@ -1,0 +1,43 @@
+/** A trial is outdated when something that it has read or would replace has changed. */
+
+import { ApplicationFailure } from '@temporalio/activity';
+import { isExport, type Job, programFiles } from '../../../services/fuxi/core/document/job.ts';
+import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { changedNames, describeChanges } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { asJobFailure, refuse } from '../failures.ts';
+import { findTaskInputs } from '../inputs/task-inputs.ts';
+import type { FuxiServices } from '../services.ts';
+import { changedTargets, otherRunsOf, type StoredTrial } from './stored-trial.ts';
+
+const outdated = (reason: string): Error =>
+  refuse(
+    'TrialOutdated',
+    `${reason}, so nothing is published; run the trial again. If the job's schedule keeps overtaking it, pause that meanwhile`,
+  );
+
+/** A database has no versions, and counts as of the trial's snapshot. */
+async function changedInputs(services: FuxiServices, job: Job, { planned, done }: FinishedTasks): Promise<string[]> {
+  const changed: string[] = [];
+  for (const task of Object.keys(done).map((name) => job.tasks[name]!)) {
+    const { fingerprints } = await findTaskInputs(services, task);
+    changed.push(
+      ...changedNames(planned[task.name]!.fingerprints ?? {}, fingerprints).filter((name) => !programFiles(task).includes(name)),
+    );
+  }
+  return changed;
+}
+
+/** Failures: TrialOutdated, and InputNotFound, which `asOutdated` converts. @param job as `admitJob` returns it */
+export async function assertUpToDate(services: FuxiServices, job: Job, trial: StoredTrial): Promise<void> {
+  const changed = new Set([...(await changedTargets(services, trial)), ...(await changedInputs(services, job, trial.cleanup.finished!))]);
+  if (changed.size > 0) throw outdated(`${describeChanges([...changed])} since the trial`);
+  // An outside target has no version.
+  const last = Object.values(job.tasks).some(({ program }) => isExport(program)) && (await otherRunsOf(services).lastSuccessOf(job));
+  if (last && last.atMs > trial.publish.lineage.startedAtMs!) throw outdated(`${last.workflowId} has exported since the trial began`);
+}
+
+export function asOutdated(error: unknown): never {
+  const isOutdated =
+    error instanceof ApplicationFailure && ['Conflict', 'OutputChanged', 'KeptOutputLost', 'InputNotFound'].includes(error.type!);
+  throw isOutdated ? outdated(error.message) : asJobFailure(error, 'promoting');
+}
