@@ -216,7 +216,7 @@ describe('the diff of a directory', () => {
 
   it('compares the rows when thousands of files differ, but not all', async () => {
     await run(into('/many', 'select 0 as n'));
-    await inParallel(Array(2_100).keys(), 32, (n) => put(`/many/extra-${n}.csv`, `n\n${n}\n`));
+    await inParallel(Array(2_100).keys(), 32, async (n) => void (await put(`/many/extra-${n}.csv`, `n\n${n}\n`)));
     expect(await diff(await run(into('/many', 'select 0 as n'), { trial: true }))).toMatch(/\/many: 2,?100 rows removed/);
   });
 
