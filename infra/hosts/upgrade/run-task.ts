@@ -67,7 +67,8 @@ async function fetchRelease(
         copyOf(layout, idOfProgram(program)),
       );
     } catch (error) {
-      if (!hasCode(error, 'Unavailable', 'DeadlineExceeded', 'Overloaded'))
+      const isUndecided = hasCode(error, 'Unauthenticated') && error.details.notRun;
+      if (!isUndecided && !hasCode(error, 'Unavailable', 'DeadlineExceeded', 'Overloaded'))
         throw new UpgradeError('UpgradeRefused', `the copy from ${name} failed: ${messageOf(error)}`);
     }
   }

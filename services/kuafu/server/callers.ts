@@ -198,14 +198,15 @@ export class Callers {
     this.#decided(slot, 'admitted');
   }
 
-  /** `fallbackMessage` is sent to the caller if the error is not a FeitianError. */
-  #refused(number: number, slot: Slot, error: unknown, fallbackMessage = 'the guard failed'): void {
+  /** After a timeout the credentials may well be valid, so the caller may retry. */
+  #refused(number: number, slot: Slot, error: unknown, timeoutMessage?: string): void {
     if (this.#isStale(number, slot)) return;
     this.#refusedInARow++;
     const isTyped = error instanceof FeitianError;
     if (!isTyped) this.#options.log.error({ err: error }, 'kuafu.guard.failed');
-    slot.failure = new KuafuError('Unauthenticated', isTyped ? `${error.code}: ${error.reason}` : fallbackMessage, {
-      details: { cause: isTyped ? error.code : 'Internal', ...(isTyped && error.details.undecided ? { notRun: true } : {}) },
+    const isUndecided = isTyped ? error.details.undecided : timeoutMessage !== undefined;
+    slot.failure = new KuafuError('Unauthenticated', isTyped ? `${error.code}: ${error.reason}` : (timeoutMessage ?? 'the guard failed'), {
+      details: { cause: isTyped ? error.code : 'Internal', ...(isUndecided ? { notRun: true } : {}) },
     });
     this.#decided(slot, 'refused');
   }

@@ -220,7 +220,7 @@ describe('while an identity is verified', () => {
     expect(world.waiting[0]!.context.remainingMs()).toBe(1_000);
   });
 
-  test('a guard that does not decide is not waited for for ever', async () => {
+  test('a guard that does not decide is not waited for for ever, and the call may be retried', async () => {
     await world.stop();
     const clock = new ManualClock();
     world = await new Guarded(clock).start();
@@ -229,11 +229,15 @@ describe('while an identity is verified', () => {
     const call = service.me({}, { timeoutMs: 60_000 });
     call.catch(() => {});
     await turns(20);
-    for (let second = 0; second < 6; second++) {
+    for (let second = 0; second < 30; second++) {
       clock.advance(1_000);
       await turns(4);
     }
-    await expect(call).rejects.toMatchObject({ code: 'Unauthenticated', reason: expect.stringContaining('not decided within 5 s') });
+    await expect(call).rejects.toMatchObject({
+      code: 'Unauthenticated',
+      reason: expect.stringContaining('not decided within 5 s'),
+      details: { notRun: true },
+    });
   });
 });
 
