@@ -1,8 +1,10 @@
 /** Shows a window of one attempt's log, or searches the logs of a task or job. */
+
 import { stripVTControlCharacters } from 'node:util';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { byRelevance } from '../../../services/fuxi/core/node/attempt-order.ts';
 import { type ListedAttempt, listAttempts, readLog } from '../../operations/attempt-logs.ts';
+import { jobDocumentOf } from '../../operations/existing-job.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
 import type { Query, Viewer } from '../contract.ts';
@@ -32,7 +34,7 @@ export async function renderLogs(viewer: Viewer, run: Run, query: Query): Promis
   const isListed = instance === undefined ? attempts.length > 0 : chosen !== undefined;
   const nothing = isListed
     ? 'Nothing was logged. A log has what a command writes to standard error, and what a function prints.'
-    : await whyNotListed(run, task);
+    : await whyNotListed(viewer, run, task);
   return [
     inRow(heading(task ? `Logs of ${task}` : 'Logs'), task && link(run.url({ search }, 'logs'), 'Show all tasks')),
     silent.length > 0 && warning(`Logs may be missing, because these nodes do not answer: ${silent.join(', ')}`),
@@ -45,9 +47,10 @@ export async function renderLogs(viewer: Viewer, run: Run, query: Query): Promis
   ];
 }
 
-async function whyNotListed({ overview }: Run, task: string | undefined): Promise<string> {
+async function whyNotListed({ client }: Viewer, { described, overview }: Run, task: string | undefined): Promise<string> {
   const { progress, plan } = (await overview()) ?? {};
   if (plan?.order.length === 0) return 'Each step of the pipeline has its own logs.';
+  if ((await jobDocumentOf(client, described)).promotes) return 'Its trial has the logs of the tasks that made the outputs.';
   const mayHaveRun = Object.entries(progress?.tasks ?? {}).some(
     ([name, { done, skipped = 0, failedAttempts }]) => name === (task ?? name) && done + failedAttempts > skipped,
   );

@@ -50,9 +50,9 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
   // The earlier steps of a failed pipeline may have published.
   const isUndoable = !isOpen && !document.partOf && Boolean(document.pipeline ?? (isPublished && outputs.length > 0));
   const undoneMs = isUndoable && (await undoneAtMs(client, described));
-  const tense = document.trial || isPromotable ? 'A promotion would' : isOpen ? 'Will' : 'Did not';
   const later = latest?.runId !== runId && latest;
   const isPromoted = isTrial && later && later.status.name === 'COMPLETED' && (await jobDocumentOf(client, later)).promotes === runId;
+  const tense = isPromoted ? 'Promoted to' : document.trial || isPromotable ? 'A promotion would' : isOpen ? 'Will' : 'Did not';
   const exports = progress?.exports ?? [];
   return [
     inRow(

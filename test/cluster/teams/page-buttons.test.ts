@@ -134,6 +134,10 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
     expect(await published()).toContain('111');
     await ann.confirm('Publish the outputs');
     await ann.shows('#summary', /region=all.*Published.*Undo/s);
+    await ann.shows('#logs', 'Its trial has the logs');
+    await ann.page.getByRole('link', { name: 'Its trial' }).click();
+    await ann.shows('#summary', /trial, promoted.*Promoted to publish/s);
+    await ann.open('job', { id: 'try1' });
     await expect.poll(() => audit('ann')).toMatch(/allowed.*start fuxiJob try1 \(a promotion\)/);
 
     await ann.press('Undo…');
