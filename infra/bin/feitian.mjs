@@ -7,6 +7,10 @@ import { compiledMain } from './compile.mjs';
 
 module.enableCompileCache?.(); // Node 22 and later
 
+// Temporal's bundler reads `fs.F_OK`. On Node 24 that causes a deprecation warning, which no user can act on.
+for (const print of process.listeners('warning'))
+  process.off('warning', print).on('warning', (warning) => warning.code === 'DEP0176' || print(warning));
+
 // The first start takes seconds. Say so, because people press Ctrl-C when nothing happens.
 const slow = setTimeout(() => process.stderr.isTTY && console.error('feitian: preparing the first start of this version …'), 1_000);
 let main;
