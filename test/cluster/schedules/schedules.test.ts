@@ -294,7 +294,9 @@ describe('the team', () => {
 
     // The worker has given the record, and dies while its last step waits for Pangu.
     const gate = join(place, 'gate');
-    const second = await test.submit(shell('second-kill', `touch ${gate}.1; until test -e ${gate}.2; do sleep 0.1; done; exit 3`, {}));
+    const { name, tasks } = shell('second-kill', `touch ${gate}.1; until test -e ${gate}.2; do sleep 0.1; done; exit 3`);
+    // A second attempt would wait for Pangu too, to look for a checkpoint.
+    const second = await test.submit({ name, tasks: { t: { ...tasks.t, retry: { maxAttempts: 1 } } } });
     await eventually(() => readFile(`${gate}.1`));
     const pid = await pidOf('pangu-master');
     process.kill(pid, 'SIGSTOP');
