@@ -11,7 +11,7 @@ const { planDiff } = proxyActivities<Activities>(PLAN_OPTIONS);
 
 /** Compares the outputs of a trial with those that it would replace. */
 export function fuxiDiff(request: RunRequest): Promise<TrialDiff> {
-  const describe = request?.preview ? () => 'no input or target of the trial has changed' : describeDiff;
+  const describe = request?.preview ? () => 'no input or target in the cluster has changed since the trial' : describeDiff;
   return withDetails('Diff of a trial', describe, async () => {
     const jobId = `${workflowInfo().workflowId}/rows`;
     const { job, outputs, notes } = await planDiff.executeWithOptions({ summary: 'compare the columns and files' }, [{ request, jobId }]);

@@ -23,7 +23,7 @@ export const promote: Action = async (actor, { id = '', run: runId }) => ({
     const schedule = await findVisibleSchedule(client, document.name as string);
     return {
       content: [
-        lines(["The trial's outputs are published as they are. So far, no input or target has changed since the trial."]),
+        lines(["The trial's outputs are published as they are. So far, no input or target in the cluster has changed since the trial."]),
         await jobFacts(actor, document),
         facts({
           Changes:
