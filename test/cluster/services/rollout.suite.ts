@@ -30,7 +30,8 @@ export const rolloutSuite = (cluster: () => TestCluster) =>
       closing.push(() => member.leave());
       master = member.kuafu.service(dayuMasterService, `nuwa://${name}/${DAYU_MASTER_SERVICE}/`);
       const releaser = { pangu: test.pangu, dayuMaster: master };
-      await releaseHello(releaser, '1.0.0');
+      // The next instance must listen before this one has drained, also on a busy host.
+      await releaseHello(releaser, '1.0.0', {}, { drainMs: 5_000 });
       await releaseHello(releaser, '2.0.0');
       await releaseHello(releaser, '3.0.0', { BEHAVIOUR: 'crash' });
       await releaseHello(releaser, '4.0.0', { BEHAVIOUR: 'sicken', SICKEN_AFTER_MS: '2000' });
@@ -55,15 +56,15 @@ export const rolloutSuite = (cluster: () => TestCluster) =>
     const runsOn = async () =>
       (await master.application({ application: 'hello' })).placements.map(({ node, version }) => `${node} ${version}`);
 
-    it('from one version to the next no request fails, and at most one node is out of service', async () => {
+    it('from one version to the next no request fails, and no node is out of service', async () => {
       expect((await (await deploy('2.0.0')).result()) as RolloutResult).toMatchObject({ outcome: 'done' });
       expect(await runsOn()).toEqual(NODES.map((node) => `${node} 2.0.0`));
       expect(load.counts().failures).toEqual([]);
       expect(load.counts().byVersion['2.0.0']).toBeGreaterThan(0);
-      const { outMost, versions } = await readEvents(events);
-      // The next instance may need longer to listen than `drainMs`.
-      expect(outMost).toBeLessThanOrEqual(1);
-      expect(versions).toEqual(Object.fromEntries(NODES.map((node) => [node, ['1.0.0', '2.0.0']])));
+      expect(await readEvents(events)).toEqual({
+        outMost: 0,
+        versions: Object.fromEntries(NODES.map((node) => [node, ['1.0.0', '2.0.0']])),
+      });
     });
 
     it('goes on to its end when worker, agent, master and Temporal are killed on the way', async () => {
