@@ -40,6 +40,8 @@ interface ListedFile {
 }
 
 const EXAMPLES_MAX = 3;
+/** With more patterns than this, the unchanged files are read too, which gives the same result. */
+const PATTERNS_MAX = 200;
 
 const isHidden = hiddenFileTest('**');
 const hasRows = ({ name, size }: ListedFile): boolean => size > 0 && !isHidden(name);
@@ -134,13 +136,15 @@ export async function compareDirectory(
   const files = changesBy((kind) => ({ count: found[kind].length, examples: found[kind].slice(0, EXAMPLES_MAX).map((file) => file.name) }));
   const diff = { name, isNew: before.length === 0, files };
   if (!format || publication.isTree) return { diff };
-  const toRead = (side: readonly ListedFile[]): ListedFile[] => side.filter(hasRows).filter(differs);
+  const [oldRows, freshRows] = [before.filter(hasRows), after.filter(hasRows)];
   // What no job has written can have any names, in any number of directories.
-  const isAllRead = before.some(hasRows) && before.filter(hasRows).every(differs);
+  const differing = oldRows.length > 0 && oldRows.every(differs) ? undefined : await patternsOf(services, oldRows.filter(differs));
+  const isAllRead = !differing || differing.length > PATTERNS_MAX;
   try {
-    const production = await sideOf(services, name, isAllRead ? [patternBelow(name)] : await patternsOf(services, toRead(before)), 'input');
+    const production = await sideOf(services, name, isAllRead ? [patternBelow(name)] : differing, 'input');
+    const patterns = await patternsOf(services, isAllRead ? freshRows : freshRows.filter(differs));
     // A task with a side input needs a main one.
-    const tried = await sideOf(services, name, await patternsOf(services, toRead(after)), production.from ? 'trial' : 'input', format);
+    const tried = await sideOf(services, name, patterns, production.from ? 'trial' : 'input', format);
     return { diff, key, sides: [production, tried] };
   } catch (error) {
     if (!hasCode(error, 'InvalidJob', 'InputCorrupt')) throw error;

@@ -3,12 +3,10 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { WorkflowHandle } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startWorkflow } from '../../../infra/cli/shared/start-workflow.ts';
-import { requireJob } from '../../../infra/operations/existing-job.ts';
-import { promotionOf } from '../../../infra/operations/trials.ts';
-import { describeFailure, explainFailure } from '../../../infra/temporal/failure.ts';
+import { jobDocumentOf, requireJob } from '../../../infra/operations/existing-job.ts';
+import { promotionOf, resultOf, startDiff } from '../../../infra/operations/trials.ts';
 import { quantity } from '../../../infra/terminal/units.ts';
 import { cleanKeptOutputs } from '../../../infra/worker/background/clean-kept-outputs.ts';
 import { openDatabase } from '../../../services/base/database.ts';
@@ -18,7 +16,7 @@ import { silentLogger } from '../../../services/base/log.ts';
 import { DAY_MS } from '../../../services/base/units.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import { describeDiff } from '../../../services/fuxi/core/diff/describe-diff.ts';
-import type { UndoResult } from '../../../services/fuxi/trials-contract.ts';
+import type { TrialDiff, UndoResult } from '../../../services/fuxi/trials-contract.ts';
 import { createSqlTables } from '../../../services/odps/client.ts';
 import { shennongService } from '../../../services/shennong/contract.ts';
 import { failureOf, leftovers, openCluster, progressOf, type TestCluster } from '../../helpers/cluster.ts';
@@ -42,19 +40,19 @@ const { start, sql, put, notes, exists } = shortJobs(() => test);
 const { write, succeed } = pipelines(() => test);
 const command = (...args: string[]) => feitian([...args, '--dir', test.dir]);
 
-const ended = (handle: WorkflowHandle) =>
-  handle.result().catch((error) => Promise.reject(new Error(describeFailure(explainFailure(error)))));
-const about = async (type: string, job: string) => ended(await startWorkflow(test.temporal, type, newId('about'), { job }));
+const about = async <Result = TrialDiff>(type: string, job: string) =>
+  resultOf<Result>(await startWorkflow(test.temporal, type, newId('about'), { job }));
 const undo = (id: string): Promise<UndoResult> => about('fuxiUndo', id);
 const diff = async (id: string) => describeDiff(await about('fuxiDiff', id));
-const promote = async (id: string) => ended(await test.submit(await promotionOf(test.temporal, await requireJob(test.temporal, id)), id));
+const promote = async (id: string) =>
+  resultOf(await test.submit(await promotionOf(test.temporal, await requireJob(test.temporal, id)), id));
 const notesOf = async (id: string) => (await progressOf(test.temporal.workflow.getHandle(id))).notes!.join('\n');
 const filesIn = async (path: string) => (await test.pangu.glob(`${path}/**`)).map(({ path, id }) => `${path} ${id}`);
 
 /** @returns the job's id */
 async function run(tasks: object, more: object = {}): Promise<string> {
   const handle = await start(tasks, more);
-  await ended(handle);
+  await resultOf(handle);
   return handle.workflowId;
 }
 
@@ -214,10 +212,21 @@ it('a promotion and an undo move the same files, and write none', async () => {
 describe('the diff of a directory', () => {
   const into = (path: string, text: string) => ({ t: query(text, { output: { path, format: 'csv', overwrite: true } }) });
 
-  it('compares the rows when thousands of files differ, but not all', async () => {
-    await run(into('/many', 'select 0 as n'));
-    await inParallel(Array(2_100).keys(), 32, async (n) => void (await put(`/many/extra-${n}.csv`, `n\n${n}\n`)));
-    expect(await diff(await run(into('/many', 'select 0 as n'), { trial: true }))).toMatch(/\/many: 2,?100 rows removed/);
+  it.each([
+    ['numbered', 2_100, (n: number) => `extra-${n}`],
+    ['unrelated', 300, (n: number) => `2026-${n}/extra`],
+  ])('compares the rows when many files with %s names differ, but not all', async (kind, count, nameOf) => {
+    await run(into(`/${kind}`, 'select 0 as n'));
+    await inParallel(Array(count).keys(), 32, async (n) => void (await put(`/${kind}/${nameOf(n)}.csv`, `n\n${n}\n`)));
+    const handle = await startDiff(
+      test.temporal,
+      await requireJob(test.temporal, await run(into(`/${kind}`, 'select 0 as n'), { trial: true })),
+    );
+    expect(await resultOf(handle)).toMatchObject({
+      outputs: [{ files: { changed: { count: 0 } }, rows: { added: { count: 0 }, removed: { count } } }],
+    });
+    const { pipes } = await jobDocumentOf(test.temporal, await requireJob(test.temporal, `${handle.workflowId}/rows`));
+    expect((pipes as unknown[]).length).toBeLessThan(50);
   });
 
   it("reads the columns of the directories below it, but reports none of the destination's own", async () => {
