@@ -137,7 +137,7 @@ export function missingRight(
 }
 
 /** The rights that a linked job needs: on its quota group, files, tables, secrets and bindings. Failure: PermissionDenied, for an invalid path. */
-function jobPermissions(signer: Pick<Caller, 'refusal'>, linked: Job, cluster: string): RequiredPermission[] {
+export function jobPermissions(signer: Pick<Caller, 'refusal'>, linked: Job, cluster: string): RequiredPermission[] {
   // A trial only reads its destinations.
   const needed = (operation: string): string => (linked.trial && operation === 'write' ? 'read' : operation);
   const refusal: Caller['refusal'] = (operation, resource) => signer.refusal(needed(operation), resource);

@@ -4,6 +4,7 @@ import { activityInfo } from '@temporalio/activity';
 import { z } from 'zod';
 import { jobChallenge } from '../../../services/fuxi/client.ts';
 import { submitterSchema } from '../../../services/fuxi/core/document/document-schema.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { DEFAULT_GROUP } from '../../../services/fuxi/groups-contract.ts';
 import { quotaResource } from '../../../services/fuxi/master-contract.ts';
 import type { RunRequest } from '../../../services/fuxi/trials-contract.ts';
@@ -12,7 +13,7 @@ import type { Output } from '../../../services/lineage/contract.ts';
 import { isPath } from '../../../services/lineage/core/locations.ts';
 import { activityCaller } from '../../caller.ts';
 import { assertPermitted, type RequiredPermission, signerOf } from '../../signed-by.ts';
-import { refusalBy, resourceAt, type Submitters } from '../admit/check-submitter.ts';
+import { jobPermissions, refusalBy, resourceAt, type Submitters } from '../admit/check-submitter.ts';
 import { tablePermission } from '../admit/table-permission.ts';
 import { refuse } from '../failures.ts';
 import type { FoundRun, FuxiServices } from '../services.ts';
@@ -32,6 +33,8 @@ interface AdmittedRequest {
   run: FoundRun;
   /** Failure: PermissionDenied. */
   assertMay(operation: 'read' | 'write', outputs: readonly Output[]): void;
+  /** Failure: PermissionDenied. */
+  assertMayRun(resolved: Job): void;
 }
 
 type Check = (wanted: (who: Pick<Caller, 'refusal'>, cluster: string) => RequiredPermission[]) => void;
@@ -66,6 +69,7 @@ export async function admitRequest(services: FuxiServices, request: RunRequest):
   if (run.status === 'open') throw refuse('InvalidJob', `${job} has not ended`);
   return {
     run,
+    assertMayRun: (resolved) => check((who, cluster) => jobPermissions(who, resolved, cluster)),
     assertMay: (operation, outputs) =>
       check((who, cluster) =>
         outputs.map(({ location }) =>

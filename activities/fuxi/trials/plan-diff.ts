@@ -44,7 +44,7 @@ function compareTable({ publish: { runId }, targets, rows }: StoredTrial, { name
 /** Failures: TrialOutdated, and those of `admitRequest`. */
 export function createPlanDiff(services: FuxiServices & Pick<AceServices, 'jobSigner'>) {
   async function plan(request: RunRequest, workflowId: string): Promise<DiffPlan> {
-    const { run, assertMay } = await admitRequest(services, request);
+    const { run, assertMay, assertMayRun } = await admitRequest(services, request);
     const problem = whyNoTrial(request.job, run.document, run.status === 'succeeded');
     if (problem) throw refuse('InvalidJob', problem);
     const trial = await readTrial(services.pangu, String(run.document.promotes ?? run.runId).replaceAll('/', ''));
@@ -58,7 +58,9 @@ export function createPlanDiff(services: FuxiServices & Pick<AceServices, 'jobSi
     const parsed = parseJob(isDated(run.document) ? { date: trial.publish.lineage.run.date, ...run.document } : run.document);
     if (!parsed.ok) throw refuse('InvalidJob', describeProblems(parsed.problems));
     if (request.preview) {
-      const { job } = await admitJob(services, parsed.job, parsed.job, request.job).catch(asOutdated);
+      // The request's signature counts, because a trial outlives its own.
+      const { job, resolved } = await admitJob({ ...services, submitters: undefined }, parsed.job, parsed.job).catch(asOutdated);
+      assertMayRun(resolved);
       await assertUpToDate(services, job, trial).catch(asOutdated);
       return { outputs: [], notes: [] };
     }

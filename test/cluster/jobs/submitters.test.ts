@@ -1,8 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { setTimeout as delay } from 'node:timers/promises';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { commandIdentity } from '../../../infra/connect/identity.ts';
+import { resultOf } from '../../../infra/operations/trials.ts';
 import { explainFailure } from '../../../infra/temporal/failure.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
+import { SIGNATURE_VALID_MS, signatureOf, signedJob } from '../../../services/fuxi/sign-job.ts';
 import { odpsService } from '../../../services/odps/contract.ts';
 import { ODPS_QUERY, queryDocumentSchema } from '../../../services/odps/query-contract.ts';
 import { keyDirectory } from '../../../services/zhongkui/client.ts';
@@ -94,6 +98,34 @@ it('a trial and its diff need the right to read, and a promotion and an undo the
   expect(await unsigned.result().catch(explainFailure)).toMatchObject({ type: 'SubmitterUnknown' });
   expect(await run('undo')).toMatchObject({ code: 0 });
   await expect(test.pangu.stat('/in/tried')).rejects.toMatchObject({ code: 'ENOENT' });
+});
+
+it("the check of a trial needs its caller's rights, and not the trial's signature, which expires", async () => {
+  const { info } = test.cluster;
+  const admin = (await commandIdentity(info))!;
+  const expiresMs = Date.now() + 20_000;
+  vi.setSystemTime(expiresMs - SIGNATURE_VALID_MS);
+  const trial = signedJob(admin, { ...job('old', '/other/*'), trial: true }, { cluster: info.name, workflowId: 'old' });
+  vi.useRealTimers();
+  await resultOf(await test.submit(trial, 'old'));
+  for (const args of [
+    ['create', 'dave'],
+    ['grant', 'dave', 'pangu://local/out:read', 'fuxi://local/quota/default:run'],
+  ])
+    expect(await feitian(['key', ...args, '--dir', test.dir])).toMatchObject({ code: 0 });
+  await delay(Math.max(0, expiresMs - Date.now()));
+
+  async function check(workflowId: string) {
+    const request = { job: 'old', preview: true };
+    const submitter = signatureOf((await commandIdentity(info))!, request, { cluster: info.name, workflowId: `fuxiDiff ${workflowId}` });
+    return resultOf(
+      await test.temporal.workflow.start('fuxiDiff', { taskQueue: FEITIAN_QUEUE, workflowId, args: [{ ...request, submitter }] }),
+    );
+  }
+  expect(await check('by-admin')).toEqual({ outputs: [], notes: [] });
+  vi.stubEnv('FEITIAN_IDENTITY', keyOf('dave').FEITIAN_IDENTITY);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await expect(check('by-dave')).rejects.toThrow('user/dave may not read pangu://local/other');
 });
 
 it('a large query runs with the signature of the service that planned it, and with none that a client sends', async () => {
