@@ -377,5 +377,6 @@ class Client implements KuafuClient {
 export { recycleAttachment, recycleWhenSent, takeAttachmentBuffer } from './buffers.ts';
 export type { KuafuClientOptions } from './client/options.ts';
 export { parseAddress } from './core/address.ts';
+export { neverRan } from './core/messages.ts';
 export { useHostTls } from './transports/index.ts';
 export { useProxy } from './transports/proxied.ts';

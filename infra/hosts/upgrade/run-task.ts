@@ -5,6 +5,7 @@ import { pause } from '../../../services/base/pause.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { agentAddress, readMember } from '../../../services/hosts/client.ts';
 import { hostUpgradeService, type Release, releaseSchema, type Task, UpgradeError } from '../../../services/hosts/upgrade-contract.ts';
+import { neverRan } from '../../../services/kuafu/client.ts';
 import type { AgentContext } from '../agent-context.ts';
 import { copyOf, idOfProgram, programOf } from '../programs.ts';
 import { fetchCopy } from './transfer.ts';
@@ -67,8 +68,7 @@ async function fetchRelease(
         copyOf(layout, idOfProgram(program)),
       );
     } catch (error) {
-      const isUndecided = hasCode(error, 'Unauthenticated') && error.details.notRun;
-      if (!isUndecided && !hasCode(error, 'Unavailable', 'DeadlineExceeded', 'Overloaded'))
+      if (!neverRan(error) && !hasCode(error, 'Unavailable', 'DeadlineExceeded', 'Overloaded'))
         throw new UpgradeError('UpgradeRefused', `the copy from ${name} failed: ${messageOf(error)}`);
     }
   }
