@@ -36,7 +36,7 @@ export async function hold(run: JobRun, publish: Parameters<Activities['holdTria
   const table = run.state.loads()[0]?.destination.table;
   run.state.endNotes.push(
     ...notes,
-    `nothing is published. Within ${TRIAL_DAYS} days, see the changes with "feitian job diff ${shellWord(workflowId)}", and publish them with "feitian job promote ${shellWord(workflowId)}"`,
+    `a trial publishes nothing. Within ${TRIAL_DAYS} days, see the changes with "feitian job diff ${shellWord(workflowId)}", and publish them with "feitian job promote ${shellWord(workflowId)}"`,
     ...(table ? [`to query a table of the trial: from ${table} at (version => '${runId}')`] : []),
   );
 }

@@ -34,7 +34,10 @@ export const undo: Action = async (actor, { id = '', run: runId, later }) => ({
         table(
           'Outputs',
           ['Output', 'Returns to'],
-          outputs.map(({ name, from }) => [name, prose(from ? `the output of the run ${from}` : 'what was there before, if anything')]),
+          outputs.map(({ name, from }) => [
+            name,
+            prose(from ? `the output of the run ${from}` : 'what was there before; it is removed if the run has created it'),
+          ]),
         ),
         laterRuns > 0 && warning(`This also undoes ${quantity(laterRuns, 'later run')}.`),
         notUndone.map((effect) => warning(`Not taken back: ${effect}`)),
