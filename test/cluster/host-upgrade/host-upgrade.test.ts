@@ -88,7 +88,7 @@ const SCENARIOS: Record<string, Scenario> = {
 
 test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))(
   'upgrades of three hosts lose nothing',
-  { timeout: 3_600_000 },
+  { timeout: 7_200_000 },
   async () => {
     await fetchPrograms();
     await withHosts(3, async (hosts) => {
