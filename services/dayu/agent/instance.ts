@@ -107,8 +107,8 @@ export class RoleInstance {
   /** Pending while a process is being started. */
   #pendingStart: Promise<unknown> = Promise.resolve();
   #deregistered: Promise<void> | undefined;
-  /** Whether the instance was registered in Nuwa when its stop began, so that callers need time to notice. */
-  #wasRegistered = false;
+  /** Whether this agent or the previous one may have registered the stopping instance in Nuwa, so that callers need time to notice. */
+  #mayHaveCallers = false;
   /** Whether routers may still have requests in flight to the stopping instance, and can report them through Nuwa. */
   #mayHaveRequests = false;
   #lastWrite: Promise<void> = Promise.resolve();
@@ -139,8 +139,10 @@ export class RoleInstance {
     this.#health = STARTING;
     this.#volumes = this.#createVolumes();
     this.#run = adopted?.run;
-    if (adopted?.isLeaving) this.#mayHaveRequests = true;
-    else if (adopted?.record.healthy) this.#step({ kind: 'well' });
+    if (adopted?.isLeaving) {
+      this.#mayHaveCallers = true;
+      this.#mayHaveRequests = true;
+    } else if (adopted?.record.healthy) this.#step({ kind: 'well' });
     this.#supervision = this.#supervise(adopted?.run);
   }
 
@@ -253,7 +255,7 @@ export class RoleInstance {
     const { entry } = this.#services;
     // Copy the volumes while the instance still serves, so that the downtime covers only the copy of later changes.
     if (this.state === 'healthy' && !hurry.aborted) await this.#volumes?.copy(hurry);
-    this.#wasRegistered = entry?.isRegistered ?? false;
+    this.#mayHaveCallers ||= entry !== undefined && this.state === 'healthy';
     this.#mayHaveRequests ||= this.canOverlap;
     this.#step({ kind: 'stop' });
     this.#stopping.abort();
@@ -269,7 +271,7 @@ export class RoleInstance {
     const run = this.#run;
     if (run) {
       const { drainMs, stopGraceMs } = this.descriptor;
-      if (this.#wasRegistered) await waitFor(run.ended, { ms: drainMs, hurry, hurriedMs: HURRIED.drainMs });
+      if (this.#mayHaveCallers) await waitFor(run.ended, { ms: drainMs, hurry, hurriedMs: HURRIED.drainMs });
       if (this.#mayHaveRequests && !hurry.aborted) await this.#finishRequests(run, hurry);
       await run.signal('SIGTERM');
       if (!(await waitFor(run.ended, { ms: stopGraceMs, hurry, hurriedMs: HURRIED.graceMs }))) {

@@ -59,9 +59,10 @@ export class ServiceEntry {
   }
 
   #work(): Promise<void> {
-    if (this.#registered?.info === this.#wanted || this.#options.closing.aborted) return Promise.resolve();
-    this.#working ??= this.#reconcile();
-    return this.#working;
+    if (this.#options.closing.aborted) return Promise.resolve();
+    if (this.#registered?.info !== this.#wanted) this.#working ??= this.#reconcile();
+    // A request in flight may still change an entry that matches now.
+    return this.#working ?? Promise.resolve();
   }
 
   async #reconcile(): Promise<void> {

@@ -117,6 +117,14 @@ describe('a registration in Nuwa', () => {
     expect([nuwa.stands, entry.isRegistered]).toEqual([[], false]);
   });
 
+  test('has left only when a registration that was in flight is removed again', async () => {
+    const nuwa = nuwaAwayFor(0);
+    const entry = new ServiceEntry({ nuwa, service: 'hello-web', name: 'n1', onChange() {}, closing: never, log: silentLogger });
+    void entry.enter({ address: 'tcp://127.0.0.1:1' });
+    await entry.leave();
+    expect(nuwa.stands).toEqual([]);
+  });
+
   test('follows the last wish when wishes change faster than they can be fulfilled', async () => {
     const nuwa = nuwaAwayFor(1);
     const entry = new ServiceEntry({ nuwa, service: 'hello-web', name: 'n1', onChange() {}, closing: never, log: silentLogger });

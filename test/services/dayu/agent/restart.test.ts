@@ -49,6 +49,18 @@ async function kill(child: ChildProcess): Promise<void> {
   await once(child, 'exit');
 }
 
+const DRAIN_MS = 2_000;
+
+/** Starts the next agent, and waits until it has stopped the process gracefully. @returns the time until SIGTERM */
+async function drainMsUnderNextAgent({ pid }: Instance): Promise<number> {
+  const startedMs = Date.now();
+  node.agent = await startDayuAgent(node.config, { log: silentLogger });
+  await expect.poll(() => alive(pid!)).toBe(false);
+  const events = (await node.events()).filter((event) => event.pid === pid).slice(-2);
+  expect(events).toMatchObject([{ event: 'stopping' }, { event: 'stopped' }]);
+  return events[0]!.at - startedMs;
+}
+
 test('instances outlive an agent that is killed, and the next one adopts them without starting them again', async () => {
   const deployment = await node.version('1.0.0');
   const { child, running } = await agentProcess(deployment);
@@ -123,9 +135,9 @@ test('what an instance left in its process group ends with it, also when it ende
   await expect.poll(() => alive(left)).toBe(false);
 });
 
-test('an agent that was killed between two versions goes on to the newer one', async () => {
+test('an agent that was killed between two versions drains the older one, and goes on to the newer one', async () => {
   const two = await node.version('2.0.0');
-  const { child, running } = await agentProcess(await node.version('1.0.0'));
+  const { child, running } = await agentProcess(await node.version('1.0.0', { role: { drainMs: DRAIN_MS } }));
   await kill(child);
   const state = JSON.parse(await readFile(stateFile(), 'utf8'));
   await writeFile(stateFile(), JSON.stringify({ ...state, desired: two }));
@@ -134,25 +146,20 @@ test('an agent that was killed between two versions goes on to the newer one', a
   const { applicationPaths } = await import('../../../../services/dayu/agent/paths.ts');
   await ensureRelease(node.cluster.pangu, applicationPaths(join(node.config.dataDir, 'services'), 'hello'), two.release, control.signal);
 
-  node.agent = await startDayuAgent(node.config, { log: silentLogger });
+  expect(await drainMsUnderNextAgent(running)).toBeGreaterThanOrEqual(DRAIN_MS);
   await expect.poll(async () => (await node.entry())?.attributes.version).toBe('2.0.0');
-  expect(await alive(running.pid!)).toBe(false);
-  const told = (await node.events()).filter(({ pid }) => pid === running.pid);
-  expect(told.at(-1)).toMatchObject({ event: 'stopped' });
 });
 
 test('an instance that was finishing its requests when its agent was killed ends with the next one, beside its successor', async () => {
-  const { child, running } = await agentProcess(await node.version('1.0.0'));
+  const { child, running } = await agentProcess(await node.version('1.0.0', { role: { drainMs: DRAIN_MS } }));
   await kill(child);
   const { instances: left, ...state } = JSON.parse(await readFile(stateFile(), 'utf8'));
   await writeFile(stateFile(), JSON.stringify({ ...state, instances: {}, leaving: left }));
   expect(await findInstanceProcesses(node.config.dataDir)).toMatchObject([{ pid: running.pid }]);
 
-  node.agent = await startDayuAgent(node.config, { log: silentLogger });
+  expect(await drainMsUnderNextAgent(running)).toBeGreaterThanOrEqual(DRAIN_MS);
   await expect.poll(async () => (await instances())[0]).toMatchObject({ state: 'healthy' });
   expect((await instances())[0]!.pid).not.toBe(running.pid);
-  await expect.poll(() => alive(running.pid!)).toBe(false);
-  expect((await node.events()).filter(({ pid }) => pid === running.pid).at(-1)).toMatchObject({ event: 'stopped' });
   await expect.poll(async () => JSON.parse(await readFile(stateFile(), 'utf8')).leaving).toEqual({});
 });
 
