@@ -1,6 +1,7 @@
 import type { Client } from '@temporalio/client';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { STATUS } from '../../../infra/errors.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 import { ADMINISTRATOR_RIGHTS, JOB } from '../../workflows/rights/expected.ts';
@@ -75,7 +76,10 @@ export const listsSuite = (stage: () => GateStage) =>
       );
       await fc.assert(
         fc.asyncProperty(query, glue, query, async (...parts) => {
-          const ids = await idsOf(reader, parts.join(' ')).catch(() => []);
+          const ids = await idsOf(reader, parts.join(' ')).catch((error) => {
+            expect(error.cause?.code).not.toBe(STATUS.ResourceExhausted);
+            return [];
+          });
           expect(ids.filter((id) => !isOfEu(id))).toEqual([]);
         }),
         { seed: RUN_SEED, numRuns: 100 },

@@ -14,9 +14,12 @@ import { createGuard, NO_REVOCATIONS, OwnerCache, parseCapability, trustOf } fro
 import type { Capability } from '../../../services/zhongkui/contract.ts';
 import { certificateFiles } from '../../helpers/certificate.ts';
 
+/** The limit on hosts. A fast computer exceeds the development server's 100 lists a second, and the clients here don't retry. */
+const SETTINGS = { ...DYNAMIC_CONFIG, 'frontend.namespaceRPS.visibility': 1_000 };
+
 /** A gate before a real Temporal server without workers, so that what is started does nothing. Its keys are in memory. */
 export async function openGateStage() {
-  const extraArgs = Object.entries(DYNAMIC_CONFIG).flatMap(([key, value]) => ['--dynamic-config-value', `${key}=${value}`]);
+  const extraArgs = Object.entries(SETTINGS).flatMap(([key, value]) => ['--dynamic-config-value', `${key}=${value}`]);
   const executable = { type: 'existing-path' as const, path: (await ensureTemporalCli()).path };
   const server = await TestWorkflowEnvironment.createLocal({ server: { executable, extraArgs, log: { format: 'json', level: 'never' } } });
   const namespace = 'default';
