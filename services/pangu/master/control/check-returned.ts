@@ -27,7 +27,10 @@ interface Check {
   servers?: string;
 }
 
-/** Which chunks a checker covers. There can be millions of sealed chunks, so they are checked separately from those of random-access files. */
+/**
+ * Which chunks a checker covers. There can be millions of sealed chunks, so they are checked separately from those of random-access files. `sealed`
+ * includes the open chunks of logs, because an idle log has no writer that would notice a stale replica.
+ */
 type ChunkKind = 'random' | 'sealed';
 
 /** Checks each server once per registration. Skips servers whose storage mark does not match the database (`mismatches`, which may cover all). */
@@ -71,7 +74,7 @@ async function checkServer(control: ControlContext, node: string, chunks: ChunkK
         select c.id, c.length, c.version, c.stamp, i.kind = 'random' as random, i.chunk_bytes as "capacityBytes", json_build_array(r.node) as nodes
         from pangu.replicas r join pangu.chunks c on c.id = r.chunk join pangu.inodes i on i.id = c.file
         where r.node = ${node} and r.chunk > ${after} and i.deleted_at is null and c.length > 0
-          and ${chunks === 'random' ? sql`i.kind = 'random'` : sql`c.state = 'sealed'`}
+          and ${chunks === 'random' ? sql`i.kind = 'random'` : sql`(c.state = 'sealed' or c.primary_node is not null)`}
         order by r.chunk limit ${PAGE_CHUNKS}`,
     );
     const { reports, silent } = await inspectReplicas(control, page);
