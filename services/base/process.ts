@@ -38,7 +38,8 @@ async function startTimeFromProc(pid: number): Promise<string | undefined> {
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => undefined);
   if (stat === undefined) return undefined;
   const fields = statFields(stat);
-  if (fields[0] === 'Z' || fields[0] === 'X') return undefined;
+  // The main thread becomes a zombie while other threads (field 20 counts all) may still hold the files and ports.
+  if ((fields[0] === 'Z' && Number(fields[17]) <= 1) || fields[0] === 'X') return undefined;
   const startTicks = fields[19]; // field 22
   return startTicks === undefined ? undefined : `${await readBootId()}-${startTicks}`;
 }

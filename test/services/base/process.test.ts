@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
+import { isPortFree } from '../../../services/base/listen-at.ts';
 import { isSameProcess, killProcessGroup, processStartTime, sendSignal } from '../../../services/base/process.ts';
 
 test('a process has one start time as long as it lives, and none afterwards', async () => {
@@ -47,6 +48,18 @@ test('a zombie is no process any more', async () => {
   const ended = once(parent, 'exit');
   parent.kill('SIGKILL');
   await ended;
+});
+
+test('a killed process has ended only when its last thread has released its ports', async () => {
+  // The last thread frees the memory before it closes the sockets.
+  const server = `heap = Buffer.alloc(1e8, 1); s = net.createServer().listen(0, '127.0.0.1', () => console.log(String(s.address().port)))`;
+  for (let round = 0; round < 10; round++) {
+    const child = spawn(process.execPath, ['-e', server]);
+    const port = Number(await once(child.stdout, 'data'));
+    child.kill('SIGKILL');
+    while (await processStartTime(child.pid!));
+    expect(await isPortFree(port, '127.0.0.1')).toBe(true);
+  }
 });
 
 test('signals to nobody are answered with false', async () => {
