@@ -92,12 +92,22 @@ async function kvmProblem(): Promise<string | undefined> {
   return problem && `/dev/kvm does not run a guest (${problem})`;
 }
 
-/** Boots a VM that only powers itself off, and returns why that failed, if it did. On some virtualized hosts /dev/kvm exists, but guests hang. */
+/** A processor runs this loop in milliseconds. A KVM that interprets each instruction needs minutes, and is too slow to boot Linux. */
+const BOOT_CODE = [
+  ...[0x66, 0xb9, 0x00, 0x00, 0x00, 0x03], // mov ecx, 0x3000000
+  ...[0x66, 0x49, 0x75, 0xfc], // again: dec ecx; jnz again
+  ...[0xb0, 0x15, 0xe6, 0xf4], // mov al, 21; out 0xf4, al
+];
+
+/**
+ * Boots a VM that runs a loop and powers itself off, and returns why that failed, if it did. On some virtualized hosts /dev/kvm exists, but guests
+ * hang or are far slower than with emulation.
+ */
 export async function bootProblem(engine: Engine): Promise<string | undefined> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-probe-'));
   // The BIOS does not boot much smaller disks.
   const sector = Buffer.alloc(MIB);
-  sector.set([0xb0, 0x15, 0xe6, 0xf4]); // mov al, 21; out 0xf4, al
+  sector.set(BOOT_CODE);
   sector.set([0x55, 0xaa], 510);
   const filename = join(directory, 'disk');
   try {

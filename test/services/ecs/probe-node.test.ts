@@ -16,7 +16,7 @@ async function problemWith(qemu: string): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-probe-'));
   onTestFinished(() => rm(directory, { recursive: true }));
   await writeFile(join(directory, QEMU), `#!/bin/sh\n${qemu}\n`, { mode: 0o755 });
-  const program = `console.log(await (await import(${JSON.stringify(MODULE)})).bootProblem('kvm'))`;
+  const program = `console.log(await (await import(${JSON.stringify(MODULE)})).bootProblem('emulation'))`;
   const env = { ...process.env, PATH: `${directory}:${process.env.PATH}` };
   return (await promisify(execFile)(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', program], { env })).stdout.trim();
 }
@@ -33,6 +33,10 @@ test.each([
 describe('the trial boot', () => {
   test.skipIf(lacks(QEMU))('succeeds with a QEMU that works', async () => {
     await expect.poll(() => bootProblem('emulation')).toBeUndefined();
+  });
+
+  test.skipIf(lacks(QEMU))('fails if the guest boots, but runs only 8 million instructions a second', async () => {
+    expect(await problemWith(`PATH=\${PATH#*:}; exec ${QEMU} -icount shift=7,align=on "$@" >/dev/null`)).toBe('still running after 5 s');
   });
 
   test('fails with a guest that hangs, and with a QEMU that ends before its guest has run', async () => {
