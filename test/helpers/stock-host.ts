@@ -22,7 +22,7 @@ export const COMPUTER_ADDRESS = '10.0.2.2';
 
 const AUTHORITIES = '/etc/ssl/certs/ca-certificates.crt';
 const TRUST = { NODE_EXTRA_CA_CERTS: '/opt/authorities.crt', SSL_CERT_FILE: '/opt/authorities.crt', PIP_CERT: '/opt/authorities.crt' };
-const HIERARCHIES = ['/sys/fs/cgroup', '/sys/fs/cgroup/unified', '/sys/fs/cgroup/systemd'].filter((path) =>
+export const HIERARCHIES = ['/sys/fs/cgroup', '/sys/fs/cgroup/unified', '/sys/fs/cgroup/systemd'].filter((path) =>
   existsSync(`${path}/cgroup.procs`),
 );
 
@@ -63,7 +63,6 @@ export class StockHost {
   #nspawn: ChildProcess | undefined;
   #uplink: ChildProcess | undefined;
   #systemdPid = '';
-  #disk: string | undefined;
 
   constructor(number: number, dir: string, bridge: string) {
     this.name = `m${number}`;
@@ -87,12 +86,6 @@ export class StockHost {
   async addDisk(path: string, size: string): Promise<void> {
     const script = `truncate -s ${size} "$0"; mkfs.ext4 -q -m 0 -E lazy_journal_init=1 "$0"; mkdir -p "$1"; mount -o loop "$0" "$1"`;
     await run('sh', '-ec', script, `${this.root}.img`, join(this.root, path));
-    this.#disk = join(this.root, path);
-  }
-
-  async remove(): Promise<void> {
-    await this.powerOff('SIGKILL');
-    if (this.#disk) await run('umount', this.#disk);
   }
 
   write(path: string, content: string | Buffer): void {
