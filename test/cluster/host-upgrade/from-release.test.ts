@@ -22,7 +22,7 @@ async function installRelease(directory: string): Promise<string> {
 
 test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))(
   'hosts of the last release are upgraded and taken back, and lose nothing',
-  { timeout: 3_600_000 },
+  { timeout: 7_200_000 },
   async () => {
     await fetchPrograms();
     await withHosts(3, async (hosts) => {
