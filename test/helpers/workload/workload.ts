@@ -19,6 +19,7 @@ export class Workload {
   readonly #clients: Clients;
   readonly #loads: Load[];
   readonly #wrongAnswers: Error[] = [];
+  readonly #startedMs = performance.now();
 
   private constructor(clients: Clients, loads: Load[]) {
     this.#clients = clients;
@@ -44,7 +45,7 @@ export class Workload {
   /** @returns the seconds until each load has answered, at each host that is up */
   recovery(): Promise<Figures> {
     const startedMs = performance.now();
-    return this.#forEachLoad(async (load) => {
+    return this.#forEachLoad(GIVE_UP_MS, async (load) => {
       await Promise.all(this.#hostsOf(load).map((host) => this.#insist(load, host, () => load.probe?.() ?? load.step(host))));
       return Math.round((performance.now() - startedMs) / 1_000);
     });
@@ -53,17 +54,19 @@ export class Workload {
   /** @returns how many items of each load were found as they were acknowledged */
   verify(): Promise<Figures> {
     const host = this.#clients.present[0]!;
-    return this.#forEachLoad((load) => this.#insist(load, host, () => load.verify(host)));
+    // The longer the loads have run, the more there is to read.
+    const limitMs = GIVE_UP_MS + (performance.now() - this.#startedMs) / 4;
+    return this.#forEachLoad(limitMs, (load) => this.#insist(load, host, () => load.verify(host)));
   }
 
   stop(): Promise<void> {
     return this.#clients.close();
   }
 
-  async #forEachLoad(measure: (load: Load) => Promise<number>): Promise<Figures> {
+  async #forEachLoad(limitMs: number, measure: (load: Load) => Promise<number>): Promise<Figures> {
     const figures: Figures = {};
     const measured = Promise.all(this.#loads.map(async (load) => Object.assign(figures, { [load.name]: await measure(load) })));
-    await Promise.race([measured, delay(GIVE_UP_MS, undefined, { ref: false })]);
+    await Promise.race([measured, delay(limitMs, undefined, { ref: false })]);
     if (this.#wrongAnswers.length > 0) throw new Error(`wrong answers:\n${this.#wrongAnswers.splice(0).join('\n')}`);
     const silent = this.#loads.map(({ name }) => name).filter((name) => !(name in figures));
     if (silent.length > 0) throw new Error(`no answer from ${silent.join(', ')}, see clients.log. The others: ${JSON.stringify(figures)}`);
