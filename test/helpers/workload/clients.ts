@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { Agent } from 'node:https';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { S3 } from '@aws-sdk/client-s3';
+import { NoSuchKey, S3 } from '@aws-sdk/client-s3';
 import { type Client, WorkflowExecutionAlreadyStartedError, WorkflowFailedError, WorkflowNotFoundError } from '@temporalio/client';
 import pg from 'pg';
 import { lazyClient } from '../../../infra/temporal/connect.ts';
@@ -16,6 +16,14 @@ import type { TestHost } from '../test-host.ts';
 
 export const REQUEST_TIMEOUT_MS = 10_000;
 export const RETRY_MS = 1_000;
+
+export async function readObject(s3: S3, Bucket: string, Key: string): Promise<Buffer> {
+  // The client's own timeout ends with the headers, and would miss a body that stalls.
+  const { Body } = await s3
+    .getObject({ Bucket, Key }, { abortSignal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) })
+    .catch((error) => (error instanceof NoSuchKey ? assert.fail(`the object ${Bucket}/${Key} is lost`) : Promise.reject(error)));
+  return Buffer.from(await Body!.transformToByteArray());
+}
 
 export class Clients {
   /** The hosts that are up, as the user's load balancer would know them. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
-import type { Clients } from './clients.ts';
+import { type Clients, readObject } from './clients.ts';
 import type { Load } from './load.ts';
 
 const Bucket = 'jobs';
@@ -52,8 +52,8 @@ export async function jobsLoad(clients: Clients): Promise<Load> {
       const { length } = await Promise.all(jobs);
       const s3 = clients.s3(host);
       for (let id = 0; id < length; id++) {
-        const { Body } = await s3.getObject({ Bucket, Key: `${id}/part-00000` });
-        assert.deepEqual({ id, output: await Body!.transformToString() }, { id, output: `${sumOf(id)}\n` });
+        const output = String(await readObject(s3, Bucket, `${id}/part-00000`));
+        assert.deepEqual({ id, output }, { id, output: `${sumOf(id)}\n` });
       }
       return length;
     },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { NoSuchKey, paginateListObjectsV2, type S3 } from '@aws-sdk/client-s3';
-import { type Clients, REQUEST_TIMEOUT_MS } from './clients.ts';
+import { paginateListObjectsV2, type S3 } from '@aws-sdk/client-s3';
+import { type Clients, readObject } from './clients.ts';
 import { Ledger, type Load } from './load.ts';
 
 const Bucket = 'objects';
@@ -11,11 +11,7 @@ const SIZES = [100, 20_000, 100, 300_000, 1_200_000];
 const bytesOf = (id: number): Buffer => Buffer.alloc(SIZES[id % SIZES.length]!, createHash('sha256').update(`${id}`).digest().subarray(1));
 
 async function compare(s3: S3, id: number): Promise<void> {
-  // The client's own timeout ends with the headers, and would miss a body that stalls.
-  const { Body } = await s3
-    .getObject({ Bucket, Key: `${id}` }, { abortSignal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) })
-    .catch((error) => (error instanceof NoSuchKey ? assert.fail(`the object ${id} is lost`) : Promise.reject(error)));
-  assert.ok(bytesOf(id).equals(await Body!.transformToByteArray()), `the object ${id} has other bytes`);
+  assert.ok(bytesOf(id).equals(await readObject(s3, Bucket, `${id}`)), `the object ${id} has other bytes`);
 }
 
 async function list(client: S3): Promise<number[]> {
