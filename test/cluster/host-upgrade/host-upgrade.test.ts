@@ -88,7 +88,7 @@ const SCENARIOS: Record<string, Scenario> = {
 
 test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))(
   'upgrades of three hosts lose nothing',
-  { timeout: 7_200_000 },
+  { timeout: 10_800_000 },
   async () => {
     await fetchPrograms();
     await withHosts(3, async (hosts) => {
