@@ -27,6 +27,8 @@ export interface Snapshot {
   isIncremental: boolean;
   /** Sentences for the user, such as that an overlap is used. */
   notes: string[];
+  /** Those of the `notes` that say why a result may be wrong. */
+  warnings?: string[] | undefined;
 }
 
 export interface Part {
@@ -52,6 +54,8 @@ export interface ExportResult {
   /** The rows that this publication has written, now or in an earlier attempt. */
   rows: number;
   notes: string[];
+  /** Those of the `notes` that say why a result may be wrong. */
+  warnings?: string[] | undefined;
 }
 
 /** Exactly one connection to the server, which is never opened again. */

@@ -322,6 +322,8 @@ export interface WrittenTable {
 /** What instance 0 of a task with a connection or a cursor tells its job. */
 export interface AttemptReport {
   notes?: string[];
+  /** Those of the `notes` that say why a result may be wrong. */
+  warnings?: string[] | undefined;
   /** The size of the source, if it can be read in parts. */
   bytes?: number;
   isIncremental?: boolean;

@@ -42,5 +42,5 @@ export async function extract(session: DatabaseSession, { source }: ExtractProgr
   await read(snapshot);
   for (let other = 1; other < count; other++) await awaitJson(pangu, `${meeting}.${other}`);
   await cursor?.save(snapshot.cursor);
-  return { report: { notes: snapshot.notes, isIncremental: snapshot.isIncremental } };
+  return { report: { notes: snapshot.notes, warnings: snapshot.warnings, isIncremental: snapshot.isIncremental } };
 }

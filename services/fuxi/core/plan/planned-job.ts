@@ -78,6 +78,8 @@ export interface PlannedTask extends InstanceInputs {
   skipping?: Skipping;
   /** Notices for the user; see `JobProgress`. */
   notes?: string[];
+  /** Those of the `notes` that say why a result may be wrong. */
+  warnings?: string[] | undefined;
 }
 
 export interface PlannedJob {
