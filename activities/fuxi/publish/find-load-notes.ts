@@ -12,34 +12,49 @@ interface LoadNotesRequest {
   destination: TableDestination;
 }
 
+export interface LoadNotes {
+  notes: string[];
+  /** Those of the `notes` that say why a result may be wrong. Workers of earlier releases return none. */
+  warnings?: string[] | undefined;
+}
+
 /** Says what a load does besides writing a finished task's rows, such as filling the columns that they lack. Failures: InvalidJob, StorageFailed. */
+export function describeLoad(services: FuxiServices, request: LoadNotesRequest): Promise<LoadNotes> {
+  return withHeartbeats(() => findNotes(services, request)).catch((error) => {
+    throw asLoadFailure(error, `loading ${request.destination.table}`);
+  });
+}
+
+/** The activity for workflows of releases before 0.3. */
 export function createFindLoadNotes(services: FuxiServices) {
-  return ({ runId, table, destination }: LoadNotesRequest): Promise<string[]> =>
-    withHeartbeats(async () => {
-      try {
-        const target = await services.sqlTables.read(destination.table);
-        if (target && 'query' in target) return [];
-        const { columns, isEmpty } = (await findTaskTable(services, runId, table)).reading;
-        if (!target || target.isEmpty) {
-          const untyped = isEmpty ? 'any column' : columns.flatMap(({ name, hasOnlyNulls }) => (hasOnlyNulls ? name : [])).join(', ');
-          return untyped
-            ? [`${table.task}: the new table ${destination.table} has no value in ${untyped} yet; the first load with values sets the type`]
-            : [];
-        }
-        const given = [...columns.map(({ name }) => name), ...Object.keys(destination.partition ?? {})].map((name) => name.toLowerCase());
-        const missing = target.columns.map(({ name }) => name).filter((name) => !given.includes(name.toLowerCase()));
-        const added = columns.map(({ name }) => name).filter((name) => !findColumn(target.columns, name));
-        const { batch, addsColumns, needsAllColumns } = destination;
-        return [
-          !isEmpty &&
-            !needsAllColumns &&
-            missing.length > 0 &&
-            `the rows lack columns of the table ${destination.table}, which get their default or null: ${missing.join(', ')}`,
-          !isEmpty && addsColumns && added.length > 0 && `the table ${destination.table} gets new columns: ${added.join(', ')}`,
-          batch && target.files.some((file) => file.batch === batch) && `its rows replace those that were appended for ${batch}`,
-        ].flatMap((note) => (note ? `${table.task}: ${note}` : []));
-      } catch (error) {
-        throw asLoadFailure(error, `loading ${destination.table}`);
-      }
-    });
+  return async (request: LoadNotesRequest): Promise<string[]> => (await describeLoad(services, request)).notes;
+}
+
+async function findNotes(services: FuxiServices, { runId, table, destination }: LoadNotesRequest): Promise<LoadNotes> {
+  const ofTask = (...notes: (string | false | undefined)[]): string[] => notes.flatMap((note) => (note ? `${table.task}: ${note}` : []));
+  const target = await services.sqlTables.read(destination.table);
+  if (target && 'query' in target) return { notes: [] };
+  const { columns, isEmpty } = (await findTaskTable(services, runId, table)).reading;
+  if (!target || target.isEmpty) {
+    const untyped = isEmpty ? 'any column' : columns.flatMap(({ name, hasOnlyNulls }) => (hasOnlyNulls ? name : [])).join(', ');
+    return {
+      notes: ofTask(
+        untyped && `the new table ${destination.table} has no value in ${untyped} yet; the first load with values sets the type`,
+      ),
+    };
+  }
+  const { batch, addsColumns, needsAllColumns, partition = {} } = destination;
+  const given = [...columns, ...Object.keys(partition).map((name) => ({ name }))];
+  const missing = isEmpty || needsAllColumns ? [] : target.columns.map(({ name }) => name).filter((name) => !findColumn(given, name));
+  const added = isEmpty || !addsColumns ? [] : columns.map(({ name }) => name).filter((name) => !findColumn(target.columns, name));
+  const filled =
+    missing.length > 0 && `the rows lack columns of the table ${destination.table}, which get their default or null: ${missing.join(', ')}`;
+  return {
+    notes: ofTask(
+      filled,
+      added.length > 0 && `the table ${destination.table} gets new columns: ${added.join(', ')}`,
+      batch && target.files.some((file) => file.batch === batch) && `its rows replace those that were appended for ${batch}`,
+    ),
+    warnings: ofTask(missing.some((name) => !Object.hasOwn(target.defaults, name)) && filled),
+  };
 }

@@ -6,16 +6,15 @@ import { createIndexOutputs } from '../reuse/keep-outputs.ts';
 import { createExchange } from '../run/exchange.ts';
 import type { FuxiServices } from '../services.ts';
 import { type ComparedLoad, createCompareLoads } from './compare-loads.ts';
-import { createFindLoadNotes } from './find-load-notes.ts';
+import { describeLoad, type LoadNotes } from './find-load-notes.ts';
 import { type BegunLoad, createLoadTaskTable, type TaskLoad } from './load-task-table.ts';
 
 const RELEASE_BACKOFF = { firstMs: 1_000, maxMs: 1_000 };
 
-interface PreparedTable {
+interface PreparedTable extends LoadNotes {
   compared: ComparedLoad;
   /** Absent if the table has these rows already. */
   loaded: BegunLoad | undefined;
-  notes: string[];
   indexed: IndexedOutputs | undefined;
   /** FuxiMaster did not take the containers back. That must not hold up publishing, so the workflow tries again. */
   isUnreleased: boolean;
@@ -33,10 +32,10 @@ export function createPrepareTable(services: FuxiServices) {
 }
 
 async function prepare(services: FuxiServices, load: TaskLoad, index?: IndexRequest): Promise<Omit<PreparedTable, 'isUnreleased'>> {
-  const notes = await createFindLoadNotes(services)(load);
+  const notes = await describeLoad(services, load);
   const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [load] }))[0]!;
   const loaded = compared.unchanged ? undefined : await createLoadTaskTable(services)(load);
   const indexed =
     index && (await createIndexOutputs(services)(loaded?.movesTo ? withMovedTable(index, load.table, loaded.movesTo) : index));
-  return { indexed, notes, compared, loaded };
+  return { indexed, ...notes, compared, loaded };
 }
