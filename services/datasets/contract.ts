@@ -1,6 +1,7 @@
 /** The types that users of datasets share: errors, input formats, columns, and how a table's files are read. Jobs store them in their plans. */
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
+import type { Notes } from '../base/notes.ts';
 
 /** Formats whose schema is inferred from the data. Parquet stores its own. */
 export type TextFormat = 'csv' | 'json';
@@ -69,7 +70,7 @@ export interface CsvForm {
   encoding?: string;
 }
 
-export interface TableReading {
+export interface TableReading extends Notes {
   columns: TableColumn[];
   /** @default UTF-8 */
   encoding?: string;
@@ -83,8 +84,6 @@ export interface TableReading {
   isEmpty?: true;
   /** The schema was inferred from samples only. */
   sampled?: true;
-  /** Notices for the user, such as what was guessed. */
-  notes?: string[];
 }
 
 export interface SqlView {

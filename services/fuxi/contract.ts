@@ -522,11 +522,18 @@ export interface EarlierRun {
   runId: string;
 }
 
-/** Answer of the query `progress`. */
-export interface JobProgress {
-  name: string;
+export interface JobNotes {
+  /** What may make the result wrong, once for each cause, with the tasks that it concerns. Absent if a worker of an earlier release answers. */
+  warnings?: string[];
   /** Notes for the user, such as how files were read as tables and what was inferred. Each begins with its task's name. */
   notes?: string[];
+  /** The indexes of the `notes` that `warnings` repeats. */
+  warningIndexes?: number[];
+}
+
+/** Answer of the query `progress`. */
+export interface JobProgress extends JobNotes {
+  name: string;
   /** The local time that the job runs for, if its document uses dates. */
   date?: string;
   /** The jobs and files that are still missing, in the phase `waiting`. */

@@ -97,6 +97,7 @@ export function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
       planned: withKeptFiles(run, planned),
       done,
       repairs: run.repairs,
+      warnings: run.state.publicationWarnings(),
       ...(run.state.isPublished ? { isPublished: true, publication: run.publication } : {}),
     },
   };

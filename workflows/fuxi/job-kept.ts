@@ -1,6 +1,7 @@
 /** Keeps the outputs of a job's finished tasks, however the job ends, so that later runs can skip them (core/reuse/kept-outputs.ts). */
 
 import { workflowInfo } from '@temporalio/workflow';
+import { asWarnings, joinNotes } from '../../services/base/notes.ts';
 import { outputsOf } from '../../services/fuxi/contract.ts';
 import { type OneDestination, publishedOutput, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../services/fuxi/core/plan/planned-job.ts';
@@ -31,8 +32,9 @@ export function recordIndexed(run: JobRun, request: IndexRequest, indexed: Index
 }
 
 function tasksToKeep({ planned, state, linkedJob }: JobRun): TaskToKeep[] {
-  return Object.entries(state.finishedTasks()).flatMap(([task, { winners, failed, used, progress }]) => {
-    const { key, reuse, calls, notes } = planned!.tasks[task]!.skipping ?? {};
+  return Object.entries(state.finishedTasks()).flatMap(([task, { winners, failed, used, report, progress }]) => {
+    const { skipping = {} } = planned!.tasks[task]!;
+    const { key, reuse, calls } = skipping;
     if (!key) return [];
     const outputs = outputsOf<OneDestination>(linkedJob.tasks[task]!.output).map((output) =>
       output.kind === 'shuffle' ? null : output.kind === 'files' ? { [output.isTree ? 'tree' : 'destination']: output.directory } : {},
@@ -41,7 +43,7 @@ function tasksToKeep({ planned, state, linkedJob }: JobRun): TaskToKeep[] {
     const optional = {
       ...(reuse && { reuse }),
       ...(calls && { calls }),
-      ...(notes && { notes }),
+      ...joinNotes(skipping, asWarnings(report?.warnings)),
       ...(failed && { failed: failed.map(({ instance }) => instance) }),
     };
     return [{ task, key, winners, outputs, counts, used, ...optional }];

@@ -2,6 +2,7 @@
 
 import { heartbeat } from '@temporalio/activity';
 import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
+import { joinNotes, type Notes, notesAbout } from '../../../services/base/notes.ts';
 import type { TableFormat, TableOptions, TableReading } from '../../../services/datasets/contract.ts';
 import { withRegionalNumbers } from '../../../services/datasets/core/csv-columns.ts';
 import { describeReading } from '../../../services/datasets/core/describe-reading.ts';
@@ -31,10 +32,8 @@ export interface TableFiles {
   selected?: StoredRows;
 }
 
-export interface FoundTable extends Required<Omit<TableFiles, 'selected'>> {
+export interface FoundTable extends Required<Omit<TableFiles, 'selected'>>, Notes {
   format: TableFormat;
-  /** Notices for the user, such as what was guessed. */
-  notes: string[];
 }
 
 /** Lists the files that match a source's patterns, or those of a SQL table's selected partitions. Failures: InputNotFound, InvalidJob. */
@@ -66,14 +65,14 @@ async function isEmptyStepTable({ pangu }: InputServices, path: string): Promise
 
 /** Detects the format, and infers the columns, of the table `name` of a task. Failures: InputCorrupt, InvalidJob. */
 export async function readTableFiles({ sql }: FuxiServices, task: Task, name: string, { files, reading }: TableFiles): Promise<FoundTable> {
-  if (reading) return { files, reading, format: 'parquet', notes: [] };
+  if (reading) return { files, reading, format: 'parquet' };
   const source = task.tables![name] as Extract<TableSource, { files: unknown }>;
   const options = optionsOf(task, name, source.options);
   const named = 'sql' in task.program ? (await sql.analyze(task.program)).columns : new Set<string>();
   try {
     if (isStepTable(source.files[0]!.filePattern)) {
       const exact = await sql.readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat());
-      return { files, reading: exact, format: 'parquet', notes: exact.notes ?? [] };
+      return { files, reading: exact, format: 'parquet', ...joinNotes(exact) };
     }
     const format = source.format ?? (await sql.formatOf(tableInputOf(files, 'parquet')));
     if (options && format === 'parquet')
@@ -81,8 +80,8 @@ export async function readTableFiles({ sql }: FuxiServices, task: Task, name: st
     const read = await sql.read({ ...tableInputOf(files, format), ...(options ? { options } : {}) }, named, () => heartbeat());
     // A query shows whether it needs the numbers or the text, but a function does not.
     if ('function' in task.program) read.columns = read.columns.map(withRegionalNumbers);
-    const notes = [...(format === 'parquet' ? [] : [describeReading(read, format)]), ...(read.notes ?? [])];
-    return { files, reading: read, format, notes: name === 'input' ? notes : notes.map((note) => `${name}: ${note}`) };
+    const notes = joinNotes(format === 'parquet' ? [] : [describeReading(read, format)], read);
+    return { files, reading: read, format, ...(name === 'input' ? notes : notesAbout(name, notes)) };
   } catch (error) {
     throw asReadFailure(error, `task ${task.name}: `);
   }
@@ -104,7 +103,7 @@ export async function findTaskTable(
     .catch((error) => {
       throw asReadFailure(error, `the table of ${table.task}: `);
     });
-  return { files, reading, format: 'parquet', notes: reading.notes ?? [] };
+  return { files, reading, format: 'parquet', ...joinNotes(reading) };
 }
 
 export async function findRejectedTable({ pangu }: Pick<FuxiServices, 'pangu'>, runId: string, table: TaskTable): Promise<FoundTable> {
@@ -112,7 +111,6 @@ export async function findRejectedTable({ pangu }: Pick<FuxiServices, 'pangu'>, 
     files: await locateFiles(pangu, await rejectedFiles(pangu, runId, table)),
     reading: { columns: REJECTED_COLUMNS },
     format: 'parquet',
-    notes: [],
   };
 }
 

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { ignoreCodes } from '../../../services/base/errors.ts';
+import { asWarnings, type Notes } from '../../../services/base/notes.ts';
 import type { CursorFile } from '../../../services/fuxi/connections-contract.ts';
 import { programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
@@ -105,4 +106,4 @@ export const allFilesOf = ({ files, sideInputs, fileInputs, tables }: TaskInputs
   [files, ...Object.values(fileInputs), ...Object.values(sideInputs), ...Object.values(tables).map((table) => table.files)].flat();
 
 /** Hidden files don't count for skipping, so these notes are never taken from an earlier run. */
-export const hiddenFileNotes = (found: TaskInputs): string[] => [...new Set(allFilesOf(found).flatMap(({ note }) => note ?? []))];
+export const hiddenFileNotes = (found: TaskInputs): Notes => asWarnings([...new Set(allFilesOf(found).flatMap(({ note }) => note ?? []))]);

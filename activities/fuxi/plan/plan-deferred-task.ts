@@ -1,3 +1,4 @@
+import { joinNotes } from '../../../services/base/notes.ts';
 import { shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { TaskHints } from '../../../services/fuxi/core/plan/task-hints.ts';
@@ -62,10 +63,9 @@ export function createPlanDeferredTask(services: FuxiServices) {
             })
           : await planTask(services, request);
         const planned = plan.tasks[task.name]!;
-        const notes = [...(planned.notes ?? []), ...(deferred.notes ?? [])];
         plan.tasks[task.name] = {
           ...planned,
-          ...(notes.length > 0 ? { notes } : {}),
+          ...joinNotes(planned, deferred),
           ...(deferred.programs ? { programs: deferred.programs } : {}),
           ...(deferred.inputRights && { inputRights: deferred.inputRights }),
           ...(deferred.bound ? { bound: deferred.bound } : {}),

@@ -2,6 +2,7 @@
 
 import { newId } from '../../../services/base/ids.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
+import { asWarnings } from '../../../services/base/notes.ts';
 import { type VisibleFiles, visibleFiles } from '../../../services/datasets/client.ts';
 import { taskDirectory } from '../../../services/fuxi/contract.ts';
 import { planFileBatches } from '../../../services/fuxi/core/plan/file-batches.ts';
@@ -30,7 +31,7 @@ export async function planFiles({ pangu }: FuxiServices, request: TaskToPlan, fo
       port === 'input' && 'filePattern' in source ? visibleFiles(source.filePattern, all, { areTables: false }) : { visible: all };
     if (files.length === 0 && all.length > 0)
       throw refuse('InputNotFound', `task ${task.name}: its input has only hidden files, such as ${all[0]!.path}`);
-    if (note) planned.notes = [note];
+    if (note) Object.assign(planned, asWarnings([note]));
     const batchFiles = port === 'input' ? task.batchFiles : undefined;
     const problem = filesProblem(files, !batchFiles);
     const advice = !batchFiles && !filesProblem(files) ? ', unless it is the "input" of a task with "batches"' : '';

@@ -1,6 +1,7 @@
 import { heartbeat } from '@temporalio/activity';
 import { newId } from '../../../services/base/ids.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
+import { asWarnings, joinNotes } from '../../../services/base/notes.ts';
 import { makeArchive } from '../../../services/dayu/client.ts';
 import { inlineFilesPath } from '../../../services/fuxi/contract.ts';
 import { trialNotes } from '../../../services/fuxi/core/document/effects.ts';
@@ -110,26 +111,28 @@ export function createPlanJob(services: FuxiServices) {
         const plan = await planOrDefer(services, request, sources, { verdict: verdicts.get(name), programs: programs[name]!, indexes });
         Object.assign(tasks, plan.tasks);
         Object.assign(stages, plan.stages);
-        const notes = [
-          ...(tasks[name]!.notes ?? []),
-          ...ownOutputNotes(resolved, name),
-          ...(await partialInputNotes(services, job, task)),
-          ...outdatedNotes(name, finished),
-        ];
-        tasks[name] = { ...tasks[name]!, programs: programs[name]!.hashes, ...secrets, ...signed, ...(notes.length > 0 ? { notes } : {}) };
+        const notes = joinNotes(
+          tasks[name],
+          ownOutputNotes(resolved, name),
+          await partialInputNotes(services, job, task),
+          outdatedNotes(name, finished),
+        );
+        tasks[name] = { ...tasks[name]!, programs: programs[name]!.hashes, ...secrets, ...signed, ...notes };
         if (toRun.includes(name)) Object.assign(tasks[name], await planInputRights(pangu, runId, resolved, name));
         heartbeat(name);
       }
       const steps = toRun.filter((name) => tasks[name]!.stepAfter !== undefined);
       await inParallel(steps, DIRECTORIES_AT_ONCE, (name) => makeDirectories(pangu, runId, job.tasks[name]!));
-      const { done, repairs, isPublished, publication } = finished ?? {};
-      const jobNotes = isPublished ? [] : [...trialNotes(resolved), ...((await services.otherRuns?.replacedOutputNotes(job)) ?? [])];
+      const { done, repairs, isPublished, publication, warnings } = finished ?? {};
+      const jobNotes = isPublished
+        ? asWarnings(warnings)
+        : joinNotes(trialNotes(resolved), asWarnings(await services.otherRuns?.replacedOutputNotes(job)));
       return {
         runId,
         tasks,
         digest,
         neededMemory: await neededMemory,
-        ...(jobNotes.length > 0 && { notes: jobNotes }),
+        ...jobNotes,
         ...(Object.keys(links).length > 0 ? { links } : {}),
         ...(Object.keys(stages).length > 0 ? { stages } : {}),
         ...(Object.values(tasks).some((task) => task.skipping) ? { kept: scope } : {}),

@@ -1,5 +1,6 @@
 /** Part of planning a job: determines the schema of a task's main input, and how many instances may run its query. */
 import { heartbeat } from '@temporalio/activity';
+import { asWarnings, joinNotes, type Notes } from '../../../services/base/notes.ts';
 import type { InputFormat, TableReading } from '../../../services/datasets/contract.ts';
 import { describeReading } from '../../../services/datasets/core/describe-reading.ts';
 import type { TableOptions } from '../../../services/fuxi/contract.ts';
@@ -9,10 +10,9 @@ import type { PlannedFile } from '../inputs/find-input.ts';
 import { type FoundTable, optionsOf, tableInputOf } from '../inputs/find-tables.ts';
 import type { FuxiServices } from '../services.ts';
 
-interface PlannedQuery {
+interface PlannedQuery extends Notes {
   instances: number | 'auto';
   table?: TableReading | undefined;
-  notes: string[];
 }
 
 /**
@@ -27,19 +27,19 @@ export async function planQuery(
   inputTable?: FoundTable,
 ): Promise<PlannedQuery> {
   const { program, input, instances } = task;
-  if (!('sql' in program)) return { instances, table: inputTable?.reading, notes: inputTable?.notes ?? [] };
+  if (!('sql' in program)) return { instances, table: inputTable?.reading, ...joinNotes(inputTable) };
   const { isRowByRow } = await services.sql.analyze(program);
   const writesFilesOrTable = publishedOutput(task) !== undefined || tablePositionOf(task) >= 0;
   const needsSingleInstance = !isRowByRow && instances === 'auto' && writesFilesOrTable;
   const pipeSchema =
     input.kind === 'files' ? await inferTableSchema(services, task, files, input.format, optionsOf(task, 'input', input.table)) : undefined;
-  const notes = [
-    ...(pipeSchema && input.kind === 'files'
-      ? [describeReading(pipeSchema, input.format.kind), ...(pipeSchema.notes ?? [])]
-      : (inputTable?.notes ?? [])),
-    ...(needsSingleInstance || isRowByRow || instances === 1 || task.forEach ? [] : [PARTIAL_RESULTS_NOTE]),
-  ];
-  return { instances: needsSingleInstance ? 1 : instances, table: inputTable?.reading ?? pipeSchema, notes };
+  const partial = needsSingleInstance || isRowByRow || instances === 1 || task.forEach ? [] : [PARTIAL_RESULTS_NOTE];
+  const notes = joinNotes(
+    pipeSchema && input.kind === 'files' ? joinNotes([describeReading(pipeSchema, input.format.kind)], pipeSchema) : inputTable,
+    // Partial results that go only to later tasks are meant to be combined there.
+    publishedOutput(task) || task.load ? asWarnings(partial) : partial,
+  );
+  return { instances: needsSingleInstance ? 1 : instances, table: inputTable?.reading ?? pipeSchema, ...notes };
 }
 
 const PARTIAL_RESULTS_NOTE = 'each instance answers for its own part of the input';

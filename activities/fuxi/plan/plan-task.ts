@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { heartbeat } from '@temporalio/activity';
+import { asWarnings, joinNotes, type Notes, notesAbout } from '../../../services/base/notes.ts';
 import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
 import { compressionOf } from '../../../services/datasets/core/compression.ts';
 import { formatTraits } from '../../../services/datasets/core/formats.ts';
@@ -77,7 +78,7 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
     ? await withoutPassedChecks(services, opened.task, request.checks, Object.values(opened.tables))
     : opened.task;
   if (!task) return { tasks: { [name]: { ...NO_INPUT, instances: 1, hasPassed: true, ...origin } } };
-  const { sideInputs, notes: sideNotes } = await planSideInputs(services, directory, task, found.sideInputs, tables);
+  const { sideInputs, ...sideNotes } = await planSideInputs(services, directory, task, found.sideInputs, tables);
   const source = forEach && 'task' in forEach ? await findTaskTable(services, runId, earlier!.tables[forEach.task]!) : undefined;
   const values = forEach && (await planValues(services, task, source && { table: source, secrets: earlier!.secrets }));
   const planned: PlannedTask = {
@@ -109,8 +110,8 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   if (reading) tasks[reading[0]!.name] = { ...NO_INPUT, instances: 1 };
   // Workflows of earlier releases honour the labels of stages too.
   const stages = reading ?? cut.stages ?? (planned.dividesCsv && [{ ...request.task, labels: { ...task.labels, ...STAGES_NODE_LABEL } }]);
-  const notes = [...(planned.notes ?? []), ...sideNotes, ...cutNotes, ...hiddenFileNotes(found)];
-  tasks[name] = { ...tasks[name]!, ...(notes.length > 0 ? { notes } : {}), ...origin };
+  const notes = joinNotes(planned, sideNotes, cutNotes, hiddenFileNotes(found));
+  tasks[name] = { ...tasks[name]!, ...notes, ...origin };
   return { tasks, ...(stages ? { stages: { [name]: stages } } : {}) };
 }
 
@@ -170,7 +171,7 @@ async function planInput(
   if (splits.instances.length > INSTANCES_MAX) throw limitExceeded(task, `${splits.instances.length} instances`, INSTANCES_MAX);
   const directory = taskDirectory(runId, task.name);
   const isRepeated = isWhole && instances > 1 && !task.gang;
-  const notes = [...query.notes, ...(isRepeated ? ['each instance gets the whole input; to divide it, set "batches"'] : [])];
+  const notes = joinNotes(query, asWarnings(isRepeated ? ['each instance gets the whole input; to divide it, set "batches"'] : []));
   return {
     ...(await storeInputsIfLarge(services.pangu, directory, inputs)),
     instances: isWhole ? instances : splits.instances.length,
@@ -179,7 +180,7 @@ async function planInput(
     inputBytes: files.reduce((sum, file) => sum + file.size, 0),
     inputFiles: files.length,
     ...(format.kind === 'csv' && splits.instances.flat().some(([, offset]) => offset > 0) && { dividesCsv: true }),
-    ...(notes.length > 0 ? { notes } : {}),
+    ...notes,
   };
 }
 
@@ -225,9 +226,9 @@ async function planSideInputs(
   task: Task,
   piped: TaskInputs['sideInputs'],
   tables: Record<string, FoundTable>,
-): Promise<{ sideInputs?: SideInputs; notes: string[] }> {
+): Promise<{ sideInputs?: SideInputs } & Notes> {
   const planned: SideInputs = {};
-  const notes = Object.values(tables).flatMap((table) => table.notes);
+  const notes = Object.values<Notes>(tables);
   const add = async (name: string, files: PlannedFile[], format: InputFormat, reading: TableReading | undefined): Promise<void> => {
     const splits = wholeSplits(files, reading, format);
     planned[name] = { kind: 'files', format, splits: await storeIfLarge(services.pangu, `${directory}/splits`, splits) };
@@ -235,10 +236,10 @@ async function planSideInputs(
   for (const [name, { format, table: options }] of Object.entries(task.sideInputs ?? {})) {
     const reading = await inferTableSchema(services, task, piped[name]!, format, optionsOf(task, name, options));
     await add(name, piped[name]!, format, reading);
-    notes.push(...(reading?.notes ?? []).map((note) => `${name}: ${note}`));
+    notes.push(notesAbout(name, reading));
   }
   for (const [name, { files, format, reading }] of Object.entries(tables)) await add(name, files, { kind: format }, reading);
-  return Object.keys(planned).length > 0 ? { sideInputs: planned, notes } : { notes };
+  return { ...(Object.keys(planned).length > 0 && { sideInputs: planned }), ...joinNotes(...notes) };
 }
 
 function limitExceeded(task: Task, what: string, max: number): Error {

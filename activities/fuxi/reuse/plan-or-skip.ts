@@ -1,5 +1,6 @@
 /** Plans a task that may be skipped, once its predecessors are done. It takes all of its output from an earlier run, that of some instances, or none. */
 
+import { joinNotes, withoutNotes } from '../../../services/base/notes.ts';
 import { quantity } from '../../../services/base/units.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
@@ -42,9 +43,7 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
   const plan = await planTask(services, { ...request, found, keptCalls });
   const planned = plan.tasks[task.name]!;
   const because = whyRuns(request);
-  const hidden = hiddenFileNotes(found);
-  const notes = planned.notes?.filter((note) => !hidden.includes(note));
-  const skipping: Skipping = { ...(because && { because }), ...(notes && { notes }) };
+  const skipping: Skipping = { ...(because && { because }), ...withoutNotes(planned, hiddenFileNotes(found)) };
   plan.tasks[task.name] = { ...planned, skipping };
   if (examined.unversioned.length > 0) return plan;
 
@@ -88,15 +87,13 @@ export async function planSkipped(
 ): Promise<PlannedTask> {
   const { instances: keys } = kept.key;
   const key = { versions, ...(keys ? { instances: await storeIfLarge(pangu, keysPath(runId, task), keys) } : {}) };
-  const notes = kept.notes ? { notes: kept.notes } : {};
-  const shown = [...(kept.notes ?? []), ...hiddenFileNotes(found)];
   const reuse = await reuseAll(pangu, runId, task.name, kept, programs);
   return {
     ...NO_INPUT,
     instances: kept.counts.instances,
     fingerprints: found.fingerprints,
     inputs: await storeInputVersions(pangu, runId, found),
-    skipping: { key, reuse, because: `skipped: unchanged since ${kept.madeBy.workflowId}`, ...notes },
-    ...(shown.length > 0 && { notes: shown }),
+    skipping: { key, reuse, because: `skipped: unchanged since ${kept.madeBy.workflowId}`, ...joinNotes(kept) },
+    ...joinNotes(kept, hiddenFileNotes(found)),
   };
 }

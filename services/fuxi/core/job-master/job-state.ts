@@ -3,6 +3,7 @@
  * the part of a task that one TaskMaster runs. A repair reruns instances whose shuffle output was lost; a task's generation counts its repairs.
  */
 
+import { joinNotes, type Notes, notesAbout } from '../../../base/notes.ts';
 import {
   type AttemptReport,
   type Decision,
@@ -32,6 +33,7 @@ import { noProgress, sumProgress } from '../task-master/progress.ts';
 import { describeFailures, describeRejected } from '../task-master/task-limits.ts';
 import { BusyTime } from './busy-time.ts';
 import { describeDestination, describeProgram } from './describe-job.ts';
+import { jobNotesOf } from './warnings.ts';
 
 const DECISIONS_MAX = 500;
 
@@ -56,6 +58,8 @@ export class JobState {
   cameAfter: EarlierRun[] = [];
   /** Notes for the user about how the job was started. */
   startNotes: string[] = [];
+  /** Those of the `startNotes` that are warnings. */
+  startWarnings: string[] = [];
   /** Notes for the user about loads, and about the tasks that ran after the job had failed. */
   endNotes: string[] = [];
   isPublished = false;
@@ -64,7 +68,9 @@ export class JobState {
   definitions: JobControls['definitions'];
   readonly decisions: Decision[] = [];
   readonly busy = new BusyTime();
-  #notes: string[] = [];
+  #taskNotes: Notes = {};
+  /** Those of the `endNotes` that are warnings. */
+  readonly #endWarnings = new Set<string>();
   #planned: PlannedJob | undefined;
   readonly #pausedTasks = new Set<string>();
   /** The job as its document defines it, without stages. */
@@ -125,11 +131,23 @@ export class JobState {
     }));
     this.plan = { tasks, order: this.#job.order, outputs, ...(tables.length > 0 ? { tables } : {}) };
     this.#planned = planned;
-    this.#notes = this.#job.order.flatMap((name) => {
-      const { skipping, notes = [] } = planned.tasks[name]!;
+    const notes = this.#job.order.map((name) => {
+      const { skipping } = planned.tasks[name]!;
       const because = Object.hasOwn(planned.finished?.done ?? {}, name) ? undefined : skipping?.because;
-      return [...(because === undefined ? [] : [because]), ...notes].map((note) => `${name}: ${note}`);
+      return notesAbout(name, joinNotes(because === undefined ? [] : [because], planned.tasks[name]));
     });
+    this.#taskNotes = joinNotes(...notes);
+  }
+
+  /** Adds to the `endNotes` what they don't have yet. A note about one task begins with its name (`notesAbout`). */
+  addNotes({ notes = [], warnings = [] }: Notes): void {
+    this.endNotes = [...new Set([...this.endNotes, ...notes])];
+    for (const warning of warnings) this.#endWarnings.add(warning);
+  }
+
+  /** The warnings that are in no task's plan or outcome. */
+  publicationWarnings(): string[] {
+    return [...(this.#planned?.warnings ?? []), ...this.#endWarnings];
   }
 
   report(task: string, shard: number, progress: TaskProgress, decisions: Decision[], nowMs: number): void {
@@ -313,9 +331,23 @@ export class JobState {
     }));
   }
 
+  notes(): Notes {
+    const outcomes = [...this.#outcomes].map(([task, { failed = [], report }]) =>
+      notesAbout(
+        task,
+        joinNotes(report, describeFailures(failed, this.winners(task).instances), describeRejected(this.#job.tasks[task]!, failed)),
+      ),
+    );
+    const restarts = [...new Set(this.conflicts)].map((conflict) => `${conflict}, so the job has started again`);
+    const start = { notes: this.startNotes, warnings: this.startWarnings };
+    const end = { notes: this.endNotes, warnings: [...this.#endWarnings] };
+    return joinNotes(start, this.#planned, restarts, this.#taskNotes, ...outcomes, end);
+  }
+
   progress(): JobProgress {
     const progress: JobProgress = {
       name: this.#job.name,
+      ...jobNotesOf(this.notes(), this.#job.order),
       phase: this.phase,
       paused: this.paused,
       tasks: Object.fromEntries(this.#job.order.map((name) => [name, this.#taskProgress(name)])),
@@ -333,16 +365,6 @@ export class JobState {
     if (exports.length > 0) progress.exports = exports;
     if (this.isTrial) progress.trial = true;
     if (this.isPublished && this.phase !== 'done') progress.isPublished = true;
-    const failures = [...this.#outcomes].flatMap(([task, { failed = [], report }]) =>
-      [
-        ...(report?.notes ?? []),
-        ...describeFailures(failed, this.winners(task).instances),
-        ...describeRejected(this.#job.tasks[task]!, failed),
-      ].map((note) => `${task}: ${note}`),
-    );
-    const restarts = [...new Set(this.conflicts)].map((conflict) => `${conflict}, so the job has started again`);
-    const notes = [...this.startNotes, ...(this.#planned?.notes ?? []), ...restarts, ...this.#notes, ...failures, ...this.endNotes];
-    if (notes.length > 0) progress.notes = notes;
     if (this.#failure !== undefined) progress.failure = this.#failure;
     if (this.failedTask !== undefined) progress.failedTask = this.failedTask;
     if (this.#finishedAtMs !== undefined) progress.finishedAtMs = this.#finishedAtMs;

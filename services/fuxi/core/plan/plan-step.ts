@@ -1,5 +1,6 @@
 /** Plans the most common deferred task without an activity: one that reads nothing but the whole table of a task with one instance. */
 
+import { joinNotes } from '../../../base/notes.ts';
 import type { WrittenTable } from '../../contract.ts';
 import { refusedColumn } from '../columns/column-support.ts';
 import { hasCursor, isExtract, programFiles, type Task } from '../document/job.ts';
@@ -36,7 +37,7 @@ export function planStep(task: Task, deferred: PlannedTask, path: string, { id, 
     ...planned,
     splits: { files: [path], versions: [id], instances: [[[0, 0, size]]], decompress: false, table: reading },
     table: { format: { kind: 'parquet' }, isWhole: true },
-    ...(reading.notes && { notes: [...reading.notes, ...(planned.notes ?? [])] }),
+    ...joinNotes(reading, planned),
     inputBytes: size,
     inputFiles: 1,
     fingerprints: engineFingerprint(task),

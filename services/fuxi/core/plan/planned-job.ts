@@ -1,5 +1,6 @@
 /** The types of a job's plan, which the activity `planJob` returns, and of the finished tasks that a failed run keeps for a retry. */
 
+import type { Notes } from '../../../base/notes.ts';
 import type { Splits } from '../../../datasets/contract.ts';
 import type { Publication } from '../../connections-contract.ts';
 import type {
@@ -34,7 +35,7 @@ export interface InstanceInputs {
 /** For each file pattern or program file of a task: a hash of the names and versions of its files. */
 export type Fingerprints = Record<string, string>;
 
-export interface PlannedTask extends InstanceInputs {
+export interface PlannedTask extends InstanceInputs, Notes {
   instances: number;
   /** The Pangu path of a JSON file with the `InstanceInputs` of a large task, which are then empty here. */
   facts?: string;
@@ -76,13 +77,10 @@ export interface PlannedTask extends InstanceInputs {
   /** Hashes of the task's definition, libraries and program files (`programHashes`). Plans of older versions have none. */
   programs?: Fingerprints;
   skipping?: Skipping;
-  /** Notices for the user; see `JobProgress`. */
-  notes?: string[];
-  /** Those of the `notes` that say why a result may be wrong. */
-  warnings?: string[] | undefined;
 }
 
-export interface PlannedJob {
+/** Its notes are about the job as a whole. */
+export interface PlannedJob extends Notes {
   /** The workflow run that owns the private directory. Absent in plans of older versions. */
   runId?: string;
   tasks: Record<string, PlannedTask>;
@@ -90,8 +88,6 @@ export interface PlannedJob {
   digest?: string;
   links?: JobLinks;
   neededMemory?: NeededMemory;
-  /** Notices about the job as a whole. */
-  notes?: string[];
   /** Set if the output of any task is kept for later runs. */
   kept?: KeptScope;
   /** The stage tasks that replace an SQL task, by the name of that task (task-stages.ts). */
@@ -152,6 +148,8 @@ export interface FinishedTasks {
   /** The run failed after it had published, so a retry runs only the tasks that come after that. */
   isPublished?: true;
   publication?: Publication | undefined;
+  /** The warnings about the publication. A promotion, or a retry after publishing, does not find them again. */
+  warnings?: string[];
   /** Number of times that instances were rerun because their output was lost. Each such repair has its own range of attempt numbers. */
   repairs: number;
   /** Tasks that a retry has removed from `done` because their input changed, each with the reason. */

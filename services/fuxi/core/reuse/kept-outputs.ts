@@ -6,6 +6,7 @@
 
 import { FeitianError } from '../../../base/errors.ts';
 import { escapeSegment } from '../../../base/escape-segment.ts';
+import type { Notes } from '../../../base/notes.ts';
 import { type EarlierRun, JOBS_DIRECTORY, NO_WINNER, type TaskProgress, type Winners } from '../../contract.ts';
 import type { Job } from '../document/job.ts';
 import { numbersIn } from '../plan/instance-ranges.ts';
@@ -70,7 +71,8 @@ export interface TaskKey {
   instances?: string[] | string;
 }
 
-export interface KeptTask {
+/** Its notes, such as what was guessed about its input, hold for a skipped task too. */
+export interface KeptTask extends Notes {
   key: TaskKey & { instances?: string[] };
   /** The run that last ran the task, or some of its instances. */
   madeBy: EarlierRun;
@@ -78,8 +80,6 @@ export interface KeptTask {
   counts: Pick<TaskProgress, 'instances' | 'bytesOut' | 'recordsOut'>;
   /** The instances that failed, as `mayFail` allows. */
   failed?: number[];
-  /** The notices of its plan, such as what was guessed about its input. They hold for a skipped task too. */
-  notes?: string[];
 }
 
 /** By task name. */
@@ -100,7 +100,7 @@ export interface Reuse extends Pick<KeptTask, 'madeBy' | 'counts'>, Pick<TaskOut
 }
 
 /** The part of a task's plan that concerns skipping. A task that always runs has none. */
-export interface Skipping extends Pick<KeptTask, 'notes'> {
+export interface Skipping extends Notes {
   /** The task runs even if it is unchanged. */
   isFresh?: true;
   /** Absent while the task is deferred, and if an input has no version. Its output is kept under this key. */
@@ -126,7 +126,7 @@ export function winnersOfReuse({ instances, skipping }: PlannedTask): Winners {
 
 /** A finished task whose output is to be kept. `outputs` is as in `KeptFiles`. */
 export interface TaskToKeep
-  extends Pick<KeptTask, 'counts' | 'failed' | 'notes'>,
+  extends Pick<KeptTask, 'counts' | 'failed' | keyof Notes>,
     Pick<Skipping, 'reuse' | 'calls'>,
     Pick<TaskOutcome, 'used'> {
   task: string;
