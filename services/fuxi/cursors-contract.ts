@@ -1,0 +1,42 @@
+/** What a cursor relies on: the code that its rows pass through, and the SQL tables that have them. */
+
+/** A SQL table that gets the rows of a cursor. */
+export interface CursorTarget {
+  table: string;
+  /** The tag of the files that have these rows. */
+  writer: string;
+  /** For a merge: the columns that identify a row in the whole table, in lowercase. */
+  key?: string[] | undefined;
+  /** All rows go to one partition. */
+  hasPartition: boolean;
+}
+
+/** Begins the `writer` of an append. */
+export const APPENDER_PREFIX = 'append ';
+
+export interface CursorCode {
+  /** Hashes by display name, such as `the query of orders`. */
+  programs: Record<string, string>;
+  /** Hashes by path, of the files that the programs have read. */
+  files: Record<string, string>;
+}
+
+export interface StoredCursor {
+  /** The run that has published last. */
+  version?: string | undefined;
+  value?: string | undefined;
+  /** Absent if a release before 0.4 has moved the cursor. */
+  code?: CursorCode | undefined;
+  /** What else has happened to its tables, as a clause. */
+  targetChange?: string | undefined;
+  /** That change has ended the cursor. */
+  hasEnded?: boolean | undefined;
+  /** The current versions of its tables, by id. */
+  tableVersions?: Record<string, number> | undefined;
+}
+
+/** How a run has begun. */
+export interface CursorStart extends Pick<StoredCursor, 'tableVersions'> {
+  /** It has got the stored value. */
+  isResumed: boolean;
+}
