@@ -29,8 +29,8 @@ export async function submittedJob(
   return { document: withDate(withScheduleFields(given, memo), planned.getTime()) as JsonObject, wasFresh: fresh === true };
 }
 
-/** A trial is promoted only once. A promotion runs again as a normal job, or as a trial if it has not succeeded. */
-export const forNewRun = ({ promotes, ...document }: JsonObject, { status }: WorkflowExecutionDescription): JsonObject =>
+/** A trial is promoted only once. A promotion runs again as a normal job, or as a trial if it has not succeeded. `supersedes` holds only for the date of its run. */
+export const forNewRun = ({ promotes, supersedes: _, ...document }: JsonObject, { status }: WorkflowExecutionDescription): JsonObject =>
   promotes && status.name !== 'COMPLETED' ? { ...document, trial: true } : document;
 
 export const notEnded = (id: string): string =>

@@ -54,6 +54,8 @@ export interface JobDocument {
   promotes?: string;
   /** How long the job can be undone, up to `30d`. With `0s`, what it replaces is deleted at once. @default "7d" */
   keepReplaced?: string;
+  /** Other values of the parameters. The rows that the job has appended with them for the same period are replaced too. */
+  supersedes?: Record<string, string>[];
   /** No task is skipped, or none of these and of those that come after them. Written by `--fresh` and `job retry --from`. @default false */
   fresh?: boolean | string[];
   /** The submitter's signature, added by `feitian job submit --sign`. */

@@ -30,6 +30,8 @@ export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' |
   content?: string | undefined;
   /** Set if the publication leaves the output as it is. It must still have this version. */
   keptVersion?: string | undefined;
+  /** The publication removes this batch, and its record. */
+  isRemoved?: true;
 }
 
 export interface StepFailure {

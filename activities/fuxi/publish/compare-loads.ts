@@ -45,7 +45,7 @@ export function createCompareLoads(services: Pick<FuxiServices, 'pangu' | 'findU
 
   async function compare(runId: string, { table, destination }: Load): Promise<ComparedLoad> {
     const { task } = table;
-    if (destination.append && destination.batch === undefined) return { task };
+    if (destination.supersedes || (destination.append && destination.batch === undefined)) return { task };
     const filesHash = contentHashOf(await outputFiles(pangu, runId, table));
     const defaults = await usedDefaults(runId, { table, destination });
     if (filesHash === undefined || !defaults) return { task };

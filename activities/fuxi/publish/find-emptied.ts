@@ -57,13 +57,16 @@ export function createFindEmptied(services: FuxiServices) {
     return isEmpty || (numbers.length > 0 && numbers.every(({ hasOnlyNulls, hasOnlyZeros }) => hasOnlyNulls || hasOnlyZeros));
   }
 
-  async function isLoaded({ table, partition = {}, key, append, batch }: TableDestination): Promise<boolean> {
+  async function isLoaded({ table, partition = {}, key, append, batch, supersedes = [] }: TableDestination): Promise<boolean> {
     if (key || (append && !batch)) return false;
     const stored = await services.sqlTables.read(table);
     return (
       stored !== undefined &&
       'files' in stored &&
-      tryOr(() => selectFiles(stored, { sqlTable: table, partition }).some((file) => !batch || file.batch === batch), true)
+      tryOr(
+        () => selectFiles(stored, { sqlTable: table, partition }).some((file) => !batch || [batch, ...supersedes].includes(file.batch!)),
+        true,
+      )
     );
   }
 

@@ -52,7 +52,7 @@ export async function lineageChange(
   publications: readonly ComparedPublication[],
   destinations: readonly (TableDestination | undefined)[],
 ): Promise<LineageChange | undefined> {
-  const written = [...writtenFiles(publications), ...writtenTables(loads, destinations)];
+  const written = [...writtenFiles(publications), ...writtenTables(loads, destinations), ...removedBatches(loads, destinations)];
   if (written.length === 0 && !undoable?.cursors.length) return undefined;
   const { inputs, fileLists } = await readInputs(pangu, tasks, valuesFrom);
   const programs = new Map<string, Fingerprints>();
@@ -111,6 +111,22 @@ export function writtenTables(loads: readonly ComparedLoad[], destinations: read
     const destination = remaining.shift();
     return destination ? [{ task, content, output: { location: destination.table, partition: recordedPartition(destination) } }] : [];
   });
+}
+
+/** With `keptVersion`, a master of an older version refuses the publication instead of keeping their rows. */
+function removedBatches(loads: readonly ComparedLoad[], destinations: readonly (TableDestination | undefined)[]): Written[] {
+  const changed = loads.filter(({ unchanged }) => !unchanged);
+  return destinations.flatMap(
+    (destination, i) =>
+      destination?.supersedes?.map(
+        (batch): Written => ({
+          task: changed[i]!.task,
+          output: { location: destination.table, partition: recordedPartition({ ...destination, batch }) },
+          keptVersion: hashFileList([]),
+          isRemoved: true,
+        }),
+      ) ?? [],
+  );
 }
 
 async function readInputs(

@@ -27,6 +27,7 @@ const RESERVED_FIELDS = [
   'pipeline',
   'partOf',
   'valuesFrom',
+  'supersedes',
   'files',
   'programs',
   'date',

@@ -26,6 +26,7 @@ export type PipelineConfig = Partial<
     | 'pipeline'
     | 'partOf'
     | 'valuesFrom'
+    | 'supersedes'
     | 'files'
     | 'programs'
     | 'date'

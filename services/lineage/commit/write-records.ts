@@ -17,17 +17,17 @@ export async function writeRecords(storage: Storage, tx: Queryable, change: Line
   const publishedWith = outputs.map(({ output }) => withoutBatch(output));
   const ids = outputs.map(({ output }) => recordId(output));
   const added: (typeof records.$inferInsert)[] = [];
-  for (const [i, { output, keptVersion, inputs: _, ...fields }] of outputs.entries()) {
+  for (const [i, { output, keptVersion, isRemoved, inputs: _, ...fields }] of outputs.entries()) {
     const version = await publishedVersion(storage, tx, output);
     const isReplacedTwice = ids.indexOf(ids[i]!) !== ids.lastIndexOf(ids[i]!);
     if (version === undefined || (keptVersion !== undefined && (version !== keptVersion || isReplacedTwice)))
       throw new LineageError('OutputChanged', `${outputName(output)} was changed while the job published it`);
-    added.push({ id: ids[i]!, ...output, ...run, ...fields, version, publishedWith });
+    if (!isRemoved) added.push({ id: ids[i]!, ...output, ...run, ...fields, version, publishedWith });
   }
   await tx.delete(records).where(inArray(records.id, ids));
   if (run.parentRunId !== undefined) await addToEarlierSteps(tx, run.parentRunId, publishedWith);
   await tx.insert(records).values(added);
-  await insertInputs(tx, change);
+  await insertInputs(tx, { ...change, outputs: outputs.filter(({ isRemoved }) => !isRemoved) });
 }
 
 /** A load that sets the types of provisional columns changes no value of the other partitions, so their records follow. */

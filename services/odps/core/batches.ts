@@ -49,3 +49,9 @@ export function filesOfBatch<Each extends File>(table: string, files: readonly E
 }
 
 const splitBatch = (batch: string): [period: string, series: string] => [batch.split(' ', 1)[0]!, batch.slice(batch.indexOf(' '))];
+
+/** The batches that the same job has appended for the same period with other parameters. */
+export function siblingBatches(batches: readonly (string | undefined)[], batch: string): string[] {
+  const periodAndJob = (name: string): string => name.replace(/ \w+=".*/s, '');
+  return [...new Set(batches)].flatMap((other) => (other && other !== batch && periodAndJob(other) === periodAndJob(batch) ? other : []));
+}

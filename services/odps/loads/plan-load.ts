@@ -39,7 +39,10 @@ export interface Workspace {
   directory: string;
 }
 
-export type LoadPlan = Pick<StagedLoad, 'table' | 'layout' | 'replaces' | 'withoutValues' | 'partition' | 'key' | 'append' | 'batch'>;
+export type LoadPlan = Pick<
+  StagedLoad,
+  'table' | 'layout' | 'replaces' | 'withoutValues' | 'partition' | 'key' | 'append' | 'batch' | 'supersedes'
+>;
 
 /** The layout of the destination; undefined if a load would create the table. Errors: InvalidSql if no load can go there. */
 export async function findLayout(db: Queryable, { table, partition = {} }: TableDestination): Promise<ExistingLayout | undefined> {
@@ -63,7 +66,7 @@ export async function findLayout(db: Queryable, { table, partition = {} }: Table
 /** Checks all that needs no rows. `columns` is empty if they are unknown, and `existing` is absent for a new table. Errors: InvalidSql. */
 async function planLoad(
   workspace: Workspace,
-  { table: written, partition = {}, key, append, batch, addsColumns, needsAllColumns }: TableDestination,
+  { table: written, partition = {}, key, append, batch, supersedes, addsColumns, needsAllColumns }: TableDestination,
   { columns, isEmpty, files }: TableRows,
   existing: ExistingLayout | undefined,
 ): Promise<LoadPlan> {
@@ -109,7 +112,7 @@ async function planLoad(
   const withoutValues = layout.columns
     .filter(({ id, name }) => contentOf(name) !== 'values' && !(hasRows && layout.partitionedBy.includes(id)))
     .map(({ id }) => id);
-  return { table, layout, withoutValues, partition: values, ...(key && { key }), ...(append && { append, batch }) };
+  return { table, layout, withoutValues, partition: values, ...(key && { key }), ...(append && { append, batch, supersedes }) };
 }
 
 /** Plans a job's loads of one table for a common layout. Those with rows decide it, in their order. Errors: InvalidSql. */

@@ -156,6 +156,8 @@ export interface Job {
   /** The local time that the job runs for (job-dates.ts). */
   date?: string;
   parameters?: Record<string, string>;
+  /** Other parameters, whose batches of the same period its appends replace too. */
+  supersedes?: Record<string, string>[];
   /** Set if the job has a date, and appends or exports: the prefix of the date that its rows are for. */
   period?: string;
   hasVaguePeriod?: true;

@@ -60,3 +60,10 @@ export const batchOf = (job: Job, task: string): string | undefined =>
   job.period === undefined || upstreamOf(job.tasks, task).some(({ program }) => hasCursor(program))
     ? undefined
     : `${job.period} ${seriesOf(job)}`;
+
+/** The other batches that a task with a batch replaces. */
+export function supersededBatches(job: Job, task: string): Pick<TableDestination, 'supersedes'> {
+  const batches = new Set(job.supersedes?.map((parameters) => batchOf({ ...job, parameters }, task)!));
+  batches.delete(batchOf(job, task)!);
+  return batches.size > 0 ? { supersedes: [...batches] } : {};
+}

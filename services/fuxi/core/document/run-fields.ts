@@ -50,6 +50,7 @@ export const scheduleSchema = z
     if (parseMs(catchUp)! > WATCHED_DAYS_MAX * DAY_MS) refuse('catchUp', `must be at most ${WATCHED_DAYS_MAX}d with "onChange"`);
   });
 
+export const SUPERSEDED_MAX = 20;
 const AFTER_MAX = 50;
 /** A job reference: `[<quota group>/]<name>[@<date prefix>]`. */
 const EARLIER_JOB = /^([^@/]+\/)*[A-Za-z0-9][\w.-]{0,99}(@\d{4}-\d\d(-\d\d(T\d\d(:\d\d)?)?)?)?$/;
@@ -72,6 +73,8 @@ export const RUN_FIELDS = {
         .nullable(),
     )
     .optional(),
+  /** Other values of the parameters. The rows that the job has appended with them for the same period are replaced too. */
+  supersedes: z.array(z.record(z.string(), z.string())).max(SUPERSEDED_MAX).optional(),
   after: z
     .strictObject({
       jobs: z
