@@ -1,4 +1,6 @@
 /** Decides whether a job's rows can go into a table, and which table they create if there is none. */
+
+import { quotedName } from '../../base/sql-quote.ts';
 import { SqlError } from '../contract.ts';
 import { findColumn, isOrdered, nameInFiles, type TableColumn } from './table-columns.ts';
 import { isSystemSchema, splitTableName } from './table-name.ts';
@@ -75,43 +77,71 @@ export function checkPartition(table: string, layout: TableLayout, partition: Pa
 
 /** Errors: InvalidSql if the rows have a column that the table lacks, or lack one that it needs. */
 export function checkColumns(table: string, layout: TableLayout, partition: Partition, given: readonly RowColumn[]): void {
-  for (const column of given) targetColumn(table, layout, column);
-  for (const { id, name, isRequired, default: value } of layout.columns) {
-    if (findColumn(given, name) || partitionValue(partition, name) !== undefined) continue;
+  const added = given.filter(({ name }) => !findColumn(layout.columns, name));
+  if (added.length > 0) refuseAdded(table, added, missingColumns(layout, partition, given));
+  for (const { id, name, isRequired, default: value } of missingColumns(layout, partition, given)) {
     if (layout.partitionedBy.includes(id))
       refuse(`the table ${table} is partitioned by ${name}, which the rows lack; add it to the rows, or give its value in "partition"`);
-    if (isRequired && !value) refuse(`the column ${name} of the table ${table} is not null, but the rows lack it; add it to the rows`);
+    if (isRequired && !value)
+      refuse(
+        `the column ${name} of the table ${table} is not null, but the rows lack it; add it to the rows, or run: ${alterSql(table, [`alter ${quotedName(name)} drop not null`])}`,
+      );
   }
 }
 
 /** The checks see the keys before they get the table's types. Errors: InvalidSql if different texts, such as `2` and `2.0`, could become one key. */
 export function checkKeyTypes(table: string, layout: TableLayout, key: readonly string[], given: readonly RowColumn[]): void {
   for (const name of key) {
-    const [from, to] = [findColumn(given, name)?.type, findColumn(layout.columns, name)?.type];
-    if (from && to && from !== to && /VARCHAR|JSON/.test(from))
-      refuse(`the key ${name} is ${from} in the rows, but ${to} in the table ${table}; let the task give it that type`);
+    const [from, to] = [findColumn(given, name)?.type, findColumn(layout.columns, name)];
+    if (!from || !to || from === to.type || !/VARCHAR|JSON/.test(from)) continue;
+    const advice = layout.partitionedBy.includes(to.id) ? '' : `, or run: ${alterSql(table, [`alter ${quotedName(name)} type ${from}`])}`;
+    refuse(`the key ${name} is ${from} in the rows, but ${to.type} in the table ${table}; let the task give it that type${advice}`);
   }
 }
 
 /** Errors: InvalidSql if a column of the table would become null in the new rows. */
 export function checkNoColumnIsMissing(table: string, layout: TableLayout, partition: Partition, given: readonly RowColumn[]): void {
-  for (const { name, default: value } of layout.columns)
-    if (value === undefined && !findColumn(given, name) && partitionValue(partition, name) === undefined)
-      refuse(
-        `the rows lack the column ${name} of the table ${table}, which would lose its values. If the source has renamed or dropped it, do the same with "alter table"; or let the task give it, as in: null as "${name}"`,
-      );
+  const missing = missingColumns(layout, partition, given).filter((column) => column.default === undefined);
+  if (missing.length === 0) return;
+  const added = given.filter(({ name }) => !findColumn(layout.columns, name));
+  const nulls = missing.map(({ name }) => `null as ${quotedName(name)}`).join(', ');
+  const statement = alterSql(
+    table,
+    missing.map(({ name }) => `drop ${quotedName(name)}`),
+  );
+  refuse(
+    `the rows lack the column ${namesOf(missing)} of the table ${table}, which would lose its values${renameAdvice(table, missing, added)}let the task give it, as in: ${nulls}; or, to delete it from all rows, run: ${statement}`,
+  );
 }
 
 /** The column of the table that a column of the rows goes to. Errors: InvalidSql. */
-export function targetColumn(table: string, { columns }: TableLayout, { name, type }: RowColumn): TableColumn {
-  const statement = `alter table ${table} add "${name}" ${isNullType(type) ? 'VARCHAR' : type}`;
-  return (
-    findColumn(columns, name) ??
-    refuse(
-      `the table ${table} has no column ${name}; set "newColumns": "add" in the output, leave it out of the rows, or run: ${statement}`,
-    )
+export const targetColumn = (table: string, { columns }: TableLayout, column: RowColumn): TableColumn =>
+  findColumn(columns, column.name) ?? refuseAdded(table, [column], []);
+
+const missingColumns = ({ columns }: TableLayout, partition: Partition, given: readonly RowColumn[]): TableColumn[] =>
+  columns.filter(({ name }) => !findColumn(given, name) && partitionValue(partition, name) === undefined);
+
+const namesOf = (columns: readonly RowColumn[]): string => columns.map(({ name }) => name).join(', ');
+
+function refuseAdded(table: string, added: readonly RowColumn[], missing: readonly RowColumn[]): never {
+  const statement = alterSql(
+    table,
+    added.map(({ name, type }) => `add ${quotedName(name)} ${isNullType(type) ? 'VARCHAR' : type}`),
+  );
+  return refuse(
+    `the table ${table} has no column ${namesOf(added)}${renameAdvice(table, missing, added)}set "newColumns": "add" in the output, leave it out of the rows, or run: ${statement}`,
   );
 }
+
+/** Leads from a problem to its advice. A renamed column must not be added or dropped, because the older rows would lose their values. */
+function renameAdvice(table: string, [from]: readonly RowColumn[], [to]: readonly RowColumn[]): string {
+  if (!from || !to) return '; ';
+  const statement = alterSql(table, [`rename ${quotedName(from.name)} to ${quotedName(to.name)}`]);
+  return `. If ${from.name} was renamed to ${to.name}, run: ${statement}; otherwise `;
+}
+
+export const alterSql = (table: string, changes: readonly string[]): string =>
+  `alter table ${table.split('.').map(quotedName).join('.')} ${changes.join(', ')}`;
 
 function refuse(message: string): never {
   throw new SqlError('InvalidSql', message);

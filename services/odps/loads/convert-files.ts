@@ -7,9 +7,10 @@ import { SqlError } from '../contract.ts';
 import { isNullType, partitionColumns, targetColumn } from '../core/load-target.ts';
 import { findColumn, nameInFiles, type TableColumn } from '../core/table-columns.ts';
 import { defaultSql } from '../core/values-query.ts';
-import { type AssignedColumn, checkValues } from '../engine/check-values.ts';
+import type { AssignedColumn } from '../engine/check-values.ts';
 import { groupRowsFor, MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
+import { checkFit } from './check-fit.ts';
 import type { LoadPlan, Workspace } from './plan-load.ts';
 
 /** Errors: InvalidSql if a value does not fit. */
@@ -48,8 +49,9 @@ async function checkedQuery(
   connection: DuckDBConnection,
   paths: readonly string[],
   columns: readonly RowColumn[],
-  { table, layout, partition }: LoadPlan,
+  plan: LoadPlan,
 ): Promise<string> {
+  const { table, layout, partition } = plan;
   const rows = `read_parquet(${listSql(paths)}, hive_partitioning = false)`;
   const described = await connection.runAndReadAll(`select column_name, column_type from (describe from ${rows})`);
   const given = (described.getRows() as [string, string][]).flatMap(([name, type]): AssignedColumn[] => {
@@ -66,13 +68,7 @@ async function checkedQuery(
   );
   if (missing && (await connection.runAndReadAll(`select 1 from ${rows} limit 1`)).currentRowCount > 0)
     throw new SqlError('InvalidSql', `the column ${missing.name} of the table ${table} is not null, but some rows have no value for it`);
-  try {
-    await checkValues(connection, rows, given);
-  } catch (error) {
-    if (!(error instanceof SqlError)) throw error;
-    const { hint = 'Convert the value in the task, or change the column.' } = error.details;
-    throw new SqlError('InvalidSql', `the table ${table}: ${error.reason}. ${hint}`, { cause: error });
-  }
+  await checkFit(connection, rows, given, plan);
   for (const [column, value] of constants) {
     const source = sourceOf(column);
     if (source) await checkPartitionValue(connection, rows, source, value);
@@ -91,7 +87,7 @@ async function checkedQuery(
 function restoredJson(table: string, from: RowColumn | undefined, to: TableColumn): string | undefined {
   if (!from?.asJson || !/\bJSON\b|^MAP\(/.test(to.type) || to.type === from.type) return undefined;
   if ('problem' in from.asJson) throw new SqlError('InvalidSql', `the table ${table}: ${from.asJson.problem}`);
-  // Unlike a cast, this allows an object to lack a field of a struct. `checkValues` has found the values that don't fit.
+  // Unlike a cast, this allows an object to lack a field of a struct. `checkFit` has found the values that don't fit.
   return `json_transform(${from.asJson.sql}, ${quoted(JSON.stringify(to.type))})`;
 }
 
