@@ -4,6 +4,8 @@
  * id, without enabling tracing beforehand.
  */
 
+import { fnv1a } from './text-hash.ts';
+
 const PATTERN = /^00-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}$/;
 
 /** The trace id; undefined if the text is not a valid traceparent. Ids of only zeros are not valid. */
@@ -23,12 +25,5 @@ export function traceOfRun(runId: string): string | undefined {
 export function childTrace(traceparent: string, part: string): string {
   const trace = traceIdOf(traceparent);
   if (trace === undefined) return traceparent;
-  return `00-${trace}-${hash(`${traceparent}/${part}`, 0x811c9dc5)}${hash(`${part}/${traceparent}`, 0x9747b28c)}-01`;
-}
-
-/** 32-bit FNV-1a, but never zero. Span ids must be unique within their trace, but not secret. */
-function hash(text: string, seed: number): string {
-  let value = seed;
-  for (let at = 0; at < text.length; at++) value = Math.imul(value ^ text.charCodeAt(at), 0x01000193);
-  return (value >>> 0 || 1).toString(16).padStart(8, '0');
+  return `00-${trace}-${fnv1a(`${traceparent}/${part}`, 0x811c9dc5)}${fnv1a(`${part}/${traceparent}`, 0x9747b28c)}-01`;
 }

@@ -23,6 +23,16 @@ export interface TableDestination {
 
 export const keepsRows = ({ key, append }: Pick<TableDestination, 'key' | 'append'>): boolean => Boolean(key ?? append);
 
+export const replacesAll = (load: TableDestination): boolean => !keepsRows(load) && Object.keys(load.partition ?? {}).length === 0;
+
+/** The program that has made the rows of a load. */
+export interface LoadProgram {
+  /** Changes with the program and with the columns of its typed sources, but not with the date or the data. */
+  hash: string;
+  /** No column or type is inferred from data. */
+  isTyped: boolean;
+}
+
 /** Lineage records each batch like a partition, with this in place of a column. */
 export const BATCH_COLUMN = 'appended for';
 export const recordedPartition = ({ partition, batch }: TableDestination): TableDestination['partition'] =>
@@ -34,6 +44,8 @@ export interface TableRows {
   columns: TableColumn[];
   /** There are no rows, and there never were any that could have shown the types. */
   isEmpty?: true | undefined;
+  /** Set for the rows of a load, except by workflows of releases before 0.4. */
+  program?: LoadProgram | undefined;
 }
 
 export interface PartitionedRows extends TableRows {

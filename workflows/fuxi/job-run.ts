@@ -6,6 +6,7 @@ import { tablePositionOf } from '../../services/fuxi/core/document/job.ts';
 import { linkTables } from '../../services/fuxi/core/document/link-tables.ts';
 import { jobDetails } from '../../services/fuxi/core/job-master/details.ts';
 import { JobState } from '../../services/fuxi/core/job-master/job-state.ts';
+import { loadProgramOf } from '../../services/fuxi/core/plan/load-program.ts';
 import type { PlannedJob, TaskPlan, TaskTable } from '../../services/fuxi/core/plan/planned-job.ts';
 import { historyWeightOf, INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/plan/shards.ts';
 import type { NeededMemory } from '../../services/fuxi/core/plan/start-resources.ts';
@@ -152,6 +153,7 @@ export const tableOf = (run: JobRun, task: string, winners = run.state.winners(t
   winners,
   ...run.state.reusedBy(task),
   secrets: secretsOf(run),
+  ...(run.linkedJob.tasks[task]!.load && { program: loadProgramOf(run.document, run.linkedJob, run.planned!.tasks, task) }),
 });
 
 /** All secrets of the job's programs, whose values are masked in the rows that get into its history. */

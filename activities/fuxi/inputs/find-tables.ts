@@ -12,14 +12,14 @@ import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts'
 import { selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
 import { REJECTED_COLUMNS } from '../../../services/fuxi/files-contract.ts';
 import type { TableInput } from '../../../services/fuxi/sql-contract.ts';
-import type { StoredRows } from '../../../services/fuxi/tables-contract.ts';
+import { replacesAll, type StoredRows, type TableRows } from '../../../services/fuxi/tables-contract.ts';
 import { unfilledReading } from '../../../services/odps/core/provisional-columns.ts';
 import { CHUNK_BYTES_DEFAULT } from '../../../services/pangu/contract.ts';
 import { asReadFailure, refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import { findInput, type InputServices, locateFiles, type PlannedFile, versionsOf } from './find-input.ts';
 import { outputFiles, rejectedFiles, reusedFiles } from './output-files.ts';
-import { loadsInto, replacesAll } from './pending-tables.ts';
+import { loadsInto } from './pending-tables.ts';
 import type { ResolvedTask } from './resolve-task.ts';
 
 export type StoredSource = Exclude<TableSource, { task: string }>;
@@ -34,6 +34,7 @@ export interface TableFiles {
 
 export interface FoundTable extends Required<Omit<TableFiles, 'selected'>>, Notes {
   format: TableFormat;
+  program?: TableRows['program'];
 }
 
 /** Lists the files that match a source's patterns, or those of a SQL table's selected partitions. Failures: InputNotFound, InvalidJob. */
@@ -103,8 +104,15 @@ export async function findTaskTable(
     .catch((error) => {
       throw asReadFailure(error, `the table of ${table.task}: `);
     });
-  return { files, reading, format: 'parquet', ...joinNotes(reading) };
+  return { files, reading, format: 'parquet', program: table.program, ...joinNotes(reading) };
 }
+
+export const rowsToLoad = ({ files, reading: { columns, isEmpty }, program }: FoundTable): TableRows => ({
+  files: files.map(({ path, size }) => ({ path, size })),
+  columns,
+  isEmpty,
+  program,
+});
 
 export async function findRejectedTable({ pangu }: Pick<FuxiServices, 'pangu'>, runId: string, table: TaskTable): Promise<FoundTable> {
   return {

@@ -6,12 +6,13 @@ import { fileSourcesOf, sqlTablesOf, type Task } from '../../../services/fuxi/co
 import { VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { InputVersions, StoredInputs } from '../../../services/fuxi/inputs-contract.ts';
 import type { StoredRows } from '../../../services/fuxi/tables-contract.ts';
+import { replacesAll } from '../../../services/fuxi/tables-contract.ts';
 import { definitionVersionList, tableVersionList } from '../../../services/lineage/client.ts';
 import { withoutCluster } from '../../../services/lineage/core/locations.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { storeIfLarge } from '../plan/store-plan.ts';
-import { loadsInto, replacesAll } from './pending-tables.ts';
+import { loadsInto } from './pending-tables.ts';
 import { allFilesOf, isCopyTask, type TaskInputs } from './task-inputs.ts';
 
 /** Returns the versions for the task's plan. A long list is written to the run's private directory, and its path is returned instead. */

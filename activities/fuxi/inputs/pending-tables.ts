@@ -6,7 +6,6 @@ import { type Job, type SqlTableSource, sqlTablesOf, type Task } from '../../../
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { SqlProgram } from '../../../services/fuxi/query-contract.ts';
 import type { PendingLoad } from '../../../services/fuxi/tables-contract.ts';
-import { keepsRows } from '../../../services/fuxi/tables-contract.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { asReadFailure } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
@@ -16,8 +15,6 @@ type Load = NonNullable<Task['pendingLoads']>[number];
 
 export const loadsInto = ({ sqlTable, at }: SqlTableSource, loads: readonly Load[] = []): Load[] =>
   at ? [] : loads.filter(({ table }) => jobTableName(table) === jobTableName(sqlTable));
-
-export const replacesAll = (load: Load): boolean => !keepsRows(load) && Object.keys(load.partition ?? {}).length === 0;
 
 /** @param task resolved. Only checks have pending loads. */
 export function pendingLoadsOf({ tasks }: Job, task: Task): Load[] {
@@ -37,8 +34,8 @@ export async function withPendingLoads(
   for (const [name, source] of sqlTablesOf(task)) {
     const loads: PendingLoad[] = [];
     for (const { task: loader, ...destination } of loadsInto(source, task.pendingLoads)) {
-      const { reading, files } = (tables[`task/${loader}`] ??= await tableOf(loader));
-      loads.push({ ...destination, ...reading, files, name: `task/${loader}` });
+      const { reading, files, program } = (tables[`task/${loader}`] ??= await tableOf(loader));
+      loads.push({ ...destination, ...reading, files, program, name: `task/${loader}` });
     }
     if (loads.length === 0) continue;
     const stored = tables[name]!.files.length > 0 ? `stored/${name}` : undefined;

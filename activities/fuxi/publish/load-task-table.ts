@@ -8,7 +8,7 @@ import type { LoadedTable, TableLoad } from '../../../services/fuxi/tables-contr
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
-import { findTaskTable } from '../inputs/find-tables.ts';
+import { findTaskTable, rowsToLoad } from '../inputs/find-tables.ts';
 import { outputFiles } from '../inputs/output-files.ts';
 import { findCapacity } from '../plan/find-capacity.ts';
 import { planStageTasks } from '../plan/plan-task.ts';
@@ -40,12 +40,12 @@ const WRITER_MIB = 2_048;
 /** Writes the table of a finished task as new files of a SQL table, for `publishJob`. Failures: those of `loadTable`. */
 export function createLoadTaskTable(services: FuxiServices) {
   return async function loadTaskTable({ runId, table, writer, ...load }: TaskLoad): Promise<BegunLoad> {
-    const { files, reading } = await findTaskTable(services, runId, table).catch((error) => {
+    const found = await findTaskTable(services, runId, table).catch((error) => {
       throw asJobFailure(error, `reading the rows of ${table.task}`);
     });
-    const rows = { files: files.map(({ path, size }) => ({ path, size })), columns: reading.columns, isEmpty: reading.isEmpty };
+    const rows = rowsToLoad(found);
     const request = { runId, task: table.task, rows, ...load };
-    const bytes = files.reduce((sum, { size }) => sum + size, 0);
+    const bytes = rows.files.reduce((sum, { size }) => sum + size, 0);
     if (!writer || rows.isEmpty || bytes <= WORKER_BYTES_MAX) return loadTable(services, request);
     const capacity = await findCapacity(services, writer.resources);
     const { plan, ...loaded } = await loadTable(services, request, {

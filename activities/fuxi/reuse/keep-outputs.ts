@@ -70,7 +70,11 @@ async function entryOf(
   const instances = key.instances && (await readStored<string[]>(pangu, key.instances));
   const entry = {
     ...facts,
-    key: { versions: await withUsedFiles(pangu, shared, key.versions, used), ...(instances ? { instances } : {}) },
+    key: {
+      versions: await withUsedFiles(pangu, shared, key.versions, used),
+      sourceTypes: key.sourceTypes,
+      ...(instances ? { instances } : {}),
+    },
   };
   const earlier = reuse && (await readStored<KeptFiles>(pangu, reuse.files));
   if (isSkipped(finished)) return { ...entry, madeBy: reuse!.madeBy, files: earlier! };

@@ -5,6 +5,7 @@ import { quantity } from '../../../services/base/units.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts';
 import { type KeptTask, type Skipping, VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { FRESH_RUN, hasShuffle, skipsByInstance, whyRunsAgain } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -47,7 +48,7 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
   plan.tasks[task.name] = { ...planned, skipping };
   if (examined.unversioned.length > 0) return plan;
 
-  skipping.key = { versions: examined.versions };
+  skipping.key = { versions: examined.versions, sourceTypes: planned.sourceTypes };
   if (keptCalls?.claimed.files) {
     skipping.calls = keptCalls.claimed;
     skipping.because = `${because}; ${skipping.calls.files} of ${quantity(planned.inputFiles, 'file')} skipped: unchanged`;
@@ -85,14 +86,15 @@ export async function planSkipped(
   { found, versions, programs }: ExaminedTask,
   kept: KeptTask,
 ): Promise<PlannedTask> {
-  const { instances: keys } = kept.key;
-  const key = { versions, ...(keys ? { instances: await storeIfLarge(pangu, keysPath(runId, task), keys) } : {}) };
+  const { instances: keys, sourceTypes = sourceTypesOf(found.task, found.tables, found.definitions) } = kept.key;
+  const key = { versions, sourceTypes, ...(keys ? { instances: await storeIfLarge(pangu, keysPath(runId, task), keys) } : {}) };
   const reuse = await reuseAll(pangu, runId, task.name, kept, programs);
   return {
     ...NO_INPUT,
     instances: kept.counts.instances,
     fingerprints: found.fingerprints,
     inputs: await storeInputVersions(pangu, runId, found),
+    sourceTypes,
     skipping: { key, reuse, because: `skipped: unchanged since ${kept.madeBy.workflowId}`, ...joinNotes(kept) },
     ...joinNotes(kept, hiddenFileNotes(found)),
   };

@@ -6,6 +6,7 @@ import { refusedColumn } from '../columns/column-support.ts';
 import { hasCursor, isExtract, programFiles, type Task } from '../document/job.ts';
 import { engineFingerprint } from '../reuse/task-definition.ts';
 import type { PlannedTask } from './planned-job.ts';
+import { sourceTypesOf } from './source-types.ts';
 
 /** Whether an earlier task could change a file or a SQL table on which this task's plan depends. */
 export function readsStorage(task: Task): boolean {
@@ -42,5 +43,6 @@ export function planStep(task: Task, deferred: PlannedTask, path: string, { id, 
     inputFiles: 1,
     fingerprints: engineFingerprint(task),
     inputs: [],
+    sourceTypes: sourceTypesOf(task, { input: { reading } }),
   };
 }

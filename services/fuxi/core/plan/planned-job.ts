@@ -19,9 +19,11 @@ import type { PlannedFiles } from '../../files-contract.ts';
 import type { StoredInputs } from '../../inputs-contract.ts';
 import type { SqlProgram } from '../../query-contract.ts';
 import type { ContainerSize } from '../../sql-contract.ts';
+import type { LoadProgram } from '../../tables-contract.ts';
 import type { Task } from '../document/job.ts';
 import type { JobLinks } from '../document/link-tables.ts';
 import type { KeptScope, Skipping, StoredFiles } from '../reuse/kept-outputs.ts';
+import type { SourceTypes } from './source-types.ts';
 import type { NeededMemory } from './start-resources.ts';
 
 /** The input size and the data locality of each instance of a task, as planned. All lists are empty if the task reads no files. */
@@ -76,6 +78,8 @@ export interface PlannedTask extends InstanceInputs, Notes {
   inputs?: StoredInputs;
   /** Hashes of the task's definition, libraries and program files (`programHashes`). Plans of older versions have none. */
   programs?: Fingerprints;
+  /** Plans of releases before 0.4 have none. */
+  sourceTypes?: SourceTypes;
   skipping?: Skipping;
 }
 
@@ -118,6 +122,8 @@ export interface TaskTable extends EarlierOutput {
   winners: Winners;
   /** The secrets whose values the rows may hold. */
   secrets?: JobSecrets;
+  /** Set if the task loads a SQL table. */
+  program?: LoadProgram;
 }
 
 /** Secrets of a job's quota group, by reference. */

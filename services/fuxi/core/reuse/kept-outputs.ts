@@ -11,6 +11,7 @@ import { type EarlierRun, JOBS_DIRECTORY, NO_WINNER, type TaskProgress, type Win
 import type { Job } from '../document/job.ts';
 import { numbersIn } from '../plan/instance-ranges.ts';
 import type { Fingerprints, PlannedTask, TaskOutcome, TaskTable } from '../plan/planned-job.ts';
+import type { SourceTypes } from '../plan/source-types.ts';
 import type { SharedFiles } from '../plan/task-settings.ts';
 
 export const KEPT_DIRECTORY = `${JOBS_DIRECTORY}/kept`;
@@ -69,6 +70,8 @@ export interface TaskKey {
   versions: Fingerprints;
   /** For a task whose instances can be skipped one by one: a hash for each, or the Pangu path of a JSON file with them. */
   instances?: string[] | string;
+  /** Follows from `versions`. It is kept because a skipped task does not open its files. */
+  sourceTypes?: SourceTypes | undefined;
 }
 
 /** Its notes, such as what was guessed about its input, hold for a skipped task too. */

@@ -1,0 +1,48 @@
+/**
+ * Identifies the program behind a load: the task, those upstream of it, and the columns of their typed sources. Unlike the hashes for skipping, it is
+ * the same for each date, and for any name of the job. ODPS decides with it whether a table takes the columns of the rows (follow-program.ts).
+ */
+
+import { textHash } from '../../../base/text-hash.ts';
+import { keepsRows, type LoadProgram } from '../../tables-contract.ts';
+import type { TaskSpec } from '../document/document-schema.ts';
+import { isExtract, type Job, type Task } from '../document/job.ts';
+import { isObject, withQueryFiles } from '../document/query-files.ts';
+import { upstreamOf } from '../document/task-graph.ts';
+import { STEP_TABLES_DIRECTORY } from '../job-master/pipelines.ts';
+import { definitionOf } from '../reuse/task-definition.ts';
+import type { PlannedTask } from './planned-job.ts';
+
+type Plan = Pick<PlannedTask, 'programs' | 'sourceTypes'>;
+
+/** Pipelines and outside schedulers have no placeholders. They write dates, and the directory of a run's steps, into the document. */
+const OF_ONE_RUN = new RegExp(String.raw`${STEP_TABLES_DIRECTORY}/[\w.~/-]+/|\d{4}[-/]\d\d[-/]\d\d(T[\d:.]+)?`, 'g');
+
+/** @param document the job as it was submitted, with its placeholders. @param job linked to its tables */
+export function loadProgramOf(document: unknown, job: Job, planned: Record<string, Plan>, name: string): LoadProgram {
+  const specs = (withQueryFiles(document).document as { tasks: Record<string, Partial<TaskSpec>> }).tasks;
+  const upstream = upstreamOf(job.tasks, name);
+  const parts = upstream.map((task) => {
+    const { run, input, inputs, types, env, requirements } = specs[task.name] ?? {};
+    const { programs = {}, sourceTypes } = planned[task.name]!;
+    // The plan's hashes of the definition depend on the date. Those of files and packages don't.
+    const definition = definitionOf(task, false);
+    const files = Object.entries(programs).filter(([part]) => !Object.hasOwn(definition, part));
+    const columns = Object.entries(sourceTypes?.tasks ?? {}).filter(([source]) => isExtract(job.tasks[source]!.program));
+    return [run, input, inputs, types, env, requirements, files, sourceTypes?.stored, columns.map(([, hash]) => hash)];
+  });
+  const text = JSON.stringify([parts, job.parameters, keepsRows(job.tasks[name]!.load!)], withSortedKeys);
+  return { hash: textHash(text.replace(OF_ONE_RUN, '')), isTyped: upstream.every((task) => declaresColumns(task, planned[task.name]!)) };
+}
+
+/** Whether the task's columns follow from its program and from the types of its sources, whatever the rows are. */
+function declaresColumns({ program, input, sideInputs = {}, fileInputs }: Task, { sourceTypes }: Plan): boolean {
+  if (!('sql' in program)) return isExtract(program);
+  const hasTypedPipes = [input, ...Object.values(sideInputs)].every(
+    (pipe) => pipe.kind === 'none' || (pipe.kind === 'files' && pipe.format.kind === 'parquet'),
+  );
+  return hasTypedPipes && !fileInputs && sourceTypes !== undefined && !sourceTypes.isInferred;
+}
+
+const withSortedKeys = (_key: string, value: unknown): unknown =>
+  isObject(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
