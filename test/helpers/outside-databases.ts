@@ -14,9 +14,11 @@ import { eventually } from './eventually.ts';
 import { withPostgres } from './postgres.ts';
 
 export const OUTSIDE_PASSWORD = 'outside-s3cret';
+/** A link that .ci/install makes, because MariaDB has the name `mysqld` too. */
+export const ORACLE_MYSQLD = 'oracle-mysqld';
 
 export interface OutsideClient {
-  /** Runs statements, and returns the rows of the last. Postgres gives a bigint as text, and MariaDB only if a number can't hold it. */
+  /** Runs statements, and returns the rows of the last. Postgres gives a bigint as text, and MySQL only if a number can't hold it. */
   query(sql: string): Promise<Record<string, unknown>[]>;
   end(): Promise<void>;
 }
@@ -32,9 +34,14 @@ export interface OutsideDatabase {
 
 type Server = Omit<OutsideDatabase, 'query'>;
 
+/** `mysql` is MariaDB, as on Debian, and `oracle-mysql` is MySQL itself. */
+export type OutsideProduct = DatabaseKind | 'oracle-mysql';
+
 /** With a certificate, the server offers TLS. */
-export async function startOutsideDatabase(kind: DatabaseKind, certificate?: Certificate): Promise<OutsideDatabase> {
-  const server = await (kind === 'postgres' ? startPostgres : startMariaDb)(certificate);
+export async function startOutsideDatabase(product: OutsideProduct, certificate?: Certificate, timeZone = 'UTC'): Promise<OutsideDatabase> {
+  const server = await (product === 'postgres'
+    ? startPostgres(certificate, timeZone)
+    : startMysql(product === 'mysql', certificate, timeZone));
   const query: OutsideClient['query'] = async (sql) => {
     const client = await server.connect();
     return await client.query(sql).finally(client.end);
@@ -48,7 +55,7 @@ async function connectPostgres(port: number, user: string, database: string): Pr
   return { query: async (sql) => [await client.query(sql)].flat().at(-1)!.rows, end: () => client.end() };
 }
 
-async function startPostgres(certificate: Certificate | undefined): Promise<Server> {
+async function startPostgres(certificate: Certificate | undefined, timeZone: string): Promise<Server> {
   const server = await withPostgres();
   const port = Number(new URL(server.url).port);
   const { query, end } = await connectPostgres(port, 'feitian', 'postgres');
@@ -58,7 +65,7 @@ async function startPostgres(certificate: Certificate | undefined): Promise<Serv
   const { uid, gid } = await stat(data);
   const files = {
     'pg_hba.conf': 'host all all 127.0.0.1/32 scram-sha-256\n',
-    'postgresql.auto.conf': `max_prepared_transactions = 4\ntimezone = UTC\nssl = ${certificate !== undefined}\n`,
+    'postgresql.auto.conf': `max_prepared_transactions = 4\ntimezone = '${timeZone}'\nssl = ${certificate !== undefined}\n`,
     ...(certificate && { 'server.crt': certificate.cert, 'server.key': certificate.key }),
   };
   for (const [name, text] of Object.entries(files)) {
@@ -77,46 +84,56 @@ async function startPostgres(certificate: Certificate | undefined): Promise<Serv
 }
 
 /** Ends the server and removes its data when its input closes, which also happens if this process dies. */
-const GUARD =
-  'directory=$1; shift; PATH=$PATH:/usr/sbin; mariadbd "$@" >"$directory/log" 2>&1 & read -r _; kill -9 $!; wait; rm -rf "$directory"';
+const GUARD = 'directory=$1; shift; PATH=$PATH:/usr/sbin; "$@" >"$directory/log" 2>&1 & read -r _; kill -9 $!; wait; rm -rf "$directory"';
 
-async function startMariaDb(certificate: Certificate | undefined): Promise<Server> {
-  const directory = await mkdtemp(join(tmpdir(), 'feitian-test-mariadb-'));
+async function startMysql(isMariaDb: boolean, certificate: Certificate | undefined, timeZone: string): Promise<Server> {
+  const directory = await mkdtemp(join(tmpdir(), 'feitian-test-mysql-'));
   const fileOption = async (name: string, text: string): Promise<string> => {
     await writeFile(join(directory, name), text);
     return `--${name}=${join(directory, name)}`;
   };
   const common = [
     ...['--no-defaults', `--datadir=${directory}/data`, `--tmpdir=${directory}`, '--skip-name-resolve'],
-    ...['--innodb-log-file-size=32M', '--innodb-flush-log-at-trx-commit=0', '--innodb-use-native-aio=0', '--debug-no-sync'],
+    ...['--innodb-flush-log-at-trx-commit=0', '--innodb-use-native-aio=0'],
+    ...(isMariaDb
+      ? ['--innodb-log-file-size=32M', '--debug-no-sync']
+      : ['--innodb-flush-method=nosync', '--skip-log-bin', '--loose-mysqlx=off', '--auto-generate-certs=off']),
   ];
-  await runProgram('mariadb-install-db', [...common, '--skip-test-db'], { timeoutMs: 120_000 });
-  const users = ['app', 'admin'].map((user) => `grant all on *.* to ${user} identified by '${OUTSIDE_PASSWORD}' with grant option;\n`);
+  if (isMariaDb) await runProgram('mariadb-install-db', [...common, '--skip-test-db'], { timeoutMs: 120_000 });
+  else await runProgram(ORACLE_MYSQLD, [...common, '--initialize-insecure'], { timeoutMs: 120_000 });
+  const users = ['app', 'admin'].map(
+    (user) => `create user ${user} identified by '${OUTSIDE_PASSWORD}';\ngrant all on *.* to ${user} with grant option;\n`,
+  );
   const port = await freePort();
-  const options = [
+  const command = [
+    isMariaDb ? 'mariadbd' : ORACLE_MYSQLD,
     ...common,
-    ...[`--port=${port}`, '--bind-address=127.0.0.1', '--socket=socket', '--character-set-server=utf8mb4', '--default-time-zone=+00:00'],
+    ...[`--port=${port}`, '--bind-address=127.0.0.1', '--socket=socket', '--character-set-server=utf8mb4', '--max-allowed-packet=16M'],
     ...(process.getuid?.() === 0 ? ['--user=root'] : []),
     await fileOption('init-file', `create database shop;\n${users.join('')}`),
     ...(certificate ? [await fileOption('ssl-cert', certificate.cert), await fileOption('ssl-key', certificate.key)] : []),
   ];
-  const guard = spawn('/bin/sh', ['-c', GUARD, 'sh', directory, ...options], { stdio: ['pipe', 'ignore', 'ignore'], cwd: '/' });
+  const guard = spawn('/bin/sh', ['-c', GUARD, 'sh', directory, ...command], {
+    env: { ...process.env, TZ: timeZone },
+    stdio: ['pipe', 'ignore', 'ignore'],
+    cwd: '/',
+  });
   const exited = once(guard, 'exit');
   const stop = async (): Promise<void> => {
     guard.stdin.end();
     await exited;
   };
   try {
-    await (await eventually(() => connectMariaDb(port), 30_000)).end();
+    await (await eventually(() => connectMysql(port), 30_000)).end();
   } catch (cause) {
     const log = await readFile(join(directory, 'log'), 'utf8').finally(stop);
-    throw new Error(`MariaDB does not start: ${log}`, { cause });
+    throw new Error(`${command[0]} does not start: ${log}`, { cause });
   }
-  return { url: `mysql://app:${OUTSIDE_PASSWORD}@127.0.0.1:${port}/shop`, connect: () => connectMariaDb(port), stop };
+  return { url: `mysql://app:${OUTSIDE_PASSWORD}@127.0.0.1:${port}/shop`, connect: () => connectMysql(port), stop };
 }
 
-async function connectMariaDb(port: number): Promise<OutsideClient> {
-  const address = { host: '127.0.0.1', port, user: 'admin', password: OUTSIDE_PASSWORD, database: 'shop' };
+async function connectMysql(port: number): Promise<OutsideClient> {
+  const address = { host: '127.0.0.1', port, user: 'admin', password: OUTSIDE_PASSWORD, database: 'shop', allowPublicKeyRetrieval: true };
   const client = await createConnection({ ...address, multipleStatements: true, supportBigNumbers: true, dateStrings: true });
   client.on('error', () => {});
   return {

@@ -114,6 +114,8 @@ function createDriver(url: DatabaseUrl, ca: string | undefined): Connection & { 
     ...(sslMode !== 'disable' && { ssl: { ...trustOf(url, ca), verifyIdentity: sslMode === 'verify-full' } }),
     stream: socket,
     connectTimeout: 0,
+    // Without TLS, the first login after a restart encrypts the password with the server's key. Only the modes that verify no server get there.
+    allowPublicKeyRetrieval: true,
     flags: ['-LOCAL_FILES', '-IGNORE_SPACE'],
     rowsAsArray: true,
     typeCast: false,

@@ -17,10 +17,11 @@ import { loadDriver } from '../../../../services/connections/databases.ts';
 import { openAttemptDatabase } from '../../../../services/fuxi/functions/attempt-database.ts';
 import { declareColumns, writeTable } from '../../../../services/fuxi/functions/write-table.ts';
 import { type Certificate, certificateFor } from '../../../helpers/certificate.ts';
-import { type OutsideClient, type OutsideDatabase, startOutsideDatabase } from '../../../helpers/outside-databases.ts';
+import { type OutsideClient, type OutsideDatabase, type OutsideProduct, startOutsideDatabase } from '../../../helpers/outside-databases.ts';
 
-/** A server and a container's DuckDB for the tests of one file. Sessions and clients end with their test. */
+/** A server in New York and a container's DuckDB for the tests of one file. Sessions and clients end with their test. */
 export class Harness {
+  readonly product: OutsideProduct;
   readonly kind: DatabaseKind;
   server!: OutsideDatabase;
   certificate!: Certificate;
@@ -28,16 +29,20 @@ export class Harness {
   #closers: (() => Promise<unknown>)[] = [];
   #count = 0;
 
-  constructor(kind: DatabaseKind) {
-    this.kind = kind;
+  constructor(product: OutsideProduct) {
+    this.product = product;
+    this.kind = product === 'postgres' ? product : 'mysql';
     beforeAll(async () => {
       this.certificate = await certificateFor('127.0.0.1');
-      this.server = await startOutsideDatabase(kind, this.certificate);
+      this.server = await startOutsideDatabase(product, this.certificate, 'America/New_York');
       const directory = await mkdtemp(join(tmpdir(), 'feitian-test-driver-'));
       const { connection, close } = await openAttemptDatabase({ cpu: 1, memoryMiB: 512, virtual: {} }, directory);
       this.workspace = { connection, directory };
       const admin = await this.server.connect();
       this.query = admin.query;
+      await admin.query(this.pick('set timezone = UTC', "set time_zone = '+00:00', sql_mode = 'STRICT_TRANS_TABLES'"));
+      if (product === 'oracle-mysql')
+        await admin.query('set global cte_max_recursion_depth = 10000000, session cte_max_recursion_depth = default');
       return async () => {
         close();
         await admin.end();
@@ -47,13 +52,19 @@ export class Harness {
     afterEach(() => Promise.all(this.#closers.splice(0).map((close) => close())));
   }
 
+  /** Runs in UTC. Other clients have the server's zone. */
   query!: OutsideClient['query'];
 
-  pick = <T>(postgres: T, mysql: T): T => (this.kind === 'postgres' ? postgres : mysql);
+  pick = <T>(postgres: T, mysql: T, oracle: T = mysql): T => ({ postgres, mysql, 'oracle-mysql': oracle })[this.product];
   newName = (): string => `t${++this.#count}`;
   defer = (close: () => Promise<unknown>): void => void this.#closers.push(close);
   /** A table expression whose column `seq` counts from 1. */
-  series = (count: number): string => this.pick(`generate_series(1, ${count}) as seq`, `seq_1_to_${count}`);
+  series = (count: number): string =>
+    this.pick(
+      `generate_series(1, ${count}) as seq`,
+      `seq_1_to_${count}`,
+      `(with recursive s (seq) as (select 1 union all select seq + 1 from s where seq < ${count}) table s) as series`,
+    );
   values = async (sql: string): Promise<unknown[][]> => (await this.query(sql)).map(Object.values);
   duck = async (sql: string): Promise<unknown[][]> => (await this.workspace.connection.runAndReadAll(sql)).getRowsJson();
 

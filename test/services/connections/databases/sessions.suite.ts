@@ -56,7 +56,7 @@ export function sessionTests(h: Harness): void {
     const { url } = h.server;
     const query = h.pick(
       'select ssl::int as v from pg_stat_ssl where pid = pg_backend_pid()',
-      "select variable_value <> '' as v from information_schema.session_status where variable_name = 'ssl_cipher'",
+      `select variable_value <> '' as v from ${h.product === 'mysql' ? 'information' : 'performance'}_schema.session_status where variable_name = 'ssl_cipher'`,
     );
     const hasTls = async (address: string): Promise<unknown> =>
       (await h.duck(`select v = 1 from ${(await h.read({ query }, undefined, address)).rows}`))[0]![0];
@@ -74,7 +74,7 @@ export function sessionTests(h: Harness): void {
   });
 
   test('a server without TLS is used only if TLS is not required', async () => {
-    const plain = await startOutsideDatabase(h.kind);
+    const plain = await startOutsideDatabase(h.product);
     h.defer(plain.stop);
     await h.session(plain.url);
     await expectFailure(h.session(`${plain.url}?sslmode=require`), /^Refused: the server does not offer TLS/);

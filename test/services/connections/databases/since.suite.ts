@@ -81,7 +81,7 @@ export function sinceTests(h: Harness): void {
     const setZone = (hours: string): Promise<unknown> =>
       h.query(h.pick(`alter role app set timezone = -${hours}`, `set global time_zone = '-${hours}:00'`));
     await setZone('5');
-    h.defer(() => setZone('0'));
+    h.defer(() => h.query(h.pick('alter role app reset timezone', "set global time_zone = 'SYSTEM'")));
     const source = await sourceOf(h.pick('timestamp(0)', 'datetime'));
     const { cursor, notes } = await h.read(source);
     expect(String(notes)).toContain('overlap by 12 hours');

@@ -133,15 +133,14 @@ export const MYSQL_TYPES: TypeCase[] = [
     ['1970-01-01 00:00:01', '1970-01-01 00:00:01+00'],
     ['2038-01-19 03:14:07.999999', '2038-01-19 03:14:07.999999+00'],
   ],
-  ['json', 'JSON', `{"a":  [${WIDEST}, "\\n😀"]}`, 'null'],
-  ['uuid', 'UUID', ...UUIDS],
+  ['json', 'JSON', '{"a": [18446744073709551615, "\\n😀"]}', 'null'],
   ['binary(2)', 'BLOB', ['a', 'a\\x00']],
   ...['varbinary(9)', 'tinyblob', 'blob', 'mediumblob', 'longblob'].map((type): TypeCase => [type, 'BLOB', '', ['0x00ff', '\\x00\\xFF']]),
   ...asText({
     'decimal(65,30)': [`-${'9'.repeat(35)}.${'9'.repeat(30)}`],
     'decimal(65,0)': ['9'.repeat(65)],
     time: ['-838:59:59', '00:00:00'],
-    'time(6)': ['838:59:59.999999'],
+    'time(6)': ['838:59:58.999999'],
     'char(3)': ['', ' a'],
     'varchar(20)': [...TEXTS, 'a\0b\x1a'],
     'varchar(20) collate utf8mb4_bin': TEXTS,
@@ -154,13 +153,18 @@ export const MYSQL_TYPES: TypeCase[] = [
     longtext: TEXTS,
     "enum('2', '1', '')": ['1', '2', ''],
     "set('a', 'b')": ['', 'a,b'],
-    inet4: ['192.0.2.1'],
-    inet6: ['2001:db8::1'],
   }),
 ];
 
+export const MARIADB_TYPES: TypeCase[] = [
+  ...MYSQL_TYPES,
+  ['json', 'JSON', `{"a":  [${WIDEST}]}`],
+  ['uuid', 'UUID', ...UUIDS],
+  ...asText({ inet4: ['192.0.2.1'], inet6: ['2001:db8::1'] }),
+];
+
 export const MYSQL_SHAPES: Record<string, string> = {
-  geometry: 'point(0.1 1e300)',
+  geometry: 'point(0.1 1e-300)',
   point: 'point(1 2)',
   linestring: 'linestring(0 0, 1 1)',
   polygon: 'polygon((0 0, 1 1, 1 0, 0 0))',

@@ -4,7 +4,7 @@ import { openDatabase } from '../../../../services/datasets/duckdb/database.ts';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 import type { Harness } from './harness.ts';
-import { MYSQL_SHAPES, MYSQL_TYPES, POSTGRES_TYPES } from './type-cases.ts';
+import { MARIADB_TYPES, MYSQL_SHAPES, MYSQL_TYPES, POSTGRES_TYPES } from './type-cases.ts';
 
 export function typeTests(h: Harness): void {
   const literal = h.pick(quoted, (text: string) => (text.startsWith('0x') ? text : quoted(text.replaceAll('\\', '\\\\'))));
@@ -14,7 +14,6 @@ export function typeTests(h: Harness): void {
   // The server's defaults would change values.
   beforeAll(async () => {
     const settings = [
-      "timezone = 'America/New_York'",
       "datestyle = 'German'",
       'extra_float_digits = -3',
       'bytea_output = escape',
@@ -25,13 +24,10 @@ export function typeTests(h: Harness): void {
       h.pick(
         `create type mood as enum ('so, so', ''); create type pair as (a int, b text); create domain price as numeric(6,2);
          ${settings.map((setting) => `alter role app set ${setting};`).join('')}`,
-        "set global time_zone = '-05:00', global sql_mode = 'ANSI_QUOTES,NO_BACKSLASH_ESCAPES', global sql_select_limit = 1",
+        "set global sql_mode = 'ANSI_QUOTES,NO_BACKSLASH_ESCAPES', global sql_select_limit = 1",
       ),
     );
-    return () =>
-      h.query(
-        h.pick('alter role app reset all', "set global time_zone = '+00:00', global sql_mode = default, global sql_select_limit = default"),
-      );
+    return () => h.query(h.pick('alter role app reset all', 'set global sql_mode = default, global sql_select_limit = default'));
   });
 
   /** Exports a table's rows to a table of the same types and to a new one, and compares both with it. */
@@ -47,21 +43,24 @@ export function typeTests(h: Harness): void {
     return rows;
   }
 
-  test.each(h.pick(POSTGRES_TYPES, MYSQL_TYPES))('%s arrives as %s, and goes out unchanged', async (type, duckType, ...values) => {
-    const pairs = values.map((value) => (typeof value === 'string' ? ([value, value] as const) : value));
-    const table = await h.table(
-      `v ${type}, id int`,
-      `values ${pairs.map(([given], i) => `(${literal(given)}, ${i})`).join(', ')}, (null, 99)`,
-    );
-    if (h.kind === 'postgres')
-      await h.query(`alter table ${table} add list ${type}[], add empty ${type}[] default '{}';
+  test.each(h.pick(POSTGRES_TYPES, MARIADB_TYPES, MYSQL_TYPES))(
+    '%s arrives as %s, and goes out unchanged',
+    async (type, duckType, ...values) => {
+      const pairs = values.map((value) => (typeof value === 'string' ? ([value, value] as const) : value));
+      const table = await h.table(
+        `v ${type}, id int`,
+        `values ${pairs.map(([given], i) => `(${literal(given)}, ${i})`).join(', ')}, (null, 99)`,
+      );
+      if (h.kind === 'postgres')
+        await h.query(`alter table ${table} add list ${type}[], add empty ${type}[] default '{}';
         update ${table} set list = array[v::text, null]::${type}[] where id < 99 and ${!type.endsWith('vector')}`);
-    const rows = await roundTrip(table, h.pick('t::text', type.startsWith('float') ? 'v * 1e0' : 'cast(v as binary)'));
-    expect(await h.duck(`select distinct typeof(v) from ${rows}`)).toEqual([[duckType]]);
-    expect(await shown(rows)).toEqual([...pairs.map(([, text]) => text), null]);
-    if (h.kind === 'postgres' && type !== 'box')
-      expect(await h.duck(`from ${rows} where list[1]::${duckType} <> v or len(empty) <> 0`)).toEqual([]);
-  });
+      const rows = await roundTrip(table, h.pick('t::text', type.startsWith('float') ? 'v * 1e0' : 'cast(v as binary)'));
+      expect(await h.duck(`select distinct typeof(v) from ${rows}`)).toEqual([[duckType]]);
+      expect(await shown(rows)).toEqual([...pairs.map(([, text]) => text), null]);
+      if (h.kind === 'postgres' && type !== 'box')
+        expect(await h.duck(`from ${rows} where list[1]::${duckType} <> v or len(empty) <> 0`)).toEqual([]);
+    },
+  );
 
   if (h.kind === 'postgres')
     test('the cases have every built-in type that accepts input', async () => {
@@ -212,9 +211,11 @@ export function typeTests(h: Harness): void {
     const text = quoted(Array.from({ length: 1_500 }, () => pieces[random.int(pieces.length)]).join(''));
     const texts = `select repeat(substr(${text}, (hash(range) % 1000)::int, (hash(-range) % 1000)::int), 10) as v from range(5000)`;
     const table = h.newName();
-    await h.write({ table }, `(select v, md5(v) as hash from (${texts}))`);
-    expect(await h.values(`select hash from ${table} where md5(v) <> hash`)).toEqual([]);
-    expect(await h.duck(`select count(*) from ${(await h.read({ table })).rows} where md5(v) = hash`)).toEqual([['5000']]);
+    await h.write({ table }, `(select v, sha256(v) as hash from (${texts}))`);
+    expect(
+      await h.values(`select hash from ${table} where ${h.pick("encode(sha256(convert_to(v, 'utf8')), 'hex')", 'sha2(v, 256)')} <> hash`),
+    ).toEqual([]);
+    expect(await h.duck(`select count(*) from ${(await h.read({ table })).rows} where sha256(v) = hash`)).toEqual([['5000']]);
   });
 
   test('long rows arrive, and one that is too long for the memory is refused', async () => {
