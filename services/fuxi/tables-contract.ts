@@ -16,6 +16,8 @@ export interface TableDestination {
   append?: true;
   /** For an append: the period, the job and its parameters, if the job has a date. */
   batch?: string;
+  /** Other batches that the rows replace. */
+  supersedes?: string[];
   addsColumns?: true;
   /** The rows must have each column of the table that has no default. */
   needsAllColumns?: true;

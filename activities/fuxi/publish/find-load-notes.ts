@@ -1,5 +1,6 @@
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
+import { siblingBatches } from '../../../services/odps/core/batches.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { findTaskTable } from '../inputs/find-tables.ts';
@@ -43,18 +44,26 @@ async function findNotes(services: FuxiServices, { runId, table, destination }: 
       ),
     };
   }
-  const { batch, addsColumns, needsAllColumns, partition = {} } = destination;
+  const { batch, supersedes = [], addsColumns, needsAllColumns, partition = {} } = destination;
   const given = [...columns, ...Object.keys(partition).map((name) => ({ name }))];
   const missing = isEmpty || needsAllColumns ? [] : target.columns.map(({ name }) => name).filter((name) => !findColumn(given, name));
   const added = isEmpty || !addsColumns ? [] : columns.map(({ name }) => name).filter((name) => !findColumn(target.columns, name));
   const filled =
     missing.length > 0 && `the rows lack columns of the table ${destination.table}, which get their default or null: ${missing.join(', ')}`;
+  const batches = target.files.map((file) => file.batch);
+  const others = batch ? siblingBatches(batches, batch) : [];
+  const replaced = [...(batch && batches.includes(batch) ? [batch] : []), ...others.filter((other) => supersedes.includes(other))];
+  const kept = !batches.includes(batch) && others.find((other) => !supersedes.includes(other));
+  const doubled =
+    kept &&
+    `the table ${destination.table} keeps the rows that were appended for ${kept}; if the parameters were corrected, the period is now in it twice: backfill it, or name the old parameters in "supersedes"`;
   return {
     notes: ofTask(
       filled,
       added.length > 0 && `the table ${destination.table} gets new columns: ${added.join(', ')}`,
-      batch && target.files.some((file) => file.batch === batch) && `its rows replace those that were appended for ${batch}`,
+      ...replaced.map((each) => `its rows replace those that were appended for ${each}`),
+      doubled,
     ),
-    warnings: ofTask(missing.some((name) => !Object.hasOwn(target.defaults, name)) && filled),
+    warnings: ofTask(missing.some((name) => !Object.hasOwn(target.defaults, name)) && filled, doubled),
   };
 }
