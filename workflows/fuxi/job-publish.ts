@@ -62,7 +62,7 @@ async function prepareTables(run: JobRun, masters: TaskMasters): Promise<[Compar
     if (loaded) tables.push(loaded.writing ? await runWriter(run, masters, load.table.task, loaded) : loaded);
     if (loaded && load.destination.key) tables.push(await runMerge(run, masters, load.table.task, tables.pop()!));
     compared.push(prepared.compared);
-    run.state.endNotes.push(...prepared.notes.filter((note) => !run.state.endNotes.includes(note)));
+    run.state.addNotes(prepared);
   }
   return [compared, tables];
 }
