@@ -75,7 +75,7 @@ async function readRanges({ lineage }: Sources, { name, quotaGroup, timetable }:
 }
 
 export async function checkPeriod(sources: Sources, history: JobHistory, records: JobRecords, period: Period): Promise<Period> {
-  if (period.state !== 'done') return period;
+  if (period.state !== 'done' || period.isMadeUp) return period;
   const { document } = history;
   const check = !document ? checkRecordedOutputs : document.pipeline ? checkPipeline : checkDeclaredOutputs;
   const findings = await check({ sources, history, records, period });

@@ -1,12 +1,16 @@
 /** Reads what Temporal and Shennong know of a job: its schedule and its runs. */
+
 import type { Client } from '@temporalio/client';
 import { parseCron } from '../../services/base/cron.ts';
 import { Timetable, timetableOf } from '../../services/base/timetable.ts';
 import { formatCount } from '../../services/base/units.ts';
 import { type JsonObject, mentionsDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { identityOf } from '../../services/fuxi/core/schedule/run-identity.ts';
-import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
+import { latestCumulative } from '../../services/shennong/core/made-up.ts';
+import { areSameParameters } from '../../services/shennong/core/schedule-parameters.ts';
+import type { LedgerRun, ScheduledParameters } from '../../services/shennong/jobs-contract.ts';
 import type { Shennong } from '../connect/shennong.ts';
+import { parameterTimeline } from '../temporal/parameter-timeline.ts';
 import { findVisibleSchedule } from '../temporal/visible-schedule.ts';
 import { UsageError } from '../terminal/action.ts';
 import { addDays, type DateRange, dailyUnlessTimed, PERIODS_MAX, type Period, periodsOf } from './periods.ts';
@@ -24,6 +28,10 @@ export interface JobHistory {
   isPeriodic: boolean;
   now: string;
   runs: LedgerRun[];
+  /** The run that makes up for the periods before it. */
+  cumulative?: LedgerRun | undefined;
+  /** The parameters of the schedule over time. Empty unless `parameters` are its present ones. */
+  timeline: ScheduledParameters[];
 }
 
 export interface JobChoice {
@@ -57,6 +65,9 @@ export async function readHistory(
   const cron = defaults.schedule === undefined ? undefined : parseCron(defaults.schedule);
   const timetable = dailyUnlessTimed(cron ? new Timetable(cron.timeZone, cron) : timetableOf(schedule?.document ?? {}));
   const parameters = { ...defaults.parameters, ...set };
+  const runs = all.filter(({ quotaGroup }) => quotaGroup === defaults.quotaGroup);
+  const applied = stored && identityOf(stored.document, { plannedMs: Date.now(), hasParent: false });
+  const isApplied = applied?.quotaGroup === defaults.quotaGroup && areSameParameters(applied.parameters, parameters);
   return {
     name,
     quotaGroup: defaults.quotaGroup,
@@ -68,7 +79,9 @@ export async function readHistory(
     timetable,
     isPeriodic: cron !== undefined || (schedule ? mentionsDate(schedule.document) : defaults.isDated),
     now: timetable.dateAt(Date.now()),
-    runs: all.filter(({ quotaGroup }) => quotaGroup === defaults.quotaGroup),
+    runs,
+    cumulative: latestCumulative(runs.filter((run) => areSameParameters(run.parameters, parameters))),
+    timeline: isApplied ? parameterTimeline(stored!.described) : [],
   };
 }
 

@@ -1,8 +1,10 @@
 /** Divides the time of a job into *periods*, such as days, and tells from its runs how each has gone. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { dateOf, localMsOf, type Timetable, timetableOf } from '../../services/base/timetable.ts';
 import { DAY_MS } from '../../services/base/units.ts';
 import { describeParameters } from '../../services/fuxi/core/document/run-fields.ts';
+import { makesUpFor } from '../../services/shennong/core/made-up.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { append } from './append.ts';
 
@@ -20,6 +22,8 @@ export interface Period {
   run?: LedgerRun;
   /** Some run has succeeded, although a later one decides the state. */
   hasSucceeded?: true;
+  /** It is done because `run`, which is for a later period, has brought its data. */
+  isMadeUp?: true;
   /** It is stale only because one of its inputs is. */
   isInherited?: true;
 }
@@ -45,7 +49,12 @@ export const dailyUnlessTimed = (timetable: Timetable): Timetable =>
 
 /** @param expected the dates that should have a run @param runs those of one quota group */
 export function periodsOf(
-  { timetable, runs, parameters }: { timetable: Timetable; runs: readonly LedgerRun[]; parameters: object },
+  {
+    timetable,
+    runs,
+    parameters,
+    cumulative,
+  }: { timetable: Timetable; runs: readonly LedgerRun[]; parameters: object; cumulative?: LedgerRun | undefined },
   expected: readonly string[],
   range: DateRange,
 ): Period[] {
@@ -58,7 +67,14 @@ export function periodsOf(
   }
   return [...dates.keys()]
     .sort()
-    .map((period) => ({ period, date: dates.get(period)!, ...stateOf(runsByPeriod.get(period) ?? [], parameters) }));
+    .map((period) => ({ period, date: dates.get(period)!, ...stateOf(runsByPeriod.get(period) ?? [], parameters) }))
+    .map((period) => (cumulative ? withMakeUp(period, cumulative) : period));
+}
+
+function withMakeUp(given: Period, cumulative: LedgerRun): Period {
+  const { period, date, state, run } = given;
+  if (state === 'done' || state === 'running' || !makesUpFor(cumulative, period, run)) return given;
+  return { period, date, state: 'done', reasons: [`${cumulative.workflowId} has made up for it`], run: cumulative, isMadeUp: true };
 }
 
 /** @param all the runs of one period, the newest first */

@@ -8,10 +8,12 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
 import { BACKFILL_TYPES, backfilledJobId, backfilledJobs, FUXI_BACKFILL, FUXI_REPAIR } from '../../services/fuxi/backfill-contract.ts';
-import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { type JsonObject, mentionsDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { dateAndPeriodOf, identityOf, type RunIdentity } from '../../services/fuxi/core/schedule/run-identity.ts';
+import { onChangeOf } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import { type JobRecord, type JobRunsPort, jobRecordSchema, type LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { clientSchedules, findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule, jobSchedules } from './job-schedules.ts';
+import { parameterTimeline } from './parameter-timeline.ts';
 import { TERMINATION_REASON } from './paused-work.ts';
 import { isRunning, OPEN_WORKFLOWS_QUERY, quotedForQuery, workflowInputOf } from './running-workflows.ts';
 
@@ -55,7 +57,8 @@ export function createJobRuns(client: Client): JobRunsPort {
       const found = await findSchedule(client, name);
       if (!found) return undefined;
       const identity = identityOf(found.document, { plannedMs: Date.now(), hasParent: false });
-      return { ...identity, queued: bufferedRuns(found, identity) };
+      const watching = onChangeOf(found.document) && !mentionsDate(found.document) && { watching: found.document };
+      return { ...identity, ...watching, queued: bufferedRuns(found, identity), timeline: parameterTimeline(found.described) };
     },
   };
 }

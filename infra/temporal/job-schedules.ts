@@ -1,4 +1,5 @@
 /** Jobs that run at certain times, as Temporal Schedules: one for each job name. `document` is the job's JSON document. */
+
 import type { Client, ScheduleDescription, ScheduleHandle, ScheduleOptions } from '@temporalio/client';
 import { msToTs, tsToMs } from '@temporalio/common';
 import { type Cron, parseCron } from '../../services/base/cron.ts';
@@ -8,6 +9,7 @@ import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { scheduleSchema } from '../../services/fuxi/core/document/run-fields.ts';
 import { jobSummary } from '../../services/fuxi/core/job-master/job-summary.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { timelineMemo } from './parameter-timeline.ts';
 
 export const JOB_WORKFLOW_TYPE = 'fuxiJob';
 
@@ -69,7 +71,14 @@ export async function applySchedule(client: Client, document: JsonObject, memo?:
   await client.schedule.create(options).catch(async (error: Error) => {
     if (error.name !== 'ScheduleAlreadyRunning') throw error;
     const { spec, action, policies } = options;
-    await client.schedule.getHandle(options.scheduleId).update(({ state }) => ({ spec, action, policies: policies!, state }));
+    await client.schedule
+      .getHandle(options.scheduleId)
+      .update((before) => ({
+        spec,
+        action: { ...action, memo: { ...memo, ...timelineMemo(before, document) } },
+        policies: policies!,
+        state: before.state,
+      }));
   });
 }
 

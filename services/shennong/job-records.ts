@@ -14,9 +14,13 @@ import { jobs } from './tables.ts';
 
 const REASON_LENGTH_MAX = 4_000;
 const NAME_LENGTH_MAX = 200;
+/** Limits the work for a job that has other parameters in each run. */
+const LATEST_PERIODS_MAX = 100;
 
 /** Removes NUL and replaces unpaired surrogates, which Postgres cannot store. */
 const storable = (text: string): string => String(Buffer.from(text.replaceAll('\0', '')));
+const storableTexts = (texts: Record<string, string>): Record<string, string> =>
+  Object.fromEntries(Object.entries(texts).map(([name, value]) => [storable(name), storable(value)]));
 
 /** Stores the record, and queues its messages. @returns whether there are any */
 export function recordJob(db: Database, given: JobRecord, cluster: string): Promise<boolean> {
@@ -27,7 +31,8 @@ export function recordJob(db: Database, given: JobRecord, cluster: string): Prom
     user: storable(given.user),
     quotaGroup: storable(given.quotaGroup),
     schedule: given.schedule && storable(given.schedule),
-    parameters: Object.fromEntries(Object.entries(given.parameters).map(([name, value]) => [storable(name), storable(value)])),
+    parameters: storableTexts(given.parameters),
+    writeModes: given.writeModes && storableTexts(given.writeModes),
     reason: storable(given.reason.slice(0, REASON_LENGTH_MAX)),
   };
   const { atMs, startedAtMs, usage, ...fields } = record;
@@ -44,21 +49,50 @@ export function recordJob(db: Database, given: JobRecord, cluster: string): Prom
 /** The last run of each workflow id, for each group, date and set of parameters. Only runs whose date begins with `datePrefix` count. */
 export async function endedRuns(db: Database, name: string, datePrefix: string): Promise<LedgerRun[]> {
   const found = await rows<
-    Omit<LedgerRun, 'period' | 'schedule' | 'startedAtMs'> & { period: string | null; schedule: string | null; startedAtMs: number | null }
+    Omit<LedgerRun, 'period' | 'schedule' | 'startedAtMs' | 'writeModes'> & {
+      writeModes: Record<string, string> | null;
+      period: string | null;
+      schedule: string | null;
+      startedAtMs: number | null;
+    }
   >(
     db,
     sql`select distinct on (quota_group, parameters, date, workflow_id) workflow_id as "workflowId", run_id as "runId", quota_group as "quotaGroup",
         date, period, schedule, parameters, is_dated as "isDated", outcome, (extract(epoch from at) * 1000)::float8 as "atMs",
-        (extract(epoch from started_at) * 1000)::float8 as "startedAtMs", left(split_part(reason, chr(10), 1), 240) as reason
+        (extract(epoch from started_at) * 1000)::float8 as "startedAtMs", left(split_part(reason, chr(10), 1), 240) as reason,
+        is_cumulative as "isCumulative", write_modes as "writeModes"
       from shennong.jobs where name = ${name} and outcome <> 'late' and starts_with(date, ${datePrefix})
       order by quota_group, parameters, date, workflow_id, at desc`,
   );
-  return found.map(({ period, schedule, startedAtMs, ...run }) => ({
+  return found.map(({ period, schedule, startedAtMs, writeModes, ...run }) => ({
     ...run,
+    writeModes: writeModes ?? undefined,
     startedAtMs: startedAtMs ?? undefined,
     period: period ?? undefined,
     schedule: schedule ?? undefined,
   }));
+}
+
+/** For each quota group and set of parameters that agrees with these: the run that ended last, and the latest cumulative one, among others. */
+export async function latestRuns(db: Database, name: string, parameters: Record<string, string>): Promise<LedgerRun[]> {
+  const given = sql`${JSON.stringify(storableTexts(parameters))}::text::jsonb`;
+  const periods = await rows<{ period: string }>(
+    db,
+    sql`with runs as (
+        select distinct on (quota_group, parameters, date, workflow_id) quota_group, parameters, date, coalesce(period, date) as period, outcome, at, is_cumulative
+        from shennong.jobs where name = ${name} and outcome <> 'late' and parameters || ${given} = ${given} || parameters
+        order by quota_group, parameters, date, workflow_id, at desc)
+      (select distinct on (quota_group, parameters) period from runs order by quota_group, parameters, at desc)
+      union
+      (select distinct on (quota_group, parameters) period from runs r where is_cumulative and not exists (select from runs c
+          where c.outcome = 'cancelled' and (c.quota_group, c.parameters, c.period) = (r.quota_group, r.parameters, r.period) and c.at > r.at)
+        order by quota_group, parameters, date desc)
+      order by period desc limit ${LATEST_PERIODS_MAX}`,
+  );
+  const runs: LedgerRun[] = [];
+  for (const day of new Set(periods.map(({ period }) => period.slice(0, 'yyyy-MM-dd'.length))))
+    runs.push(...(await endedRuns(db, name, day)));
+  return runs;
 }
 
 export function jobNames(db: Database, datePrefix: string): Promise<{ name: string; quotaGroup: string }[]> {
@@ -109,11 +143,12 @@ export function usage(
   );
 }
 
-/** The record `j` as a `JobProblem`. A job `isMended` if it has succeeded since, for the same period and parameters. */
+/** The record `j` as a `JobProblem`. A job `isMended` if it has succeeded since, for the same period and parameters, or has made up for it. */
 const PROBLEM_COLUMNS = sql`workflow_id as "workflowId", run_id as "runId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
         exists (select from shennong.jobs later where later.name = j.name and later.at > j.at and later.outcome = 'done'
           and later.quota_group = j.quota_group and later.parameters = j.parameters
-          and (not j.is_dated or starts_with(j.date, coalesce(later.period, later.date)) or starts_with(later.date, j.period))) as "isMended"`;
+          and (not j.is_dated or starts_with(j.date, coalesce(later.period, later.date)) or starts_with(later.date, j.period)
+            or later.is_cumulative and later.date > j.date)) as "isMended"`;
 
 const isProblemSince = (sinceMs: number): SQL =>
   sql`outcome in ('failed', 'late') and not is_step and at >= to_timestamp(${sinceMs / 1_000})`;

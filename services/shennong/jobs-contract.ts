@@ -38,6 +38,10 @@ export const jobRecordSchema = z.object({
   /** The job is part of a larger operation, such as an SQL query. That operation reports any failure, so no notification is sent. */
   isStep: z.boolean(),
   usage: usageSchema.optional(),
+  /** The run makes up for those of earlier dates (core/made-up.ts). */
+  isCumulative: z.boolean().optional(),
+  /** How a successful run has written each table, such as `append`. Absent in records of older versions. */
+  writeModes: z.record(z.string(), z.string()).optional(),
 });
 export type JobRecord = z.output<typeof jobRecordSchema>;
 
@@ -48,7 +52,18 @@ export type JobRecord = z.output<typeof jobRecordSchema>;
 export interface LedgerRun
   extends Pick<
     JobRecord,
-    'workflowId' | 'runId' | 'quotaGroup' | 'date' | 'period' | 'schedule' | 'parameters' | 'isDated' | 'startedAtMs' | 'atMs'
+    | 'workflowId'
+    | 'runId'
+    | 'quotaGroup'
+    | 'date'
+    | 'period'
+    | 'schedule'
+    | 'parameters'
+    | 'isDated'
+    | 'startedAtMs'
+    | 'atMs'
+    | 'isCumulative'
+    | 'writeModes'
   > {
   outcome: 'done' | 'failed' | 'cancelled' | 'running' | 'queued';
   /** The start of the reason why it failed. */
@@ -63,6 +78,28 @@ export interface RunDatasets {
 
 export type ScheduledJob = Pick<JobRecord, 'name' | 'quotaGroup' | 'parameters'>;
 
+/** The parameters that a schedule has had since some time. */
+export interface ScheduledParameters {
+  parameters: Readonly<Record<string, string>>;
+  sinceMs: number;
+}
+
+export interface LedgerSchedule extends Pick<JobRecord, 'quotaGroup' | 'schedule' | 'parameters'> {
+  queued: LedgerRun[];
+  timeline: ScheduledParameters[];
+  /** The document of a job with `onChange` that does not use its date, and so needs no run on a day without a change. */
+  watching?: Record<string, unknown>;
+}
+
+const runSchema = jobRecordSchema.pick({ workflowId: true, runId: true });
+const afterAnswerSchema = z.object({
+  run: runSchema.optional(),
+  why: z.string().optional(),
+  /** This run counts if the inputs that the document watches have not changed since. Only a worker can tell. */
+  unlessChanged: z.object({ run: runSchema, document: z.record(z.string(), z.unknown()) }).optional(),
+});
+export type AfterAnswer = z.output<typeof afterAnswerSchema>;
+
 /** What Shennong asks Temporal about jobs. `infra` implements it. */
 export interface JobRunsPort {
   /** The runs of a job that have not ended, or whose record has not arrived yet. */
@@ -72,7 +109,7 @@ export interface JobRunsPort {
   /** The jobs of all schedules, also those of other Temporal clients. */
   scheduledJobs(): Promise<ScheduledJob[]>;
   /** The schedule that `feitian job` has created for a job name, with its queued runs. */
-  scheduleOf(name: string): Promise<(Pick<JobRecord, 'quotaGroup' | 'schedule' | 'parameters'> & { queued: LedgerRun[] }) | undefined>;
+  scheduleOf(name: string): Promise<LedgerSchedule | undefined>;
 }
 
 /** The request of `succeededJob`: identifies the earlier job that a job's `after` depends on. */
@@ -137,7 +174,7 @@ export const JOB_METHODS = {
   /** Returns a run if the job has succeeded for all dates with this prefix (core/ledger.ts). Otherwise `why` has the reason, if it ever ran. */
   succeededJob: idempotentMethod({
     request: earlierJobSchema,
-    response: z.object({ run: z.object({ workflowId: z.string(), runId: z.string() }).optional(), why: z.string().optional() }),
+    response: afterAnswerSchema,
     access: READ,
   }),
   /** The ended, running and queued runs of a job, in one or all quota groups, whose date begins with `datePrefix`. */

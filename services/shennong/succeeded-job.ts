@@ -4,9 +4,9 @@
  */
 import type { z } from 'zod';
 import type { Database } from '../base/database.ts';
-import { evaluateSpan, type SpanVerdict } from './core/ledger.ts';
-import { endedRuns, hasRunIn } from './job-records.ts';
-import type { earlierJobSchema, JobRunsPort, LedgerRun } from './jobs-contract.ts';
+import { evaluateSpan, idleRun, standInFor } from './core/ledger.ts';
+import { endedRuns, hasRunIn, latestRuns } from './job-records.ts';
+import type { AfterAnswer, earlierJobSchema, JobRunsPort, LedgerRun } from './jobs-contract.ts';
 
 export interface Ledger {
   db: Database;
@@ -17,16 +17,16 @@ export interface Ledger {
   teamOfGroup?(group: string): Promise<string | undefined>;
 }
 
-export async function succeededJob(
-  { db, jobRuns, recordEnds, teamOfGroup }: Ledger,
-  request: z.output<typeof earlierJobSchema>,
-): Promise<SpanVerdict> {
+export async function succeededJob(ledger: Ledger, request: z.output<typeof earlierJobSchema>): Promise<AfterAnswer> {
+  const { db, jobRuns, recordEnds, teamOfGroup } = ledger;
   const { name, date: span, parameters, ownGroup } = request;
   const days = span.slice(0, 'yyyy-MM-dd'.length);
-  // Most requests come before the first run has ended, and need no call to Temporal.
-  if ((await endedRuns(db, name, days)).length === 0) return {};
   // Read Temporal before Postgres, so that a run that starts or ends meanwhile is in one of the lists.
   const scheduled = await jobRuns.scheduleOf(name);
+  // Most requests come before the span's run has ended, and need no list of Temporal's workflows.
+  const mayStandIn = ({ date, isCumulative, schedule }: LedgerRun): boolean =>
+    Boolean((isCumulative && date > span) || scheduled?.watching || standInFor(span, scheduled?.schedule ?? schedule));
+  if ((await endedRuns(db, name, days)).length === 0 && !(await latestRuns(db, name, parameters)).some(mayStandIn)) return {};
   const unrecorded = [...(scheduled?.queued ?? []), ...(await jobRuns.unrecordedRuns(name))];
   await recordEnds();
   const all = [...(await endedRuns(db, name, days)), ...unrecorded.filter(({ date }) => date.startsWith(days))];
@@ -38,12 +38,26 @@ export async function succeededJob(
   const isForeign = async (group: string): Promise<boolean> => (await teamOfGroup?.(group)) !== (await teamOfGroup?.(ownGroup ?? group));
   const meansOwn = ownGroup === undefined || !scheduled || (await isOwn(ownGroup)) || (await isForeign(scheduled.quotaGroup));
   const group = request.group ?? (meansOwn ? ownGroup : scheduled.quotaGroup);
-  const runs = all.filter(({ quotaGroup }) => group === undefined || quotaGroup === group);
+  const isOfGroup = ({ quotaGroup }: Pick<LedgerRun, 'quotaGroup'>): boolean => group === undefined || quotaGroup === group;
+  const own = scheduled && isOfGroup(scheduled) ? scheduled : undefined;
+  const runs = all.filter(isOfGroup);
+  const latest = [...(await latestRuns(db, name, parameters)), ...unrecorded].filter(isOfGroup).sort((a, b) => b.atMs - a.atMs);
+  const query = { span, parameters, schedule: own?.schedule, scheduled: own?.parameters, timeline: own?.timeline, latest };
+  const answer: AfterAnswer = evaluateSpan(runs, query);
+  if (answer.run) return answer;
+
+  const idle = own && idleRun([...runs, ...latest], query, own, Date.now());
+  if (idle) return { ...answer, unlessChanged: { run: { workflowId: idle.workflowId, runId: idle.runId }, document: own.watching! } };
+  if (answer.why) return answer;
+  const standIn = standInFor(span, (own ?? latest[0])?.schedule);
+  if (standIn) {
+    const { run, why = `it has no run for ${standIn}` } = await succeededJob(ledger, { ...request, date: standIn });
+    return run ? { run } : { why };
+  }
   const other = all[0]?.quotaGroup;
-  if (runs.length === 0 && other !== undefined && !(await isForeign(other)))
-    return { why: `it has no run in the group ${group}; if the job of the group ${other} is meant, write ${other}/${name}` };
-  const own = group === undefined || scheduled?.quotaGroup === group ? scheduled : undefined;
-  return evaluateSpan(runs, { span, parameters, schedule: own?.schedule, scheduled: own?.parameters });
+  return runs.length === 0 && other !== undefined && !(await isForeign(other))
+    ? { why: `it has no run in the group ${group}; if the job of the group ${other} is meant, write ${other}/${name}` }
+    : {};
 }
 
 export async function runsOfJob({ db, jobRuns, recordEnds }: Ledger, request: { name: string; datePrefix: string }): Promise<LedgerRun[]> {

@@ -59,6 +59,8 @@ export const jobs = shennong.table(
     at: time('at').notNull(),
     reason: text('reason').notNull(),
     isStep: boolean('is_step').notNull(),
+    isCumulative: boolean('is_cumulative').notNull().default(false),
+    writeModes: jsonb('write_modes').$type<Record<string, string>>(),
     cpuSeconds: doublePrecision('cpu_seconds').notNull().default(0),
     memoryGiBSeconds: doublePrecision('memory_gib_seconds').notNull().default(0),
     bytesRead: count('bytes_read').notNull().default(0),

@@ -4,6 +4,8 @@ import { ChildWorkflowFailure, isCancellation, ParentClosePolicy, workflowInfo }
 import { sharedCopyDestinations } from '../../services/fuxi/core/document/copy-task.ts';
 import { usageOf } from '../../services/fuxi/core/job-master/usage.ts';
 import type { FinishedTasks } from '../../services/fuxi/core/plan/planned-job.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { runWrites } from '../../services/fuxi/core/schedule/run-writes.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
 import { noteNotKept, outputsToKeep, withKeptFiles } from './job-kept.ts';
 import { endedStep } from './job-lineage.ts';
@@ -64,6 +66,7 @@ export async function cleanUp(
     atMs: Date.now(),
     reason: progress.failure ?? '',
     usage,
+    ...(outcome === 'done' && runWrites(run.document as JsonObject, run.linkedJob, Date.now())),
   });
   const input = {
     runId,

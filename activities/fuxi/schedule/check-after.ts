@@ -6,10 +6,13 @@ import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-pa
 import type { FileFinder } from '../../../services/datasets/files-contract.ts';
 import type { EarlierRun } from '../../../services/fuxi/contract.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
-import { describeAwaitedJob } from '../../../services/fuxi/core/document/run-fields.ts';
+import { describeAwaitedJob, type JobPrerequisites } from '../../../services/fuxi/core/document/run-fields.ts';
+import type { AfterAnswer } from '../../../services/shennong/jobs-contract.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
 import { checkCaller, checkSubmitter } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
+import { findChange, watchedJobs } from './input-changes.ts';
 
 /**
  * Creates the activity that checks once for a job's dependencies (`after`): successful earlier jobs, and files. If one is missing, it fails with the
@@ -21,13 +24,30 @@ export function createCheckAfter(services: FuxiServices) {
     const { jobs, files } = job.after!;
     if (services.submitters) await checkSubmitter(services.submitters, job, activityInfo().workflowExecution!.workflowId, Date.now());
     checkCaller(job);
-    const answers = await Promise.all(jobs.map((earlier) => services.shennong.succeededJob({ ...earlier, ownGroup: job.quotaGroup })));
+    const answers = await Promise.all(jobs.map((earlier) => checkJob(services, earlier, job.quotaGroup)));
     const found = await Promise.all(files.map((pattern) => hasMatchingFile(services, pattern)));
     const unmet = answers.flatMap(({ run, why }, i) => (run ? [] : `${describeAwaitedJob(jobs[i]!)}${why ? `, but ${why}` : ''}`));
     const missing = [...unmet, ...files.filter((_, i) => !found[i])];
     if (missing.length > 0) throw ApplicationFailure.create({ type: 'Waiting', message: missing.join(', '), category: 'BENIGN' });
     return answers.map(({ run }) => run!);
   };
+}
+
+async function checkJob(services: FuxiServices, earlier: JobPrerequisites['jobs'][number], ownGroup: string): Promise<AfterAnswer> {
+  const ask = (): Promise<AfterAnswer> => services.shennong.succeededJob({ ...earlier, ownGroup });
+  const answer = await ask();
+  if (!answer.unlessChanged) return answer;
+  const { document } = answer.unlessChanged;
+  try {
+    const change = await withHeartbeats(async () => findChange(services, document, await watchedJobs(services, document)));
+    if (change) return { why: 'its input has changed since its last run' };
+  } catch (error) {
+    if (!(error instanceof ApplicationFailure)) throw error;
+    return { why: "its input can't be watched" };
+  }
+  // A run that has failed meanwhile leaves no change behind.
+  const again = await ask();
+  return again.unlessChanged ?? again;
 }
 
 /** Looks in OSS, in a directory that all nodes mount, or else in Pangu. Hidden files do not count. */

@@ -1,0 +1,2 @@
+ALTER TABLE "shennong"."jobs" ADD COLUMN "is_cumulative" boolean DEFAULT false NOT NULL;--> statement-breakpoint
+ALTER TABLE "shennong"."jobs" ADD COLUMN "write_modes" jsonb;

@@ -1,0 +1,82 @@
+/** What the record of a successful run says about its outputs. A repair can't read that from the schedule, whose document may have changed since. */
+import type { JobRecord } from '../../../shennong/jobs-contract.ts';
+import { describeExport } from '../document/connection-fields.ts';
+import { declaredInputs, declaredOutputs } from '../document/declared-data.ts';
+import { hasCursor, isExport, isExtract, type Job, publishedOutput, type Task } from '../document/job.ts';
+import type { RowChanges } from '../document/row-changes.ts';
+import { upstreamOf } from '../document/task-graph.ts';
+import { type JsonObject, localTime, mentionsDate } from './job-dates.ts';
+
+/** @param job linked */
+export function runWrites(document: JsonObject, job: Job, nowMs: number): Pick<JobRecord, 'writeModes' | 'isCumulative'> {
+  const isAhead = job.date !== undefined && job.date > localTime(document.timezone, nowMs);
+  return {
+    writeModes: Object.fromEntries(
+      Object.values(job.tasks)
+        .flatMap((task) => tableWriteOf(task) ?? [])
+        .map(({ table, mode }) => [table, mode]),
+    ),
+    isCumulative: !isAhead && isCumulative(document, job),
+  };
+}
+
+/** The SQL table or outside table that a task writes. `mode` is `replace`, `append`, or such as `key (id)`. */
+export function tableWriteOf({ load, program }: Task): { table: string; mode: string } | undefined {
+  if (isExport(program) && 'table' in program.to) return { table: describeExport(program), mode: modeOf(program.to) };
+  return load && { table: load.table.toLowerCase(), mode: modeOf(load) };
+}
+
+const modeOf = ({ key, append }: RowChanges): string =>
+  key
+    ? `key (${key
+        .map((name) => name.toLowerCase())
+        .sort()
+        .join(', ')})`
+    : append
+      ? 'append'
+      : 'replace';
+
+/** Whether the outputs are the same whether or not the runs for earlier dates have happened. In doubt they are not. */
+function isCumulative(document: JsonObject, job: Job): boolean {
+  const writers = Object.values(job.tasks).filter((task) => task.load || publishedOutput(task) || isExport(task.program));
+  const bringsAllRows = (writer: Task): boolean => {
+    const tasks = upstreamOf(job.tasks, writer.name);
+    if (tasks.some(({ program }) => hasCursor(program))) return true;
+    return tableWriteOf(writer)?.mode !== 'append' && !tasks.some((task) => task.mayFail || mayReadDate(task));
+  };
+  const work = [document.tasks, document.pipes, document.files];
+  const hasOtherWork = Object.values(job.tasks).some(
+    (task) => !task.when && mayReadDate(task) && !writers.some(({ name }) => upstreamOf(job.tasks, name).includes(task)),
+  );
+  return writers.length > 0 && !mentionsDate(work) && writers.every(bringsAllRows) && !hasOtherWork && !mayReadOwnOutput(job);
+}
+
+/** A user's program can read the date without a placeholder. */
+export const mayReadDate = ({ program }: Task): boolean => !('sql' in program || 'connection' in program);
+
+function mayReadOwnOutput(job: Job): boolean {
+  const tasks = Object.entries(job.tasks).filter(([, { checksOf }]) => checksOf === undefined);
+  const inputs = declaredInputs({ ...job, tasks: Object.fromEntries(tasks) });
+  const tableName = (name: string): string => name.toLowerCase().replace(/^main\./, '');
+  const overlaps = (a: string, b: string): boolean => a.startsWith(b) || b.startsWith(a);
+  const isRead = declaredOutputs(job).some((output) =>
+    inputs.some((input) =>
+      'directory' in output
+        ? 'filePattern' in input && overlaps(`${input.filePattern}/`.split(/[*?[{]/, 1)[0]!, output.directory.replace(/\/?$/, '/'))
+        : 'sqlTable' in input && tableName(input.sqlTable) === tableName(output.table),
+    ),
+  );
+  return isRead || tasks.some(([, task]) => isRereadExport(job, task));
+}
+
+/** Whether the task writes an outside table that its job may also read. A query is in the database's own dialect, so any mention of the name counts. */
+export function isRereadExport({ tasks }: Job, { program }: Task): boolean {
+  if (!isExport(program) || !('table' in program.to)) return false;
+  const name = wordsOf(program.to.table.split('.').at(-1)!);
+  return Object.values(tasks)
+    .map((task) => task.program)
+    .filter(isExtract)
+    .some(({ connection, source }) => connection === program.connection && wordsOf(source.table ?? source.query!).includes(name));
+}
+
+const wordsOf = (sql: string): string => ` ${sql} `.toLowerCase().replace(/[^\p{L}\p{N}_]+/gu, ' ');
