@@ -601,6 +601,8 @@ export interface FailedInstance {
 
 /** The optional fields are absent if they would be empty. */
 export interface JobResult {
+  /** What may make the result wrong, for each task separately. Absent if there is nothing. */
+  warnings?: string[];
   outputs: { directory: string; files: number; bytes: number; records: number }[];
   tasks: Record<string, TaskProgress>;
   tables?: { table: string; partition?: Record<string, string>; rows: number }[];

@@ -8,6 +8,8 @@ export interface TaskForecast {
   /** `depends`: it is skipped if its predecessors, which run, give the same bytes as before. */
   outcome: 'skipped' | 'runs' | 'depends';
   because: string;
+  /** The warnings that are known before anything runs, as in a job's `notes`. The first task also has those about the whole job. */
+  warnings?: string[];
 }
 
 /** By task name. */

@@ -1,6 +1,7 @@
 import { proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import { forecastWarnings } from '../../services/fuxi/core/job-master/warnings.ts';
 import { withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { JobForecast } from '../../services/fuxi/forecast-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
@@ -15,9 +16,10 @@ export async function fuxiForecast(document: unknown): Promise<JobForecast> {
   if (!parsed.ok) throw invalidDocument('InvalidJob', parsed.problems);
   const summary = `compare the programs and inputs of ${parsed.job.name} with its earlier runs`;
   const describe = (forecast: JobForecast): string =>
-    Object.entries(forecast)
-      .map(([task, { outcome, because }]) => `${task} (${outcome}): ${because}`)
-      .join('\n');
+    [
+      ...forecastWarnings(forecast).map((warning) => `warning: ${warning}`),
+      ...Object.entries(forecast).map(([task, { outcome, because }]) => `${task} (${outcome}): ${because}`),
+    ].join('\n');
   return await withDetails('Plan of a job', describe, () =>
     forecastJob.executeWithOptions({ summary }, [{ runId: workflowInfo().runId, job: parsed.job }]),
   );

@@ -2,6 +2,7 @@
 
 import { defineSearchAttributeKey } from '@temporalio/common';
 import { upsertMemo, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
+import { joinNotes, type Notes } from '../../services/base/notes.ts';
 import type { Problem } from '../../services/base/problems.ts';
 import { timetableOf } from '../../services/base/timetable.ts';
 import type { JobResult } from '../../services/fuxi/contract.ts';
@@ -33,7 +34,7 @@ export interface JobStart {
   /** The job document, with its date filled in if it needs one. */
   document: unknown;
   problems: Problem[];
-  notes: string[];
+  notes: Notes;
   /** Set if this run is a duplicate: the workflow id of the run that the schedule started for the same local time, before the clocks went back. */
   duplicateOf?: string;
 }
@@ -42,7 +43,7 @@ export interface JobStart {
 export async function resolveJobStart(given: unknown, { isRestart }: { isRestart: boolean }): Promise<JobStart> {
   const isReadable = typeof given === 'object' && given !== null;
   const found = isReadable && !isRestart ? await checkStart(given as JsonObject) : {};
-  return { problems: [], notes: [], ...found, document: withDate(withScheduleFields(given, workflowInfo().memo), plannedStartMs()) };
+  return { problems: [], notes: {}, ...found, document: withDate(withScheduleFields(given, workflowInfo().memo), plannedStartMs()) };
 }
 
 /** Failures: InvalidJob. */
@@ -54,7 +55,10 @@ export function validate({ document, problems, notes }: JobStart, controls: JobC
     throw invalidDocument('InvalidJob', parsed.problems);
   }
   const run = new JobRun(parsed.job, document);
-  run.state.startNotes = run.job.partOf === undefined ? notes : [];
+  if (run.job.partOf === undefined) {
+    run.state.startNotes = notes.notes ?? [];
+    run.state.startWarnings = notes.warnings ?? [];
+  }
   if (controls?.pausedTasks) run.state.restoreControls(controls);
   return run;
 }
@@ -77,7 +81,7 @@ async function checkStart(document: JsonObject): Promise<Partial<JobStart>> {
     return isFromPlainClient ? { notes: unscheduledNotes(document) } : {};
   }
   if (!has('reads-its-schedule')) return {};
-  const { problems = [], notes = [] } =
+  const { problems = [], notes = {} } =
     isFromPlainClient || document.schedule === undefined ? await readSchedule(scheduleId, document) : {};
   const duplicateOf = problems.length === 0 ? await findEarlierDuplicate(document) : undefined;
   return { problems, notes, ...(duplicateOf ? { duplicateOf } : {}) };
@@ -94,7 +98,7 @@ async function readSchedule(scheduleId: string, document: JsonObject): Promise<P
   const notifyNotes = isUntold ? ['nobody is told if this job fails; see: feitian job notify --help'] : [];
   return {
     problems: scheduledProblems(document, fields),
-    notes: [...(fields ? scheduleNotes(document, fields, plannedStartMs()) : []), ...notifyNotes],
+    notes: joinNotes(fields && scheduleNotes(document, fields, plannedStartMs()), notifyNotes),
   };
 }
 

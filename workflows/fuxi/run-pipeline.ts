@@ -47,6 +47,7 @@ export function refuseTaskControls(): void {
 export async function runPipeline(run: JobRun): Promise<Pick<JobResult, 'values'>> {
   setHandler(defineSignal<[StepsReport]>(STEPS_SIGNAL), (report) => {
     run.state.endNotes = [...run.state.endNotes, describeSteps(report)].slice(-REPORTS_SHOWN_MAX);
+    run.state.stepWarnings.add(report);
   });
   const scope = new CancellationScope();
   let hasEnded = false;

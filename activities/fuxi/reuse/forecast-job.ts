@@ -6,18 +6,19 @@ import { FORECAST_SIGNED_ID, type JobForecast, type TaskForecast } from '../../.
 import { admitJob, admittedPrograms } from '../admit/admit-job.ts';
 import { asJobFailure } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
+import { forecastTaskWarnings } from './forecast-warnings.ts';
 import { keptRunsOf, keptScopeOf, readIndexes } from './kept-indexes.ts';
 import { planOrSkip, whyRuns } from './plan-or-skip.ts';
 import { changesSince } from './program-hashes.ts';
 import { type SkipRequest, skipTasks, type Verdict } from './skip-tasks.ts';
 import { examineTask } from './task-key.ts';
 
-/** The activity that tells which tasks `planJob` would skip. It changes nothing. Failures: those of `planJob`. */
+/** The activity that tells which tasks `planJob` would skip, and what it would warn of. It changes nothing. Failures: those of `planJob`. */
 export function createForecastJob(services: FuxiServices) {
   return async function forecastJob({ runId, job: parsed }: { runId: string; job: Job }): Promise<JobForecast> {
     const { pangu } = services;
     const admitted = await admitJob(services, parsed, parsed, FORECAST_SIGNED_ID);
-    const { job } = admitted;
+    const { job, resolved } = admitted;
     try {
       const request = {
         runId,
@@ -26,8 +27,15 @@ export function createForecastJob(services: FuxiServices) {
         indexes: await readIndexes(pangu, keptScopeOf(job)),
       };
       const forecast: JobForecast = {};
-      for (const [name, verdict] of await skipTasks(services, request))
-        forecast[name] = await forecastTask(services, request, job.tasks[name]!, verdict);
+      const ofJob = (await services.otherRuns?.replacedOutputNotes(job)) ?? [];
+      for (const [name, verdict] of await skipTasks(services, request)) {
+        const ofTask = await forecastTaskWarnings(services, { runId, job, resolved }, name, verdict);
+        const warnings = name === job.order[0] ? [...ofJob, ...ofTask] : ofTask;
+        forecast[name] = {
+          ...(await forecastTask(services, request, job.tasks[name]!, verdict)),
+          ...(warnings.length > 0 && { warnings }),
+        };
+      }
       return forecast;
     } catch (error) {
       throw asJobFailure(error, 'planning');

@@ -1,6 +1,7 @@
 /** Matches the inputs of jobs with the outputs of others, by their names alone. An output need not exist yet. In doubt, they match. */
 
 import { tryOr } from '../../../services/base/errors.ts';
+import { asWarnings, joinNotes, type Notes } from '../../../services/base/notes.ts';
 import { isObjectPath } from '../../../services/datasets/core/object-path.ts';
 import {
   type DeclaredInput,
@@ -73,14 +74,15 @@ export const changingInputs = (job: Job, task: Task): DeclaredInput[] =>
     (input) => 'filePattern' in input || (!input.at && loadsInto(input, pendingLoadsOf(job, task)).length === 0),
   );
 
-/** Warns of a task that reads what its job is about to replace. @param job resolved */
-export function ownOutputNotes(job: Job, name: string): string[] {
+/** Tells of a task that reads what its job is about to replace. That is intended if the new rows are made from it. @param job resolved */
+export function ownOutputNotes(job: Job, name: string): Notes {
   const inputs = job.tasks[name] ? changingInputs(job, job.tasks[name]) : [];
-  return declaredOutputs(job).flatMap((declared) => {
+  const notes = declaredOutputs(job).map((declared) => {
     const output = outputOf(declared);
     if (!inputs.some((input) => mayRead(input, output))) return [];
     const comesBefore = declared.task === name || ancestorsOf(job.tasks, declared.task).has(name);
-    const advice = comesBefore ? '' : `; for the new rows, read the task ${declared.task}`;
-    return `it reads ${outputName(output)} as it was before this job, which replaces it only at its end${advice}`;
+    const note = `it reads ${outputName(output)} as it was before this job, which replaces it only at its end`;
+    return comesBefore ? [note] : asWarnings([`${note}; for the new rows, read the task ${declared.task}`]);
   });
+  return joinNotes(...notes);
 }

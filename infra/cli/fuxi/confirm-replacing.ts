@@ -9,7 +9,7 @@ import { ask } from '../../terminal/ask.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import type { JsonObject } from './job-values.ts';
 
-/** On a terminal, asks before a job replaces the output of another, scheduled job. Elsewhere the job's notes say so. */
+/** On a terminal, asks before a job replaces the output of another, scheduled job. Elsewhere the job has a warning. */
 export async function confirmReplacing({ client, cluster }: Temporal, dir: string, document: JsonObject): Promise<void> {
   if (!process.stdin.isTTY || !process.stderr.isTTY || document.trial) return;
   const parsed = parseJob({ quotaGroup: (await callerOf(cluster)).team, ...document });

@@ -11,7 +11,7 @@ import { hasEnded } from '../../temporal/running-workflows.ts';
 import { print, printJson, SilentFailure, withNpxPrefix } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import type { WaitStrategy } from '../shared/start-workflow.ts';
-import { describeStatus, type JobStatus } from './job-view.ts';
+import { describeStatus, type JobStatus, warningLine } from './job-view.ts';
 import { QUIET_DISPLAY, watchJob } from './watch-job.ts';
 
 /** Poll interval for a job that is awaited without a progress display. The poll only reports what keeps the job waiting. */
@@ -35,12 +35,18 @@ const waitAndReport: WaitStrategy['waitAndReport'] = async (handle, { id, runId 
     return;
   }
   const status = await jobStatus(client, cluster, id, lastProgress);
-  if (json) printJson(status);
+  if (json) printStatusAsJson(status);
   else print(describeStatus({ ...status, failure: undefined }, Date.now()));
   if (status.status === 'COMPLETED') return;
   if (status.failure) process.stderr.write(`feitian: ${describeFailure(status.failure)}\n`);
   throw new SilentFailure();
 };
+
+/** A program reads the JSON, so the warnings also go to standard error, where people see them. */
+export function printStatusAsJson(status: JobStatus): void {
+  for (const warning of status.progress?.warnings ?? []) process.stderr.write(`${warningLine(warning)}\n`);
+  printJson(status);
+}
 
 export const followJob: WaitStrategy = { waitAndReport };
 

@@ -3,6 +3,7 @@ import { countOf } from '../../../services/fuxi/core/document/for-each.ts';
 import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { describePipes, describeProgram, type PipeDescription } from '../../../services/fuxi/core/job-master/describe-job.ts';
+import { forecastWarnings } from '../../../services/fuxi/core/job-master/warnings.ts';
 import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import type { JobForecast, TaskForecast } from '../../../services/fuxi/forecast-contract.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
@@ -14,8 +15,10 @@ import { verb } from '../shared/verb.ts';
 import { readJobDocument } from './job-document.ts';
 import { askForecast } from './job-forecast.ts';
 import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption } from './job-values.ts';
+import { withWarnings } from './job-view.ts';
 
 interface Expansion {
+  warnings?: string[];
   tasks: { name: string; program: string; instances: number | string; after: string[]; when?: string; forecast?: TaskForecast }[];
   pipes: PipeDescription[];
 }
@@ -52,13 +55,14 @@ function expansionOf(job: Job, forecast: JobForecast | undefined): Expansion {
       ...(forecast ? { forecast: forecast[name]! } : {}),
     };
   });
-  return { tasks, pipes: describePipes(job) };
+  const warnings = forecast ? forecastWarnings(forecast) : [];
+  return { ...(warnings.length > 0 && { warnings }), tasks, pipes: describePipes(job) };
 }
 
 const instancesOf = ({ forEach, instances }: Task): number | string =>
   !forEach ? instances : 'task' in forEach ? `one for each row of ${forEach.task}` : countOf(forEach);
 
-function describeExpansion({ tasks, pipes }: Expansion): string {
+function describeExpansion({ warnings, tasks, pipes }: Expansion): string {
   const taskRows = tasks.map(({ name, program, instances, after, when }) => [
     name,
     String(instances),
@@ -72,5 +76,5 @@ function describeExpansion({ tasks, pipes }: Expansion): string {
     ...(pipes.length > 0 ? [renderTable(['from', 'to', 'carries'], pipeRows)] : []),
     ...(forecastRows.length > 0 ? [renderTable(['task', 'in a run now'], forecastRows)] : []),
   ];
-  return sanitizeText(tables.join('\n\n'));
+  return withWarnings(sanitizeText(tables.join('\n\n')), warnings);
 }

@@ -1,4 +1,4 @@
-import type { Client, WorkflowHandle } from '@temporalio/client';
+import type { Client } from '@temporalio/client';
 import { type Command, Option } from 'commander';
 import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { hasUnfilledDate } from '../../../services/fuxi/core/schedule/start-checks.ts';
@@ -14,7 +14,7 @@ import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOptio
 import { prepareRetry, prepareRunAgain, type RerunOptions } from './retry-job.ts';
 import { type PreparedJob, prepareJob } from './send-job.ts';
 import { startJob } from './start-job.ts';
-import { printPlanNotes } from './watch-job.ts';
+import { reportPlan } from './watch-job.ts';
 
 interface SubmitOptions extends StartOptions {
   sign?: boolean;
@@ -104,13 +104,12 @@ async function submit({ document: given, source }: PreparedJob, options: SubmitO
     await confirmReplacing({ client, cluster }, options.dir, document);
     return startJob({ client, cluster }, { document, source }, { id, sign: options.sign });
   };
-  const waitForEarlyEnd = async (handle: WorkflowHandle): Promise<boolean> => {
-    if ((hasQuery(document) || document.trial) && !options.json) await printPlanNotes(handle);
-    return false;
-  };
-  await startAndFollow(options, start, { ...followJob, waitForEarlyEnd });
+  await startAndFollow(options, start, { ...followJob, ...(hasData(document) || document.trial ? { reportStart: reportPlan } : {}) });
 }
 
-/** Whether a task reads tables. Only the plan of such a job has notes that are worth printing. */
-const hasQuery = ({ tasks }: JsonObject): boolean =>
-  Object.values(tasks as Record<string, { run: object }>).some((task) => 'sql' in task.run || 'input' in task);
+/** Whether the job reads or publishes data. Only then is its plan worth waiting for. */
+const hasData = ({ tasks = {}, pipes }: JsonObject): boolean =>
+  pipes !== undefined ||
+  Object.values(tasks as Record<string, { run: object }>).some(
+    (task) => 'sql' in task.run || ['input', 'inputs', 'output'].some((field) => field in task),
+  );

@@ -4,6 +4,7 @@ import { shellWord } from '../../../services/base/shell-words.ts';
 import type { JobProgress, JobResult } from '../../../services/fuxi/contract.ts';
 import { describeValues } from '../../../services/fuxi/core/document/for-each.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
+import { plainNotes } from '../../../services/fuxi/core/job-master/warnings.ts';
 import type { ListedJob } from '../../operations/job-list.ts';
 import { timeOfTask } from '../../operations/task-time.ts';
 import { describeFailure, type JobFailure } from '../../temporal/failure.ts';
@@ -33,6 +34,19 @@ export interface JobStatus {
 /** Phases for workflows that were terminated or timed out. They cannot report their end, so their last progress still says that they run. */
 const ENDED_FROM_OUTSIDE: Readonly<Record<string, string>> = { TERMINATED: 'terminated', TIMED_OUT: 'timed out' };
 
+/** The height of a small terminal. */
+const SCREEN_LINES = 24;
+
+export const warningLine = (warning: string): string => sanitizeText(`warning: ${warning}`);
+
+/** Puts the warnings above a report. If they may scroll out of sight, its last line points to them. */
+export function withWarnings(report: string, warnings: readonly string[] = []): string {
+  if (warnings.length === 0) return report;
+  const lines = [...warnings.map(warningLine), '', ...report.split('\n')];
+  if (lines.length >= SCREEN_LINES) lines.push('', `the result may be wrong: see ${quantity(warnings.length, 'warning')} at the top`);
+  return lines.join('\n');
+}
+
 export function describeStatus(job: JobStatus, nowMs: number): string {
   const { progress } = job;
   const tookMs = (job.closedAtMs ?? nowMs) - job.startedAtMs;
@@ -52,7 +66,7 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
     for (const row of rows) lines.push(`result   ${task}: ${describeValues(row)}`);
   if (job.ui) lines.push(`web      ${job.ui}`);
   if (job.page) lines.push(`page     ${job.page}`);
-  for (const note of progress?.notes ?? []) lines.push(`note     ${note}`);
+  for (const note of plainNotes(progress)) lines.push(`note     ${note}`);
   if (progress && Object.keys(progress.tasks).length > 0) lines.push('', taskTable(progress, nowMs));
   if (progress && !ended) for (const line of waitLines(progress.tasks)) lines.push('', line);
   if (job.status === 'PAUSED') lines.push('', 'the workflow is paused in Temporal. After a restore, see: feitian restored');
@@ -66,7 +80,7 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   if (job.failure) lines.push('', describeFailure(job.failure));
   if (job.failure?.call)
     lines.push('', `to repeat the call on this computer: feitian job debug ${shellWord(job.id)} ${shellWord(job.failure.call.task)}`);
-  return sanitizeText(lines.join('\n'));
+  return withWarnings(sanitizeText(lines.join('\n')), progress?.warnings);
 }
 
 function whyNotExported({ id, status, progress }: JobStatus): string {

@@ -1,10 +1,13 @@
 import type { WorkflowHandle } from '@temporalio/client';
+import { shellWord } from '../../../services/base/shell-words.ts';
 import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
+import { plainNotes, splitNote } from '../../../services/fuxi/core/job-master/warnings.ts';
 import { followProgress } from '../../temporal/follow-workflow.ts';
 import { type Bar, createDisplay, type ProgressDisplay } from '../../terminal/progress-display.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
 import { formatBytes, formatMs, quantity } from '../../terminal/units.ts';
-import { progressLine } from './job-view.ts';
+import { progressLine, warningLine, withWarnings } from './job-view.ts';
 import { type OutputSource, watchOutput } from './watch-output.ts';
 
 export type JobDisplay = ProgressDisplay<JobProgress>;
@@ -21,17 +24,23 @@ export interface WatchOptions {
   signal?: AbortSignal;
 }
 
-/** Shows the progress of a job until it has ended. Get its result from `handle.result()`. */
+/** Shows the progress of a job until it has ended. Its warnings and notes belong in the caller's report, where the warnings can come first. */
 export async function watchJob(handle: WorkflowHandle, options: WatchOptions = {}): Promise<void> {
   const { display = createJobDisplay(process.stderr), onProgress, output, ...followOptions } = options;
   const showRest = output && watchOutput(handle, output, (text) => display.say(text), options.signal);
   const printed = new Set<string>();
+  const sayOnce = (line: string, key = line): void => {
+    if (!printed.has(key)) display.say(line);
+    printed.add(key);
+  };
   const handleProgress = (progress: JobProgress): undefined => {
     display.show(progress);
-    for (const line of [...notesOf(progress), ...waitLines(progress.tasks)].filter((each) => !printed.has(each))) {
-      printed.add(line);
-      display.say(line);
-    }
+    // Somebody at a terminal can still cancel the job. A warning is not repeated when it spreads to more tasks.
+    if (process.stderr.isTTY && progress.finishedAtMs === undefined)
+      for (const warning of progress.warnings ?? []) sayOnce(warningLine(warning), splitNote(warning).text);
+    // A pipeline has no tasks, and its notes tell its progress.
+    if (progress.waitsFor || Object.keys(progress.tasks).length === 0) for (const note of notesOf(progress)) sayOnce(note);
+    for (const line of waitLines(progress.tasks)) sayOnce(line);
     onProgress?.(progress);
   };
   await followProgress(handle, handleProgress, followOptions)
@@ -39,19 +48,27 @@ export async function watchJob(handle: WorkflowHandle, options: WatchOptions = {
     .finally(() => display.stop());
 }
 
-const notesOf = ({ waitsFor, notes = [] }: JobProgress): string[] => (waitsFor ? [`it starts after ${waitsFor.join(', ')}`] : notes);
+const notesOf = ({ waitsFor, ...notes }: JobProgress): string[] =>
+  waitsFor ? [`it starts after ${waitsFor.join(', ')}`] : plainNotes(notes);
 
 /** How long to wait for the planning notes of a job that was submitted without `--wait`. */
 const PLANNING_MS_MAX = 10_000;
 
-/** Prints the notes from a job's planning phase as soon as that phase ends. */
-export async function printPlanNotes(handle: WorkflowHandle, display: JobDisplay = QUIET_DISPLAY): Promise<void> {
+/** Prints the warnings and notes of a job as soon as it is planned. With `json`, it prints only the warnings, and returns them too. */
+export async function reportPlan(handle: WorkflowHandle, { json }: { json?: boolean }): Promise<Pick<JobProgress, 'warnings'>> {
+  let planned: JobProgress | undefined;
   const handleProgress = (progress: JobProgress): boolean => {
-    if (progress.phase === 'planning') return false;
-    for (const note of notesOf(progress)) display.say(note);
-    return true;
+    if (progress.phase !== 'planning') planned = progress;
+    return planned !== undefined;
   };
   await followProgress(handle, handleProgress, { signal: AbortSignal.timeout(PLANNING_MS_MAX) });
+  const { warnings = [] } = planned ?? {};
+  const notes = planned
+    ? notesOf(planned)
+    : [`the job is not planned yet; for its warnings, see: feitian job status ${shellWord(handle.workflowId)}`];
+  const text = withWarnings(json ? '' : sanitizeText(notes.join('\n')), warnings).trimEnd();
+  if (text) QUIET_DISPLAY.say(text);
+  return warnings.length > 0 ? { warnings } : {};
 }
 
 /** A display that prints messages, such as what keeps the job waiting, but no progress. */

@@ -12,9 +12,9 @@ import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { describeFailure } from '../../temporal/failure.ts';
 import { lastProgress } from '../../temporal/follow-workflow.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
-import { print, printJson, SilentFailure, say } from '../../terminal/action.ts';
+import { print, SilentFailure, say } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { followJob, jobStatus } from '../fuxi/follow-job.ts';
+import { followJob, jobStatus, printStatusAsJson } from '../fuxi/follow-job.ts';
 import { newJobId } from '../fuxi/job-document.ts';
 import { type JsonObject, type ValueOptions, withParametersAndDate, withUser } from '../fuxi/job-values.ts';
 import { describeStatus } from '../fuxi/job-view.ts';
@@ -46,7 +46,7 @@ export async function runHere(entry: string, options: RunOptions): Promise<void>
   );
   if (!status) return;
   // The notes were printed as they came.
-  if (json) printJson(status);
+  if (json) printStatusAsJson(status);
   else print(describeStatus({ ...status, failure: undefined, progress: status.progress && { ...status.progress, notes: [] } }, Date.now()));
   if (status.failure) say(`feitian: ${describeFailure(status.failure)}`);
   if (status.status !== 'COMPLETED') throw new SilentFailure();

@@ -42,12 +42,14 @@ export interface WaitStrategy {
   waitAndReport(handle: WorkflowHandle, started: StartedWorkflow, options: StartOptions, at: Temporal): Promise<void>;
   /** Without `--wait`, watches only the start of the workflow. @returns whether it has already ended, so that its result is printed */
   waitForEarlyEnd?(handle: WorkflowHandle): Promise<boolean>;
+  /** Without `--wait`, prints what is known soon after the start. @returns more fields for `--json` */
+  reportStart?(handle: WorkflowHandle, options: StartOptions): Promise<object>;
 }
 
 export async function startAndFollow(
   options: StartOptions,
   start: (client: Client, cluster: ClusterInfo) => Promise<WorkflowHandleWithFirstExecutionRunId>,
-  { waitAndReport, waitForEarlyEnd }: WaitStrategy,
+  { waitAndReport, waitForEarlyEnd, reportStart }: WaitStrategy,
 ): Promise<void> {
   await withTemporal(options.dir, async (client, cluster) => {
     const handle = await start(client, cluster);
@@ -55,7 +57,8 @@ export async function startAndFollow(
     if (!options.json) printStarted(started, options);
     if (options.wait || options.watch || (await waitForEarlyEnd?.(handle)))
       return await waitAndReport(handle, started, options, { client, cluster });
-    if (options.json) printStarted(started, options);
+    const reported = await reportStart?.(handle, options);
+    if (options.json) printJson({ ...reported, ...started });
   });
 }
 

@@ -65,6 +65,7 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
       ui && link(ui, 'Temporal Web UI'),
       later && link(pageUrl('job', { id, run: later.runId }), isPromoted ? 'Its promotion' : 'A later run has this id'),
     ),
+    progress?.warnings?.map((text) => warning(`Warning: ${text}`)),
     !isOpen && !undoneMs && progress?.isPublished && warning(describePublished(progress, status)),
     facts({
       'For the date': progress?.date?.replace('T', ' '),

@@ -1,5 +1,6 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import type { TaskProgress } from '../../../services/fuxi/contract.ts';
+import { plainNotes } from '../../../services/fuxi/core/job-master/warnings.ts';
 import { listJobs } from '../../operations/job-list.ts';
 import { timeOfTask } from '../../operations/task-time.ts';
 import { formatBytes, formatCount, formatMs, formatTime, quantity } from '../../terminal/units.ts';
@@ -49,7 +50,9 @@ export async function renderTasks(_: Viewer, { isOpen, url, described, overview 
     ];
   });
   const reasons = new Set(decisions.map(({ task, because }) => `${task}: ${because}`));
-  const notes = (progress.notes ?? []).filter((note) => !reasons.has(note)).map((note) => hint(note));
+  const notes = plainNotes(progress)
+    .filter((note) => !reasons.has(note))
+    .map((note) => hint(note));
   const titles = ['Task', 'State', 'Program', 'Instances', 'Read', 'Wrote', 'Time'];
   return rows.length + notes.length > 0 && [heading('Details'), table('Tasks', titles, rows), notes];
 }

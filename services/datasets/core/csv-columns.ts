@@ -3,6 +3,8 @@
  * locale's format (a *spelling*); a column that is parsed in one records it as `written`. A column that stays text records the value that made it
  * text (`because`). It may also record the type that it gets if a query calculates with it (`also`), and that type's spelling (`alsoWritten`).
  */
+
+import { asWarnings, joinNotes, type Notes } from '../../base/notes.ts';
 import type { TableColumn, TableOptions } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';
 import { AMBIGUOUS_DOTS, conversionNote, exampleIn } from './conversion-hints.ts';
@@ -19,7 +21,7 @@ export function csvColumns(
   found: readonly FoundColumn[],
   delimiters: ReadonlySet<string>,
   options: TableOptions,
-): { columns: TableColumn[]; notes: string[] } {
+): { columns: TableColumn[] } & Notes {
   const mayInfer = options.decimal === undefined && options.thousands === undefined && delimiters.size === 1;
   const decimal = mayInfer ? sharedDecimalSeparator(found) : undefined;
   const all = found.map(({ name, kinds }) => ({
@@ -33,27 +35,29 @@ export function csvColumns(
     const matching = guessed.flatMap(({ column, kinds }) => (kinds.values > 0 && matches(column, kinds) ? [column] : []));
     return matching[0] ? [`${matching.map(({ name }) => name).join(', ')}: ${text(matching[0])}`] : [];
   };
-  const notes = [
-    ...noteOnColumns(
+  const notes = joinNotes(
+    noteOnColumns(
       ({ also = '', alsoWritten }) => !alsoWritten && /^(DOUBLE|DECIMAL)/.test(also),
       (first) => `text, because numbers are written in several ways, such as 1.5 and 1.50; to compare them, write ${castOf(first)}`,
     ),
-    ...noteOnColumns(
+    noteOnColumns(
       ({ also = '' }) => also.startsWith('TIMESTAMP'),
       (first) => `text, because times are written in another way than 2024-12-31 23:59:59; to compare them, write ${castOf(first)}`,
     ),
-    ...guessed.flatMap(({ column, kinds }) => noteOnText(column, kinds) ?? []),
-    ...noteOnColumns(
-      ({ type }, { spellings }) => mayInfer && delimiters.has(';') && type.startsWith('DECIMAL') && spellings.isAmbiguous,
-      () => 'read with a decimal point; if the dots separate thousands, set "thousands": "." in "table"',
+    ...guessed.map(({ column, kinds }) => noteOnText(column, kinds)),
+    asWarnings(
+      noteOnColumns(
+        ({ type }, { spellings }) => mayInfer && delimiters.has(';') && type.startsWith('DECIMAL') && spellings.isAmbiguous,
+        () => 'read with a decimal point; if the dots separate thousands, set "thousands": "." in "table"',
+      ),
     ),
-    ...(converted.length > 0 ? [`read in the given spelling: ${converted.join(', ')}`] : []),
-    ...noteOnColumns(
+    converted.length > 0 ? [`read in the given spelling: ${converted.join(', ')}`] : [],
+    noteOnColumns(
       ({ type, isMixed }) => type === 'VARCHAR' && isMixed,
       () => '5 and 5.0 are the same number, and both are read as 5',
     ),
-  ];
-  return { columns: all.map(({ column }) => column), notes };
+  );
+  return { columns: all.map(({ column }) => column), ...notes };
 }
 
 function plainColumn(name: string, kinds: ColumnKinds): TableColumn {
@@ -82,11 +86,20 @@ function localeNumberColumn(
   return { name, type: 'VARCHAR', also: numbers.type, alsoWritten: numbers.spelling, because: example };
 }
 
-function noteOnText({ name, because, alsoWritten }: TableColumn, { before }: ColumnKinds): string | undefined {
+function noteOnText({ name, because, alsoWritten }: TableColumn, { before }: ColumnKinds): Notes | undefined {
   if (because === undefined) return undefined;
-  if (!alsoWritten) return conversionNote(name, because, before);
+  if (!alsoWritten) {
+    const note = conversionNote(name, because, before);
+    if (!note) return undefined;
+    // Nobody expects a column that begins with numbers or dates to sort as text.
+    return before || because === AMBIGUOUS_DOTS ? asWarnings([note]) : { notes: [note] };
+  }
   const separator = alsoWritten.decimal === ',' ? 'comma' : 'point';
-  return `${name}: numbers with a decimal ${separator}, such as "${exampleIn(because)}"; a query that only selects them gets the text as it is written`;
+  return {
+    notes: [
+      `${name}: numbers with a decimal ${separator}, such as "${exampleIn(because)}"; a query that only selects them gets the text as it is written`,
+    ],
+  };
 }
 
 const castOf = ({ name, also = '' }: TableColumn): string =>

@@ -1,5 +1,6 @@
 /** Merges what was inferred from each CSV file into one `TableReading`: the table's columns, and each file's dialect and layout (its *form*). */
 
+import { asWarnings, joinNotes } from '../../base/notes.ts';
 import { quantity } from '../../base/units.ts';
 import type { CsvForm, TableOptions, TableReading } from '../contract.ts';
 import { ColumnKinds } from './column-kinds.ts';
@@ -81,11 +82,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
     formOf[inspection.file] = forms.get(form) ?? forms.size;
     forms.set(form, formOf[inspection.file]!);
   }
-  const { columns, notes: columnNotes } = csvColumns(
-    table.list(),
-    new Set([...deciding].map(({ start }) => start.syntax.delimiter)),
-    options,
-  );
+  const { columns, ...columnNotes } = csvColumns(table.list(), new Set([...deciding].map(({ start }) => start.syntax.delimiter)), options);
   const withEmptyRows = inspections.filter(({ hasEmptyRows }) => hasEmptyRows).map(({ path }) => path);
   const preambleLines = inspections.reduce((most, { start }) => Math.max(most, start.titles), 0);
   const second = inspections.find(({ secondHeader }) => secondHeader !== undefined);
@@ -94,32 +91,46 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
   const leftOut = (options.header ? [] : inspections)
     .filter((each) => !deciding.has(each) && !namesIn(each.start.rows[0]!, each.start.width).every((name) => table.has(name)))
     .map(({ path }) => path);
-  const notes = [
-    ...(notUtf8.length > 0
-      ? [`${listOf(notUtf8)}: not UTF-8, so read as Windows-1252 (Latin-1); if characters look wrong, set "encoding" in "table"`]
-      : []),
-    ...(second
-      ? [`row ${second.secondHeader} of ${second.path} looks like a second header, and is read as data; two tables need a file each`]
-      : []),
-    ...(withPreamble.length > 0
+  const preamble =
+    withPreamble.length > 0
       ? [
           `what stands above the table in ${listOf(withPreamble)} is left out${preambleLines > 1 ? `, up to ${preambleLines} lines; if they are rows, set "header": false in "table"` : ''}`,
         ]
-      : []),
-    ...(headerless.length > 0 ? [`${filesHave(headerless)} no header, and ${isOrAre(headerless)} read with that of ${header!.path}`] : []),
-    ...(leftOut.length > 0
-      ? [`the only row of ${listOf(leftOut)} looks like a header with other columns, and is left out; if it is data, add a header above it`]
-      : []),
-    ...(maybeHeaded.length > 0
-      ? [
-          `nothing shows that the first row of ${listOf(maybeHeaded)} is a header, so it is data; if it is one, set "header": true in "table"`,
-        ]
-      : []),
-    ...(withEmptyRows.length > 0 ? [`rows of only separators in ${listOf(withEmptyRows)} are left out, like blank lines`] : []),
-    ...renamed,
-    ...partialColumnNotes(namesByFile),
-    ...columnNotes,
-  ];
+      : [];
+  const notes = joinNotes(
+    asWarnings(
+      notUtf8.length > 0
+        ? [`${listOf(notUtf8)}: not UTF-8, so read as Windows-1252 (Latin-1); if characters look wrong, set "encoding" in "table"`]
+        : [],
+    ),
+    asWarnings(
+      second
+        ? [`row ${second.secondHeader} of ${second.path} looks like a second header, and is read as data; two tables need a file each`]
+        : [],
+    ),
+    // A single line is a title, but several may be rows.
+    preambleLines > 1 ? asWarnings(preamble) : preamble,
+    asWarnings(
+      headerless.length > 0 ? [`${filesHave(headerless)} no header, and ${isOrAre(headerless)} read with that of ${header!.path}`] : [],
+    ),
+    asWarnings(
+      leftOut.length > 0
+        ? [
+            `the only row of ${listOf(leftOut)} looks like a header with other columns, and is left out; if it is data, add a header above it`,
+          ]
+        : [],
+    ),
+    asWarnings(
+      maybeHeaded.length > 0
+        ? [
+            `nothing shows that the first row of ${listOf(maybeHeaded)} is a header, so it is data; if it is one, set "header": true in "table"`,
+          ]
+        : [],
+    ),
+    withEmptyRows.length > 0 ? [`rows of only separators in ${listOf(withEmptyRows)} are left out, like blank lines`] : [],
+    asWarnings([...renamed, ...partialColumnNotes(namesByFile)]),
+    columnNotes,
+  );
   return {
     ok: true,
     reading: {
@@ -127,7 +138,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
       forms: [...forms.keys()].map((form) => JSON.parse(form) as CsvForm),
       ...(withData.length === 0 && { isEmpty: true }),
       ...(forms.size > 1 ? { formOf } : {}),
-      ...(notes.length > 0 ? { notes } : {}),
+      ...notes,
     },
   };
 }

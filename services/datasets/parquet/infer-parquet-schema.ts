@@ -4,6 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallel } from '../../base/in-parallel.ts';
+import { asWarnings, joinNotes } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import { DatasetError, type TableColumn, type TableReading } from '../contract.ts';
 import { PARQUET_MAGIC, TRAILER_BYTES } from '../core/parquet.ts';
@@ -62,16 +63,18 @@ export async function inferParquetSchema<File extends TableFile>(
       withRows.flatMap((i) => (summaries[i] ? { ...summaries[i], path: path(i) } : [])),
     );
     const names = columns.map(({ name }) => name);
-    const notes = [
-      ...renamedNotes(await namesInFiles(connection, list, names), names),
-      ...partialColumnNotes(withRows.map((i) => ({ path: sampledFiles[i]!.path, names: summaries[i]?.names ?? names }))),
-      ...(step > 1
+    const notes = joinNotes(
+      asWarnings(renamedNotes(await namesInFiles(connection, list, names), names)),
+      asWarnings(partialColumnNotes(withRows.map((i) => ({ path: sampledFiles[i]!.path, names: summaries[i]?.names ?? names })))),
+      step > 1
         ? [`the columns are those of ${sampledFiles.length} of the ${files.length} files; one that only other files have is left out`]
-        : []),
-      ...(texts.length > 0 ? [`${texts.join(', ')}: text, because some files have long whole numbers and others have decimals`] : []),
-    ];
+        : [],
+      asWarnings(
+        texts.length > 0 ? [`${texts.join(', ')}: text, because some files have long whole numbers and others have decimals`] : [],
+      ),
+    );
     const reading: TableReading = { columns, ...(step > 1 ? { sampled: true } : withRows.length === 0 && { isEmpty: true }) };
-    return withPathColumns(notes.length > 0 ? { ...reading, notes } : reading, files);
+    return withPathColumns({ ...reading, ...notes }, files);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }

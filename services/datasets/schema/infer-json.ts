@@ -1,5 +1,6 @@
 import { messageOf } from '../../base/errors.ts';
 import { inParallel } from '../../base/in-parallel.ts';
+import { asWarnings, joinNotes } from '../../base/notes.ts';
 import { DatasetError, type TableOptions, type TableReading } from '../contract.ts';
 import { ROW_BYTES_MAX } from '../core/csv-rows.ts';
 import { jsonColumns } from '../core/json-reading.ts';
@@ -30,20 +31,25 @@ export async function inferJson(files: readonly TableFile[], options: TableOptio
   const columns = all.fields.size > 0 ? jsonColumns(all) : [];
   const isWhole = samples.every((sample) => sample.isWhole);
   const nested = isWhole ? [] : columns.flatMap(({ name, type }) => (type.startsWith('STRUCT') && !options.types?.[name] ? [name] : []));
-  const notes = [
-    ...renamedNotes(
-      columns.map(({ name, key }) => key || name),
-      columns.map(({ name }) => name),
+  const notes = joinNotes(
+    asWarnings(
+      renamedNotes(
+        columns.map(({ name, key }) => key || name),
+        columns.map(({ name }) => name),
+      ),
     ),
-    ...partialColumnNotes(keysByFile.filter(({ names }) => names.length > 0)),
-    ...(nested.length > 0 ? [`${nested.join(', ')}: keys that no sample of the files had are left out; the type json keeps all`] : []),
-  ];
+    // Optional keys are usual in JSON.
+    partialColumnNotes(keysByFile.filter(({ names }) => names.length > 0)),
+    asWarnings(
+      nested.length > 0 ? [`${nested.join(', ')}: keys that no sample of the files had are left out; the type json keeps all`] : [],
+    ),
+  );
   return {
     columns,
     ...(columns.length === 0 && isWhole && !shapes.some((shape) => shape.hasValues) && { isEmpty: true }),
     ...(uncut.length > 0 ? { uncut: uncut.sort((a, b) => a - b) } : {}),
     ...(isWhole ? {} : { sampled: true }),
-    ...(notes.length > 0 ? { notes } : {}),
+    ...notes,
   };
 }
 

@@ -1,3 +1,4 @@
+import { asWarnings, joinNotes } from '../../base/notes.ts';
 import type { TableColumn, TableOptions, TableReading, TextFormat } from '../contract.ts';
 import { withPathColumns } from '../core/path-columns.ts';
 import { inferCsv } from './infer-csv.ts';
@@ -35,6 +36,6 @@ function withTypes(reading: TableReading, { types = {} }: TableOptions, format: 
   });
   if (format === 'json') return { ...reading, columns: [...columns, ...given.values()] };
   const unknown = [...given.values()].map(({ name }) => name);
-  const notes = unknown.length > 0 ? [`"types" names ${unknown.join(', ')}, which no file has`] : [];
-  return { ...reading, columns, ...(notes.length > 0 ? { notes: [...(reading.notes ?? []), ...notes] } : {}) };
+  const warnings = unknown.length > 0 ? [`"types" names ${unknown.join(', ')}, which no file has`] : [];
+  return { ...reading, columns, ...joinNotes(reading, asWarnings(warnings)) };
 }

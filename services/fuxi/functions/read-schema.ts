@@ -4,6 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
+import { asWarnings } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import type { TableColumn, TableReading } from '../../datasets/contract.ts';
 import { columnStatistics } from '../../datasets/core/column-statistics.ts';
@@ -55,11 +56,11 @@ interface MergedFooters {
 function readingOf({ columns, hasRows, nonZero, regional }: MergedFooters): TableReading {
   const withZeros = (column: TableColumn): TableColumn =>
     column.hasOnlyNulls || nonZero.has(column.name) ? column : { ...column, hasOnlyZeros: true };
-  const notes = [...regional].map(
+  const warnings = [...regional].map(
     ([name, example]) =>
       `${name} is text here, such as "${example}", and sorts as text; for numbers, cast it to a decimal in the query that reads the files`,
   );
-  return { columns: columns.map(tableColumn).map(withZeros), ...(!hasRows && { isEmpty: true }), ...(notes.length > 0 && { notes }) };
+  return { columns: columns.map(tableColumn).map(withZeros), ...(!hasRows && { isEmpty: true }), ...asWarnings(warnings) };
 }
 
 /** Finds the columns of a file that declares none. */

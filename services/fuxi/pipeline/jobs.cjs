@@ -173,12 +173,12 @@ async function executeJob(workflowId, document) {
 }
 
 /** Tells the job that runs this pipeline, if there is one. */
-async function reportSteps(jobId, steps, { tasks }) {
+async function reportSteps(jobId, steps, { tasks, warnings }) {
   const { parent, memo } = workflowInfo();
   if (!parent || memo?.[PIPELINE_MEMO]?.runId !== parent.runId) return;
   const all = steps.map(({ name }) => name);
   const skipped = all.filter((name) => tasks[name].skipped === tasks[name].instances);
-  const report = { jobId, ran: all.filter((name) => !skipped.includes(name)), skipped };
+  const report = { jobId, ran: all.filter((name) => !skipped.includes(name)), skipped, warnings };
   const send = () => getExternalWorkflowHandle(parent.workflowId, parent.runId).signal(STEPS_SIGNAL, report);
   // After a reset of this workflow, that job may have ended.
   await CancellationScope.nonCancellable(send).catch(() => {});

@@ -4,28 +4,25 @@ import { encodeForLink } from '../../../base/page-links.ts';
 import { formatBytes } from '../../../base/units.ts';
 import { DETAILS_WIDTH } from '../../../base/wrap.ts';
 import type { EarlierRun, JobPlan, JobProgress, TaskProgress } from '../../contract.ts';
+import { plainNotes } from './warnings.ts';
 
 /** The workflow's details in Temporal's Web UI: the DAG and a table of tasks, as a code block, since the UI renders no diagrams or tables. */
 export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, namespace: string, page: string | undefined): string {
-  const { name, date, waitsFor, after } = progress;
+  const { name, date, waitsFor, after, warnings = [] } = progress;
   const lines = [`**${name}**${date === undefined ? '' : ` of ${date}`}: ${progress.paused ? 'paused' : progress.phase}`, ''];
+  if (warnings.length > 0) lines.push('**Warnings**', ...codeBlock(warnings.join('\n\n')), '');
   if (page) lines.push(`[Graph, attempts and logs](${page})`, '');
   if (waitsFor) lines.push('It starts after:', ...codeBlock(waitsFor.join('\n')), '');
   if (after) lines.push(`After ${after.map((run) => linkTo(run, namespace)).join(', ')}`, '');
   // In a code block, because the output of a failed program may contain any Markdown.
   if (progress.failure) lines.push(...codeBlock(progress.failure), '');
   const tasks = Object.entries(progress.tasks);
+  const notes = plainNotes(progress);
   if (plan?.order.length)
     lines.push(
-      ...fencedLines([
-        ...dagLines(plan),
-        '',
-        ...taskTable(tasks),
-        ...withBlankLines(waitLines(progress.tasks)),
-        ...withBlankLines(progress.notes ?? []),
-      ]),
+      ...fencedLines([...dagLines(plan), '', ...taskTable(tasks), ...withBlankLines(waitLines(progress.tasks)), ...withBlankLines(notes)]),
     );
-  else if (progress.notes) lines.push(...codeBlock(progress.notes.join('\n')));
+  else if (notes.length > 0) lines.push(...codeBlock(notes.join('\n')));
   const ended = progress.trial || ((progress.phase === 'failed' || progress.phase === 'cancelled') && !progress.isPublished);
   if (progress.outputs.length > 0 && !ended) lines.push('', `Output: ${progress.outputs.map(codeSpan).join(', ')}`);
   if (progress.tables && !ended) lines.push('', 'Tables:', ...codeBlock(progress.tables.join('\n')));

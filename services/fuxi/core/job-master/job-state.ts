@@ -33,7 +33,7 @@ import { noProgress, sumProgress } from '../task-master/progress.ts';
 import { describeFailures, describeRejected } from '../task-master/task-limits.ts';
 import { BusyTime } from './busy-time.ts';
 import { describeDestination, describeProgram } from './describe-job.ts';
-import { jobNotesOf } from './warnings.ts';
+import { jobNotesOf, StepWarnings } from './warnings.ts';
 
 const DECISIONS_MAX = 500;
 
@@ -68,6 +68,7 @@ export class JobState {
   definitions: JobControls['definitions'];
   readonly decisions: Decision[] = [];
   readonly busy = new BusyTime();
+  readonly stepWarnings = new StepWarnings();
   #taskNotes: Notes = {};
   /** Those of the `endNotes` that are warnings. */
   readonly #endWarnings = new Set<string>();
@@ -331,7 +332,7 @@ export class JobState {
     }));
   }
 
-  notes(): Notes {
+  #notes(): Notes {
     const outcomes = [...this.#outcomes].map(([task, { failed = [], report }]) =>
       notesAbout(
         task,
@@ -341,13 +342,13 @@ export class JobState {
     const restarts = [...new Set(this.conflicts)].map((conflict) => `${conflict}, so the job has started again`);
     const start = { notes: this.startNotes, warnings: this.startWarnings };
     const end = { notes: this.endNotes, warnings: [...this.#endWarnings] };
-    return joinNotes(start, this.#planned, restarts, this.#taskNotes, ...outcomes, end);
+    return joinNotes(start, this.#planned, restarts, this.#taskNotes, ...outcomes, end, this.stepWarnings.notes());
   }
 
   progress(): JobProgress {
     const progress: JobProgress = {
       name: this.#job.name,
-      ...jobNotesOf(this.notes(), this.#job.order),
+      ...jobNotesOf(this.#notes(), this.#job.order),
       phase: this.phase,
       paused: this.paused,
       tasks: Object.fromEntries(this.#job.order.map((name) => [name, this.#taskProgress(name)])),
@@ -393,7 +394,15 @@ export class JobState {
       const entries = [...this.#outcomes].flatMap(([task, outcome]) => (outcome[key] ? [[task, outcome[key]]] : []));
       return entries.length > 0 ? { [key]: Object.fromEntries(entries) } : {};
     };
-    return { outputs, tasks, ...(tables.length > 0 ? { tables } : {}), ...byTask('values'), ...byTask('failed') };
+    const { warnings } = this.#notes();
+    return {
+      ...(warnings && { warnings }),
+      outputs,
+      tasks,
+      ...(tables.length > 0 ? { tables } : {}),
+      ...byTask('values'),
+      ...byTask('failed'),
+    };
   }
 
   // ---- checks of requests ----

@@ -16,6 +16,8 @@ export interface StepsReport {
   jobId: string;
   ran: string[];
   skipped: string[];
+  /** Those of the job's result. */
+  warnings?: string[];
 }
 
 export const isStepTable = (path: string): boolean => path.replace(/^pangu:\/\/[^/]+/, '').startsWith(`${STEP_TABLES_DIRECTORY}/`);

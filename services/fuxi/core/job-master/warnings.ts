@@ -1,17 +1,29 @@
 /** People see what may make a job's result wrong before its other notes, and once for each cause. */
 
-import type { Notes } from '../../../base/notes.ts';
+import { asWarnings, type Notes } from '../../../base/notes.ts';
 import type { JobNotes } from '../../contract.ts';
+import type { JobForecast } from '../../forecast-contract.ts';
+import type { StepsReport } from './pipelines.ts';
 
 const NAMED_MAX = 3;
+/** A pipeline has up to 10,000 steps, and its progress must fit a payload. */
+const STEP_WARNINGS_MAX = 100;
+
+/** Splits a note into the name or names with which it begins, if any, and the rest. */
+export function splitNote(note: string): { subject?: string; text: string } {
+  const end = note.indexOf(': ');
+  return end < 0 ? { text: note } : { subject: note.slice(0, end), text: note.slice(end + ': '.length) };
+}
 
 /** Merges the warnings that differ only in the task with which they begin. */
 export function groupWarnings(warnings: readonly string[], tasks: readonly string[]): string[] {
+  const known = new Set<string | undefined>(tasks);
   const tasksByCause = new Map<string, string[]>();
   for (const warning of new Set(warnings)) {
-    const task = tasks.find((name) => warning.startsWith(`${name}: `));
-    const cause = task === undefined ? warning : warning.slice(`${task}: `.length);
-    tasksByCause.set(cause, (tasksByCause.get(cause) ?? []).concat(task ?? []));
+    const { subject, text } = splitNote(warning);
+    const cause = known.has(subject) ? text : warning;
+    if (!tasksByCause.has(cause)) tasksByCause.set(cause, []);
+    if (known.has(subject)) tasksByCause.get(cause)!.push(subject!);
   }
   return [...tasksByCause].map(([cause, names]) => (names.length > 0 ? `${briefly(names)}: ${cause}` : cause));
 }
@@ -28,6 +40,30 @@ export function jobNotesOf({ notes = [], warnings = [] }: Notes, tasks: readonly
   };
 }
 
+export const forecastWarnings = (forecast: JobForecast): string[] =>
+  groupWarnings(
+    Object.values(forecast).flatMap(({ warnings = [] }) => warnings),
+    Object.keys(forecast),
+  );
+
 /** The notes that no warning repeats. */
 export const plainNotes = ({ notes = [], warningIndexes = [] }: JobNotes = {}): string[] =>
   notes.filter((_, i) => !warningIndexes.includes(i));
+
+/** Collects the warnings of a pipeline's jobs, whose tasks are its steps. */
+export class StepWarnings {
+  readonly #steps: string[] = [];
+  readonly #warnings: string[] = [];
+
+  add({ ran, skipped, warnings }: StepsReport): void {
+    if (!warnings) return;
+    this.#steps.push(...ran, ...skipped);
+    this.#warnings.push(...warnings);
+  }
+
+  notes(): Notes {
+    const all = groupWarnings(this.#warnings, this.#steps);
+    const more = all.length > STEP_WARNINGS_MAX ? [`the jobs of its steps have ${all.length - STEP_WARNINGS_MAX} more warnings`] : [];
+    return asWarnings([...all.slice(0, STEP_WARNINGS_MAX), ...more]);
+  }
+}

@@ -2,6 +2,8 @@
  * The checks of `feitian job` on a job document and its schedule, repeated in the workflow for jobs that a plain Temporal client has started. The
  * placeholders `{date}` and `{hour}` are replaced by the job's date only if the document is *dated*: it has a field such as `timezone` or `date`.
  */
+
+import { asWarnings, joinNotes, type Notes } from '../../../base/notes.ts';
 import type { Problem } from '../../../base/problems.ts';
 import { localMsOf, timetableOf } from '../../../base/timetable.ts';
 import { parseJob } from '../document/document.ts';
@@ -44,30 +46,35 @@ export function runsOncePerDate(document: JsonObject): boolean {
 }
 
 /** Notes for the user about a job that was not started by a schedule. */
-export const unscheduledNotes = (document: JsonObject): string[] => [
-  ...(hasUnfilledDate(document)
-    ? ['{date} and {hour} stay plain text here; to fill them in, add a "timezone" or a "date" to the document']
-    : []),
-  ...(document.schedule !== undefined && document.date === undefined
-    ? ['"schedule" has no effect here, and the job runs once; to run it by its schedule: feitian job apply FILE']
-    : []),
-];
+export const unscheduledNotes = (document: JsonObject): Notes =>
+  joinNotes(
+    asWarnings(
+      hasUnfilledDate(document)
+        ? ['{date} and {hour} stay plain text here; to fill them in, add a "timezone" or a "date" to the document']
+        : [],
+    ),
+    document.schedule !== undefined && document.date === undefined
+      ? ['"schedule" has no effect here, and the job runs once; to run it by its schedule: feitian job apply FILE']
+      : [],
+  );
 
 /** Notes for the user about a job whose schedule was not created by `feitian job`. */
-export function scheduleNotes(document: JsonObject, schedule: ScheduleFields, plannedMs: number): string[] {
+export function scheduleNotes(document: JsonObject, schedule: ScheduleFields, plannedMs: number): Notes {
   const timetable = timetableOf(schedule);
   const nowMs = localMsOf(timetable.dateAt(plannedMs));
   const [skipped] = timetable.skippedDates(nowMs, nowMs + YEAR_MS);
   const { timezone } = document;
   const differs = timezone !== undefined && schedule.timezone !== undefined && timezone !== schedule.timezone;
   const lacksVariables = !isDated(document) && /FEITIAN_(DATE|HOUR)/.test(JSON.stringify(document));
-  return [
-    ...(lacksVariables ? ['FEITIAN_DATE and FEITIAN_HOUR are not set; to get them, add a "timezone" to the document'] : []),
-    ...(differs ? [`its date is that of ${timezone}, as its document says, but its schedule has the time zone ${schedule.timezone}`] : []),
-    ...(skipped
+  return joinNotes(
+    asWarnings(lacksVariables ? ['FEITIAN_DATE and FEITIAN_HOUR are not set; to get them, add a "timezone" to the document'] : []),
+    asWarnings(
+      differs ? [`its date is that of ${timezone}, as its document says, but its schedule has the time zone ${schedule.timezone}`] : [],
+    ),
+    skipped
       ? [`its schedule will leave out the run of ${skipped}, a time that the clock skips; one from "feitian job apply" would not`]
-      : []),
-  ];
+      : [],
+  );
 }
 
 /** A backfill's history holds the document once per date, and Temporal ends a workflow at 50 MB. */

@@ -1,5 +1,6 @@
 /** Applies `atOnce` and `mayFail`, which limit a whole task, to the TaskMasters of its shards. */
 
+import { asWarnings, joinNotes, type Notes } from '../../../base/notes.ts';
 import { quantity } from '../../../base/units.ts';
 import type { FailedInstance, TaskProgress } from '../../contract.ts';
 import { rejectedNameOf, type Task } from '../document/job.ts';
@@ -33,15 +34,15 @@ export const joinFailures = (parts: readonly (readonly FailedInstance[])[]): Fai
 const SHOWN_MAX = 10;
 
 /** Notes for the user about the instances that failed without failing their task. */
-export function describeFailures(all: readonly FailedInstance[], instances: number): string[] {
+export function describeFailures(all: readonly FailedInstance[], instances: number): Notes {
   const failed = all.filter(({ rejected }) => !rejected);
-  if (failed.length === 0) return [];
+  if (failed.length === 0) return {};
   const more = failed.length > SHOWN_MAX ? ["the job's result lists the other instances"] : [];
-  return [
-    `${failed.length} of ${instances} instances failed and gave no output, as "mayFail" allows`,
-    ...failed.slice(0, SHOWN_MAX).map(({ instance, message }) => `instance ${instance}: ${message}`),
-    ...more,
-  ];
+  return joinNotes(
+    asWarnings([`${failed.length} of ${instances} instances failed and gave no output, as "mayFail" allows`]),
+    failed.slice(0, SHOWN_MAX).map(({ instance, message }) => `instance ${instance}: ${message}`),
+    more,
+  );
 }
 
 const rejectedIn = (failed: readonly FailedInstance[]): number => failed.reduce((sum, { rejected }) => sum + (rejected?.count ?? 0), 0);
@@ -52,12 +53,14 @@ const examplesOf = (failed: readonly FailedInstance[]): string[] =>
 const describeCount = ({ tables }: Task, failed: readonly FailedInstance[]): string =>
   quantity(rejectedIn(failed), tables?.input ? 'row' : 'file');
 
-export function describeRejected(task: Task, failed: readonly FailedInstance[]): string[] {
-  if (rejectedIn(failed) === 0) return [];
-  return [
-    `rejected ${describeCount(task, failed)}, as "mayFail" allows; later tasks can read the table ${rejectedNameOf(task.name)}`,
-    ...examplesOf(failed),
-  ];
+export function describeRejected(task: Task, failed: readonly FailedInstance[]): Notes {
+  if (rejectedIn(failed) === 0) return {};
+  return joinNotes(
+    asWarnings([
+      `rejected ${describeCount(task, failed)}, as "mayFail" allows; later tasks can read the table ${rejectedNameOf(task.name)}`,
+    ]),
+    examplesOf(failed),
+  );
 }
 
 /** `mayFail` counts rejected rows. For inputs other than `files`, it also allows that many instances to lose any number of theirs. */
