@@ -11,6 +11,7 @@
 
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
+import type { LooseColumn } from '../connections/keys-contract.ts';
 import type { InputFormat, RecordFormat, Splits, TableFormat, TableReading, TextFormat, TypeSuggestion } from '../datasets/contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { rootResourceOf } from '../kuafu/resource-contract.ts';
@@ -327,6 +328,7 @@ export interface AttemptReport {
   /** The size of the source, if it can be read in parts. */
   bytes?: number;
   isIncremental?: boolean;
+  looseColumns?: LooseColumn[] | undefined;
 }
 
 export interface AttemptOutcome {

@@ -1,8 +1,11 @@
 /** A large result whose files don't have the form of its SQL table is converted by one more task, `<task>.load`. `<task>.merge` removes replaced rows. */
+
 import { proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
+import { type LooseColumn, looseColumnsOf } from '../../services/connections/keys-contract.ts';
 import { helperQueryOf } from '../../services/fuxi/core/document/helper-query.ts';
-import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { isExtract, type Task } from '../../services/fuxi/core/document/job.ts';
+import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { runTasks } from './run-tasks.ts';
@@ -25,8 +28,14 @@ export function writerOf({ linkedJob, state }: JobRun, source: string, step = 'l
 
 type BegunLoad = Awaited<ReturnType<Activities['loadTaskTable']>>;
 
+/** Rows of several sources can differ in what each of them ignores. */
+function looseKeyOf({ linkedJob: { tasks }, state }: JobRun, name: string): LooseColumn[] {
+  const [source, ...others] = upstreamOf(tasks, name).filter(({ program }) => isExtract(program));
+  return source && others.length === 0 ? looseColumnsOf(tasks[name]!.load?.key ?? [], state.reportOf(source.name).looseColumns) : [];
+}
+
 export async function runMerge(run: JobRun, masters: TaskMasters, source: string, loaded: LoadedTable): Promise<LoadedTable> {
-  const request = { runId: workflowInfo().runId, loaded, writer: writerOf(run, source, 'merge') };
+  const request = { runId: workflowInfo().runId, loaded, writer: writerOf(run, source, 'merge'), looseColumns: looseKeyOf(run, source) };
   const begun = await beginMerge.executeWithOptions({ summary: `find the files of ${loaded.table} that may have the same keys` }, [
     request,
   ]);

@@ -1,3 +1,4 @@
+import type { LooseColumn } from '../../../services/connections/keys-contract.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { instancesFor } from '../../../services/fuxi/core/plan/capacity.ts';
 import type { PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -81,12 +82,14 @@ async function planWriter(
 
 /** Plans the task that removes the rows which a load with a `key` replaces, if a file can have any. Idempotent. Failures: StorageFailed. */
 export function createBeginMerge(services: FuxiServices) {
-  return (request: WriterRequest): Promise<BegunLoad> =>
+  return (request: WriterRequest & { looseColumns?: LooseColumn[] }): Promise<BegunLoad> =>
     withHeartbeats(async () => {
       const capacity = await findCapacity(services, request.writer.resources);
       // Each instance reads all new keys, so there is only one wave of them.
-      const { plan, ...loaded } = await services.sqlTables.beginMerge(request.loaded, (bytes) =>
-        Math.min(capacity.slots, Math.ceil(bytes / MERGE_BYTES_MIN)),
+      const { plan, ...loaded } = await services.sqlTables.beginMerge(
+        request.loaded,
+        (bytes) => Math.min(capacity.slots, Math.ceil(bytes / MERGE_BYTES_MIN)),
+        request.looseColumns,
       );
       return plan ? { ...loaded, writing: await planWriter(services.pangu, { ...request, loaded }, plan, capacity) } : loaded;
     }).catch((error) => Promise.reject(asLoadFailure(error, `merging into ${request.loaded.table}`)));

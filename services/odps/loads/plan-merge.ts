@@ -2,6 +2,7 @@
 
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted } from '../../base/sql-quote.ts';
+import { type LooseColumn, loosenessOf, normalizedSql } from '../../connections/keys-contract.ts';
 import { knownColumn } from '../core/alter-columns.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { isOrdered } from '../core/table-columns.ts';
@@ -12,6 +13,7 @@ export async function mergeCandidates(
   connection: DuckDBConnection,
   table: StoredTable,
   { files, key, layout, partition, rewritten }: StagedLoad,
+  looseColumns?: readonly LooseColumn[],
 ): Promise<TableFile[]> {
   if (files.length === 0) return [];
   const outdated = new Set(rewritten?.remove);
@@ -19,11 +21,13 @@ export async function mergeCandidates(
     (file) => !outdated.has(file.path) && overlap(partition, file.partition),
   );
   for (const column of key!.map((name) => knownColumn(layout.columns, name))) {
-    if (!isOrdered(column.type)) continue;
+    const loose = loosenessOf(column, looseColumns);
+    // Bounds tell nothing about a text in another case.
+    if (!isOrdered(column.type) || loose?.ignoresCase) continue;
     const answer = await connection.runAndReadAll(
       `select old.position::int from ${boundsSql(candidates, column)} as old,
          (select min(low) as low, max(high) as high, bool_and(low is not null and high is not null) as is_known from ${boundsSql(files, column)}) as new
-       where new.is_known and (old.high < new.low or old.low > new.high)`,
+       where new.is_known and (old.high < ${normalizedSql('new.low', loose)} or ${normalizedSql('old.low', loose)} > new.high)`,
     );
     const outside = new Set(answer.getRows().flat());
     candidates = candidates.filter((_, position) => !outside.has(position));

@@ -4,6 +4,7 @@ import { createWriteStream } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { loosenessOf, normalizedSql } from '../../connections/keys-contract.ts';
 import { LocalFiles, parquetQuery, quotedName, sparseTable } from '../../datasets/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { knownColumn } from '../core/alter-columns.ts';
@@ -44,7 +45,12 @@ export async function removeKeys(
   };
   await storeKeys('new_keys', files.slice(-newFiles));
   await storeKeys('old_keys', files.slice(0, -newFiles));
-  await connection.run(`create temp table matches as from old_keys semi join new_keys using (${keys}) order by "/file"`);
+  const isSame = columns.map((column) =>
+    ['old_keys', 'new_keys']
+      .map((side) => normalizedSql(`${side}.${quotedName(column.name)}`, loosenessOf(column, work.looseColumns)))
+      .join(' = '),
+  );
+  await connection.run(`create temp table matches as from old_keys semi join new_keys on ${isSame.join(' and ')} order by "/file"`);
   await connection.run('drop table old_keys; drop table new_keys');
   const done: Required<WrittenFiles> = { add: [], remove: [], returned: [] };
   const local = join(directory, 'whole.parquet');

@@ -1,6 +1,7 @@
 /** Plans the writing of many of a table's files as one stage, whose instances run do-table-work.ts. */
 
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
+import type { LooseColumn } from '../../connections/keys-contract.ts';
 import { balancedRanges } from '../../fuxi/client.ts';
 import type { QueryPlan } from '../../fuxi/query-contract.ts';
 import type { TableRows } from '../../fuxi/tables-contract.ts';
@@ -18,6 +19,7 @@ export type TableWork =
       kind: 'merge';
       layout: TableLayout;
       key: string[];
+      looseColumns?: LooseColumn[] | undefined;
       newFiles: number;
       partitions: Record<string, (string | null)[]>;
       batches: Record<string, string | undefined>;
