@@ -84,7 +84,10 @@ function probe(connection: string, uses: string[], { dir, group }: Options): Pro
     const failure = await handle.result().then(() => undefined, explainFailure);
     if (failure)
       return `the job that tries it has failed, perhaps for lack of a free slot or node; see --no-check. ${describeFailure(failure)}`;
-    return (await handle.query<JobProgress>('progress')).notes?.find((note) => note.startsWith('connect: '))?.slice('connect: '.length);
+    const { notes, warnings } = await handle.query<JobProgress>('progress');
+    const ofTask = (all: string[] = []): string[] => all.flatMap((note) => /^connect: (.*)/s.exec(note)?.[1] ?? []);
+    for (const warning of ofTask(warnings)) process.stderr.write(`feitian: warning: ${sanitizeLine(warning)}\n`);
+    return ofTask(notes)[0];
   });
 }
 

@@ -5,7 +5,7 @@ import { isIP, type Socket } from 'node:net';
 import { pipeline } from 'node:stream/promises';
 import { checkServerIdentity, connect as connectTls } from 'node:tls';
 import postgres from 'postgres';
-import { ignoreCodes } from '../../base/errors.ts';
+import { hasCode } from '../../base/errors.ts';
 import { within } from '../../base/within.ts';
 import { ConnectionError } from '../contract.ts';
 import type { DatabaseUrl } from '../core/database-url.ts';
@@ -22,11 +22,14 @@ const SETTINGS = [
   'extra_float_digits = 3',
   'bytea_output = hex',
   'array_nulls = on',
+  // A role's limits are meant for an application's statements. A task has its own timeout.
+  'statement_timeout = 0',
+  'idle_in_transaction_session_timeout = 0',
   `tcp_keepalives_idle = ${KEEPALIVE_SECONDS}`,
   'tcp_keepalives_interval = 5',
 ];
-/** Ends the statement of a client that has gone. Postgres has it from version 14, and not on every system. */
-const CHECK_CLIENT = 'client_connection_check_interval = 200';
+/** Not every version and system has these. The second ends the statement of a client that has gone. */
+const OPTIONAL_SETTINGS = ['transaction_timeout = 0', 'client_connection_check_interval = 200'];
 /** The SQLSTATEs of broken connections, conflicts, lack of resources, shutdowns and timeouts. */
 const TRANSIENT_STATES = /^(08(?!P01)|40|53|57|58|55P03|25P0[34]|72)/;
 
@@ -36,6 +39,8 @@ export interface PostgresLink {
   begin(mode: string): Promise<void>;
   /** Runs a single statement. */
   query(sql: string): Promise<TextRow[]>;
+  /** Tries statements within a transaction, and undoes them. */
+  accepts(...statements: string[]): Promise<boolean>;
   /** Parses a single statement, without running it. */
   describe(sql: string): Promise<ResultField[]>;
   copyOut(sql: string, target: WriteRows): Promise<void>;
@@ -64,13 +69,26 @@ export async function openLink(url: DatabaseUrl, ca: string | undefined): Promis
         .catch(fail);
       return rows.map((row) => Object.fromEntries(rows.columns.map(({ name }, i) => [name, row[i]?.toString() ?? null])));
     };
+    const accepts = async (...statements: string[]): Promise<boolean> => {
+      await query('savepoint attempt');
+      let isAccepted = true;
+      try {
+        for (const statement of statements) await query(statement);
+      } catch (error) {
+        if (!hasCode(error, 'Refused')) throw error;
+        isAccepted = false;
+      }
+      await sql.unsafe('rollback to attempt; release attempt').catch(fail);
+      return isAccepted;
+    };
+    const settings = SETTINGS.map((setting) => `set local ${setting}`);
     backend = (await sql`begin`).state;
-    const checksClient = await query(`set local ${CHECK_CLIENT}`).catch(ignoreCodes('Refused'));
+    for (const setting of OPTIONAL_SETTINGS) if (await accepts(`set local ${setting}`)) settings.push(`set local ${setting}`);
     await query('rollback');
-    const settings = SETTINGS.concat(checksClient ? CHECK_CLIENT : []).map((setting) => `set local ${setting}`);
     return {
       url,
       query,
+      accepts,
       close,
       async begin(mode) {
         await sql.unsafe([`begin ${mode}`, ...settings].join('; ')).catch(fail);
