@@ -1,6 +1,8 @@
 /** The built-in tasks that use a connection, and the cursors of tasks that read only what is new. */
+
 import type { DatabaseExport, DatabaseSource } from '../connections/database-contract.ts';
 import type { TableFormat } from '../datasets/contract.ts';
+import type { CursorCode, CursorStart, CursorTarget } from './cursors-contract.ts';
 import { savedDirectory } from './files-contract.ts';
 
 export { connectionName, connectionReference } from '../connections/contract.ts';
@@ -40,6 +42,8 @@ export const CURSOR_BYTES_MAX = 64 << 10;
 export interface CursorFile {
   version?: string | undefined;
   value?: string | undefined;
+  /** Absent if an older worker has planned the task. */
+  start?: CursorStart | undefined;
 }
 
 /** @param attempt the one that has written it, or `given` for the cursor that attempts begin with */
@@ -51,16 +55,19 @@ export interface TaskCursor {
   name: string;
   /** The SQL tables among these. */
   tables: string[];
+  /** Absent if an older workflow has linked the job. */
+  targets?: CursorTarget[] | undefined;
   /** Rows that are read again would be there twice. */
   isAppended: boolean;
   /** The cursor moves only when the exports have succeeded. */
   isExported: boolean;
 }
 
-/** One entry for the participant `cursors` of Pangu's `publish`. Without a `value`, only the version changes. */
+/** One entry for the participant `cursors` of Pangu's `publish`. Without a `value`, the cursor stays where the run began. */
 export interface CursorChange extends TaskCursor, CursorFile {
   task: string;
   nextVersion: string;
+  code?: CursorCode | undefined;
 }
 
 /** A smaller part is read in about the time that a gang takes to start. */

@@ -1,8 +1,9 @@
 /** How jobs read and load SQL tables. ODPS implements it as a library, so no process of the role `odps` has to run. */
 
 import type { TableColumn, TableFormat } from '../datasets/contract.ts';
-import type { CursorFile, TaskCursor } from './connections-contract.ts';
+import type { TaskCursor } from './connections-contract.ts';
 import type { SqlTableSource } from './core/document/job.ts';
+import type { StoredCursor } from './cursors-contract.ts';
 import type { QueryPlan, SqlProgram } from './query-contract.ts';
 
 export interface TableDestination {
@@ -18,6 +19,8 @@ export interface TableDestination {
   batch?: string;
   /** Other batches that the rows replace. */
   supersedes?: string[];
+  /** Set if the rows come from a cursor: the tag of their files. */
+  writer?: string;
   addsColumns?: true;
   /** The rows must have each column of the table that has no default. */
   needsAllColumns?: true;
@@ -158,7 +161,7 @@ export interface SqlTables {
   finishLoad(load: LoadedTable, outputs: readonly string[]): Promise<LoadedTable>;
   /** For a finished load with a `key`: a plan that removes the rows which it replaces, if there can be any. Then call `finishLoad` again. */
   beginMerge(load: LoadedTable, instancesFor: (bytes: number) => number): Promise<LoadedTable & { plan?: QueryPlan }>;
-  readCursor(cursor: TaskCursor): Promise<CursorFile>;
+  readCursor(cursor: TaskCursor): Promise<StoredCursor>;
   /**
    * The change for the participant `tables` of Pangu's `publish`, which makes the loads visible. It refuses with the code `Conflict` if a table's
    * columns are not those that a load has expected. Call `reload` then. After `TransactionConflict`, a merge must begin again.

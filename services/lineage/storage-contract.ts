@@ -48,7 +48,7 @@ export interface UndoStorage {
   directory: Reversible<{ location: string }>;
   objects: Reversible<{ location: string }>;
   table: Reversible<{ location: string; partitions: Record<string, string>[] }>;
-  cursors: Reversible<{ names: string[]; tables: string[]; wholeTables: string[] }>;
+  cursors: Reversible<{ names: string[] }>;
   /** What the quotas that count kept data still allow. */
   spaceWithinQuotas(db: Queryable): Promise<Space>;
   /** As in `PreparingTransaction`. */

@@ -1,7 +1,9 @@
 import { boolean, index, jsonb, pgSchema, primaryKey, text, uuid } from 'drizzle-orm/pg-core';
 import { count, time } from '../base/sql-columns.ts';
+import type { CursorCode } from '../fuxi/cursors-contract.ts';
 import type { SqlFunction } from '../fuxi/query-contract.ts';
 import type { FileRanges, TableColumn } from './core/table-columns.ts';
+import type { CursorMark } from './core/writers.ts';
 import type { StoredTable } from './store/stored-table.ts';
 
 /**
@@ -134,6 +136,11 @@ export const cursors = odps.table('cursors', {
   /** The tables that have the rows up to the cursor. */
   tableIds: jsonb('table_ids').$type<string[]>().notNull(),
   isAppended: boolean('is_appended').notNull(),
+  // ---
+  /** The run that has set `marks` and `code`. They count only if it is `version`. */
+  markedBy: text('marked_by'),
+  marks: jsonb('marks').$type<CursorMark[]>().notNull().default([]),
+  code: jsonb('code').$type<CursorCode>(),
 });
 
 /** Versions that can be undone. The files that they, and all later compactions, have removed don't expire (store/replaced-rows.ts). */

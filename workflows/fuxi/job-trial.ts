@@ -5,7 +5,6 @@ import type { Activities } from '../../activities/index.ts';
 import { shellWord } from '../../services/base/shell-words.ts';
 import type { TaskSpec } from '../../services/fuxi/core/document/document-schema.ts';
 import { publishedOutput } from '../../services/fuxi/core/document/job.ts';
-import { isFresh } from '../../services/fuxi/core/reuse/skipping.ts';
 import { TRIAL_DAYS } from '../../services/fuxi/trials-contract.ts';
 import { cursorsOf } from './job-connections.ts';
 import { finishedTasks } from './job-end.ts';
@@ -24,11 +23,8 @@ export async function hold(run: JobRun, publish: Parameters<Activities['holdTria
     { key: task.load?.key ?? specs[task.name]?.checks?.unique, format: publishedOutput(task)?.format },
   ]);
   const notes = cursorsOf(run)
-    .filter(({ task, isAppended }) => isAppended || !isFresh(run.linkedJob, task))
-    .map(
-      ({ task, isAppended }) =>
-        `${task} has read only what is new since its cursor${isAppended ? '' : '; to try a change on all rows, add --fresh'}`,
-    );
+    .filter(({ task }) => run.state.reportOf(task).isIncremental)
+    .map(({ task }) => `${task} has read only what is new since its cursor`);
   const cleanup = { ...finishedTasks(run), ...directoriesToKeep(run), shared: run.sharedFiles };
   await holdTrial.executeWithOptions({ summary: 'keep the outputs for a promotion' }, [
     { publish, cleanup, notes, index: run.indexRequest, rows: Object.fromEntries(rows) },

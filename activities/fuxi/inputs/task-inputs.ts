@@ -3,11 +3,11 @@
 import { createHash } from 'node:crypto';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { asWarnings, type Notes } from '../../../services/base/notes.ts';
-import type { CursorFile } from '../../../services/fuxi/connections-contract.ts';
 import { programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { engineFingerprint } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import type { StoredCursor } from '../../../services/fuxi/cursors-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { checkResolvedTask } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
@@ -25,7 +25,7 @@ export interface TaskInputs extends ResolvedTask {
   fingerprints: Fingerprints;
   /** The keys of `fingerprints` that cover a file without a content version, so that an equal fingerprint does not prove equal bytes. */
   unversioned: string[];
-  cursor?: CursorFile | undefined;
+  cursor?: StoredCursor | undefined;
 }
 
 type FileIdentity = Pick<PlannedFile, 'path' | 'pattern' | 'size' | 'version' | 'contentVersion' | 'changedAtMs'>;
@@ -76,7 +76,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
   }
   for (const [location, text] of Object.entries(definitions)) add(`the definition of ${location}`, [text, linked.tables?.input]);
   const cursor = task.cursor && (await services.sqlTables.readCursor(task.cursor));
-  if (cursor) add('its cursor', [cursor]);
+  if (cursor) add('its cursor', [{ version: cursor.version, value: cursor.version && cursor.value }]);
   if (task.pendingLoads) add('the tables that its job loads', task.pendingLoads);
   for (const path of programFiles(task)) addFiles([await findProgramFile(services.pangu, path)]);
   const fingerprints = [...hashes].map(([source, hash]) => [source, hash.digest('base64url').slice(0, FINGERPRINT_LENGTH)]);

@@ -1,27 +1,12 @@
-/** Plans the tasks that read a database or have a cursor. Only containers may connect, so the task `<name>.size` first measures a table. */
+/** Plans the tasks that read a database. Only containers may connect, so the task `<name>.size` first measures a table. */
 
-import { type CursorFile, cursorPath, READER_BYTES_MIN, sizeTaskOf } from '../../../services/fuxi/connections-contract.ts';
+import { READER_BYTES_MIN, sizeTaskOf } from '../../../services/fuxi/connections-contract.ts';
 import { allowsParts, isExport, isExtract, type Job, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
-import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
-import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
-import type { TaskToPlan } from './plan-task.ts';
 
 const READERS_MAX = 32;
-
-/** Gives the attempts their cursor. A fresh run reads everything again, unless that would append rows twice. @returns whether there is one */
-export async function giveCursor(
-  pangu: PanguClient,
-  { runId, task, isFresh }: TaskToPlan,
-  stored: CursorFile | undefined,
-): Promise<boolean> {
-  if (!stored) return false;
-  const given: CursorFile = isFresh && !task.cursor!.isAppended ? { version: stored.version } : stored;
-  await pangu.writeFile(cursorPath(runId, task.name, 'given'), JSON.stringify(given), { parents: true });
-  return given.value !== undefined;
-}
 
 const readersMaxOf = ({ resources, atOnce = READERS_MAX }: Task): number =>
   Math.min(READERS_MAX, atOnce, ...Object.values(resources.slots ?? {}));
@@ -53,11 +38,9 @@ export function createSizeExtract({ fuxiMaster }: Pick<FuxiServices, 'fuxiMaster
 /** A sum over only the new rows looks plausible, and would replace the right one. With other tables, the query may be right. Failure: InvalidJob. */
 export async function partialInputNotes(
   { sql }: Pick<FuxiServices, 'sql'>,
-  { tasks, fresh }: Job,
-  { name, program, checksOf, cursor: own, tables = {} }: Task,
+  { tasks }: Job,
+  { name, program, checksOf, tables = {} }: Task,
 ): Promise<string[]> {
-  if (own?.isAppended && isFresh({ tasks, fresh }, name))
-    return ['it keeps its cursor in a fresh run, because it would append its rows twice'];
   const source = upstreamOf(tasks, name).find(({ cursor }) => cursor);
   if (!source || checksOf || !('sql' in program)) return [];
   const { combinesRows, hasTotals } = await sql.analyze(program);

@@ -19,6 +19,7 @@ import { admitJob, admittedInputs, admittedPrograms, assertNoProblems, assertQue
 import { columnProblems } from '../admit/check-columns.ts';
 import { assertDestinationIsFree } from '../admit/check-destination.ts';
 import { planInputRights } from '../admit/input-rights.ts';
+import { planCode, writeCode } from '../cursors/cursor-code.ts';
 import { asJobFailure } from '../failures.ts';
 import { continueFailedRun } from '../reuse/finished-tasks.ts';
 import { findKeptScope, keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts';
@@ -88,6 +89,7 @@ export function createPlanJob(services: FuxiServices) {
       const { tasks, stages }: Required<TaskPlan> = { tasks: {}, stages: {} };
       for (const name of job.order) {
         const task = job.tasks[name]!;
+        if (task.cursor) await writeCode(pangu, runId, name, await planCode(services, job, task, programs));
         if (Object.hasOwn(finished?.done ?? {}, name)) {
           tasks[name] = finished!.planned[name]!;
           continue;

@@ -23,6 +23,7 @@ import { STAGES_NODE_LABEL } from '../../../services/fuxi/query-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { checkAdmitted } from '../admit/check-submitter.ts';
+import { giveCursor } from '../cursors/give-cursor.ts';
 import { refuse } from '../failures.ts';
 import { type PlannedFile, versionsOf } from '../inputs/find-input.ts';
 import { type FoundTable, findRejectedTable, findTaskTable, optionsOf, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
@@ -36,7 +37,7 @@ import { cutTask } from './cut-task.ts';
 import { findCapacity } from './find-capacity.ts';
 import { withoutPassedChecks } from './plan-checks.ts';
 import { planCopy } from './plan-copy.ts';
-import { extractStages, giveCursor } from './plan-extract.ts';
+import { extractStages } from './plan-extract.ts';
 import { planFiles } from './plan-files.ts';
 import { inferTableSchema, planQuery } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
@@ -106,11 +107,12 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
     slots ??= (await findCapacity(services, task.resources)).slots;
     each.slots = slots;
   }
-  const reading = (await giveCursor(pangu, request, found.cursor)) ? undefined : extractStages(task);
+  const cursor = found.cursor && (await giveCursor(services, request, found.cursor));
+  const reading = cursor?.isResumed ? undefined : extractStages(task);
   if (reading) tasks[reading[0]!.name] = { ...NO_INPUT, instances: 1 };
   // Workflows of earlier releases honour the labels of stages too.
   const stages = reading ?? cut.stages ?? (planned.dividesCsv && [{ ...request.task, labels: { ...task.labels, ...STAGES_NODE_LABEL } }]);
-  const notes = joinNotes(planned, sideNotes, cutNotes, hiddenFileNotes(found));
+  const notes = joinNotes(cursor, planned, sideNotes, cutNotes, hiddenFileNotes(found));
   tasks[name] = { ...tasks[name]!, ...notes, ...origin };
   return { tasks, ...(stages ? { stages: { [name]: stages } } : {}) };
 }

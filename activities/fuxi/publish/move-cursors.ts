@@ -1,9 +1,11 @@
 import { type CursorChange, type CursorFile, cursorPath, type TaskCursor } from '../../../services/fuxi/connections-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { codeToStore, readCode } from '../cursors/cursor-code.ts';
 import { asJobFailure, participantCode } from '../failures.ts';
 import { hashOf } from '../hash.ts';
 import { readStored } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
+import type { JobLineage } from './lineage-change.ts';
 /** Builds the part of a publication that moves the job's cursors. */
 export interface FinishedCursor extends TaskCursor {
   task: string;
@@ -11,17 +13,25 @@ export interface FinishedCursor extends TaskCursor {
   attempt: number;
 }
 
-const readNext = (pangu: PanguClient, runId: string, { task, attempt }: FinishedCursor): Promise<CursorFile> =>
-  readStored<CursorFile>(pangu, cursorPath(runId, task, attempt));
+/** A container has written the file, so it must not set other fields of the change. */
+async function readNext(pangu: PanguClient, runId: string, { task, attempt }: FinishedCursor): Promise<CursorFile> {
+  const { version, value, start } = await readStored<CursorFile>(pangu, cursorPath(runId, task, attempt));
+  return { version, value, start };
+}
 
-export const cursorChanges = (pangu: PanguClient, runId: string, cursors: readonly FinishedCursor[]): Promise<CursorChange[]> =>
+export const cursorChanges = (
+  { pangu, sqlTables }: Pick<FuxiServices, 'pangu' | 'sqlTables'>,
+  runId: string,
+  cursors: readonly FinishedCursor[],
+  origins: JobLineage['tasks'] = {},
+): Promise<CursorChange[]> =>
   Promise.all(
-    cursors.map(async (cursor) => ({
-      ...cursor,
-      ...(await readNext(pangu, runId, cursor)),
-      ...(cursor.isExported && { value: undefined }),
-      nextVersion: runId,
-    })),
+    cursors.map(async (cursor) => {
+      const [next, planned] = await Promise.all([readNext(pangu, runId, cursor), readCode(pangu, runId, cursor.task)]);
+      const earlier = next.start?.isResumed ? (await sqlTables.readCursor(cursor)).code : undefined;
+      const code = planned && codeToStore(planned, origins, earlier);
+      return { ...cursor, ...next, ...(cursor.isExported && { value: undefined }), nextVersion: runId, code };
+    }),
   );
 
 /**

@@ -50,7 +50,7 @@ export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServic
         ...(objects.length > 0 && { objects }),
         ...(tables.length > 0 && { tables: change }),
         ...(recorded && { lineage: recorded }),
-        ...(cursors && { cursors: await cursorChanges(pangu, runId, cursors) }),
+        ...(cursors && { cursors: await cursorChanges({ pangu, sqlTables }, runId, cursors, lineage?.tasks) }),
       };
       try {
         return await pangu.publish(runId, directories, changes);

@@ -17,6 +17,8 @@ import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { attachmentsIn, rejectedDirectory, SAVED_DIRECTORY } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { planCode } from '../cursors/cursor-code.ts';
+import { isGivenCursorValid } from '../cursors/give-cursor.ts';
 import type { InputServices } from '../inputs/find-input.ts';
 import { noTrial } from '../trials/stored-trial.ts';
 import { type TaskPrograms, withUsedFiles } from './program-hashes.ts';
@@ -123,6 +125,9 @@ async function dropOutdated(
   for (const name of Object.keys(finished.done)) {
     const task = job.tasks[name]!;
     changes.set(name, changesSincePlan(task, finished.planned[name]!, await examineTask(services, runId, task, programs[name]!)));
+    if (!task.cursor || changes.get(name)?.length !== 0) continue;
+    if (!(await isGivenCursorValid(services, runId, task, await planCode(services, job, task, programs))))
+      changes.set(name, ['its cursor']);
   }
   const outdated = outdatedTasks(job, changes);
   await dropSavedWork(services.pangu, runId, job, finished, outdated);

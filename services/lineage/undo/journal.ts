@@ -25,17 +25,16 @@ interface Inspected {
 const outputsOf = ({ outputs }: LineageChange): Output[] =>
   outputs.map(({ output }) => output).filter(({ location }) => !isStepTable(location));
 
-/** Cursors come first, because emptying a table ends them. */
+/** Cursors come first, because a restored table moves their marks along. */
 function targetsOf(change: LineageChange): Target[] {
   if (!change.undoable) return [];
   const [outputs, names] = [outputsOf(change), change.undoable.cursors];
   const locations = [...new Set(outputs.map(({ location }) => location))];
   const tables = locations.filter((location) => !isPath(location));
   const partitionsOf = (table: string) => outputs.filter(({ location }) => location === table).map(({ partition = {} }) => partition);
-  const wholeTables = outputs.flatMap(({ location, partition }) => (partition || isPath(location) ? [] : location));
-  const cursors = { kind: 'cursors' as const, location: 'a cursor', names, tables, wholeTables };
+  const cursors = { kind: 'cursors' as const, location: 'a cursor', names };
   return [
-    ...(names.length + tables.length > 0 ? [cursors] : []),
+    ...(names.length > 0 ? [cursors] : []),
     ...locations.filter(isPath).map((location): Target => ({ kind: location.startsWith('/') ? 'directory' : 'objects', location })),
     ...tables.map((location) => ({ kind: 'table' as const, location, partitions: partitionsOf(location) })),
   ];

@@ -23,11 +23,11 @@ export function createDueTables(db: Queryable): () => Promise<string[]> {
 }
 
 /** The small files of the partitions that have many. */
-const crowdedFiles = (db: Queryable, name: string): Promise<Pick<TableFile, 'path' | 'size' | 'partition'>[]> =>
+const crowdedFiles = (db: Queryable, name: string): Promise<Pick<TableFile, 'path' | 'size' | 'partition' | 'ranges'>[]> =>
   rows(
     db,
-    sql`select path, size, partition from (
-        select path, bytes as size, partition, count(*) over (partition by partition) from odps.table_files where "table" = ${name} and bytes < ${SMALL_BYTES_MAX}
+    sql`select path, size, partition, jsonb_build_object('writer', ranges -> 'writer') as ranges from (
+        select path, bytes as size, partition, ranges, count(*) over (partition by partition) from odps.table_files where "table" = ${name} and bytes < ${SMALL_BYTES_MAX}
         and ranges #>> '{batch,nulls}' is distinct from '0'
       ) small where count >= ${STATEMENTS_MIN}`,
   );

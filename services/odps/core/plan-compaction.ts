@@ -1,10 +1,11 @@
 /**
- * Size-tiered compaction: files of one partition and of similar size are merged once there are enough of them. So a row is rewritten only a few
+ * Size-tiered compaction: files of one partition, of one writer and of similar size are merged once there are enough of them. So a row is rewritten only a few
  * times, and a partition keeps at most some dozen small files.
  */
 
 import { batchOfFile } from './batches.ts';
 import type { FileRanges } from './table-columns.ts';
+import { writerOfFile } from './writers.ts';
 
 /** The upper bounds of the tiers. Larger files stay as they are. */
 const TIER_BYTES = [64 << 10, 1 << 20, 16 << 20];
@@ -29,7 +30,7 @@ export function planCompaction<F extends File>(files: readonly F[]): F[][] {
   const tiers = new Map<string, F[]>();
   for (const file of files) {
     if (file.size >= SMALL_BYTES_MAX || batchOfFile(file) !== undefined) continue;
-    const key = JSON.stringify([file.partition, TIER_BYTES.findIndex((bytes) => file.size < bytes)]);
+    const key = JSON.stringify([file.partition, writerOfFile(file), TIER_BYTES.findIndex((bytes) => file.size < bytes)]);
     if (!tiers.has(key)) tiers.set(key, []);
     tiers.get(key)!.push(file);
   }

@@ -8,10 +8,12 @@ import { keepsRows } from '../../fuxi/tables-contract.ts';
 import type { Participant, PublishTransaction } from '../../pangu/participant-contract.ts';
 import { SqlError } from '../contract.ts';
 import { filesOfBatch, inBatch } from '../core/batches.ts';
-import { isSameLayout, type TableLayout } from '../core/load-target.ts';
+import { isSameLayout, partitionColumns, type TableLayout } from '../core/load-target.ts';
 import { markProvisional, provisionalIds } from '../core/provisional-columns.ts';
+import { writtenBy } from '../core/writers.ts';
 import { setNextLayout } from '../store/alter-table.ts';
 import { createTable } from '../store/create-table.ts';
+import { hasFileOf } from '../store/cursor-marks.ts';
 import { publish } from '../store/publish.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { withTablePaths } from '../store/store-files.ts';
@@ -37,7 +39,7 @@ export const commitLoads: Participant<readonly LoadChange[]>['commit'] = async (
 
 /** Publishes all loads of one table as one version. What they replace is chosen under the table's lock. Lineage has checked before that none of it has changed since the job read it. */
 async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, loads: readonly StagedLoad[]): Promise<void> {
-  const { layout, owner, rewritten, key, batch, merged } = loads[0]!;
+  const { layout, owner, rewritten, key, batch, merged, writer } = loads[0]!;
   const table = await readDefinition(tx, name, { lock: true });
   if (table && table.query !== null) throw new SqlError('InvalidSql', `${name} has become a view`);
   if (key && !(await isMergeCurrent(tx, loads[0]!, table)))
@@ -49,13 +51,12 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
   const id = table?.id ?? loads[0]!.newId ?? randomUUID();
   const replaced = new Set(table ? await replacedFiles(tx, name, loads) : []);
   const kept = (table && rewritten?.add.filter(({ path }) => !replaced.delete(path))) ?? [];
+  const remove = [...new Set([...replaced, ...(rewritten?.remove ?? [])])];
+  const keepsOwnRows = writer !== undefined && (await hasFileOf(tx, writer, remove));
+  const loaded = loads.flatMap(({ files }) => files);
   const staged = [
-    ...kept,
-    ...(merged?.add ?? []),
-    ...inBatch(
-      loads.flatMap(({ files }) => files),
-      batch,
-    ),
+    ...writtenBy([...kept, ...(merged?.add ?? [])], keepsOwnRows ? writer : undefined),
+    ...writtenBy(inBatch(loaded, batch), writer),
   ];
   const add = withTablePaths(id, staged);
   await moveFiles(staged.map(({ path }, i) => ({ from: path, to: add[i]!.path })));
@@ -63,12 +64,11 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
     .map((column) => column.id)
     .filter((each) => loads.every((load) => load.withoutValues?.includes(each)));
   if (table) {
-    const remove = [...new Set([...replaced, ...(rewritten?.remove ?? [])])];
     const change = !keepsRows(loads[0]!) ? 'overwrite' : key || remove.length > 0 ? 'merge' : 'insert';
     if (change !== 'overwrite' && add.length + remove.length === 0) return;
     const provisional = withoutValues.filter((each) => !hasColumn(table, each) || provisionalIds(table).includes(each));
     if (provisionalIds(table).length > 0 || !isSameLayout(layout, table)) await setNextLayout(tx, table, layout, provisional);
-    return publish(tx, id, { change, add, remove });
+    return publish(tx, id, { change, add, remove, key: comparedColumns(loads[0]!) });
   }
   await createTable(tx, { id, name, owner, ...layout, columns: markProvisional(layout.columns, withoutValues, 1), files: add }).catch(
     (error) => {
@@ -76,6 +76,9 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
     },
   );
 }
+
+const comparedColumns = ({ key, partition, layout }: StagedLoad): string[] | undefined =>
+  key?.concat(partition.length > 0 ? partitionColumns(layout).map(({ name }) => name) : []).map((name) => name.toLowerCase());
 
 /** Inserts since the merge began count as later than it. Any other change may have moved or added its keys. */
 async function isMergeCurrent(tx: Queryable, load: StagedLoad, table: TableRow | undefined): Promise<boolean> {

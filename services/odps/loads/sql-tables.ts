@@ -188,7 +188,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
         return { ...load, directory, plan: planTableWork(work, units, instancesFor(sizeOfFiles(candidates)), directory, files) };
       }),
 
-    readCursor: (cursor) => readCursor(catalogue(), cursor),
+    readCursor: (cursor) => catalogue().transaction((tx) => readCursor(tx, cursor), { isolationLevel: 'repeatable read' }),
 
     storeTrial: (runId, tables, change) =>
       withJobErrors(() =>
@@ -203,7 +203,9 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       const changes: LoadChange[] = [];
       for (const load of loads) {
         const manifest = await readManifest(load);
-        changes.push({ directory: load.directory, ...(manifest && { staged: manifest.staged }) });
+        // An older worker may have staged the load, and has kept the writer only in the request.
+        const writer = manifest?.request.destination.writer;
+        changes.push({ directory: load.directory, ...(manifest && { staged: { ...manifest.staged, ...(writer && { writer }) } }) });
       }
       return { change: changes, destinations: changes.map(({ staged }) => staged && destinationOf(staged)) };
     },

@@ -1,62 +1,87 @@
 /**
  * A cursor says that its tables have all rows up to some point of a source. So it moves in the transaction that publishes these rows, and it ends
- * when one of its tables is dropped, emptied or overwritten. The next run then reads everything.
+ * when anything else may have changed them (cursor-marks.ts). The next run then reads everything. That would repeat the rows of an append, so its
+ * cursor ends only when they are certainly gone.
  */
 
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { eq, type SQL, sql } from 'drizzle-orm';
+import { eq, inArray } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
-import type { CursorChange, CursorFile, TaskCursor } from '../../fuxi/connections-contract.ts';
+import type { CursorChange, TaskCursor } from '../../fuxi/connections-contract.ts';
+import type { StoredCursor } from '../../fuxi/cursors-contract.ts';
 import { LineageError } from '../../lineage/contract.ts';
 import type { Participant, Reversible } from '../../pangu/participant-contract.ts';
 import { jobTableName } from '../core/table-name.ts';
+import type { CursorMark } from '../core/writers.ts';
 import { cursors } from '../tables.ts';
+import { changeSince, findFileOf, markOf } from './cursor-marks.ts';
 import { readDefinition, readTables } from './read-tables.ts';
-import { textRowsSql } from './text-list.ts';
+import type { StoredTable } from './stored-table.ts';
 
 const idOf = ({ name }: Pick<TaskCursor, 'name'>): string => createHash('sha256').update(name).digest('base64url');
 
-const tableIdsOf = async (db: Queryable, { tables }: TaskCursor): Promise<string[]> =>
-  (await readTables(db, tables.map(jobTableName), { withoutFiles: true })).map(({ id }) => id);
+type CursorRow = typeof cursors.$inferSelect;
 
-export async function readCursor(db: Queryable, cursor: TaskCursor): Promise<CursorFile> {
+const tablesOf = (db: Queryable, { tables }: TaskCursor): Promise<StoredTable[]> =>
+  readTables(db, tables.map(jobTableName), { withoutFiles: true });
+
+const idsOf = (tables: readonly StoredTable[]): string[] => tables.map(({ id }) => id);
+
+/** Call it in one snapshot, or with the tables locked. */
+export async function readCursor(db: Queryable, cursor: TaskCursor): Promise<StoredCursor> {
+  const tables = await tablesOf(db, cursor);
+  const tableVersions = Object.fromEntries(tables.map(({ id, version }) => [id, version]));
   const [found] = await db
     .select()
     .from(cursors)
     .where(eq(cursors.id, idOf(cursor)));
-  return found && isDeepStrictEqual(found.tableIds, await tableIdsOf(db, cursor))
-    ? { version: found.version, value: found.value ?? undefined }
-    : {};
+  if (!found) return { tableVersions };
+  const hasSameTables = isDeepStrictEqual(found.tableIds, idsOf(tables));
+  const { marks, code }: Partial<CursorRow> = found.markedBy === found.version ? found : {};
+  const tableOf = (mark: CursorMark): StoredTable | undefined => tables.find(({ name }) => name === jobTableName(mark.table));
+  const changes = marks?.map((mark) => changeSince(mark, tableOf(mark))) ?? (hasSameTables ? [] : ['its table was emptied or replaced']);
+  let targetChange = changes.find((change) => change !== undefined);
+  let hasEnded = targetChange !== undefined;
+  const appended = cursor.isAppended && (cursor.targets ?? marks)?.[0];
+  if (appended) {
+    hasEnded = (hasEnded || marks?.[0]?.hasRows === true) && !(await findFileOf(db, appended));
+    if (hasEnded) targetChange = `the table ${appended.table} has none of its rows any more`;
+  }
+  // Masters before 0.4 expect no version for other tables.
+  const version = hasSameTables ? found.version : undefined;
+  return { version, value: found.value ?? undefined, code: code ?? undefined, targetChange, hasEnded, tableVersions };
 }
 
-/** Call when a table has lost files. The cursor of an append ends only with the last row, because reading again would repeat the others. */
-export async function forgetCursors(
-  tx: Queryable,
-  { id, name }: { id: string; name: string },
-  { isOverwritten }: { isOverwritten: boolean },
-): Promise<void> {
-  await tx.execute(sql`delete from odps.cursors where table_ids ? ${id}::text
-    and (${isOverwritten} and not is_appended or not exists (select from odps.table_files where "table" = ${name}))`);
+/** An older worker does not say how its run began. */
+const isResumed = ({ start, version }: CursorChange, { value }: StoredCursor): boolean =>
+  start?.isResumed ?? (version !== undefined && value !== undefined);
+
+/** Whether the cursor that a run began with is still the right one. A merge may always read everything. */
+function isCurrent(change: CursorChange, stored: StoredCursor): boolean {
+  const holds = stored.value !== undefined && !stored.hasEnded;
+  return change.version === stored.version && (isResumed(change, stored) ? holds : !(change.isAppended && holds));
 }
 
 /** The participant `cursors` of a publication. Of two runs that began with the same cursor, the second has to read again. Errors: ReadChanged. */
-export const moveCursors: Participant<readonly CursorChange[], CursorFile[]> = {
+export const moveCursors: Participant<readonly CursorChange[], StoredCursor[]> = {
   async prepare({ tx, serialize }, changes) {
     if (changes.length > 0) await serialize();
-    const found: CursorFile[] = [];
+    const found: StoredCursor[] = [];
     for (const change of changes) {
       for (const table of change.tables) await readDefinition(tx, jobTableName(table), { lock: true });
       found.push(await readCursor(tx, change));
-      if (found.at(-1)!.version !== change.version)
+      if (!isCurrent(change, found.at(-1)!))
         throw new LineageError('ReadChanged', `the cursor of ${change.task} changed after the job read it`);
     }
     return found;
   },
   async commit({ tx }, changes, found) {
     for (const [i, change] of changes.entries()) {
-      const { value = found[i]!.value ?? null, nextVersion: version, isAppended } = change;
-      const fields = { value, version, isAppended, tableIds: await tableIdsOf(tx, change) };
+      const { nextVersion: version, isAppended } = change;
+      // Until its export has succeeded, a full read must be repeated in full.
+      const value = change.value ?? (isResumed(change, found[i]!) ? found[i]!.value! : null);
+      const fields = { value, version, isAppended, tableIds: idsOf(await tablesOf(tx, change)), ...(await marksOf(tx, change)) };
       await tx
         .insert(cursors)
         .values({ id: idOf(change), ...fields })
@@ -65,38 +90,37 @@ export const moveCursors: Participant<readonly CursorChange[], CursorFile[]> = {
   },
 };
 
-type CursorRow = typeof cursors.$inferSelect;
-
-interface TouchedCursors {
-  /** The names of the job's own cursors. */
-  names: string[];
-  /** The tables that it loads, and those of them that it loads as a whole. */
-  tables: string[];
-  wholeTables: string[];
+/** Empty for the move after an export, which keeps the marks of its publication, and for a change that an older worker has had a part in. */
+async function marksOf(tx: Queryable, { targets, start, code, nextVersion }: CursorChange): Promise<Partial<CursorRow>> {
+  if (!targets || !start || !code) return {};
+  const marks: CursorMark[] = [];
+  for (const target of targets) marks.push(await markOf(tx, target, start.tableVersions));
+  return { markedBy: nextVersion, marks, code };
 }
 
-const idsOfTables = (names: readonly string[]): SQL => sql`array(select id::text from odps.tables where name in (${textRowsSql(names)}))`;
+interface NamedCursors {
+  names: string[];
+}
 
-/** Another job's cursor is restored only if the undo proves that its tables are as they were, or if rows would be appended twice without it. */
-const readTouched = async (tx: Queryable, { names, tables, wholeTables }: TouchedCursors): Promise<CursorRow[]> =>
+const lockCursors = async (tx: Queryable, { names }: NamedCursors): Promise<CursorRow[]> =>
   await tx
     .select()
     .from(cursors)
     .where(
-      sql`id in (${textRowsSql(names.map((name) => idOf({ name })))})
-      or table_ids ?| ${idsOfTables(tables)} and (is_appended or table_ids <@ to_jsonb(${idsOfTables(wholeTables)}))`,
+      inArray(
+        cursors.id,
+        names.map((name) => idOf({ name })),
+      ),
     )
     .for('update');
 
-/** Undoes what a publication has done to cursors: it has moved its own, and ended those of the tables that it has replaced. */
-export const replacedCursors: Reversible<TouchedCursors, CursorRow[], { id: string; before?: CursorRow; version?: string }[]> = {
-  inspect: readTouched,
+/** Moves the cursors of a publication back. Entries of releases before 0.4 also have the cursors that it has deleted. */
+export const replacedCursors: Reversible<NamedCursors, CursorRow[], { id: string; before?: CursorRow; version?: string }[]> = {
+  inspect: lockCursors,
 
   async keep(tx, target, before) {
-    const after = await readTouched(tx, target);
-    const saved = [...new Set([...before, ...after].map(({ id }) => id))]
-      .map((id) => ({ id, before: before.find((row) => row.id === id), version: after.find((row) => row.id === id)?.version }))
-      .filter((each) => each.before?.version !== each.version);
+    const after = await lockCursors(tx, target);
+    const saved = after.map(({ id, version }) => ({ id, before: before.find((row) => row.id === id), version }));
     return { saved, bytes: 0, files: 0 };
   },
 

@@ -4,14 +4,15 @@ import { SqlError } from '../contract.ts';
 import { markMixed } from '../core/batches.ts';
 import type { PartitionPattern } from '../core/replaced-partitions.ts';
 import { fitsColumns, type TableColumn } from '../core/table-columns.ts';
-import { forgetCursors } from './cursors.ts';
+import { type RowChange, sparesRows, writerOfFile, writtenBy } from '../core/writers.ts';
+import { hideCursors, moveMarks } from './cursor-marks.ts';
 import { claimFiles, isHeld } from './pending-files.ts';
 import { withColumnIds } from './read-tables.ts';
 import type { TableFile } from './stored-table.ts';
 import { textRowsSql } from './text-list.ts';
 
 /** The files that a table's next version adds and removes. */
-export interface Publication {
+export interface Publication extends Pick<RowChange, 'key'> {
   change: 'create' | 'alter' | 'insert' | 'overwrite' | 'delete' | 'update' | 'merge' | 'truncate' | 'compact' | 'undo';
   add: readonly TableFile[];
   /** The columns that the added files were written for, if the table may have been altered since. */
@@ -23,10 +24,11 @@ export interface Publication {
 }
 
 /** Atomically publishes a table's next version. Changes of one table are serialised. Errors: UnknownTable, Conflict. */
-export async function publish(tx: Queryable, id: string, { change, add, remove, replaced, columns }: Publication): Promise<void> {
-  const [table] = await rows<{ name: string; version: number; columns: TableColumn[] }>(
+export async function publish(tx: Queryable, id: string, { change, add, remove, replaced, columns, key }: Publication): Promise<void> {
+  const [table] = await rows<{ name: string; version: number; columns: TableColumn[]; isAltered: boolean }>(
     tx,
-    sql`update odps.tables set version = version + 1 where id = ${id} returning name, version, columns`,
+    sql`update odps.tables set version = version + 1 where id = ${id}
+      returning name, version, columns, past_columns @> jsonb_build_array(jsonb_build_object('until', version)) as "isAltered"`,
   );
   if (!table) throw new SqlError('UnknownTable', 'the table was dropped while it was changed');
   const { name, version } = table;
@@ -36,8 +38,11 @@ export async function publish(tx: Queryable, id: string, { change, add, remove, 
   await addVersion(tx, id, version, change);
   const removed = remove.length > 0 ? await retireFiles(tx, id, name, version, sql`path in (${textRowsSql(remove)})`) : [];
   if (removed.length < remove.length) throw conflict(name);
-  await addFiles(tx, name, version, change === 'undo' ? add : markMixed(add, removed));
-  if (removed.length > 0) await forgetCursors(tx, { id, name }, { isOverwritten: change === 'overwrite' });
+  const added = change === 'compact' ? writtenBy(add, writerOfFile(removed[0]!)) : add;
+  await addFiles(tx, name, version, change === 'undo' ? added : markMixed(added, removed));
+  if (!table.isAltered)
+    await moveMarks(tx, { id, version: version - 1 }, version, (mark) => change === 'compact' || sparesRows(mark, { added, removed, key }));
+  if (removed.length > 0) await hideCursors(tx, { id, name, version }, { isOverwritten: change === 'overwrite' });
 }
 
 const conflict = (name: string): SqlError =>
@@ -90,7 +95,8 @@ export async function retireFiles(
     tx,
     sql`with retired as (delete from odps.table_files where "table" = ${name} and ${which} returning *)
       insert into odps.past_files (path, bytes, rows, table_id, added, partition, ranges, removed, removed_at)
-      select path, bytes, rows, ${id}, added, partition, ranges, ${version}, now() from retired returning jsonb_build_object('batch', ranges -> 'batch') as ranges`,
+      select path, bytes, rows, ${id}, added, partition, ranges, ${version}, now() from retired
+      returning jsonb_build_object('batch', ranges -> 'batch', 'writer', ranges -> 'writer') as ranges`,
   );
 }
 

@@ -14,6 +14,7 @@ import { pins } from '../tables.ts';
 import { sizeOfFiles } from '../tasks/table-work.ts';
 import { setNextLayout } from './alter-table.ts';
 import { recentCompactions } from './compactions-since.ts';
+import { moveMarks } from './cursor-marks.ts';
 import { dropTable } from './drop-table.ts';
 import { publish } from './publish.ts';
 import { readDefinition } from './read-tables.ts';
@@ -111,6 +112,8 @@ export const replacedRows: Reversible<LoadedParts, Definition | undefined, Saved
     if (add.length < revived.length) return 'gone';
     if (before && scope === 'all') await setNextLayout(tx, table, before, provisionalIds(before));
     await publish(tx, table.id, { change: 'undo', add, remove: [...current].filter((path) => !wanted.has(path)) });
+    // The table is as it was, so the cursors that held then hold again.
+    if (before && (scope === 'all' || table.version === after.version)) await moveMarks(tx, before, table.version + 1, () => true);
     if (!before && (await filesIn(tx, name, 'all')).length === 0) await dropTable(tx, name);
     return 'restored';
   },

@@ -2,11 +2,30 @@
 
 import type { ReportProblem } from '../../../base/problems.ts';
 import type { TaskCursor } from '../../connections-contract.ts';
-import { keepsRows } from '../../tables-contract.ts';
+import { APPENDER_PREFIX, type CursorTarget } from '../../cursors-contract.ts';
+import { keepsRows, type TableDestination } from '../../tables-contract.ts';
 import { describeExport } from './connection-fields.ts';
 import { isExport, isExtract, type Job, publishedOutput, type Task } from './job.ts';
 import { type RowChanges, seriesOf } from './row-changes.ts';
 import { upstreamOf } from './task-graph.ts';
+
+/** Names the runs whose rows the load goes on from. A merge begins anew in each partition. */
+export const writerOf = (job: Job, task: string, { append, partition = {} }: TableDestination): string =>
+  append ? APPENDER_PREFIX + seriesOf(job) : `merge ${seriesOf(job)} ${task} ${JSON.stringify(partition)}`;
+
+function targetOf(job: Job, task: string, load: TableDestination): CursorTarget {
+  const partitioned = Object.keys(load.partition ?? {});
+  const key = load.key?.concat(partitioned).map((name) => name.toLowerCase());
+  return { table: load.table, writer: writerOf(job, task, load), key, hasPartition: partitioned.length > 0 };
+}
+
+/** The tasks that make the tables and exports which get rows of `source`. */
+export function tasksOfCursor({ tasks, order }: Job, source: Task): Task[] {
+  const paths = Object.values(tasks).flatMap(({ name, load, program }) => (load || isExport(program) ? [upstreamOf(tasks, name)] : []));
+  const found = new Set(paths.filter((path) => path.includes(source)).flat());
+  return order.map((name) => tasks[name]!).filter((task) => found.has(task));
+}
+
 /** Call when all tables of the job are linked. */
 export function cursorOf(job: Job, source: Task, refuse: ReportProblem): TaskCursor {
   const owner = ({ name }: Task): string => name.split('.')[0]!;
@@ -32,6 +51,7 @@ export function cursorOf(job: Job, source: Task, refuse: ReportProblem): TaskCur
   return {
     name: JSON.stringify([seriesOf(job), source.name, tables, exports]),
     tables,
+    targets: downstream.flatMap(({ name, load }) => (load ? targetOf(job, name, load) : [])),
     isAppended: downstream.some(({ load }) => load?.append),
     isExported: exports.length > 0,
   };

@@ -11,10 +11,10 @@ import { checksNameOf } from './checks.ts';
 import { helperQueryOf } from './helper-query.ts';
 import type { Job, OneDestination, ParsedJob, TableSource, Task } from './job.ts';
 import { hasCursor } from './job.ts';
-import { cursorOf } from './link-cursors.ts';
+import { cursorOf, writerOf } from './link-cursors.ts';
 import { batchOf, refuseVagueAppend } from './row-changes.ts';
 import { connectionsOf } from './task-connections.ts';
-import { ancestorsOf, orderTasks, predecessorsOf, tableSourcesOf } from './task-graph.ts';
+import { ancestorsOf, orderTasks, predecessorsOf, tableSourcesOf, upstreamOf } from './task-graph.ts';
 
 /** The tables that a query names. `sql` is set if the query had to be rewritten, so that each of them has a single identifier. */
 export interface QueryLinks extends Pick<Task, 'pendingLoads' | 'isSelfContained'> {
@@ -44,6 +44,8 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
     refuseVagueAppend({ ...job, tasks }, task, refuse);
     const batch = task.load?.append && batchOf({ ...job, tasks }, task.name);
     if (batch) task.load = { ...task.load!, batch };
+    if (task.load && upstreamOf(tasks, task.name).some(({ program }) => hasCursor(program)))
+      task.load = { ...task.load, writer: writerOf(job, task.name, task.load) };
     if (hasCursor(task.program)) task.cursor = cursorOf({ ...job, tasks }, task, refuse);
     if (task.cursor || connectionsOf(task).length > 0) task.labels = { ...task.labels, ...FILES_NODE_LABEL };
   }

@@ -36,9 +36,14 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
   const { program, output, forEach, libraries, variables, ...others } = fields;
   const { FEITIAN_HOUR: _hour, ...daily } = variables ?? {};
   const outputs = outputsOf<OneDestination>(output).map((one) => ({ ...one, overwrite: undefined }));
+  // These follow from other fields, and the hashes of earlier releases lack them.
+  const derived = {
+    ...(task.load && { load: { ...task.load, writer: undefined } }),
+    ...(task.cursor && { cursor: { ...task.cursor, targets: undefined } }),
+  };
   const parts = {
     ['sql' in program ? 'its query' : 'its "run"']: program,
-    [DEFINITION]: { ...others, outputs },
+    [DEFINITION]: { ...others, ...derived, outputs },
     [EACH_VALUES]: forEach,
     'its "requirements"': libraries,
     // A query has no environment. Its text has the date and parameters that it uses.

@@ -1,0 +1,110 @@
+/**
+ * The *code* of a cursor is all that turns its source into its destinations: programs, their fields and files, views and SQL functions. The planner
+ * writes it to the run's private directory, and the publication stores it with the cursor. Only then is it known which files the programs read.
+ */
+
+import { ignoreCodes } from '../../../services/base/errors.ts';
+import { jobDirectory } from '../../../services/fuxi/contract.ts';
+import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
+import { tasksOfCursor } from '../../../services/fuxi/core/document/link-cursors.ts';
+import type { TaskOrigin } from '../../../services/fuxi/core/job-master/task-origins.ts';
+import { numbersIn } from '../../../services/fuxi/core/plan/instance-ranges.ts';
+import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { changedNames } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { DEFINITION, definitionOf, engineFingerprint, VARIABLES } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import { joinUsedFiles, SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
+import type { CursorCode } from '../../../services/fuxi/cursors-contract.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { hashOf } from '../hash.ts';
+import { tryResolveTask } from '../inputs/resolve-task.ts';
+import { readStored } from '../plan/store-plan.ts';
+import { fileHashOf } from '../reuse/program-files.ts';
+import { type TaskPrograms, withoutFiles } from '../reuse/program-hashes.ts';
+import { joinFiles, NO_FILES } from '../reuse/read-program-files.ts';
+import type { FuxiServices } from '../services.ts';
+
+export interface PlannedCode {
+  tasks: Task[];
+  programs: Fingerprints;
+  /** Of the views and SQL functions that the tasks use. */
+  definitions: Fingerprints;
+  /** All of the job's files, in the order that `UsedFiles` refers to. */
+  files: [path: string, hash: string][];
+  /** The tasks that can read them. */
+  readers: string[];
+}
+
+type Services = Pick<FuxiServices, 'sqlTables'>;
+
+/** The date in a program's environment does not count, or no scheduled function could have a cursor. One that is filled into a field does. */
+function hashesOf(task: Task, { hashes }: TaskPrograms): Fingerprints {
+  const { load, needs: _needs, isResult: _result, cursor: _cursor, ...fields } = task;
+  const { [VARIABLES]: _variables, ...others } = withoutFiles(hashes);
+  const own: Fingerprints = {
+    ...others,
+    [DEFINITION]: hashOf(definitionOf(fields, false)[DEFINITION]),
+    ...(load?.key && { 'its "key"': hashOf(load.key) }),
+    ...(load?.key && load.partition && { 'its "partition"': hashOf(load.partition) }),
+  };
+  const named = Object.entries(own).map(([name, hash]) => [`${name.replace(/^its/, 'the')} of ${task.name}`, hash]);
+  return { ...Object.fromEntries(named), ...engineFingerprint(task) };
+}
+
+export async function definitionsOf(services: Services, tasks: readonly Task[]): Promise<Fingerprints> {
+  const hashes: Fingerprints = {};
+  for (const task of tasks)
+    for (const [name, text] of Object.entries((await tryResolveTask(services, task)).definitions))
+      hashes[`the text of ${name}`] = hashOf(text);
+  return hashes;
+}
+
+/** @param source a task of `job` that has a cursor */
+export async function planCode(services: Services, job: Job, source: Task, byTask: Record<string, TaskPrograms>): Promise<PlannedCode> {
+  const tasks = tasksOfCursor(job, source);
+  const readers = tasks.map(({ name }) => name).filter((name) => byTask[name]!.files.all.length > 0);
+  const { all } = [...new Set(readers.map((name) => byTask[name]!.files))].reduce(joinFiles, NO_FILES);
+  const programs: Fingerprints = Object.assign({}, ...tasks.map((task) => hashesOf(task, byTask[task.name]!)));
+  // A program may have listed a directory, or looked for a file that was missing.
+  programs['the list of source and data files'] = hashOf(all.flatMap(({ path, isData }) => (isData || SOURCE_FILE.test(path) ? path : [])));
+  return {
+    tasks,
+    programs,
+    definitions: await definitionsOf(services, tasks),
+    files: all.map((file) => [file.path, fileHashOf(file)]),
+    readers,
+  };
+}
+
+const codePath = (runId: string, task: string): string => `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${task}.code`;
+
+export async function writeCode(pangu: PanguClient, runId: string, task: string, code: PlannedCode): Promise<void> {
+  await pangu.writeFile(codePath(runId, task), JSON.stringify(code), { parents: true });
+}
+
+/** Undefined if an older worker has planned the job. */
+export const readCode = (pangu: PanguClient, runId: string, task: string): Promise<PlannedCode | undefined> =>
+  readStored<PlannedCode>(pangu, codePath(runId, task)).catch(ignoreCodes('ENOENT'));
+
+/** @returns names for a message such as "… changed" */
+export function changedCode(stored: CursorCode, { programs, definitions, files }: PlannedCode): string[] {
+  const hashes = new Map(files);
+  return [
+    ...changedNames(stored.programs, { ...programs, ...definitions }),
+    ...Object.keys(stored.files).filter((path) => hashes.get(path) !== stored.files[path]),
+  ];
+}
+
+/** @param earlier that of the runs which this one goes on from. Their rows may have needed other files. */
+export function codeToStore(
+  { programs, definitions, files, readers }: PlannedCode,
+  origins: Record<string, Pick<TaskOrigin, 'used'>>,
+  earlier: CursorCode | undefined,
+): CursorCode {
+  const used = joinUsedFiles(readers.map((name) => origins[name]?.used));
+  const positions = new Set(used?.count === files.length ? numbersIn(used.ranges) : files.keys());
+  return {
+    programs: { ...programs, ...definitions },
+    files: Object.fromEntries(files.filter(([path], i) => positions.has(i) || Object.hasOwn(earlier?.files ?? {}, path))),
+  };
+}

@@ -1,0 +1,30 @@
+/** Decides whether a run goes on from its cursor, and tells the user why not. An append goes on in doubt, since it would add its rows twice. */
+
+import { asWarnings, type Notes } from '../../../base/notes.ts';
+import type { TaskCursor } from '../../connections-contract.ts';
+import type { StoredCursor } from '../../cursors-contract.ts';
+import { describeChanges } from './skipping.ts';
+
+/** @param changedCode the names of what has changed, or undefined if that is not known @returns no `value` if the run reads everything */
+export function resumeCursor(
+  { isAppended, tables, isExported }: TaskCursor,
+  { version, value, targetChange, hasEnded }: StoredCursor,
+  changedCode: string[] | undefined,
+): Notes & { value?: string } {
+  const readsAll = (reason: string): Notes => ({ notes: [`All rows are read, because ${reason}.`] });
+  if (value === undefined) return isExported && version !== undefined ? readsAll('the last full read has not been exported') : {};
+  if (hasEnded) return readsAll(targetChange!);
+  // Nothing has the rows, so a full read would correct nothing.
+  if (tables.length === 0 && !isExported) return { value };
+  const codeChange = changedCode?.length ? describeChanges(changedCode) : undefined;
+  if (!isAppended) {
+    const reason = changedCode ? codeChange : 'an older version of Feitian has not recorded what the cursor relies on';
+    return reason ? readsAll(reason) : { value };
+  }
+  const advice = `If the source still has all rows, and only cursors append to ${tables[0]}, truncate that table and run its jobs again`;
+  const doubts = [
+    ...(codeChange ? [`${codeChange}, but the rows that were appended before stay as they are`] : []),
+    ...(targetChange ? [`${targetChange}, but the append goes on from its cursor, so rows may be missing or repeated`] : []),
+  ];
+  return { value, ...asWarnings(doubts.map((doubt) => `${doubt}. ${advice}`)) };
+}

@@ -1,0 +1,83 @@
+/**
+ * A cursor has a *mark* on each of its tables, and holds while that is on the current version. A change moves a mark along only if it is known to
+ * spare the cursor's rows. So every other change ends the cursor, also one by an earlier release. Call these functions with the table locked.
+ */
+
+import { type SQL, sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../base/database.ts';
+import { APPENDER_PREFIX, type CursorTarget } from '../../fuxi/cursors-contract.ts';
+import { jobTableName } from '../core/table-name.ts';
+import { type CursorMark, sparesRows } from '../core/writers.ts';
+import { cursors } from '../tables.ts';
+import { readDefinition } from './read-tables.ts';
+import type { TableFile, TableRow } from './stored-table.ts';
+import { textRowsSql } from './text-list.ts';
+
+type Located = Pick<TableFile, 'partition'>;
+
+const WRITER = sql`ranges #>> '{writer,min}'`;
+
+const hasMark = (mark: Partial<CursorMark>): SQL => sql`marks @> ${JSON.stringify([mark])}::jsonb`;
+
+/** Moves the chosen marks of one version of a table to another. */
+export async function moveMarks(
+  tx: Queryable,
+  from: Pick<CursorMark, 'id' | 'version'>,
+  to: number,
+  isChosen: (mark: CursorMark) => boolean,
+): Promise<void> {
+  const { id, version } = from;
+  const found = await tx.select({ id: cursors.id, marks: cursors.marks }).from(cursors).where(hasMark({ id, version })).orderBy(cursors.id);
+  for (const cursor of found) {
+    const position = cursor.marks.findIndex((mark) => mark.id === id && isChosen(mark));
+    if (position >= 0)
+      await tx.execute(
+        sql`update odps.cursors set marks = jsonb_set(marks, array[${String(position)}::text, 'version'], to_jsonb(${to}::bigint)) where id = ${cursor.id}`,
+      );
+  }
+}
+
+/** Workers before 0.4 know no marks, and compare only `table_ids`. This ends the cursors for them that they expect to end when a table loses files. */
+export async function hideCursors(
+  tx: Queryable,
+  { id, name, version }: { id: string; name: string; version: number },
+  { isOverwritten }: { isOverwritten: boolean },
+): Promise<void> {
+  await tx.execute(sql`update odps.cursors set table_ids = '["ended"]' where table_ids ? ${id}::text and not ${hasMark({ id, version })}
+    and (${isOverwritten} and not is_appended or not exists (select from odps.table_files where "table" = ${name}))`);
+}
+
+export const hasFileOf = async (db: Queryable, writer: string, paths: readonly string[]): Promise<boolean> =>
+  (await rows(db, sql`select from odps.table_files where path in (${textRowsSql(paths)}) and ${WRITER} = ${writer} limit 1`)).length > 0;
+
+/** A file that may have rows of the target. Appended rows may have been copied to any file, except to those of another cursor's append. */
+export async function findFileOf(db: Queryable, { table, writer, key }: CursorTarget): Promise<Located | undefined> {
+  const mayBeCopy = key ? sql`false` : sql`not starts_with(coalesce(${WRITER}, ''), ${APPENDER_PREFIX})`;
+  const [file] = await rows<Located>(
+    db,
+    sql`select partition from odps.table_files where "table" = ${jobTableName(table)} and (${WRITER} = ${writer} or ${mayBeCopy}) limit 1`,
+  );
+  return file;
+}
+
+/** The mark for a table that a run has just loaded. @param versions those of the tables when the run began, by id */
+export async function markOf(tx: Queryable, target: CursorTarget, versions: Record<string, number> = {}): Promise<CursorMark> {
+  const { id, name, version } = (await readDefinition(tx, jobTableName(target.table)))!;
+  const file = await findFileOf(tx, target);
+  const partition = target.key && target.hasPartition ? file?.partition : undefined;
+  const mark: CursorMark = { ...target, id, version, partition, hasRows: file !== undefined };
+  // A merge does not see the rows that are inserted while it runs.
+  const start = versions[id] ?? 0;
+  const added = await rows<Located>(
+    tx,
+    sql`select distinct partition from odps.table_files join odps.table_states on table_id = ${id} and version = added
+      where "table" = ${name} and added > ${start} and change = 'insert'`,
+  );
+  return sparesRows(mark, { added, removed: [] }) ? mark : { ...mark, version: start };
+}
+
+/** Says what has happened to a table since its mark. Undefined if the mark holds. */
+export function changeSince({ table, id, version }: CursorMark, now: Pick<TableRow, 'id' | 'version'> | undefined): string | undefined {
+  if (now?.id !== id) return `the table ${table} was ${now ? 'replaced' : 'dropped or renamed'}`;
+  return now.version === version ? undefined : `another job or statement has changed the table ${table} after its version ${version}`;
+}
