@@ -15,6 +15,8 @@ import type { HttpClient, HttpRequest, HttpResponse } from './http-client.ts';
 import { type BucketAddress, parseBucketUrl } from './parse-url.ts';
 
 const TRIES = 4;
+/** Google's frontend appends to this header before the signature is checked. */
+const UNSIGNED_HEADERS = new Set(['accept-encoding']);
 const ACTIONS = { GET: 'read', HEAD: 'read', PUT: 'write', POST: 'write', DELETE: 'remove' };
 
 export interface BucketRequest {
@@ -84,7 +86,7 @@ export class Bucket {
       headers: { host: root.host, ...ofBody, ...given },
     };
     const signer = credentials && new SignatureV4({ service: 's3', region, credentials, sha256: Sha256, uriEscapePath: false });
-    const { headers } = (await signer?.sign(unsigned)) ?? unsigned;
+    const { headers } = (await signer?.sign(unsigned, { unsignableHeaders: UNSIGNED_HEADERS })) ?? unsigned;
     const search = Object.entries(query).map(([name, value]) => `${name}=${encode(value)}`);
     return { method, path: search.length > 0 ? `${path}?${search.join('&')}` : path, headers, body, signal: this.#signal };
   }

@@ -8,7 +8,12 @@ const TRANSIENT_STATUSES = [200, 408, 429, 500, 502, 503, 504];
 /** `NoSuchUpload` answers the repeated completion of an upload whose first answer was lost. */
 const TRANSIENT_CODES = ['RequestTimeout', 'OperationAborted', 'NoSuchUpload'];
 
+const RENEW = 'store a new key and token with: feitian connection set NAME';
+const EXPIRED = `the connection's session token has expired; ${RENEW}`;
+
 const ADVICE = new Map([
+  ['ExpiredToken', EXPIRED],
+  ['TokenRefreshRequired', EXPIRED],
   ['NoSuchBucket', 'there is no such bucket'],
   ['InvalidAccessKeyId', "check the key in the connection's URL"],
   ['SignatureDoesNotMatch', "check the secret in the connection's URL"],
@@ -24,8 +29,11 @@ export function responseFailure(address: BucketAddress, action: string, { status
   const code = /<Code>([A-Za-z]{1,50})<\/Code>/.exec(body.toString())?.[1] ?? `status ${status}`;
   const region = /^[\w-]{1,50}$/.exec(`${headers['x-amz-bucket-region'] ?? ''}`)?.[0];
   let advice = ADVICE.get(code);
+  // Services have different codes for a bad token, and the answer to HEAD has none.
+  if (address.credentials?.sessionToken && [400, 401, 403].includes(status) && (!advice || code === 'InvalidAccessKeyId'))
+    advice = `if the connection's session token is wrong or has expired, ${RENEW}`;
   if (status >= 300 && status < 400) advice = "redirects are not followed, so check the endpoint and the region in the connection's URL";
-  if (status <= 400 && region && region !== address.region) advice = `set region=${region} in the connection's URL`;
+  if (status <= 400 && advice !== EXPIRED && region && region !== address.region) advice = `set region=${region} in the connection's URL`;
   return new ConnectionError(
     TRANSIENT_STATUSES.includes(status) || TRANSIENT_CODES.includes(code) ? 'Unavailable' : 'Refused',
     `${describeBucket(address)} answered a request to ${action} with ${code}${advice ? `; ${advice}` : ''}`,

@@ -1,7 +1,8 @@
-/** Reads one version of an object, and never bytes of another. */
+/** Reads one version of an object as it is stored, and never bytes of another. */
 import { createHash } from 'node:crypto';
 import type { Bucket } from './bucket.ts';
 import { protocolFailure } from './failures.ts';
+import type { HttpResponse } from './http-client.ts';
 import { type ListedObject, withoutQuotes } from './list-objects.ts';
 
 export interface ObjectRange {
@@ -25,16 +26,31 @@ export async function readRange(bucket: Bucket, { key, version, offset, length }
   const end = Math.min(offset + length, size);
   if (offset >= end) return Buffer.alloc(0);
   const range = `${offset}-${end - 1}`;
-  const { status, headers, body } = await bucket.send({
-    method: 'GET',
-    key,
-    headers: { 'if-match': `"${etag}"`, range: `bytes=${range}` },
-    expected: [404, 412, 416],
-  });
+  const get = (headers: Record<string, string> = {}): Promise<HttpResponse> =>
+    bucket.send({
+      method: 'GET',
+      key,
+      headers: { 'if-match': `"${etag}"`, range: `bytes=${range}`, ...headers },
+      expected: [404, 412, 416],
+    });
   // Not every server honours If-Match and Range.
-  if (status >= 400 || withoutQuotes(headers.etag ?? '') !== etag) return undefined;
-  const sent = headers['content-range'] ?? `bytes 0-${body.length - 1}/${body.length}`;
-  if (sent !== `bytes ${range}/${size}` || body.length !== end - offset)
-    throw protocolFailure(bucket.address, `sent other bytes of ${key} than were asked for`);
-  return body;
+  const hasVersion = ({ status, headers }: HttpResponse): boolean => status < 400 && withoutQuotes(headers.etag ?? '') === etag;
+  const hasRange = ({ headers, body }: HttpResponse): boolean =>
+    (headers['content-range'] ?? `bytes 0-${body.length - 1}/${body.length}`) === `bytes ${range}/${size}` && body.length === end - offset;
+
+  // Without this header, Google's service decompresses an object that has `Content-Encoding: gzip`.
+  const encoded = await get({ 'accept-encoding': 'gzip' });
+  if (hasVersion(encoded) && hasRange(encoded) && !mayBeCompressedInTransit(encoded)) return encoded.body;
+  // With it, a proxy may compress any object.
+  const plain = await get();
+  if (!hasVersion(plain)) return undefined;
+  if (!hasRange(plain)) throw protocolFailure(bucket.address, `sent other bytes of ${key} than were asked for`);
+  return plain.body;
 }
+
+/** Compression can leave the length of a range unchanged. A gzip stream ends with the length of its content, in four bytes. */
+const mayBeCompressedInTransit = ({ headers, body }: HttpResponse): boolean =>
+  headers['content-encoding'] === 'gzip' &&
+  headers['x-goog-stored-content-encoding'] !== 'gzip' &&
+  body.length >= 4 &&
+  body.readUInt32LE(body.length - 4) === body.length;

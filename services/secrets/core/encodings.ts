@@ -9,11 +9,11 @@ const BASE64_LINES = /.{1,76}/g;
 /** A string of JSON, with its colon if it is a key, or a number. */
 const JSON_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|-?\d[\d.eE+-]*/g;
 
-/** All texts that reveal the value: itself, its lines, the password of a URL and the values inside JSON, each also escaped and in Base64. */
+/** All texts that reveal the value: itself, its lines, the credentials in a URL and the values inside JSON, each also escaped and in Base64. */
 export function revealingTexts(value: string): string[] {
   if (value === '') return [];
   const lines = value.split(/[\r\n]+/).map((line) => line.trim());
-  const wholes = [value, ...urlPasswords(value)];
+  const wholes = [value, ...urlCredentials(value)];
   const escaped = [...wholes, ...lines.filter(isLongEnough)].flatMap(escapedForms);
   const inner = jsonValues(value).filter(isLongEnough).flatMap(revealingTexts);
   return [...new Set([...escaped, ...wholes.flatMap(base64Forms).filter(isLongEnough), ...inner])];
@@ -28,9 +28,12 @@ function jsonValues(value: string): string[] {
   return [...json.matchAll(JSON_TOKEN)].flatMap(([token, text, colon]) => (colon ? [] : text ? (JSON.parse(text) as string) : token));
 }
 
-function urlPasswords(value: string): string[] {
-  const password = /^[a-z][\w+.:-]*:\/\/[^:/\s]*:([^/\s]+)@/i.exec(value)?.[1];
-  return password === undefined ? [] : [password, tryOr(() => decodeURIComponent(password), password)].filter(isLongEnough);
+/** A password, the secret of a bucket, which may have slashes, and its session token. */
+const URL_CREDENTIALS = [/^[a-z][\w+.:-]*:\/\/[^:/\s]*:([^/\s]+)@/i, /^s3:\/\/[^:/\s]*:([^@\s]+)@/, /^s3:\/\/.*[?&]token=([^&\s]+)/];
+
+function urlCredentials(value: string): string[] {
+  const written = URL_CREDENTIALS.flatMap((pattern) => pattern.exec(value)?.[1] ?? []);
+  return written.flatMap((text) => [text, tryOr(() => decodeURIComponent(text), text)]).filter(isLongEnough);
 }
 
 const hex = (code: number, digits: number): string => code.toString(16).padStart(digits, '0');
