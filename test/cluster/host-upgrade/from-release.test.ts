@@ -11,7 +11,7 @@ import { Workload } from '../../helpers/workload/workload.ts';
 import { COMMAND } from '../../infra/feitian.ts';
 import { ROOT } from '../../runner/paths.ts';
 
-const RELEASE = '5c4ebee8';
+const RELEASE = '450234e2';
 
 /** @returns its entry point */
 async function installRelease(directory: string): Promise<string> {

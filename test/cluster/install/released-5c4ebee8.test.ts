@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { S3 } from '@aws-sdk/client-s3';
 import { beforeAll, describe, expect, it } from 'vitest';
+import type { Made } from '../../fixtures/released/cluster/contents.ts';
 import {
   type MadeForTeam,
   OBJECT,
@@ -15,7 +16,7 @@ import { pipelines } from '../../helpers/pipelines.ts';
 import { feitian } from '../../infra/feitian.ts';
 import { releasedSuite, useReleasedCluster } from './released.suite.ts';
 
-const released = useReleasedCluster<MadeForTeam>('5c4ebee8.tar.br');
+const released = useReleasedCluster<Made & MadeForTeam>('5c4ebee8.tar.br');
 
 // This runs first: ten minutes after its start, the cluster deletes the kept outputs that have expired in the archive.
 describe('the work of a team in the released version', () => {

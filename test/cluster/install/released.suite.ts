@@ -23,9 +23,9 @@ import { clearTestDirectories, newTestDirectory } from '../../helpers/cluster-di
 import { feitian } from '../../infra/feitian.ts';
 
 /** Starts a stopped cluster that a released version has written (test/fixtures/released), with today's code. */
-export function useReleasedCluster<More = unknown>(archive: string): () => { cluster: TestCluster; made: Made & More } {
+export function useReleasedCluster<Contents = Made>(archive: string): () => { cluster: TestCluster; made: Contents } {
   let cluster: TestCluster;
-  let made: Made & More;
+  let made: Contents;
   beforeAll(async () => {
     const place = await newTestDirectory();
     await unpackCluster(archive, place, await postgresUser());
@@ -40,7 +40,7 @@ export function useReleasedCluster<More = unknown>(archive: string): () => { clu
   return () => ({ cluster, made });
 }
 
-export const releasedSuite = (released: ReturnType<typeof useReleasedCluster>) =>
+export const releasedSuite = (released: ReturnType<typeof useReleasedCluster<Made>>) =>
   describe('a cluster of the released version', () => {
     let cluster: TestCluster;
     let made: Made;
