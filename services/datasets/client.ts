@@ -25,7 +25,7 @@ export { createStub, type Partitions } from './duckdb/stubs.ts';
 export { calledFunctions, deserializeSql, type Node, nodesIn, type ParsedSql, parseSql, serializeSql } from './duckdb/syntax-tree.ts';
 export { writableRows } from './duckdb/writable-rows.ts';
 export { decompress } from './files/decompress.ts';
-export { findFiles } from './files/find-files.ts';
+export { findFiles, findRowFiles } from './files/find-files.ts';
 export { findObjects, findOutsideObjects } from './files/find-objects.ts';
 export { hiddenFileTest, type VisibleFiles, visibleFiles } from './files/hidden-files.ts';
 export { FileInput, type InputSlice, type Storage } from './files/input-files.ts';

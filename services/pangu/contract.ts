@@ -158,6 +158,8 @@ export interface CloneOptions {
 export interface GlobOptions {
   /** Also return directories that match the last segment of the pattern. `**` as the last segment still matches only files. @default false */
   directories?: boolean;
+  /** Gets the path of every entry of the directories that are listed, whether it matches or not. */
+  onListed?(path: string): void;
 }
 
 export interface StreamOptions {

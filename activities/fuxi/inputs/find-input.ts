@@ -1,13 +1,20 @@
 import { activityInfo, heartbeat } from '@temporalio/activity';
 import { hasCode } from '../../../services/base/errors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
-import { findFiles, findObjects, findOutsideObjects, visibleFiles, withLogLengths } from '../../../services/datasets/client.ts';
+import {
+  findFiles,
+  findObjects,
+  findOutsideObjects,
+  findRowFiles,
+  visibleFiles,
+  withLogLengths,
+} from '../../../services/datasets/client.ts';
 import type { SplitsFile } from '../../../services/datasets/contract.ts';
 import type { LeftOut } from '../../../services/datasets/core/left-out.ts';
 import { isObjectPath } from '../../../services/datasets/core/object-path.ts';
 import { isOutsidePath } from '../../../services/datasets/core/outside-path.ts';
 import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
-import { type FileFinder, versionOf } from '../../../services/datasets/files-contract.ts';
+import { type FileLister, versionOf } from '../../../services/datasets/files-contract.ts';
 import type { FileSource } from '../../../services/fuxi/core/document/job.ts';
 import type { InputFile } from '../../../services/fuxi/core/plan/splits.ts';
 import { objectContentVersion } from '../../../services/oss/files-contract.ts';
@@ -37,16 +44,26 @@ export interface PlannedFile extends InputFile {
 
 export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles' | 'outsideObjects' | 'sqlTables'>;
 
-/** Expands a task's file patterns when its job is planned. `withHidden` includes `.*` and `_*` files. `withNodes` costs a call for each file. Failures: InputNotFound. */
+interface FindOptions {
+  /** Includes `.*` and `_*` files. @default false */
+  withHidden?: boolean | undefined;
+  /** Costs a call for each file. @default true */
+  withNodes?: boolean;
+  /** Refuses the files of a Delta, Hudi or Iceberg table. @default !withHidden */
+  asRows?: boolean;
+}
+
+/** Expands a task's file patterns when its job is planned. Failures: InputNotFound, InvalidJob. */
 export async function findInput(
   services: InputServices,
   task: string,
   sources: FileSource[],
-  { withHidden = false, withNodes = true } = {},
+  { withHidden = false, withNodes = true, asRows = !withHidden }: FindOptions = {},
 ): Promise<PlannedFile[]> {
   const files: PlannedFile[] = [];
   for (const { filePattern, splitBytes } of sources) {
-    const found = await find(services, filePattern, withNodes).catch((error) => {
+    const found = await find(services, filePattern, { withNodes, asRows }).catch((error) => {
+      if (hasCode(error, 'InvalidJob')) throw refuse('InvalidJob', `task ${task}: ${error.reason}`);
       if (hasCode(error, 'BucketUnreachable') && activityInfo().attempt >= UNREACHABLE_ATTEMPTS)
         throw refuse('StorageFailed', `task ${task}: ${filePattern} can't be read: ${error.reason}`, { cause: error });
       throw hasCode(error, 'ENOENT', 'ENOTDIR', 'EINVAL', 'ENAMETOOLONG', 'NoSuchBucket', 'BucketRefused')
@@ -73,13 +90,15 @@ export async function findInput(
 }
 
 /** A pattern names objects in a bucket, files in a directory that all nodes mount, or else files in Pangu. */
-function find(services: InputServices, pattern: string, withNodes: boolean): Promise<PlannedFile[]> {
-  if (isObjectPath(pattern)) return findInBucket(services, pattern);
-  return isSharedDirectoryPath(pattern) ? findShared(services.sharedFiles, pattern) : findInPangu(services.pangu, pattern, withNodes);
+function find(services: InputServices, pattern: string, options: FindOptions): Promise<PlannedFile[]> {
+  if (isObjectPath(pattern)) return findInBucket(services, pattern, options);
+  return isSharedDirectoryPath(pattern)
+    ? findShared(services.sharedFiles, pattern, options)
+    : findInPangu(services.pangu, pattern, options);
 }
 
-async function findInPangu(pangu: PanguClient, pattern: string, withNodes: boolean): Promise<PlannedFile[]> {
-  const found = await withLogLengths(pangu, await withHeartbeats(() => findFiles(pangu, pattern)));
+async function findInPangu(pangu: PanguClient, pattern: string, { withNodes, asRows }: FindOptions): Promise<PlannedFile[]> {
+  const found = await withLogLengths(pangu, await withHeartbeats(() => (asRows ? findRowFiles : findFiles)(pangu, pattern)));
   return withNodes ? locateFiles(pangu, found) : found.map((file) => plannedFileOf(file, []));
 }
 
@@ -108,18 +127,18 @@ export async function locateChunks(pangu: PanguClient, path: string): Promise<Pl
   return (await pangu.locate(path)).map(({ offset, length, nodes }) => ({ offset, length, nodes }));
 }
 
-async function findInBucket({ ossFiles, outsideObjects }: InputServices, pattern: string): Promise<PlannedFile[]> {
-  const found = isOutsidePath(pattern)
-    ? await withHeartbeats(() => findOutsideObjects(outsideObjects, pattern))
-    : await findObjects(ossFiles, pattern, () => heartbeat(pattern));
+async function findInBucket({ ossFiles, outsideObjects }: InputServices, pattern: string, { asRows }: FindOptions): Promise<PlannedFile[]> {
+  const found = await withHeartbeats(() =>
+    isOutsidePath(pattern) ? findOutsideObjects(outsideObjects, pattern, { asRows }) : findObjects(ossFiles, pattern, { asRows }),
+  );
   return found.map((object) => ({ ...object, contentVersion: objectContentVersion(object), splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
 }
 
 /** Finds files in a directory that all nodes share. Such files have no data locality. */
-async function findShared(shared: FileFinder, pattern: string): Promise<PlannedFile[]> {
+async function findShared(shared: FileLister, pattern: string, { asRows }: FindOptions): Promise<PlannedFile[]> {
   const beat = setInterval(() => heartbeat(pattern), HEARTBEAT_MS);
   try {
-    const found = await findFiles(shared, pattern);
+    const found = await (asRows ? findRowFiles : findFiles)(shared, pattern);
     return found.map((file) => ({
       path: file.path,
       size: file.size,

@@ -11,7 +11,7 @@ import { Readable } from 'node:stream';
 import { ignoreErrno } from '../../base/errno.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import { type GlobEntry, glob } from '../../pangu/client.ts';
-import { PanguError } from '../../pangu/contract.ts';
+import { type GlobOptions, PanguError } from '../../pangu/contract.ts';
 import { DatasetError } from '../contract.ts';
 import { bytesOfName, textOfName } from '../core/file-names.ts';
 import { pathOnNode, sharedPath } from '../core/shared-path.ts';
@@ -45,18 +45,23 @@ export class SharedFiles implements SharedStore {
     }
   }
 
-  async glob(pattern: string): Promise<FoundFile[]> {
+  async glob(pattern: string, { onListed }: Pick<GlobOptions, 'onListed'> = {}): Promise<FoundFile[]> {
     const source = {
       cluster: '',
       stat: async (path: string): Promise<GlobEntry> => ({ path, type: (await this.stat(sharedPath(path))).type }),
       readdir: (path: string) => this.#readdir(path),
     };
-    const paths = (await glob(source, pathOnNode(pattern))).map(({ path }) => sharedPath(path));
+    const matches = await glob(source, pathOnNode(pattern), { onListed: (path) => onListed?.(sharedPath(path)) });
+    const paths = matches.map(({ path }) => sharedPath(path));
     const found: (FoundFile | undefined)[] = [];
     await inParallel(paths.entries(), STATS_AT_ONCE, async ([i, path]) => {
       found[i] = await this.stat(path).catch(ignoreErrno('ENOENT')); // it may have been removed since it was listed
     });
     return found.filter((file) => file !== undefined);
+  }
+
+  async *readdir(path: string): AsyncGenerator<{ path: string }> {
+    for await (const entry of this.#readdir(pathOnNode(path))) yield { path: sharedPath(entry.path) };
   }
 
   /** @param version the version recorded in the plan */

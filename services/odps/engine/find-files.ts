@@ -2,8 +2,8 @@
 
 import { hasCode } from '../../base/errors.ts';
 import {
-  findFiles as findIn,
   findObjects,
+  findRowFiles,
   isSharedDirectoryPath,
   SharedFiles,
   type VisibleFiles,
@@ -27,7 +27,7 @@ export interface FoundFile {
 }
 
 export interface FileServices {
-  pangu: Pick<PanguClient, 'glob' | 'stat' | 'open'>;
+  pangu: Pick<PanguClient, 'glob' | 'stat' | 'readdir' | 'open'>;
   objects: ServiceClient<typeof ossFilesService>;
   sharedDirectories?: readonly string[];
 }
@@ -37,6 +37,7 @@ export async function findFiles(
   { path, position }: Pick<NamedFiles, 'path' | 'position'>,
 ): Promise<VisibleFiles<FoundFile>> {
   const found = await find(services, path).catch((error) => {
+    if (hasCode(error, 'InvalidJob')) throw new SqlError('InputCorrupt', error.reason, { cause: error, details: { position } });
     if (!hasCode(error, 'EINVAL', 'ENAMETOOLONG', 'ENOTDIR', 'NoSuchBucket')) throw error;
     throw new SqlError('UnknownTable', `${path} can't be read: ${error.reason}`, { cause: error, details: { position } });
   });
@@ -46,13 +47,14 @@ export async function findFiles(
 }
 
 async function find({ pangu, objects, sharedDirectories = [] }: FileServices, pattern: string): Promise<FoundFile[]> {
-  if (pattern.startsWith('oss://')) return (await findObjects(objects, pattern)).map((object) => ({ ...object, isFixed: true }));
+  if (pattern.startsWith('oss://'))
+    return (await findObjects(objects, pattern, { asRows: true })).map((object) => ({ ...object, isFixed: true }));
   if (isSharedDirectoryPath(pattern)) {
-    const found = await findIn(new SharedFiles(sharedDirectories), pattern);
+    const found = await findRowFiles(new SharedFiles(sharedDirectories), pattern);
     return found.map((file) => ({ path: file.path, size: file.size, version: versionOf(file) }));
   }
   // Pangu files are append-only, except random-access files.
-  return (await withLogLengths(pangu, await findIn(pangu, pattern))).map(({ path, size, id, kind }) => ({
+  return (await withLogLengths(pangu, await findRowFiles(pangu, pattern))).map(({ path, size, id, kind }) => ({
     path,
     size,
     ...(id === undefined ? {} : { version: id, isFixed: kind !== 'random' }),

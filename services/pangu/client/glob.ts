@@ -27,7 +27,7 @@ export interface GlobSource<Entry extends GlobEntry> {
 export async function glob<Entry extends GlobEntry>(
   source: GlobSource<Entry>,
   pattern: string,
-  { directories = false }: GlobOptions = {},
+  { directories = false, onListed }: GlobOptions = {},
 ): Promise<Entry[]> {
   const segments = parseGlob(pattern, source.cluster);
   const lastIndex = segments.length - 1;
@@ -67,7 +67,10 @@ export async function glob<Entry extends GlobEntry>(
       else wildcards.push(index);
     }
     if (wildcards.length === 0) return;
-    for await (const entry of entriesOf(directory)) if (entry.path !== TRASH_PATH) for (const index of wildcards) matchEntry(entry, index);
+    for await (const entry of entriesOf(directory)) {
+      onListed?.(entry.path);
+      if (entry.path !== TRASH_PATH) for (const index of wildcards) matchEntry(entry, index);
+    }
   };
 
   async function* entriesOf(directory: string): AsyncGenerator<Entry> {

@@ -8,7 +8,11 @@ import type { FuxiServices } from '../../../../activities/fuxi/services.ts';
 import { SharedFiles } from '../../../../services/datasets/files/shared-files.ts';
 
 const OBJECTS = ['logs_$folder$', 'logs/', 'logs/_SUCCESS', 'logs/day=1/part-0'];
-const ossFiles = { list: async () => ({ objects: OBJECTS.map((key) => ({ key, size: key.endsWith('0') ? 3 : 0, version: '1' })) }) };
+const ossFiles = {
+  list: async ({ prefix }: { prefix: string }) => ({
+    objects: OBJECTS.filter((key) => key.startsWith(prefix)).map((key) => ({ key, size: key.endsWith('0') ? 3 : 0, version: '1' })),
+  }),
+};
 
 let directory: string;
 let services: FuxiServices;
