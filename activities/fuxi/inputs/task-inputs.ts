@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { asWarnings, type Notes } from '../../../services/base/notes.ts';
-import { programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { type FilesInput, programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { engineFingerprint } from '../../../services/fuxi/core/reuse/task-definition.ts';
@@ -46,9 +46,11 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
     );
   const view = hasOwnProcess(task.program) && Object.keys(linked.tables ?? {}).find((port) => !task.tables![port]);
   if (view) throw refuse('InvalidJob', `the input "${view}" of task ${name} is a view; read it in a SQL task, and name that task here`);
-  const files = input.kind === 'files' ? await findInput(services, name, input.sources, { withHidden: isCopyTask(task) }) : [];
+  const findPiped = ({ sources, format }: FilesInput, isCopy = false): Promise<PlannedFile[]> =>
+    findInput(services, name, sources, { withHidden: isCopy, asRows: !isCopy && format.kind !== 'file' });
+  const files = input.kind === 'files' ? await findPiped(input, isCopyTask(task)) : [];
   const sideInputs: TaskInputs['sideInputs'] = {};
-  for (const [side, { sources }] of Object.entries(task.sideInputs ?? {})) sideInputs[side] = await findInput(services, name, sources);
+  for (const [side, piped] of Object.entries(task.sideInputs ?? {})) sideInputs[side] = await findPiped(piped);
 
   const fileInputs: TaskInputs['fileInputs'] = {};
   for (const [port, source] of Object.entries(task.fileInputs ?? {}))
