@@ -1,0 +1,91 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { requireJob } from '../../../infra/operations/existing-job.ts';
+import { promotionOf } from '../../../infra/operations/trials.ts';
+import { pageUrl } from '../../../services/base/page-links.ts';
+import { failureOf, openCluster, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { pipelines } from '../../helpers/pipelines.ts';
+import { lacks } from '../../helpers/requirements.ts';
+import { query, sh, shortJobs } from '../../helpers/short-jobs.ts';
+import { hasBrowser, WebUi } from '../../helpers/web-ui.ts';
+import { feitian } from '../../infra/feitian.ts';
+
+let test: TestCluster;
+const { start, run, put, sql } = shortJobs(() => test);
+const { write, succeed } = pipelines(() => test);
+
+beforeAll(async () => {
+  test = await openCluster({ nodes: 1, cpuPerNode: 2 });
+  await put('/orders/a.csv', 'id,amount\n1,10\n');
+  await put('/orders/b.csv', 'id,total\n2,20\n');
+});
+afterAll(() => test?.stop());
+
+const CAUSE = 'found in only some of the files';
+const sum = (more: object = {}) => query('select sum(amount) as amount from input', { input: '/orders', ...more });
+const warningOf = (tasks: string) => expect.stringMatching(`^${tasks}: .*${CAUSE}`);
+
+it('a healthy job has no warning', async () => {
+  expect((await run({ a: sum({ input: '/orders/a.csv', output: { table: 'healthy' } }) })).warnings).toBeUndefined();
+});
+
+it('the commands show a cause first and once, also when its tasks are skipped', async () => {
+  const file = await write('sums.json', JSON.stringify({ name: 'sums', tasks: { a: sum({ output: '/a' }), b: sum({ output: '/b' }) } }));
+  for (const args of [
+    ['plan', file],
+    ['submit', file, '--wait'],
+  ]) {
+    const { stdout, stderr } = await feitian(['job', ...args, '--dir', test.dir]);
+    const lines = (stderr + stdout).split('\n').filter((line) => !/^(sums-|http|feitian: waiting)/.test(line));
+    expect(lines[0]).toEqual(warningOf('warning: a, b'));
+    expect(lines.slice(1).join()).not.toContain(CAUSE);
+  }
+  const { id, warnings } = await succeed('job', 'submit', file);
+  expect(warnings).toEqual([warningOf('a, b')]);
+  expect((await resultOf(test.temporal.workflow.getHandle(id))).tasks.a!.skipped).toBe(1);
+});
+
+it("a promotion and its retry have the warnings of the trial's tasks and loads", async () => {
+  await sql('create table wide (amount bigint, city varchar)');
+  const tell = { run: sh('false'), when: 'published', retry: { maxAttempts: 1 } };
+  const trial = await start({ a: sum({ output: { table: 'wide' } }), tell }, { trial: true });
+  await resultOf(trial);
+  const expected = new Set([warningOf('a'), expect.stringMatching(/^a: .*city/)]);
+  expect(new Set((await progressOf(trial)).warnings)).toEqual(expected);
+
+  const id = trial.workflowId;
+  const promotion = await test.submit(await promotionOf(test.temporal, await requireJob(test.temporal, id)), id);
+  await failureOf(promotion);
+  expect(new Set((await progressOf(promotion)).warnings)).toEqual(expected);
+
+  const retry = await feitian(['job', 'retry', id, '--wait', '--json', '--dir', test.dir]);
+  expect(new Set(JSON.parse(retry.stdout).progress.warnings)).toEqual(expected);
+  expect(retry.stderr).toMatch(/^warning: a: /m);
+});
+
+it('a pipeline has the warnings of its steps', async () => {
+  const code = `import { sql } from 'feitian/pipeline';
+    export async function twice() {
+      await sql\`select sum(amount) as n from '/orders'\`;
+      await sql\`select max(amount) as n from '/orders'\`;
+    }`;
+  expect((await succeed('pipeline', 'run', await write('twice.ts', code))).progress.warnings).toEqual([warningOf('sql-1, sql-2')]);
+});
+
+it.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowser))(
+  "the job's page has a warning only in its summary",
+  async () => {
+    const job = await start({ a: sum(), b: sum() });
+    await resultOf(job);
+    const { pages, temporal } = test.cluster.info;
+    const ui = await WebUi.open(temporal.ui!);
+    try {
+      await ui.page.goto(pageUrl('job', { id: job.workflowId }, pages));
+      await ui.sees('CSV separated by');
+      await ui.sees(CAUSE);
+      expect(await ui.page.locator('#summary .warning').allTextContents()).toEqual([warningOf('Warning: a, b')]);
+      expect(await ui.page.textContent('#tasks')).not.toContain(CAUSE);
+    } finally {
+      await ui.close();
+    }
+  },
+);
