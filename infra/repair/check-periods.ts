@@ -1,4 +1,5 @@
 /** Finds the successful periods of a job that are stale: lineage reports changed data, or the job's schedule now has different programs. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { compareRecorded } from '../../activities/fuxi/reuse/recorded-programs.ts';
 import { outputKey, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
@@ -16,6 +17,7 @@ import { outputName } from '../../services/lineage/core/locations.ts';
 import { ignoreNotFound } from '../temporal/paused-work.ts';
 import { workflowInputOf } from '../temporal/running-workflows.ts';
 import { append } from './append.ts';
+import { supersededRecords } from './earlier-rows.ts';
 import type { JobHistory } from './job-history.ts';
 import { mergedOutputs } from './job-outputs.ts';
 import { type DateRange, type Period, ranWith } from './periods.ts';
@@ -176,6 +178,9 @@ async function checkDeclaredOutputs({ sources, history, records, period }: Perio
     else if (record.task !== declared.task) findings.push(stale(`${name} now comes from the task ${declared.task}`));
     else own.push(record);
   }
+  for (const { output, parameters, reasons } of supersededRecords(history, job, records.byPeriod.get(period.period) ?? []))
+    if (!reasons.some(({ kind }) => kind === 'outputGone' || kind === 'outputChanged'))
+      findings.push(stale(`${output.location} still has its rows from when ${ranWith(parameters)}`));
   return [...findings, ...(await programFindings(sources, job, own)), ...own.flatMap(dataFindings)];
 }
 

@@ -34,6 +34,11 @@ export function linkPeriods(periods: readonly DeclaredPeriod[]): PeriodNode[] {
     for (const key of node.outputs) append(writers, key, node);
     for (const length of DATE_PREFIX_LENGTHS) append(byDatePrefix, `${node.job}@${node.date.slice(0, length)}`, node);
   }
+  // As for `after`, the last period before a span without a scheduled time stands for it.
+  const standIn = (job: string, span: string): PeriodNode[] => {
+    const last = periods.findLast(({ node }) => node.job === job && node.date < span);
+    return last ? [last.node] : [];
+  };
   const index = new OutputIndex(new Map(periods.flatMap(({ outputs }) => outputs).map((output) => [outputKey(output), output])).values());
   for (const { node, inputs, checkedInputs = [], after, recordedInputs, farFutureInputs } of periods) {
     const link = (other: PeriodNode, output?: string): void => {
@@ -42,7 +47,7 @@ export function linkPeriods(periods: readonly DeclaredPeriod[]): PeriodNode[] {
       const { waits = false, reads = [] } = node.upstream.get(other) ?? {};
       node.upstream.set(other, output === undefined ? { waits: true, reads } : { waits, reads: [...reads, output] });
     };
-    for (const { name, date } of after) for (const other of byDatePrefix.get(`${name}@${date}`) ?? []) link(other);
+    for (const { name, date } of after) for (const other of byDatePrefix.get(`${name}@${date}`) ?? standIn(name, date)) link(other);
     const read = [...inputs.flatMap((input) => index.readBy(input)), ...recordedInputs];
     const hasReasonToRun = node.upstream.size > 0 || read.some((output) => !farFutureInputs?.some((input) => mayRead(input, output)));
     for (const key of new Set(hasReasonToRun ? read.map(outputKey) : [])) for (const other of writers.get(key) ?? []) link(other, key);

@@ -12,6 +12,8 @@ export interface LateMerge {
   output: string;
   /** The latest period that merges into that output. */
   last: PeriodNode;
+  /** Another run would harm one of the later periods. */
+  hasRiskAfter: boolean;
 }
 
 type Test = (node: PeriodNode) => boolean;
@@ -38,8 +40,11 @@ export class MergeOrder {
     return [...this.#writers].map(([key, writers]) => {
       const output = writers[0]!.merged.find((each) => keyOf(writers[0]!, each) === key)!;
       const last = writers.findLast((node) => hasData(node) || runs(node))!;
+      const riskDate = writers.findLast((node) => hasData(node) && node.risk)?.date ?? '';
       const keptAt = writers.findLastIndex((node) => hasData(node) && !runs(node));
-      return writers.filter((node, i) => i < keptAt && runs(node)).map((node) => ({ node, output, last }));
+      return writers
+        .filter((node, i) => i < keptAt && runs(node))
+        .map((node) => ({ node, output, last, hasRiskAfter: node.date < riskDate }));
     });
   }
 }

@@ -23,8 +23,12 @@ const NOTES_MAX = 1_000;
 /** Failures: InvalidBackfill, PermissionDenied. */
 export async function planBackfill(sources: PlannerSources, request: Backfill, runId: string): Promise<BackfillPlan> {
   try {
-    const { notes, ...plan } = await (request.dates ? planDates(sources, request, runId) : planPeriods(sources, request));
-    return { ...plan, notes: notes.length > NOTES_MAX ? [...notes.slice(0, NOTES_MAX), `and ${notes.length - NOTES_MAX} more`] : notes };
+    const { notes, warnings, ...plan } = await (request.dates ? planDates(sources, request, runId) : planPeriods(sources, request));
+    return {
+      ...plan,
+      ...(warnings && { warnings: warnings.slice(0, NOTES_MAX) }),
+      notes: notes.length > NOTES_MAX ? [...notes.slice(0, NOTES_MAX), `and ${notes.length - NOTES_MAX} more`] : notes,
+    };
   } catch (error) {
     const isFinal = error instanceof UsageError || hasCode(error, 'TooManyRecords', 'InvalidTarget', 'PermissionDenied');
     throw isFinal ? ApplicationFailure.nonRetryable(messageOf(error), 'InvalidBackfill') : error;
@@ -44,7 +48,7 @@ async function planPeriods(sources: PlannerSources, request: Backfill): Promise<
     (other) => other.name !== name && !sources.refusal({ kind: 'see' }, other.document),
   );
   const graph = await readGraph(sources, history, rangeOf(history, request), downstream ? [{ name, document }, ...others] : []);
-  const { runs, notes } = planRepair(graph.nodes, { ...request, job: name });
+  const { runs, notes, warnings } = planRepair(graph.nodes, { ...request, job: name });
 
   const jobs: BackfillPlan['jobs'] = [];
   for (const other of others.filter((each) => runs.some(({ job }) => job === each.name))) {
@@ -54,7 +58,7 @@ async function planPeriods(sources: PlannerSources, request: Backfill): Promise<
   }
   const problems = repairProblems(repairOf(request, { jobs, runs, notes: [] }));
   if (problems.length > 0) throw new UsageError(`the backfill can't start: ${describeProblems(problems)}`);
-  return { jobs, runs, notes: [...notesOn(graph, runs, request), ...notes] };
+  return { jobs, runs, warnings, notes: [...new Set([...(warnings ?? []), ...notesOn(graph, runs, request), ...notes])] };
 }
 
 /** Says what may be out of date even after the repair. */

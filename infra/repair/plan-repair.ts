@@ -4,15 +4,18 @@
  * depends on runs. So the same command continues a repair that has failed halfway.
  */
 
+import { asWarnings, joinNotes } from '../../services/base/notes.ts';
 import { shellWord } from '../../services/base/shell-words.ts';
 import type { RepairPlan } from '../../services/fuxi/backfill-contract.ts';
 import { UsageError } from '../terminal/action.ts';
 import { type LateMerge, MergeOrder } from './merge-order.ts';
-import { hasData, type Period, type PeriodState } from './periods.ts';
+import { plannedStateRisk } from './past-state.ts';
+import { hasData, type Period, type PeriodState, ranWith } from './periods.ts';
 import { PlannedRuns } from './planned-runs.ts';
+import type { Rerun } from './rerun-risk.ts';
 import { replacedBy, SharedOutputs } from './shared-outputs.ts';
 
-export interface PeriodNode extends Period {
+export interface PeriodNode extends Period, Rerun {
   job: string;
   /** The period is among the days that the user has chosen. */
   isChosen: boolean;
@@ -22,10 +25,6 @@ export interface PeriodNode extends Period {
   ownInputs: string[];
   /** Those of them into which it merges rows by key. */
   merged: string[];
-  /** What harm another run could do. It then runs only if the user names its date. */
-  risk?: string | undefined;
-  /** A change of its input that may be a deletion. Unless the user names its date, it must then not empty an output. */
-  doubt?: string | undefined;
   /** A pipeline declares no outputs, so it may publish more than `outputs` lists. */
   isPipeline: boolean;
   upstream: Map<PeriodNode, Dependency>;
@@ -55,11 +54,15 @@ export function planRepair(nodes: readonly PeriodNode[], choice: RepairChoice): 
   // Only a whole plan shows whether the later periods follow a merge. Sparing it can take further runs out of the plan.
   const harmful = new Map<PeriodNode, LateMerge>();
   for (;;) {
-    const { planned, notes } = planRuns(nodes, choice, merges, harmful);
+    const { planned, notes, warnings } = planRuns(nodes, choice, merges, harmful);
     const late = merges.lateMerges((node) => planned.has(node));
     const found = late.flat().filter(({ node }) => hasData(node) && !harmful.has(node));
     if (found.length === 0)
-      return { runs: planned.runs, notes: [...late.flatMap(([first]) => (first ? mergeWarning(first) : [])), ...notes] };
+      return {
+        runs: planned.runs,
+        notes,
+        ...joinNotes(asWarnings([...late.flatMap(([first]) => (first ? mergeWarning(first) : [])), ...warnings]), notes),
+      };
     for (const merge of found) harmful.set(merge.node, merge);
   }
 }
@@ -69,7 +72,7 @@ function planRuns(
   { job, only, downstream, dates }: RepairChoice,
   merges: MergeOrder,
   harmful: ReadonlyMap<PeriodNode, LateMerge>,
-): { planned: PlannedRuns; notes: string[] } {
+): { planned: PlannedRuns; notes: string[]; warnings: string[] } {
   const isRoot = (node: PeriodNode): boolean => node.job === job && node.isChosen;
   const isNamed = (node: PeriodNode): boolean => !only && isRoot(node);
   const isAskedFor = (node: PeriodNode): boolean => (only ? only.includes(node.state) : isRoot(node));
@@ -84,6 +87,7 @@ function planRuns(
 
   const planned = new PlannedRuns();
   const notes: string[] = [];
+  const warnings: string[] = [];
   /** Periods that stay stale to keep their data, and those that are stale only because of them. */
   const spared = new Set<PeriodNode>();
   for (const node of sortTopologically(candidates, (each) => predecessorsOf(each, candidates))) {
@@ -99,23 +103,28 @@ function planRuns(
       covered.has(node) && isAskedFor(node) ? state : (overwrite ?? (downstream && needed[0] && `depends on ${nameOf(needed[0])}`));
     if (!why) continue;
 
-    const merge = node.risk || overwrite ? undefined : harmful.get(node);
-    const risk = isNamed(node) ? undefined : merge ? `it ${mergeRisk(merge)}` : node.risk;
+    const ownRisk = node.risk ?? plannedStateRisk(node, needed);
+    const merge = ownRisk || overwrite ? undefined : harmful.get(node);
+    const risk = isNamed(node) && !node.riskKind ? undefined : merge ? `it ${mergeRisk(merge)}` : ownRisk;
     const obstacle = dates && isRoot(node) ? undefined : (whyBlocked(node, shared, planned) ?? risk);
     if (obstacle === undefined) {
       planned.add(node, { why, ...(node.doubt && !isNamed(node) && { keepsRows: node.doubt }) }, needed, predecessorsOf(node, planned));
-      notes.push(...warningsOn(node, nodes), ...(dates && !isRoot(node) ? [`${nameOf(node)} runs again, because ${why}`] : []));
+      warnings.push(...warningsOn(node, nodes));
+      if (node.caveat && !node.risk && !warnings.includes(node.caveat)) warnings.push(node.caveat);
+      if (dates && !isRoot(node)) notes.push(`${nameOf(node)} runs again, because ${why}`);
+      for (const parameters of node.supersedes ?? [])
+        notes.push(`${nameOf(node)} replaces the rows that it appended when ${ranWith(parameters)}`);
     } else if (overwrite) {
       const problem = `${overwrite}, and the later ${nameOf(node)} can't run again to restore that: ${obstacle}`;
       if (!dates) throw new UsageError(problem);
-      notes.push(problem);
+      warnings.push(problem);
     } else if (obstacle === risk) {
       spared.add(node);
-      const advice = merge ? mergeAdvice(merge) : `to run it all the same, use: ${backfillCommand(node)}`;
+      const advice = merge && !merge.hasRiskAfter ? mergeAdvice(merge) : forceAdvice(node);
       notes.push(`${nameOf(node)} is left out: ${risk}; ${advice}`);
     } else if (isAskedFor(node) || !shared.isReplaced(node)) notes.push(`${nameOf(node)} is left out: ${obstacle}`);
   }
-  return { planned, notes };
+  return { planned, notes, warnings };
 }
 
 /** The periods whose results it needs. Those that only change the same output before it, such as a balance, may fail or be missing. */
@@ -130,11 +139,14 @@ function backfillCommand(first: PeriodNode, last: PeriodNode = first): string {
   return `feitian job backfill ${shellWord(first.job)} --from ${at(first)} --to ${at(last)}`;
 }
 
+const forceAdvice = (node: PeriodNode): string =>
+  `${node.riskKind === 'keptRows' ? 'delete those rows unless they should stay, and then' : 'to run it all the same,'} use: ${backfillCommand(node)}`;
+
 const mergeRisk = ({ output }: LateMerge): string =>
   `merges into ${shownOutput(output)} after later periods have, so its rows replace their newer ones with the same key`;
 const mergeAdvice = ({ node, last }: LateMerge): string => `to merge them all in order, use: ${backfillCommand(node, last)}`;
 const mergeWarning = (merge: LateMerge): string =>
-  `${nameOf(merge.node)} ${mergeRisk(merge)}${merge.last.risk ? '' : `; ${mergeAdvice(merge)}`}`;
+  `${nameOf(merge.node)} ${mergeRisk(merge)}${merge.hasRiskAfter ? '' : `; ${mergeAdvice(merge)}`}`;
 
 const shownOutput = (key: string): string => key.replaceAll('\0', ' ');
 
@@ -154,9 +166,11 @@ function warningsOn(node: PeriodNode, nodes: readonly PeriodNode[]): string[] {
 /** Why a period must not run, although it is affected. */
 function whyBlocked(node: PeriodNode, shared: SharedOutputs, planned: PlannedRuns): string | undefined {
   if (node.state === 'running') return 'it has a run that has not ended; repeat this command afterwards';
-  if (shared.isReplaced(node)) return 'a later period replaces its outputs';
+  // Jobs that wait for a period without data need a run of it all the same.
+  if (shared.isReplaced(node)) return `a later period replaces its outputs${hasData(node) ? '' : `; ${forceAdvice(node)}`}`;
   for (const [other, { waits, reads }] of node.upstream) {
-    if (waits && shared.laterOwners(other, reads).some((owner) => !node.upstream.get(owner)?.waits))
+    // A cumulative run has the data of the earlier periods too.
+    if (waits && shared.laterOwners(other, reads).some((owner) => !node.upstream.get(owner)?.waits && !owner.run?.isCumulative))
       return `a later period replaces what it reads of ${nameOf(other)}`;
     const isNeeded = waits || (node.state === 'missing' && !node.isChosen && other.job !== node.job && !shared.isReplaced(other));
     if (isNeeded && !planned.has(other) && (other.state === 'failed' || other.state === 'missing'))

@@ -32,6 +32,7 @@ export class PlannedRuns {
       period: node.period,
       date: node.date,
       ...fields,
+      ...(node.supersedes && { supersedes: node.supersedes }),
       after: direct('succeeded'),
       ...(behind.length > 0 && { behind }),
     });

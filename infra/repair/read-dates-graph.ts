@@ -37,11 +37,13 @@ export async function readDatesGraph(
   const first = dates.toSorted()[0]!;
   const later = [...known.values()].filter((period) => period.date > first && hasData(period));
   const periods = [...chosen, ...(document.pipeline ? later : await latestWriters(history, chosen, later))];
-  const needed = document.pipeline ? runs : periods.flatMap(({ run }) => run ?? []);
+  // Runs with other parameters may have written rows of these periods too.
+  const names = new Set(periods.map(({ period }) => period));
+  const needed = found.runs.filter((run) => run.runId !== runId && (document.pipeline || names.has(timetable.periodOf(run.date))));
   const records = await readRecords(sources, { ...history, runs: needed });
   const declared = await readPeriods(
     sources,
-    history,
+    { ...history, runs: needed },
     periods.sort((a, b) => (a.date < b.date ? -1 : 1)),
     {
       records,

@@ -10,6 +10,8 @@ import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts'
 import { watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import type { CheckedRecord, LineageRecord, Output } from '../../services/lineage/contract.ts';
 import { isDatabasePath } from '../../services/lineage/core/locations.ts';
+import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
+import { append } from './append.ts';
 import type { JobRecords } from './check-periods.ts';
 import type { JobHistory } from './job-history.ts';
 import { exportedOutputs, mergedOutputs, rereadExports, writtenOutputs } from './job-outputs.ts';
@@ -18,10 +20,13 @@ import { datesSharing } from './output-dates.ts';
 import type { Period } from './periods.ts';
 import { readSteps } from './pipeline-steps.ts';
 import type { PlannerSources } from './planner-sources.ts';
-import { possibleDeletion, rerunRisk } from './rerun-risk.ts';
+import { findPresentReads, type PresentRead, withOtherDates } from './present-reads.ts';
+import { assessRerun } from './rerun-risk.ts';
 
 /** A date for which no job has run. Parsing a document for it shows which inputs don't depend on the date. */
 export const FAR_FUTURE = '2999-01-01';
+/** Differs from it in each part. */
+const OTHER_DATE = '2888-06-15T13:37';
 const OUTPUTS_PER_CALL = 1_000;
 
 type JobOwner = Pick<Job, 'quotaGroup' | 'parameters'>;
@@ -42,17 +47,24 @@ export async function readPeriods(
 ): Promise<DeclaredPeriod[]> {
   const { name, scheduledSince, timetable } = history;
   const document = history.document!;
-  const farFutureInputs = inputsOf(document, await sources.resolve(await sources.jobAt(document, FAR_FUTURE)));
+  const resolvedAt = async (date: string): Promise<Job> => sources.resolve(await sources.jobAt(document, date));
+  const farFutureJob = await resolvedAt(FAR_FUTURE);
+  const farFutureInputs = inputsOf(document, farFutureJob);
   const isPipeline = document.pipeline !== undefined;
   const latest = isPipeline ? await latestSteps(sources, all) : undefined;
   const recorded = recordedData(history, options.records, latest);
   const mergedBySteps = new Set(latest && mergedOutputs(document, latest.steps).map(({ location }) => location));
+  const presentReads = latest
+    ? await presentReadsOfSteps(sources, document, latest.steps)
+    : await findPresentReads(document, farFutureJob, await resolvedAt(OTHER_DATE));
+  const runsByPeriod = new Map<string, LedgerRun[]>();
+  for (const run of history.runs.toSorted((a, b) => b.atMs - a.atMs)) append(runsByPeriod, timetable.periodOf(run.date), run);
 
   const periods: DeclaredPeriod[] = [];
   for (const period of all) {
     // The worker has other work, and a job without queries never waits here.
     await nextTurn();
-    const job = await sources.resolve(await sources.jobAt(document, period.date));
+    const job = await resolvedAt(period.date);
     const inputs = inputsOf(document, job);
     const outputs = isPipeline ? recorded.outputsOf(period) : writtenOutputs(job);
     const ownInputs = outputs.filter((output) =>
@@ -60,8 +72,16 @@ export async function readPeriods(
     );
     ownInputs.push(...rereadExports(job));
     const merged = isPipeline ? outputs.filter(({ location }) => mergedBySteps.has(location)) : mergedOutputs(document, job);
-    const evidence = { records: recorded.recordsOf(period), ownInputs, isPipeline };
-    const [risk, doubt] = await Promise.all([rerunRisk, possibleDeletion].map((find) => find(sources.client, period, evidence)));
+    const [runs = [], records = []] = [runsByPeriod.get(period.period), options.records.byPeriod.get(period.period)];
+    const rerun = await assessRerun(sources.client, period, {
+      history,
+      job,
+      runs,
+      records,
+      readTable: sources.readTable,
+      ownInputs,
+      presentReads,
+    });
     const isChosen = options.isChosen(period);
     const keys = {
       outputs: outputs.map(outputKey),
@@ -69,7 +89,7 @@ export async function readPeriods(
       merged: merged.map(outputKey),
     };
     periods.push({
-      node: { ...((await options.check?.(period)) ?? period), ...keys, job: name, isChosen, isPipeline, risk, doubt, upstream: new Map() },
+      node: { ...((await options.check?.(period)) ?? period), ...keys, job: name, isChosen, isPipeline, ...rerun, upstream: new Map() },
       inputs,
       checkedInputs: declaredInputs(job).filter((input) => !inputs.includes(input)),
       // An outside table has no versions, so nothing counts as made from it.
@@ -97,8 +117,13 @@ async function latestSteps({ client }: PlannerSources, periods: readonly Period[
   return steps && { ...period, steps };
 }
 
+async function presentReadsOfSteps(sources: PlannerSources, document: JsonObject, steps: Job): Promise<PresentRead[]> {
+  const linked = await sources.link(steps);
+  const job = linked.ok ? await sources.resolve(linked.job) : steps;
+  return findPresentReads(document, job, withOtherDates(job));
+}
+
 interface RecordedData {
-  recordsOf(period: Period): CheckedRecord[];
   outputsOf(period: Period): Output[];
   /** The keys of the outputs that some run has also read. */
   ownInputs: Set<string>;
@@ -115,7 +140,6 @@ function recordedData({ parameters }: JobHistory, records: JobRecords, latest: P
   });
   const recordsOf = ({ period }: Period): CheckedRecord[] => (records.byPeriod.get(period) ?? []).filter(isOwn);
   return {
-    recordsOf,
     outputsOf: (period) =>
       distinctOutputs([...recordsOf(period), ...shared.filter(({ isWrittenOn }) => isWrittenOn(period.date))].map(({ output }) => output)),
     ownInputs: new Set([...all.flatMap(({ ownInputs = [] }) => ownInputs), ...(latest ? rereadExports(latest.steps) : [])].map(outputKey)),

@@ -1,4 +1,7 @@
-/** Most periods can run any number of times. These two kinds can't: one that changes its own input, and one whose input was deleted since. */
+/**
+ * Most periods can run any number of times. These can't: one that changes its own input, one whose input was deleted since, one that is history
+ * (past-state.ts), and one whose rows a run would not replace (earlier-rows.ts).
+ */
 
 import type { Client } from '@temporalio/client';
 import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
@@ -7,7 +10,11 @@ import type { CheckedRecord, Output, Reason } from '../../services/lineage/contr
 import { describeReason } from '../../services/lineage/core/describe-reason.ts';
 import { outputName } from '../../services/lineage/core/locations.ts';
 import { ignoreNotFound } from '../temporal/paused-work.ts';
-import type { Period } from './periods.ts';
+import { findKeptRows, outsideAppendRisk, type PeriodWrites, parameterOrigin, supersededRecords } from './earlier-rows.ts';
+import type { JobHistory } from './job-history.ts';
+import { pastStateRisk, presentStateCaveat } from './past-state.ts';
+import { hasData, type Period } from './periods.ts';
+import type { PresentRead } from './present-reads.ts';
 
 interface Evidence {
   records: readonly CheckedRecord[];
@@ -16,8 +23,54 @@ interface Evidence {
   isPipeline: boolean;
 }
 
+/** What a repair must know before it runs a period again. */
+export interface Rerun {
+  /** What harm another run could do. It then runs only if the user names its date. */
+  risk?: string | undefined;
+  /** With one of these risks, only a backfill that is no repair runs it. */
+  riskKind?: 'history' | 'keptRows' | undefined;
+  /** A change of its input that may be a deletion. Unless the user names its date, it must then not empty an output. */
+  doubt?: string | undefined;
+  /** For a past period with data: it becomes history when one of these tables changes. */
+  presentReads?: readonly PresentRead[];
+  /** A warning for a run that does no harm. */
+  caveat?: string | undefined;
+  /** The earlier parameters of the schedule, whose batches the run replaces. */
+  supersedes?: Record<string, string>[];
+}
+
+interface PeriodFacts extends PeriodWrites, Pick<Evidence, 'ownInputs'> {
+  records: readonly CheckedRecord[];
+  presentReads: readonly PresentRead[];
+}
+
+export async function assessRerun(client: Client, period: Period, facts: PeriodFacts): Promise<Rerun> {
+  const { history, job, ownInputs } = facts;
+  const records = facts.records.filter((record) => ['current', 'superseded'].includes(parameterOrigin(history, record)));
+  const evidence = { records, ownInputs, isPipeline: job.pipeline !== undefined };
+  const presentReads = facts.presentReads.length > 0 && isPast(history, period) ? facts.presentReads : [];
+  const hasPublished = hasData(period) || records.length > 0;
+  const [harm, pastState, keptRows] = [
+    await rerunRisk(client, period, evidence),
+    pastStateRisk(period, presentReads, records),
+    await findKeptRows(facts),
+  ];
+  const superseded = new Map(supersededRecords(history, job, records).map(({ parameters }) => [JSON.stringify(parameters), parameters]));
+  return {
+    risk: [harm ?? pastState, keptRows].filter(Boolean).join(', and ') || outsideAppendRisk(facts),
+    riskKind: keptRows ? 'keptRows' : pastState && hasPublished ? 'history' : undefined,
+    doubt: await possibleDeletion(client, period, evidence),
+    ...(hasPublished ? { presentReads } : { caveat: presentStateCaveat(history.name, presentReads) }),
+    ...(superseded.size > 0 && { supersedes: [...superseded.values()] }),
+  };
+}
+
+/** Whether the time of a later period has come. */
+const isPast = ({ timetable, now }: JobHistory, { period, date }: Period): boolean =>
+  timetable.dates(date, now, 1).some((each) => timetable.periodOf(each) > period);
+
 /** Says what harm another run of the period could do, if any. */
-export async function rerunRisk(client: Client, period: Period, evidence: Evidence): Promise<string | undefined> {
+async function rerunRisk(client: Client, period: Period, evidence: Evidence): Promise<string | undefined> {
   const [own] = evidence.ownInputs;
   if (own && (await mayHavePublished(client, period, evidence)))
     return `it reads and replaces ${outputName(own)}, so another run applies its change once more`;
@@ -28,11 +81,7 @@ export async function rerunRisk(client: Client, period: Period, evidence: Eviden
 }
 
 /** Names a change of the period's input that may be a deletion. */
-export async function possibleDeletion(
-  client: Client,
-  { state, run }: Period,
-  { records, isPipeline }: Evidence,
-): Promise<string | undefined> {
+async function possibleDeletion(client: Client, { state, run }: Period, { records, isPipeline }: Evidence): Promise<string | undefined> {
   const found = findDeletion(records, 'possible');
   if (found || !isPipeline || state !== 'failed') return found;
   // A repair that has refused to publish has renewed the records of its earlier steps, which now show no change.

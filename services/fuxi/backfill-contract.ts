@@ -1,6 +1,6 @@
 /** Input and progress of the workflow `fuxiBackfill`, which runs one job for many dates. */
 import { z } from 'zod';
-import { dateSchema } from './core/document/run-fields.ts';
+import { dateSchema, RUN_FIELDS } from './core/document/run-fields.ts';
 
 export const FUXI_BACKFILL = 'fuxiBackfill';
 /** Takes the same input, and only returns the plan. */
@@ -41,12 +41,16 @@ export interface PlannedRun {
   behind?: number[];
   /** The run fails instead of emptying an output, because of this change of its input, which may be a deletion. */
   keepsRows?: string;
+  /** For the field of this name in the job's document. */
+  supersedes?: Record<string, string>[];
 }
 
 export interface RepairPlan {
   runs: PlannedRun[];
   /** Messages about periods that are left out, and about runs with a risk. */
   notes: string[];
+  /** Those of the notes that say why a result may be wrong. They come first. */
+  warnings?: string[] | undefined;
 }
 
 export interface BackfillPlan extends RepairPlan {
@@ -65,6 +69,7 @@ export interface BackfillProgress {
   isPlanning?: true;
   /** Those of the plan. */
   notes?: string[];
+  warnings?: string[] | undefined;
 }
 
 /** The workflow `fuxiRepair` is a backfill of several jobs whose runs depend on each other. */
@@ -82,6 +87,7 @@ export const repairSchema = z.strictObject({
         after: z.array(z.int().min(0)).default([]),
         behind: z.array(z.int().min(0)).optional(),
         keepsRows: z.string().optional(),
+        supersedes: RUN_FIELDS.supersedes,
       }),
     )
     .min(1),

@@ -48,9 +48,10 @@ export class BackfillRun {
     const running = new Map<number, Promise<void>>();
     const hasSucceeded = new Map<number, boolean>();
     const run = async (position: number): Promise<void> => {
-      const { job, date, keepsRows } = runs[position]!;
+      const { job, date, keepsRows, supersedes } = runs[position]!;
       const { document, memo } = jobs.find((each) => each.document.name === job)!;
-      hasSucceeded.set(position, await this.runJob(document, date, { ...memo, ...(keepsRows && { [KEEPS_ROWS_MEMO]: keepsRows }) }));
+      const planned = { ...document, ...(supersedes && { supersedes }) };
+      hasSucceeded.set(position, await this.runJob(planned, date, { ...memo, ...(keepsRows && { [KEEPS_ROWS_MEMO]: keepsRows }) }));
       running.delete(position);
     };
     for (;;) {
@@ -108,8 +109,11 @@ export class BackfillRun {
   }
 
   #showProgress(): void {
-    const { dates, done, running, failed, notes = [] } = this.progress;
-    const jobs = [...running.map((id) => `runs  ${id}`), ...notes.slice(0, NAMED_MAX).map((note) => `note  ${note}`)];
+    const { dates, done, running, failed, notes = [], warnings = [] } = this.progress;
+    const jobs = [
+      ...running.map((id) => `runs  ${id}`),
+      ...notes.slice(0, NAMED_MAX).map((note) => `${warnings.includes(note) ? 'warning' : 'note'}  ${note}`),
+    ];
     const calendar = pageUrlOf('calendar', { job: this.#job });
     setCurrentDetails(
       [

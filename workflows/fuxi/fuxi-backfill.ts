@@ -37,7 +37,9 @@ export async function fuxiBackfill(document: unknown): Promise<BackfillProgress>
   const backfill = new BackfillRun(request.dates?.length ?? 0);
   if (!has('backfill-is-planned')) return runUnplanned(backfill, request);
   backfill.showPlanning();
-  const repair = repairOf(request, await plan(request), workflowInfo().memo);
+  const planned = await plan(request);
+  backfill.progress.warnings = planned.warnings;
+  const repair = repairOf(request, planned, workflowInfo().memo);
   if (request.dates || repair.runs.length === 0) return backfill.runAll(repair);
   // Jobs with `after` learn from a workflow's input which runs are queued.
   return makeContinueAsNewFunc<typeof fuxiRepair>({ workflowType: FUXI_REPAIR })(repair);

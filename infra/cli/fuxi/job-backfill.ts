@@ -75,8 +75,8 @@ async function backfillAll(temporal: Temporal, name: string, options: BackfillOp
   const schedule = await runnableSchedule(temporal, name);
   const dates = pastDates(schedule.document, options.from!, options.to!);
   if (options.dryRun) {
-    const { runs, notes } = await askPlan(temporal.client, { job: { ...schedule.document, name }, dates, atOnce: options.atOnce });
-    return printPlan({ runs, notes }, options);
+    const { jobs: _, ...plan } = await askPlan(temporal.client, { job: { ...schedule.document, name }, dates, atOnce: options.atOnce });
+    return printPlan(plan, options);
   }
   const handle = await startBackfill(temporal.client, schedule, dates, options.atOnce);
   // Otherwise the notes come with the result.
@@ -165,6 +165,6 @@ export const untilBackfillEnds: WaitStrategy['waitAndReport'] = (handle, started
   const output = { client: temporal.client, dir: options.dir, runId: started.runId };
   return createWaitAndReport<BackfillProgress, BackfillProgress>({
     watch: () => showProgress(handle, display).finally(watchOutput(handle, output, (text) => display.say(text))),
-    describe: ({ progress }) => progress && [...shownNotes(progress.notes), progressLine(progress)].join('\n'),
+    describe: ({ progress }) => progress && [...shownNotes(progress), progressLine(progress)].join('\n'),
   })(handle, started, options, temporal);
 };

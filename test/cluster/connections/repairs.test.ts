@@ -117,3 +117,77 @@ test("a backfill finds a pipeline's merges and exports in its latest run", async
     notes: [expect.stringContaining('steps 2026-01-01 merges into steps after later periods have')],
   });
 });
+
+test('a repair replaces the rows of a corrected parameter, keeps those of another on purpose, and can be undone', async () => {
+  const taxed = (vat: string) =>
+    saved({ ...jobOf('taxed', { table: 'taxed', append: true }, 'select 1 as id, {vat} as v'), parameters: { vat } });
+  await answer('apply', await taxed('16'));
+  await backfill('taxed', ...range(1, 1));
+  await answer('submit', await taxed('7'), '--date', '2026-01-01', '--wait');
+  await answer('apply', await taxed('19'));
+  await backfill('taxed', ...range(1, 1), '--only', 'stale');
+  expect([(await all('taxed')).join(' '), (await states('taxed'))[0]]).toEqual(['1,7 1,19', 'done']);
+  await answer('undo', 'taxed-2026-01-01T00:00');
+  expect((await all('taxed')).join(' ')).toBe('1,7 1,16');
+  await backfill('taxed', ...range(1, 1));
+  expect((await all('taxed')).join(' ')).toBe('1,7 1,19');
+});
+
+test('a repair spares the snapshots of a database, and a backfill of one date replaces it', async () => {
+  await database.query('create table stock as select 1 as id, 10 as v');
+  const stock = jobOf('stock', { table: 'stock', partition: { day: '{date}' } }, 'from input');
+  Object.assign(stock.tasks.t, { input: { connection: 'shop', table: 'stock' } });
+  await answer('apply', await saved(stock));
+  await backfill('stock', ...range(1, 1));
+  await database.query('update stock set v = 30');
+  const plan = await backfill('stock', ...range(1, 2), '--only', 'missing,stale,unknown', '--downstream');
+  for (const day of [1, 2]) expect(plan).toContain(`all the same, use: feitian job backfill stock ${range(day, day).join(' ')}`);
+  expect(await all('stock')).toEqual([[1, 10]]);
+  expect(await backfill('stock', ...range(1, 1))).toContain('warning: stock 2026-01-01 runs as asked');
+  expect(await all('stock')).toEqual([[1, 30]]);
+});
+
+test('a repair spares the snapshots of a pipeline', async () => {
+  await sql('create table shelf as select 1 as id, 10 as v');
+  await mkdir(local('shelves'));
+  await writeFile(
+    local('shelves/shelves.ts'),
+    `import { sql } from 'feitian/pipeline';
+    export const config = ${JSON.stringify({ schedule })};
+    export async function shelves({ date }) {
+      const rows = await sql\`from shelf\`;
+      await rows.publish({ table: 'shelves', partition: { day: date } });
+    }`,
+  );
+  expect(await feitian(['pipeline', 'deploy', local('shelves/shelves.ts'), '--dir', cluster.dir])).toMatchObject({ code: 0 });
+  await backfill('shelves', ...range(1, 1));
+  await sql('update shelf set v = 30');
+  expect(await backfill('shelves', '--only', 'stale')).toContain('shelves 2026-01-01 is left out: it was made from the table shelf');
+});
+
+const waitFor = async (awaited: string) => {
+  const tasks = { t: { run: { sql: 'select 1' }, result: true } };
+  return job('submit', await saved({ name: 'waiting', after: { jobs: [awaited], timeout: '15s' }, tasks }), '--wait');
+};
+
+test('`after` and the calendar count a day that a later copy has made up for', async () => {
+  const caught = jobOf('caught', { table: 'caught', key: ['id'] }, 'from input');
+  Object.assign(caught.tasks.t, { input: { connection: 'shop', table: 'caught', since: 'at' } });
+  await database.query('create table caught as select 1 as id, now() as at');
+  await answer('apply', await saved(caught));
+  await backfill('caught', ...range(2, 2));
+  expect(await states('caught')).toEqual(['done', 'unknown', 'missing']);
+  expect(await waitFor('caught@2026-01-01')).toMatchObject({ code: 0 });
+});
+
+test('`after` counts a day without a run of an `onChange` job, unless a change is waiting', async () => {
+  // A command is not cumulative.
+  const t = { run: { command: ['cat'] }, input: '/idle.csv', output: '/idle' };
+  await put('/idle.csv', 'id,v\n1,1\n');
+  await answer('apply', await saved({ name: 'idle', schedule: { onChange: true }, tasks: { t } }));
+  await eventually(() => cluster.pangu.stat('/idle'));
+  expect(await waitFor('idle@2026-01-01')).toMatchObject({ code: 0 });
+  await answer('schedules', 'pause', 'idle');
+  await put('/idle.csv', 'id,v\n2,2\n');
+  expect(await waitFor('idle@2026-01-01')).toMatchObject({ code: 1, stderr: expect.stringContaining('its input has changed') });
+});

@@ -1,4 +1,5 @@
 /** Jobs with their dates and records, on a real Temporal and Postgres. Their tasks are literals. */
+
 import type { Client, ScheduleSpec, WorkflowFailedError } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createScheduleActivities } from '../../../activities/fuxi/schedule/read-schedule.ts';
@@ -13,7 +14,9 @@ import { readScheduleFields } from '../../../infra/temporal/schedule-fields.ts';
 import { isBufferFull, planScheduleChange } from '../../../infra/temporal/skipped-runs.ts';
 import { type OpenDatabase, openDatabase } from '../../../services/base/database.ts';
 import { FEITIAN_QUEUE, type JobProgress } from '../../../services/fuxi/contract.ts';
+import { identityOf } from '../../../services/fuxi/core/schedule/run-identity.ts';
 import { failedOrLateJobs, recordJob } from '../../../services/shennong/job-records.ts';
+import type { JobRecord } from '../../../services/shennong/jobs-contract.ts';
 import { createEndRecorder } from '../../../services/shennong/record-ends.ts';
 import { type Ledger, succeededJob } from '../../../services/shennong/succeeded-job.ts';
 import { eventually } from '../../helpers/eventually.ts';
@@ -96,7 +99,7 @@ const failureOf = (result: Promise<unknown>) =>
   );
 const asked = async (name: string, date: string, more = {}) => {
   const answer = await succeededJob(ledger, { name, date, parameters: {}, ownGroup: 'default', ...more });
-  return 'run' in answer ? answer.run.workflowId : answer.why;
+  return answer.run?.workflowId ?? answer.why;
 };
 const troubles = async () => {
   await ledger.recordEnds();
@@ -128,6 +131,43 @@ describe('the ledger', () => {
     expect(await succeededJob(ledger, request)).toHaveProperty('run');
     expect(await succeededJob(withTeams, request)).toEqual({});
     expect(await succeededJob(withTeams, { ...request, group: 'ads' })).toHaveProperty('run');
+  });
+
+  let clockMs = 0;
+  function recorded(document: object, date: string, outcome: JobRecord['outcome'], isCumulative = false): Promise<boolean> {
+    const identity = identityOf({ ...document, date }, { plannedMs: 0, hasParent: false });
+    const runId = JSON.stringify([document, date]);
+    return recordJob(ledger.db, { ...identity, workflowId: date, runId, outcome, isCumulative, atMs: ++clockMs, reason: '' }, 'local');
+  }
+
+  it('counts a later cumulative run for failed and skipped days, until it is undone', async () => {
+    const copy = { name: 'copy', ...daily };
+    const days = () => Promise.all([1, 2, 4].map((day) => asked('copy', `2025-03-0${day}`)));
+    await recorded(copy, '2025-03-01', 'failed');
+    for (const day of ['2025-03-03', '2025-03-05']) await recorded(copy, day, 'done', true);
+    await recorded(copy, '2025-03-06', 'failed');
+    expect(await days()).toEqual(Array(3).fill('2025-03-05'));
+    await recorded(copy, '2025-03-05', 'cancelled');
+    expect(await days()).toEqual(['2025-03-03', '2025-03-03', undefined]);
+    await recorded(copy, '2025-03-03', 'cancelled');
+    expect(await days()).toEqual(['2025-03-01 has failed', undefined, undefined]);
+  });
+
+  it('lets Friday stand for the weekend of a job that runs on weekdays', async () => {
+    const weekdays = { name: 'weekdays', schedule: { cron: '0 2 * * 1-5' } };
+    await recorded(weekdays, '2025-03-06', 'done');
+    expect(await asked('weekdays', '2025-03-09')).toBe('it has no run for 2025-03-07');
+    await recorded(weekdays, '2025-03-07', 'done');
+    expect([await asked('weekdays', '2025-03-09'), await asked('weekdays', '2025-03-10')]).toEqual(['2025-03-07', undefined]);
+  });
+
+  it('needs no success with parameters that the schedule has corrected', async () => {
+    const [wrong, right] = ['16', '19'].map((vat) => job('vat', 'x', { schedule: { cron: '0 0 29 2 *' }, parameters: { vat } }));
+    for (const document of [wrong!, right!, right!]) await applySchedule(client, document);
+    await recorded(wrong!, '2024-02-29', 'failed');
+    await recorded(right!, '2024-02-29', 'done');
+    expect(await asked('vat', '2024-02-29')).toBe('2024-02-29');
+    await client.schedule.getHandle('job-vat').delete();
   });
 
   it('has the runs that wait in a schedule', async () => {

@@ -12,7 +12,7 @@ import { helperQueryOf } from './helper-query.ts';
 import type { Job, OneDestination, ParsedJob, TableSource, Task } from './job.ts';
 import { hasCursor } from './job.ts';
 import { cursorOf, writerOf } from './link-cursors.ts';
-import { batchOf, refuseVagueAppend } from './row-changes.ts';
+import { batchOf, refuseVagueAppend, supersededBatches } from './row-changes.ts';
 import { connectionsOf } from './task-connections.ts';
 import { ancestorsOf, orderTasks, predecessorsOf, tableSourcesOf, upstreamOf } from './task-graph.ts';
 
@@ -43,7 +43,7 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
   for (const task of Object.values(tasks)) {
     refuseVagueAppend({ ...job, tasks }, task, refuse);
     const batch = task.load?.append && batchOf({ ...job, tasks }, task.name);
-    if (batch) task.load = { ...task.load!, batch };
+    if (batch) task.load = { ...task.load!, batch, ...supersededBatches({ ...job, tasks }, task.name) };
     if (task.load && upstreamOf(tasks, task.name).some(({ program }) => hasCursor(program)))
       task.load = { ...task.load, writer: writerOf(job, task.name, task.load) };
     if (hasCursor(task.program)) task.cursor = cursorOf({ ...job, tasks }, task, refuse);

@@ -57,7 +57,7 @@ export const mayReadDate = ({ program }: Task): boolean => !('sql' in program ||
 function mayReadOwnOutput(job: Job): boolean {
   const tasks = Object.entries(job.tasks).filter(([, { checksOf }]) => checksOf === undefined);
   const inputs = declaredInputs({ ...job, tasks: Object.fromEntries(tasks) });
-  const tableName = (name: string): string => name.toLowerCase().replace(/^main\./, '');
+  const tableName = (name: string): string => name.toLowerCase().replace(/^(main|public)\./, '');
   const overlaps = (a: string, b: string): boolean => a.startsWith(b) || b.startsWith(a);
   const isRead = declaredOutputs(job).some((output) =>
     inputs.some((input) =>

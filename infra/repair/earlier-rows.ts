@@ -1,0 +1,120 @@
+/** Finds the rows that a period has written in another way than its job would now. A run must replace them, or else the period is there twice. */
+import { outputKey } from '../../activities/fuxi/schedule/match-outputs.ts';
+import { tryOr } from '../../services/base/errors.ts';
+import type { Job, Task } from '../../services/fuxi/core/document/job.ts';
+import { batchOf } from '../../services/fuxi/core/document/row-changes.ts';
+import { describeParameters } from '../../services/fuxi/core/document/run-fields.ts';
+import { selectFiles } from '../../services/fuxi/core/plan/table-partitions.ts';
+import { tableWriteOf } from '../../services/fuxi/core/schedule/run-writes.ts';
+import { BATCH_COLUMN, keepsRows, type PartitionedRows } from '../../services/fuxi/tables-contract.ts';
+import type { LineageRecord, Output } from '../../services/lineage/contract.ts';
+import { outputName } from '../../services/lineage/core/locations.ts';
+import { jobTableName } from '../../services/odps/core/table-name.ts';
+import { areSameParameters, originOf, type ParameterOrigin } from '../../services/shennong/core/schedule-parameters.ts';
+import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
+import type { JobHistory } from './job-history.ts';
+import { mergedOutputs, outputsOfTask } from './job-outputs.ts';
+
+/** What is known of one period. The runs and records are those with any parameters. */
+export interface PeriodWrites {
+  history: JobHistory;
+  /** The present document, for the period's date. */
+  job: Job;
+  /** The newest first. */
+  runs: readonly LedgerRun[];
+  records: readonly LineageRecord[];
+  readTable(name: string): Promise<PartitionedRows | undefined>;
+}
+
+export function parameterOrigin({ parameters, timeline }: JobHistory, run: LedgerRun | LineageRecord): ParameterOrigin {
+  if (areSameParameters(run.parameters, parameters)) return 'current';
+  return originOf(timeline, run.parameters, 'atMs' in run ? (run.startedAtMs ?? run.atMs) : run.publishedAtMs);
+}
+
+const batchIn = ({ partition }: Output): string | undefined => partition?.[BATCH_COLUMN];
+
+/** The batches that were appended with the schedule's earlier parameters, to tables to which the job still appends. */
+export function supersededRecords<Each extends LineageRecord>(history: JobHistory, job: Job, records: readonly Each[]): Each[] {
+  const tables = Object.values(job.tasks).flatMap(({ load }) => (load?.batch ? jobTableName(load.table) : []));
+  return records.filter(
+    (record) => batchIn(record.output) && tables.includes(record.output.location) && parameterOrigin(history, record) === 'superseded',
+  );
+}
+
+/** Describes rows of the period that another run would keep beside its own. */
+export async function findKeptRows(period: PeriodWrites): Promise<string | undefined> {
+  for (const task of Object.values(period.job.tasks).filter(tableWriteOf)) {
+    const rows = (await rowsOfOtherMode(period, task)) ?? (task.load ? await rowsElsewhere(period, task) : exportedRows(period, task));
+    if (rows) return `another run would not replace ${rows}`;
+  }
+  return undefined;
+}
+
+/** With the same parameters, an export's marker keeps it from appending twice. */
+export function outsideAppendRisk({ history, job, runs }: PeriodWrites): string | undefined {
+  const task = Object.values(job.tasks).find((each) => !each.load && appendsBatch(job, each));
+  const hasAppended = runs.some((run) => run.outcome === 'done' && parameterOrigin(history, run) === 'current');
+  return task && hasAppended ? `it has appended to ${tableWriteOf(task)!.table}, where another run can't replace its rows` : undefined;
+}
+
+const appendsBatch = (job: Job, task: Task): boolean => tableWriteOf(task)?.mode === 'append' && batchOf(job, task.name) !== undefined;
+
+async function rowsOfOtherMode({ history, job, runs, records, readTable }: PeriodWrites, task: Task): Promise<string | undefined> {
+  const { table, mode } = tableWriteOf(task)!;
+  const output = outputsOfTask(job, task).at(-1)!;
+  const isMerge = mergedOutputs(history.document!, job).some(({ location }) => location === output.location);
+  const last = runs.find((run) => run.outcome === 'done' && parameterOrigin(history, run) !== 'deliberate');
+  if (!last || !(isMerge || output.partition)) return undefined;
+  const storedFiles = async (): Promise<PartitionedRows['files']> => (await readTable(output.location))?.files ?? [];
+  if (!last.writeModes) {
+    // An older version has recorded no modes, but an append has left a record of its batch.
+    const lacksBatch = task.load?.batch && !records.some((each) => each.output.location === output.location && batchIn(each.output));
+    return lacksBatch && (await storedFiles()).some(({ batch }) => !batch)
+      ? `the rows that it has written to ${table} without append`
+      : undefined;
+  }
+  const earlier = Object.hasOwn(last.writeModes, table) ? last.writeModes[table] : mode;
+  if (earlier === mode || (task.load && (await storedFiles()).length === 0)) return undefined;
+  return `the rows that it has written to ${table} by ${earlier}, since it now uses ${mode}`;
+}
+
+/** A run may have exported before it failed, and no undo takes an export back. */
+function exportedRows({ history, job, runs }: PeriodWrites, task: Task): string | undefined {
+  const run = runs.find((each) => {
+    const origin = parameterOrigin(history, each);
+    return origin === 'superseded' || (origin !== 'deliberate' && each.outcome === 'done');
+  });
+  if (!run || !appendsBatch(job, task) || parameterOrigin(history, run) === 'current') return undefined;
+  return `any rows that it has appended to ${tableWriteOf(task)!.table} with ${describeParameters(run.parameters) || 'no parameters'}`;
+}
+
+/** Rows in another partition or batch. A period that has its present output already gets no more rows by another run. */
+async function rowsElsewhere({ history, job, records, readTable }: PeriodWrites, task: Task): Promise<string | undefined> {
+  const output = outputsOfTask(job, task).at(-1)!;
+  const inTable = records.filter((record) => record.output.location === output.location && record.output.partition);
+  if (inTable.length === 0 || inTable.some((record) => outputKey(record.output) === outputKey(output))) return undefined;
+  const table = await readTable(output.location);
+  if (!table) return undefined;
+  const pathsOf = ({ location, partition }: Output): string[] => {
+    const batch = partition?.[BATCH_COLUMN];
+    const files = batch
+      ? table.files.filter((file) => file.batch === batch)
+      : tryOr(() => selectFiles(table, { sqlTable: location, partition }), []);
+    return files.map(({ path }) => path);
+  };
+  const replacing = Object.values(job.tasks).filter(({ load }) => load && (load.batch || !keepsRows(load)));
+  const replaced = [
+    ...replacing.flatMap((each) => outputsOfTask(job, each)),
+    ...supersededRecords(history, job, inTable).map((each) => each.output),
+  ];
+  const replacedPaths = new Set(replaced.filter(({ location }) => location === output.location).flatMap(pathsOf));
+  const kept = inTable.find((record) => {
+    const origin = parameterOrigin(history, record);
+    // A partition tells its rows from those of other parameters, but a batch does not.
+    const isApart = origin === 'deliberate' || (origin === 'unknown' && !batchIn(record.output));
+    return !isApart && pathsOf(record.output).some((path) => !replacedPaths.has(path));
+  });
+  if (!kept) return undefined;
+  const batch = batchIn(kept.output);
+  return batch ? `the rows that were appended to ${output.location} for ${batch}` : `its rows in ${outputName(kept.output)}`;
+}

@@ -1,0 +1,112 @@
+/** Plans repairs of one past day, and carries them out on a model of its table. */
+import type { Client } from '@temporalio/client';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { outputKey } from '../../../activities/fuxi/schedule/match-outputs.ts';
+import type { JobHistory } from '../../../infra/repair/job-history.ts';
+import { writtenOutputs } from '../../../infra/repair/job-outputs.ts';
+import { type PeriodNode, planRepair } from '../../../infra/repair/plan-repair.ts';
+import type { PresentRead } from '../../../infra/repair/present-reads.ts';
+import { assessRerun } from '../../../infra/repair/rerun-risk.ts';
+import { timetableOf } from '../../../services/base/timetable.ts';
+import { runWrites } from '../../../services/fuxi/core/schedule/run-writes.ts';
+import type { CheckedRecord } from '../../../services/lineage/contract.ts';
+import type { LedgerRun, ScheduledParameters } from '../../../services/shennong/jobs-contract.ts';
+import { dailyJob, openJobAt } from './linked-job.ts';
+
+const jobAt = await openJobAt();
+const DAY = '2026-01-05';
+const client = {} as Client;
+const timetable = timetableOf({ schedule: { cron: '@daily' } });
+const nodeOf = (fields: Partial<PeriodNode>): PeriodNode => ({
+  ...{ job: 'a', period: DAY, date: `${DAY}T00:00`, state: 'stale', reasons: [], isChosen: true, isPipeline: false },
+  ...{ outputs: [], ownInputs: [], merged: [], upstream: new Map(), ...fields },
+});
+
+const OUTPUTS = {
+  append: { append: true },
+  day: { partition: { day: '{date}' } },
+  dayBefore: { partition: { day: '{date-1d}' } },
+  id: { key: ['id'] },
+  code: { key: ['code'] },
+};
+
+test('after a repair and its advice, a day has only the rows of the present document', async () => {
+  const edit = fc.record({
+    mode: fc.constantFrom('append', 'append', 'day', 'dayBefore', 'id', 'code'),
+    vat: fc.constantFrom('16', '19', '20'),
+  });
+  const property = fc.asyncProperty(fc.array(edit, { minLength: 2, maxLength: 5 }), async (edits) => {
+    let rows: { path: string; size: number; partition: string[]; batch?: string; mode: string; vat: string }[] = [];
+    const [runs, timeline]: [LedgerRun[], ScheduledParameters[]] = [[], []];
+    const records = new Map<string, CheckedRecord>();
+    const readTable = async () => ({ files: rows, columns: [{ name: 'day', type: 'DATE' }], partitionedBy: ['day'] });
+    for (const [atMs, { mode, vat }] of edits.entries()) {
+      const parameters = { vat };
+      const document = { ...dailyJob("from '/in/{date}.csv'", { output: { table: 'o', ...OUTPUTS[mode] } }), parameters };
+      const job = await jobAt(document, DAY);
+      timeline.push({ parameters, sinceMs: atMs });
+      const history = { document, parameters, timeline } as unknown as JobHistory;
+      const facts = { history, job, runs, records: [...records.values()], readTable, ownInputs: [], presentReads: [] };
+      const node = nodeOf(await assessRerun(client, nodeOf({}), facts));
+      let plan = planRepair([node], { job: 'a', only: ['stale'] });
+      if (plan.runs.length === 0) {
+        expect(mode).not.toBe(edits[atMs - 1]!.mode);
+        expect(plan.notes).toEqual([expect.stringContaining('delete those rows')]);
+        rows = [];
+        plan = planRepair([node], { job: 'a', dates: [node.date] });
+      }
+
+      const { batch, partition, key } = job.tasks.t!.load!;
+      const vats = [parameters, ...(plan.runs[0]!.supersedes ?? [])].map((each) => each.vat);
+      rows = rows.filter((row) => !(partition ? row.partition[0] === partition.day : row.mode === mode && (key || vats.includes(row.vat))));
+      rows.push({ path: `${atMs}`, size: 1, partition: [partition?.day ?? DAY], batch, mode, vat });
+      const output = writtenOutputs(job)[0]!;
+      records.set(outputKey(output), { output, parameters, publishedAtMs: atMs, reasons: [] } as unknown as CheckedRecord);
+      runs.unshift({ outcome: 'done', parameters, atMs, ...runWrites(document, job, 0) } as unknown as LedgerRun);
+      expect(rows).toMatchObject([{ mode, vat }]);
+    }
+  });
+  await fc.assert(property, { numRuns: 60 });
+});
+
+test("a repair never stores a later state under a past day's date, and runs all other snapshots", async () => {
+  const document = dailyJob('from stock', { output: '/stock/{date}' });
+  const job = await jobAt(document, DAY);
+  const cases = fc.record({
+    kind: fc.constantFrom<PresentRead['kind']>('database', 'table'),
+    state: fc.constantFrom('stale', 'failed', 'missing'),
+    change: fc.constantFrom('never', 'earlier', 'by the repair'),
+    today: fc.constantFrom(DAY, '2026-01-06'),
+  });
+  const property = fc.asyncProperty(cases, async ({ kind, state, change, today }) => {
+    const history = { document, timetable, parameters: {}, now: `${today}T12:00` } as unknown as JobHistory;
+    const reasons = change === 'earlier' ? [{ kind: 'inputChanged', subject: 'stock' }] : [];
+    const records = state === 'stale' ? [{ output: writtenOutputs(job)[0], parameters: {}, reasons } as CheckedRecord] : [];
+    const facts = { history, job, runs: [], records, readTable: async () => undefined, ownInputs: [] };
+    const rerun = await assessRerun(client, nodeOf({ state }), { ...facts, presentReads: [{ kind, name: 'stock', isSnapshot: true }] });
+    const copy = nodeOf({ job: 'copy', state: change === 'by the repair' ? 'stale' : 'done', outputs: ['stock'] });
+    const node = nodeOf({ ...rerun, state, upstream: new Map([[copy, { waits: false, reads: ['stock'] }]]) });
+    const { runs, notes } = planRepair([copy, node], { job: 'copy', only: ['stale', 'failed', 'missing'], downstream: true });
+
+    const isReproducible = today === DAY || (kind === 'table' && state === 'stale' && change === 'never');
+    expect(runs.some((run) => run.job === 'a')).toBe(isReproducible);
+    expect(notes).toEqual(isReproducible ? [] : [expect.stringContaining(`use: feitian job backfill a --from ${DAY} --to ${DAY}`)]);
+    expect(planRepair([node], { job: 'a', dates: [node.date] }).runs).toHaveLength(1);
+  });
+  await fc.assert(property, { numRuns: 200 });
+});
+
+test.each([
+  ['16', 'would not replace any rows that it has appended to o of shop with vat=16'],
+  ['19', "it has appended to o of shop, where another run can't replace its rows"],
+  ['7', undefined],
+])('an outside append with vat=%s, after the schedule has changed from 16 to 19', async (vat, expected) => {
+  const timeline = ['16', '19'].map((each, i) => ({ parameters: { vat: each }, sinceMs: 2 * i }));
+  const document = dailyJob('select 1', { output: { connection: 'shop', table: 'o', append: true } });
+  const history = { document, timeline, parameters: { vat: '19' } } as unknown as JobHistory;
+  const runs = [{ outcome: 'done', parameters: { vat }, atMs: 1 } as unknown as LedgerRun];
+  const facts = { history, runs, records: [], readTable: async () => undefined, ownInputs: [], presentReads: [] };
+  const { risk } = await assessRerun(client, nodeOf({}), { ...facts, job: await jobAt(document, DAY) });
+  expect(risk).toEqual(expected && expect.stringContaining(expected));
+});
