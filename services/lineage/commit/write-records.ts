@@ -30,15 +30,20 @@ export async function writeRecords(storage: Storage, tx: Queryable, change: Line
   await insertInputs(tx, { ...change, outputs: outputs.filter(({ isRemoved }) => !isRemoved) });
 }
 
-/** A load that sets the types of provisional columns changes no value of the other partitions, so their records follow. */
+/**
+ * A load that adds columns or sets provisional types changes no value of the other partitions and batches, so their records follow. A load into the
+ * whole table, which has just got its record, may have changed them all.
+ */
 export async function followNewColumns(storage: Storage, tx: Queryable, location: string): Promise<void> {
   const table = (await storage.readTableMetadata(tx, location))!;
   const [oldVersion, newVersion] = [
     tableVersions(location, await storage.readPreviousVersion(tx, location)),
     tableVersions(location, table),
   ];
-  for (const { id, output, version } of await readRecords(tx, eq(records.location, location)))
-    if (version === oldVersion(output))
+  const found = await readRecords(tx, eq(records.location, location));
+  if (found.some(({ output, version }) => !output.partition && version === newVersion(output))) return;
+  for (const { id, output, version } of found)
+    if (output.partition && version === oldVersion(output))
       await tx
         .update(records)
         .set({ version: newVersion(output) })
