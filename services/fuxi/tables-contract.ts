@@ -149,6 +149,10 @@ export interface SqlTables {
   queryAfter(loads: readonly PendingLoad[], stored: string | undefined): Promise<string | undefined>;
   /** Why rows with these columns can't go there. Called while a job is planned; without `columns` if they aren't known yet. */
   loadProblem(destination: TableDestination, columns?: TableColumn[]): Promise<string | undefined>;
+  /** What a load changes in a table that follows its program, such as `drops payment`. Empty for any other table. */
+  columnChanges(destination: TableDestination, rows: TableRows): Promise<string[]>;
+  /** For a load that is left out, because this version of the table has its rows and columns: its program no longer counts as changed. */
+  confirmProgram(destination: TableDestination, rows: TableRows, version: number): Promise<void>;
   /** Checks the rows and writes them as the table's new files, below `directory`. The caller removes that directory in the end. */
   load(load: TableLoad, directory: string, signal: AbortSignal): Promise<LoadedTable>;
   /** Like `load`, without reading a row. If it returns a `plan`, run that, and give `finishLoad` the outputs of its instances. */

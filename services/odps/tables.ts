@@ -47,6 +47,8 @@ export const sqlTables = odps.table('tables', {
   dependsOn: jsonb('depends_on').$type<string[]>().notNull().default([]),
   /** The name without its schema, if it was created in quotes and with capitals. Postgres clients look for it in this spelling. */
   spelling: text('spelling'),
+  /** Null unless a job has created the table, and empty if its program is unknown (store/table-programs.ts). */
+  programs: jsonb('programs').$type<string[]>(),
 });
 
 const file = { path: text('path').primaryKey(), bytes: count('bytes').notNull(), rows: count('rows').notNull() };

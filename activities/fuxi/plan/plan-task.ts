@@ -15,6 +15,7 @@ import type { OneDestination, Task } from '../../../services/fuxi/core/document/
 import { allowsParts } from '../../../services/fuxi/core/document/job.ts';
 import type { InstanceInputs, PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX, INSTANCES_MAX } from '../../../services/fuxi/core/plan/shards.ts';
+import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts';
 import { estimateSplitCounts, planSplits, RANGES_MAX } from '../../../services/fuxi/core/plan/splits.ts';
 import type { TaskHints } from '../../../services/fuxi/core/plan/task-hints.ts';
 import { hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
@@ -74,7 +75,11 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   checkAdmitted(found, request.admitted);
   const opened = await openTables(services, request, found);
   const { input, ...tables } = opened.tables;
-  const origin = { fingerprints: found.fingerprints, inputs: await storeInputVersions(pangu, runId, found) };
+  const origin = {
+    fingerprints: found.fingerprints,
+    inputs: await storeInputVersions(pangu, runId, found),
+    sourceTypes: sourceTypesOf(found.task, opened.tables, found.definitions),
+  };
   const task = request.checks
     ? await withoutPassedChecks(services, opened.task, request.checks, Object.values(opened.tables))
     : opened.task;

@@ -1,9 +1,10 @@
+import type { Notes } from '../../../services/base/notes.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
-import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
+import type { StoredRows, TableDestination, TableRows } from '../../../services/fuxi/tables-contract.ts';
 import { siblingBatches } from '../../../services/odps/core/batches.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
-import { findTaskTable } from '../inputs/find-tables.ts';
+import { findTaskTable, rowsToLoad } from '../inputs/find-tables.ts';
 import type { FuxiServices } from '../services.ts';
 import { asLoadFailure } from './load-table.ts';
 
@@ -13,29 +14,36 @@ interface LoadNotesRequest {
   destination: TableDestination;
 }
 
-export interface LoadNotes {
-  notes: string[];
-  /** Those of the `notes` that say why a result may be wrong. Workers of earlier releases return none. */
-  warnings?: string[] | undefined;
+interface InspectedLoad {
+  /** Absent if there is no such table yet. */
+  target: (StoredRows & { version: number }) | undefined;
+  rows: TableRows;
+  /** Empty unless the table follows its program. */
+  columnChanges: string[];
 }
 
-/** Says what a load does besides writing a finished task's rows, such as filling the columns that they lack. Failures: InvalidJob, StorageFailed. */
-export function describeLoad(services: FuxiServices, request: LoadNotesRequest): Promise<LoadNotes> {
-  return withHeartbeats(() => findNotes(services, request)).catch((error) => {
-    throw asLoadFailure(error, `loading ${request.destination.table}`);
-  });
+/** Compares a finished task's columns with those of its SQL table. Failures: InvalidJob, StorageFailed. */
+export function inspectLoad(services: FuxiServices, { runId, table, destination }: LoadNotesRequest): Promise<InspectedLoad> {
+  return withHeartbeats(async () => {
+    const found = await services.sqlTables.read(destination.table);
+    const rows = rowsToLoad(await findTaskTable(services, runId, table));
+    const columnChanges = await services.sqlTables.columnChanges(destination, rows);
+    return { target: found && 'query' in found ? undefined : found, rows, columnChanges };
+  }).catch((error) => Promise.reject(asLoadFailure(error, `loading ${destination.table}`)));
 }
 
 /** The activity for workflows of releases before 0.3. */
 export function createFindLoadNotes(services: FuxiServices) {
-  return async (request: LoadNotesRequest): Promise<string[]> => (await describeLoad(services, request)).notes;
+  return async (request: LoadNotesRequest): Promise<string[]> => loadNotes(request, await inspectLoad(services, request)).notes;
 }
 
-async function findNotes(services: FuxiServices, { runId, table, destination }: LoadNotesRequest): Promise<LoadNotes> {
+/** Workflows of earlier releases need `notes` even if it is empty. */
+export type LoadNotes = Notes & { notes: string[] };
+
+/** Says what a load does besides writing its rows, such as filling the columns that they lack. */
+export function loadNotes({ table, destination }: LoadNotesRequest, { target, rows, columnChanges }: InspectedLoad): LoadNotes {
   const ofTask = (...notes: (string | false | undefined)[]): string[] => notes.flatMap((note) => (note ? `${table.task}: ${note}` : []));
-  const target = await services.sqlTables.read(destination.table);
-  if (target && 'query' in target) return { notes: [] };
-  const { columns, isEmpty } = (await findTaskTable(services, runId, table)).reading;
+  const { columns, isEmpty } = rows;
   if (!target || target.isEmpty) {
     const untyped = isEmpty ? 'any column' : columns.flatMap(({ name, hasOnlyNulls }) => (hasOnlyNulls ? name : [])).join(', ');
     return {
@@ -44,6 +52,8 @@ async function findNotes(services: FuxiServices, { runId, table, destination }: 
       ),
     };
   }
+  if (columnChanges.length > 0)
+    return { notes: ofTask(`the table ${destination.table} follows its program: the load ${columnChanges.join(', ')}`) };
   const { batch, supersedes = [], addsColumns, needsAllColumns, partition = {} } = destination;
   const given = [...columns, ...Object.keys(partition).map((name) => ({ name }))];
   const missing = isEmpty || needsAllColumns ? [] : target.columns.map(({ name }) => name).filter((name) => !findColumn(given, name));

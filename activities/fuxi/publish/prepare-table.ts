@@ -6,7 +6,7 @@ import { createIndexOutputs } from '../reuse/keep-outputs.ts';
 import { createExchange } from '../run/exchange.ts';
 import type { FuxiServices } from '../services.ts';
 import { type ComparedLoad, createCompareLoads } from './compare-loads.ts';
-import { describeLoad, type LoadNotes } from './find-load-notes.ts';
+import { inspectLoad, type LoadNotes, loadNotes } from './find-load-notes.ts';
 import { type BegunLoad, createLoadTaskTable, type TaskLoad } from './load-task-table.ts';
 
 const RELEASE_BACKOFF = { firstMs: 1_000, maxMs: 1_000 };
@@ -32,10 +32,14 @@ export function createPrepareTable(services: FuxiServices) {
 }
 
 async function prepare(services: FuxiServices, load: TaskLoad, index?: IndexRequest): Promise<Omit<PreparedTable, 'isUnreleased'>> {
-  const notes = await describeLoad(services, load);
+  const inspected = await inspectLoad(services, load);
+  const { target, rows, columnChanges } = inspected;
   const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [load] }))[0]!;
+  // An earlier program may have loaded the same rows into other columns.
+  if (columnChanges.length > 0) compared.unchanged = undefined;
+  if (compared.unchanged && target) await services.sqlTables.confirmProgram(load.destination, rows, target.version);
   const loaded = compared.unchanged ? undefined : await createLoadTaskTable(services)(load);
   const indexed =
     index && (await createIndexOutputs(services)(loaded?.movesTo ? withMovedTable(index, load.table, loaded.movesTo) : index));
-  return { indexed, ...notes, compared, loaded };
+  return { indexed, ...loadNotes(load, inspected), compared, loaded };
 }

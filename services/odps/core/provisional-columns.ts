@@ -14,6 +14,8 @@ export interface ExistingLayout extends TableLayout {
   /** The columns that the table had before, whose ids and keys are not reused. */
   past: TableColumn[];
   isUnfilled: boolean;
+  /** Set if the table follows its program (follow-program.ts). */
+  programs?: string[] | undefined;
 }
 
 /** What a load has in a column. */

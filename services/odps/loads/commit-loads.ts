@@ -18,6 +18,7 @@ import { publish } from '../store/publish.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { withTablePaths } from '../store/store-files.ts';
 import type { TableFile, TableRow } from '../store/stored-table.ts';
+import { readPrograms, setPrograms } from '../store/table-programs.ts';
 import { type LoadChange, manifestPath, overlap, type StagedLoad } from './manifest.ts';
 
 /** Errors: Conflict if a load was written for another layout than its table has now; TransactionConflict for a merge; InvalidSql, UnknownTable. */
@@ -39,12 +40,14 @@ export const commitLoads: Participant<readonly LoadChange[]>['commit'] = async (
 
 /** Publishes all loads of one table as one version. What they replace is chosen under the table's lock. Lineage has checked before that none of it has changed since the job read it. */
 async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, loads: readonly StagedLoad[]): Promise<void> {
-  const { layout, owner, rewritten, key, batch, merged, writer } = loads[0]!;
+  const { layout, owner, rewritten, key, batch, merged, writer, program, follows } = loads[0]!;
   const table = await readDefinition(tx, name, { lock: true });
   if (table && table.query !== null) throw new SqlError('InvalidSql', `${name} has become a view`);
   if (key && !(await isMergeCurrent(tx, loads[0]!, table)))
     throw new SqlError('TransactionConflict', `the table ${name} has changed during the merge`);
-  if (!loads.every((load) => isSameLayout(load.layout, layout) && (!table || fitsTable(load, table))))
+  const hasProgram = table !== undefined && (await readPrograms(tx, name)) !== undefined;
+  const fits = (load: StagedLoad): boolean => !table || (load.follows ? hasProgram && canFollow(load, table) : fitsTable(load, table));
+  if (!loads.every((load) => isSameLayout(load.layout, layout) && fits(load)))
     throw new SqlError('Conflict', `the columns of the table ${name} have changed while it was loaded`);
   refuseOverlap(name, loads);
 
@@ -66,8 +69,12 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
   if (table) {
     const change = !keepsRows(loads[0]!) ? 'overwrite' : key || remove.length > 0 ? 'merge' : 'insert';
     if (change !== 'overwrite' && add.length + remove.length === 0) return;
-    const provisional = withoutValues.filter((each) => !hasColumn(table, each) || provisionalIds(table).includes(each));
-    if (provisionalIds(table).length > 0 || !isSameLayout(layout, table)) await setNextLayout(tx, table, layout, provisional);
+    // The types that a changed program infers are as open as those of a new table.
+    const startsOver = follows && !program?.isTyped;
+    const provisional = withoutValues.filter((each) => startsOver || !hasColumn(table, each) || provisionalIds(table).includes(each));
+    const changesLayout = !isSameLayout(layout, table);
+    if (startsOver || changesLayout || provisionalIds(table).length > 0) await setNextLayout(tx, table, layout, provisional);
+    if (hasProgram && program && (changesLayout || change === 'overwrite')) await setPrograms(tx, name, [program.hash]);
     return publish(tx, id, { change, add, remove, key: comparedColumns(loads[0]!) });
   }
   await createTable(tx, { id, name, owner, ...layout, columns: markProvisional(layout.columns, withoutValues, 1), files: add }).catch(
@@ -75,6 +82,7 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
       throw hasCode(error, 'TableExists') ? new TransactionConflict(`${name} was created meanwhile`) : error;
     },
   );
+  await setPrograms(tx, name, program ? [program.hash] : []);
 }
 
 const comparedColumns = ({ key, partition, layout }: StagedLoad): string[] | undefined =>
@@ -97,7 +105,12 @@ const fitsTable = ({ layout, replaces, rewritten }: StagedLoad, table: TableRow)
   (replaces ? rewritten?.version === table.version : isSameLayout(layout, table)) &&
   table.columns.every(({ id }) => hasColumn(layout, id) || provisionalIds(table).includes(id));
 
-const hasColumn = ({ columns }: TableLayout, id: number): boolean => columns.some((column) => column.id === id);
+/** The rows may have changed since the load was planned, because it replaces them all. The ids of its new columns must still be unused. */
+const canFollow = ({ layout, replaces = layout }: StagedLoad, table: TableRow): boolean =>
+  isSameLayout(replaces, table) &&
+  layout.columns.every(({ id }) => hasColumn(table, id) || !table.pastColumns.some((past) => hasColumn(past, id)));
+
+const hasColumn = ({ columns }: Pick<TableLayout, 'columns'>, id: number): boolean => columns.some((column) => column.id === id);
 
 function refuseOverlap(name: string, loads: readonly StagedLoad[]): void {
   if (
@@ -109,14 +122,16 @@ function refuseOverlap(name: string, loads: readonly StagedLoad[]): void {
 
 /** The paths of the files that the loads replace, also among those that were written again for new types. */
 async function replacedFiles(tx: Queryable, name: string, loads: readonly StagedLoad[]): Promise<string[]> {
-  const { merged, append, batch, rewritten } = loads[0]!;
+  const { merged, append, batch, supersedes = [], rewritten } = loads[0]!;
   if (merged || (append && batch === undefined)) return merged?.remove ?? [];
   if (batch) {
     const files = await rows<Pick<TableFile, 'path' | 'ranges'>>(
       tx,
       sql`select path, jsonb_build_object('batch', ranges -> 'batch') as ranges from odps.table_files where "table" = ${name} and ranges ? 'batch'`,
     );
-    return filesOfBatch(name, [...files, ...(rewritten?.add ?? [])], batch).map(({ path }) => path);
+    return [batch, ...supersedes]
+      .flatMap((each) => filesOfBatch(name, [...files, ...(rewritten?.add ?? [])], each))
+      .map(({ path }) => path);
   }
   const partitions = JSON.stringify(loads.map(({ partition }) => partition));
   const isReplaced = loads[0]!.partition.length === 0 ? sql`true` : sql`partition in (select jsonb_array_elements(${partitions}::jsonb))`;

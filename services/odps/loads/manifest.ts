@@ -1,12 +1,12 @@
 /** The manifest of a load: it lists the files that a job has staged for a SQL table, until its publication commits them. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { TableDestination, TableLoad } from '../../fuxi/tables-contract.ts';
+import type { LoadProgram, TableDestination, TableLoad } from '../../fuxi/tables-contract.ts';
 import type { TableLayout } from '../core/load-target.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 
 /** The files of a load, ready to become part of a table. */
-export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'batch' | 'writer'> {
+export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'batch' | 'supersedes' | 'writer'> {
   /** The name in the catalogue. */
   table: string;
   owner: string;
@@ -14,9 +14,13 @@ export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'b
   newId?: string;
   /** The layout for which the files were written. */
   layout: TableLayout;
-  /** The layout that the table has before, if the load adds columns or sets the types of provisional ones. */
+  /** The layout that the table has before, if the load changes it. */
   replaces?: TableLayout;
-  /** Set with `replaces`: the earlier files that have zeros in those columns, written again from this version of the table. */
+  /** Absent if the rows show no columns. */
+  program?: LoadProgram | undefined;
+  /** The table takes the columns of the rows (core/follow-program.ts). */
+  follows?: true;
+  /** Set with `replaces`, unless the table follows: the earlier files that have zeros in those columns, written again from this version of the table. */
   rewritten?: { version: number; remove: string[]; add: TableFile[] };
   /** Set with `key`: the files that had some of the keys, and their other rows. `base` is absent if there was no table. */
   merged?: { base?: Pick<StoredTable, 'id' | 'version'> | undefined; remove: string[]; add: TableFile[] };

@@ -8,6 +8,7 @@ import type { TableColumn } from '../../datasets/contract.ts';
 import type { TableDestination, TableRows } from '../../fuxi/tables-contract.ts';
 import { SqlError } from '../contract.ts';
 import { addColumn } from '../core/alter-columns.ts';
+import { followColumns, followsLoad, showsColumns } from '../core/follow-program.ts';
 import {
   checkColumns,
   checkKeyTypes,
@@ -28,6 +29,7 @@ import { checkValues } from '../engine/check-values.ts';
 import { storableColumns } from '../engine/new-columns.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { listSchemas } from '../store/schema-store.ts';
+import { readPrograms } from '../store/table-programs.ts';
 import type { StagedLoad } from './manifest.ts';
 
 /** Files with zeros are rewritten when their column gets its type, so only in a small load do zeros leave it open. */
@@ -41,7 +43,7 @@ export interface Workspace {
 
 export type LoadPlan = Pick<
   StagedLoad,
-  'table' | 'layout' | 'replaces' | 'withoutValues' | 'partition' | 'key' | 'append' | 'batch' | 'supersedes'
+  'table' | 'layout' | 'replaces' | 'program' | 'follows' | 'withoutValues' | 'partition' | 'key' | 'append' | 'batch' | 'supersedes'
 >;
 
 /** The layout of the destination; undefined if a load would create the table. Errors: InvalidSql if no load can go there. */
@@ -54,7 +56,14 @@ export async function findLayout(db: Queryable, { table, partition = {} }: Table
     const { columns, partitionedBy, pastColumns } = found;
     const files = await rows(db, sql`select from odps.table_files where "table" = ${name} limit 1`);
     const past = pastColumns.flatMap((each) => each.columns);
-    return { columns, partitionedBy, past, provisional: provisionalIds(found), isUnfilled: isUnfilled({ ...found, files }) };
+    return {
+      columns,
+      partitionedBy,
+      past,
+      provisional: provisionalIds(found),
+      isUnfilled: isUnfilled({ ...found, files }),
+      programs: await readPrograms(db, name),
+    };
   }
   checkNewTableName(name);
   const { schema } = splitTableName(name);
@@ -67,10 +76,11 @@ export async function findLayout(db: Queryable, { table, partition = {} }: Table
 async function planLoad(
   workspace: Workspace,
   { table: written, partition = {}, key, append, batch, supersedes, addsColumns, needsAllColumns }: TableDestination,
-  { columns, isEmpty, files }: TableRows,
+  rows: TableRows,
   existing: ExistingLayout | undefined,
 ): Promise<LoadPlan> {
   const table = jobTableName(written);
+  const { columns, isEmpty, files, program } = rows;
   const hasRows = columns.length > 0 && !isEmpty;
   const isSmall = files.reduce((sum, { size }) => sum + size, 0) <= ZEROS_BYTES_MAX;
   const contentOf = (name: string): ColumnContent => {
@@ -112,7 +122,23 @@ async function planLoad(
   const withoutValues = layout.columns
     .filter(({ id, name }) => contentOf(name) !== 'values' && !(hasRows && layout.partitionedBy.includes(id)))
     .map(({ id }) => id);
-  return { table, layout, withoutValues, partition: values, ...(key && { key }), ...(append && { append, batch, supersedes }) };
+  return {
+    table,
+    layout,
+    withoutValues,
+    partition: values,
+    ...(showsColumns(rows) && { program }),
+    ...(key && { key }),
+    ...(append && { append, batch, supersedes }),
+  };
+}
+
+/** Turns the plan for a new table into one that gives its columns to the existing table. */
+function asFollowing(plan: LoadPlan, existing: ExistingLayout): LoadPlan {
+  const wanted = plan.layout.columns;
+  const layout = { columns: followColumns(existing, wanted), partitionedBy: [] };
+  const withoutValues = layout.columns.filter((_, i) => plan.withoutValues?.includes(wanted[i]!.id)).map(({ id }) => id);
+  return { ...plan, layout, withoutValues, follows: true, ...(!isSameLayout(existing, layout) && { replaces: existing }) };
 }
 
 /** Plans a job's loads of one table for a common layout. Those with rows decide it, in their order. Errors: InvalidSql. */
@@ -121,6 +147,9 @@ export async function planLoads(
   loads: readonly { destination: TableDestination; rows: TableRows }[],
   existing: ExistingLayout | undefined,
 ): Promise<LoadPlan[]> {
+  const only = loads.length === 1 ? loads[0] : undefined;
+  if (only && existing && followsLoad(existing, only.destination, only.rows))
+    return [asFollowing(await planLoad(workspace, only.destination, only.rows, undefined), existing)];
   let state = existing;
   for (const { destination, rows } of loads.toSorted((a, b) => Number(a.rows.isEmpty ?? false) - Number(b.rows.isEmpty ?? false))) {
     const { layout, withoutValues = [] } = await planLoad(workspace, destination, rows, state);

@@ -6,6 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Database } from '../../base/database.ts';
 import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
@@ -13,10 +14,18 @@ import { onDemand } from '../../base/on-demand.ts';
 import { Slots } from '../../base/slots.ts';
 import { openDatabase } from '../../datasets/client.ts';
 import { DatasetError } from '../../datasets/contract.ts';
-import type { LoadedTable, QueryNames, SqlTables, TableDestination, TableLoad } from '../../fuxi/tables-contract.ts';
+import {
+  type LoadedTable,
+  type QueryNames,
+  replacesAll,
+  type SqlTables,
+  type TableDestination,
+  type TableLoad,
+} from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
 import { batchesByPath } from '../core/batches.ts';
+import { describeColumnChanges, followsLoad, mayFollow } from '../core/follow-program.ts';
 import { isSameLayout, partitionColumns } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
 import { jobTableName } from '../core/table-name.ts';
@@ -32,6 +41,7 @@ import { readTableAt } from '../store/read-table-at.ts';
 import { readDefinition, readTables } from '../store/read-tables.ts';
 import { TABLES_DIRECTORY } from '../store/store-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
+import { addProgram } from '../store/table-programs.ts';
 import { planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
 import { draftPath, type LoadChange, type Manifest, manifestPath, type StagedLoad } from './manifest.ts';
@@ -46,6 +56,8 @@ import { forgetTrialTables, storeTrialTables } from './trial-tables.ts';
 const LOADS_AT_ONCE = 2;
 const MEMORY_MIB = 1_024;
 const THREADS = 2;
+/** A master before 0.4 refuses a load whose table follows with other columns. The commit is then repeated until the master is upgraded. */
+const OLD_MASTER_WAIT_MS = 1_000;
 
 export interface SqlTablesOptions {
   /** Absent if the worker has no database. */
@@ -86,7 +98,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
   ): Promise<TableFile[] | undefined> {
     await slots.take(1, signal);
     try {
-      const [before] = plan.replaces ? await readTables(catalogue(), [plan.table]) : [];
+      const [before] = plan.replaces && !plan.follows ? await readTables(catalogue(), [plan.table]) : [];
       const { files, ...zeros } = await withWorkspace(await scratch.get(), signal, async (workspace) => ({
         files: await filesIn(workspace),
         ...(before &&
@@ -133,12 +145,29 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
 
     loadProblem: (destination, columns = []) =>
       withJobErrors(async () => {
-        const layout = await findLayout(catalogue(), destination);
+        const existing = await findLayout(catalogue(), destination);
+        // Whether the table follows is known only when the task's sources have been read.
+        const layout = existing && mayFollow(existing, destination) ? undefined : existing;
         if (layout || columns.length > 0) await plan([{ destination, rows: { columns, files: [] } }], layout);
       }).then(
         () => undefined,
         (error) => (error instanceof DatasetError ? error.reason : Promise.reject(error)),
       ),
+
+    columnChanges: (destination, rows) =>
+      withJobErrors(async () => {
+        const existing = await findLayout(catalogue(), destination);
+        if (!existing || !followsLoad(existing, destination, rows)) return [];
+        // Most loads change nothing, and need no DuckDB to tell how their types are stored.
+        if (describeColumnChanges(existing.columns, rows.columns).length === 0) return [];
+        const [planned] = await plan([{ destination, rows }], existing);
+        return describeColumnChanges(existing.columns, planned!.layout.columns);
+      }),
+
+    async confirmProgram(destination, { program, isEmpty }, version) {
+      if (program && !isEmpty && replacesAll(destination))
+        await addProgram(catalogue(), jobTableName(destination.table), version, program.hash);
+    },
 
     load: (request, directory, signal) =>
       withJobErrors(async () => {
@@ -212,6 +241,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
 
     reload: (loads, signal) =>
       withJobErrors(async () => {
+        let hasStaged = false;
         for (const table of new Set(loads.map((load) => load.table))) {
           const own = loads.filter((load) => load.table === table);
           const manifests = (await Promise.all(own.map(readManifest))).filter((manifest) => manifest !== undefined);
@@ -220,17 +250,26 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
             manifests.map(({ request }) => request),
             await findLayout(catalogue(), { table }),
           );
-          for (const [i, { request, staged }] of manifests.entries())
-            if (plans[i]!.replaces || staged.replaces || !isSameLayout(plans[i]!.layout, staged.layout))
-              await stage(request, plans[i]!, own[i]!.directory, signal);
+          for (const [i, { request, staged }] of manifests.entries()) {
+            if (isStagedFor(staged, plans[i]!)) continue;
+            await stage(request, plans[i]!, own[i]!.directory, signal);
+            hasStaged = true;
+          }
         }
+        if (!hasStaged) await delay(OLD_MASTER_WAIT_MS, undefined, { signal });
       }),
   };
 }
 
-function destinationOf({ table, layout, partition, batch }: StagedLoad): TableDestination {
-  if (partition.length === 0) return { table, batch };
-  return { table, batch, partition: Object.fromEntries(partitionColumns(layout).map(({ name }, i) => [name, partition[i]!])) };
+/** Whether a staged load can be committed in place of a new one with this plan. */
+function isStagedFor(staged: StagedLoad, { layout, replaces, follows }: LoadPlan): boolean {
+  if (follows !== staged.follows || !isSameLayout(layout, staged.layout)) return false;
+  return follows ? isSameLayout(replaces ?? layout, staged.replaces ?? layout) : !replaces && !staged.replaces;
+}
+
+function destinationOf({ table, layout, partition, batch, supersedes }: StagedLoad): TableDestination {
+  if (partition.length === 0) return { table, batch, supersedes };
+  return { table, batch, supersedes, partition: Object.fromEntries(partitionColumns(layout).map(({ name }, i) => [name, partition[i]!])) };
 }
 
 /** A killed process may have had the same process id, as in a container, and have left files. */

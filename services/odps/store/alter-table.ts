@@ -64,7 +64,7 @@ async function lockTable(tx: Queryable, id: string): Promise<Altered> {
   return { ...table, columns: withColumnIds(table.columns) };
 }
 
-/** Sets the columns of the table's next version. Call `publish` afterwards. */
+/** Sets the columns of the table's next version, for a job's load or its undo. Call `publish` afterwards. */
 export async function setNextLayout(
   tx: Queryable,
   table: TableLayout & Pick<TableRow, 'id' | 'version'>,
@@ -75,7 +75,7 @@ export async function setNextLayout(
 
   // A comment may be newer than the layout.
   const columns = layout.columns.map((column) => table.columns.find(({ id }) => id === column.id) ?? column);
-  const past = isSameLayout(layout, table) ? [] : [{ until, columns: table.columns }];
+  const past = isSameLayout(layout, table) ? [] : [{ until, columns: table.columns, isByJob: true }];
   await tx.execute(
     sql`update odps.tables set columns = ${JSON.stringify(markProvisional(columns, provisional, until))}::jsonb,
       partitioned_by = ${JSON.stringify(layout.partitionedBy)}::jsonb, past_columns = past_columns || ${JSON.stringify(past)}::jsonb where id = ${table.id}`,

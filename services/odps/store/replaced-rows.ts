@@ -19,6 +19,7 @@ import { dropTable } from './drop-table.ts';
 import { publish } from './publish.ts';
 import { readDefinition } from './read-tables.ts';
 import type { TableFile, TableRow } from './stored-table.ts';
+import { readPrograms, setPrograms } from './table-programs.ts';
 import { textRowsSql } from './text-list.ts';
 
 interface LoadedParts {
@@ -28,7 +29,7 @@ interface LoadedParts {
 }
 
 type Scope = 'all' | { batch: string } | { partitions: string[][] };
-type Definition = Pick<TableRow, 'id' | 'version' | 'columns' | 'partitionedBy'>;
+type Definition = Pick<TableRow, 'id' | 'version' | 'columns' | 'partitionedBy'> & { programs?: string[] | undefined };
 
 /** Null if the loads have changed nothing. */
 type SavedRows = {
@@ -42,7 +43,15 @@ type SavedRows = {
 
 async function lockDefinition(tx: Queryable, { location }: LoadedParts): Promise<Definition | undefined> {
   const table = await readDefinition(tx, location, { lock: true });
-  return table && { id: table.id, version: table.version, columns: table.columns, partitionedBy: table.partitionedBy };
+  return (
+    table && {
+      id: table.id,
+      version: table.version,
+      columns: table.columns,
+      partitionedBy: table.partitionedBy,
+      programs: await readPrograms(tx, location),
+    }
+  );
 }
 
 function scopeOf({ partitions }: LoadedParts, before: Definition | undefined, after: Definition): Scope {
@@ -111,6 +120,7 @@ export const replacedRows: Reversible<LoadedParts, Definition | undefined, Saved
     );
     if (add.length < revived.length) return 'gone';
     if (before && scope === 'all') await setNextLayout(tx, table, before, provisionalIds(before));
+    if (before?.programs && scope === 'all') await setPrograms(tx, name, before.programs);
     await publish(tx, table.id, { change: 'undo', add, remove: [...current].filter((path) => !wanted.has(path)) });
     // The table is as it was, so the cursors that held then hold again.
     if (before && (scope === 'all' || table.version === after.version)) await moveMarks(tx, before, table.version + 1, () => true);

@@ -26,8 +26,8 @@ export interface StoredTable {
 
 /** The row of a table or view in the catalogue. */
 export interface TableRow extends Omit<StoredTable, 'files'> {
-  /** The columns before each schema change. Each entry applies to the versions below `until`. */
-  pastColumns: { until: number; columns: TableColumn[] }[];
+  /** The columns before each schema change. Each entry applies to the versions below `until`. `isByJob`: a load or an undo made the change. */
+  pastColumns: { until: number; columns: TableColumn[]; isByJob?: true }[];
   dependsOn: string[];
   spelling: string | null;
 }

@@ -1,0 +1,51 @@
+/**
+ * A table that a job has created *follows its program*: a load that replaces all rows gives it the columns of a new table. Otherwise a column that
+ * was removed from a query would turn into nulls, and later queries would compute with them.
+ *
+ * Columns that are inferred from data differ by chance from day to day. They are taken only in the first load of a changed program.
+ */
+
+import { replacesAll, type TableDestination, type TableRows } from '../../fuxi/tables-contract.ts';
+import { addColumn } from './alter-columns.ts';
+import { type RowColumn, UNKNOWN_COLUMN } from './load-target.ts';
+import type { ExistingLayout } from './provisional-columns.ts';
+import { findColumn, type TableColumn } from './table-columns.ts';
+
+/** A function without rows, or a query of an empty file, may not even show names. */
+export const showsColumns = ({ columns, isEmpty }: TableRows): boolean =>
+  columns.some(({ name }) => !isEmpty || name !== UNKNOWN_COLUMN.name);
+
+export const mayFollow = ({ programs }: ExistingLayout, destination: TableDestination): boolean =>
+  programs !== undefined && replacesAll(destination);
+
+/** Whether the table takes the columns of these rows. If its earlier program is unknown, that counts as unchanged. */
+export function followsLoad(existing: ExistingLayout, destination: TableDestination, rows: TableRows): boolean {
+  const [{ program }, { programs = [] }] = [rows, existing];
+  if (!program || !mayFollow(existing, destination) || !showsColumns(rows)) return false;
+  return program.isTyped || (programs.length > 0 && !programs.includes(program.hash));
+}
+
+/** Numbers the `wanted` columns. A changed column gets a new id, because an id has one type in all versions of a table. */
+export function followColumns({ columns, past }: ExistingLayout, wanted: readonly RowColumn[]): TableColumn[] {
+  const known = [...past, ...columns];
+  return wanted.map(({ name, type }) => {
+    const old = findColumn(columns, name);
+    if (old?.name === name && old.type === type) return old;
+    known.push(...addColumn({ ...(old && { ...old, isRetyped: true }), name, type })([], known));
+    return known.at(-1)!;
+  });
+}
+
+/** Such as `drops payment`. Empty if the columns are the same. */
+export function describeColumnChanges(before: readonly RowColumn[], after: readonly RowColumn[]): string[] {
+  const [oldNames, newNames] = [before.map(({ name }) => name), after.map(({ name }) => name)];
+  const changes = [
+    ...oldNames.filter((name) => !newNames.includes(name)).map((name) => `drops ${name}`),
+    ...after.flatMap(({ name, type }) => {
+      const old = before[oldNames.indexOf(name)];
+      if (!old) return `adds ${name}`;
+      return old.type === type ? [] : `changes ${name} from ${old.type} to ${type}`;
+    }),
+  ];
+  return changes.length === 0 && oldNames.some((name, i) => name !== newNames[i]) ? ['reorders the columns'] : changes;
+}

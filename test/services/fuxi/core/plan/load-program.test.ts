@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import { parseJob } from '../../../../../services/fuxi/core/document/document.ts';
+import { loadProgramOf } from '../../../../../services/fuxi/core/plan/load-program.ts';
+import { sourceTypesOf } from '../../../../../services/fuxi/core/plan/source-types.ts';
+import type { LoadProgram } from '../../../../../services/fuxi/tables-contract.ts';
+
+/** @param column the one that each input has */
+function programOf(task: object, more: object = {}, column = 'a'): LoadProgram {
+  const document = {
+    name: 'job',
+    date: '2026-01-01',
+    tasks: { t: { run: { python: 'f.py#f' }, output: { table: 't' }, ...task } },
+    ...more,
+  };
+  const parsed = parseJob(document);
+  if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
+  const opened = { input: { reading: { columns: [{ name: column, type: 'INTEGER' }] } } };
+  const plans = Object.values(parsed.job.tasks).map((each) => [each.name, { sourceTypes: sourceTypesOf(each, opened) }]);
+  return loadProgramOf(document, parsed.job, Object.fromEntries(plans), 't');
+}
+
+test('the date, the name and the resources of a job are not part of its program', () => {
+  const input = '/in/{date:dd}';
+  expect(programOf({ input, resources: { cpu: 2 } }, { name: 'other', date: '2026-02-03' })).toEqual(programOf({ input }));
+});
+
+test("a pipeline's step has the same program in each run, until the columns of its input change", () => {
+  const step = (day: string, column?: string) =>
+    programOf({ input: `/.pipelines/default/run-${day}/sql-1`, env: { DAY: `2026-01-${day}` } }, { partOf: 'p' }, column);
+  expect(step('01')).toEqual(step('02'));
+  expect(step('01')).not.toEqual(step('01', 'b'));
+});
+
+test('a database is a typed source', () => {
+  const input = { connection: 'shop', table: 'orders' };
+  expect(programOf({ input, run: { sql: 'select a from input' } }).isTyped).toBe(true);
+  expect(programOf({ input }).isTyped).toBe(false);
+  expect(programOf({ input })).not.toEqual(programOf({ input }, {}, 'b'));
+});
+
+test('a query counts by its text, also in a file', () => {
+  const inFile = (text: string) => programOf({ run: { sql: 'q.sql' } }, { files: { 'q.sql': text } });
+  expect(inFile('select 1')).not.toEqual(inFile('select 2'));
+});
