@@ -88,33 +88,40 @@ function exportedRows({ history, job, runs }: PeriodWrites, task: Task): string 
   return `any rows that it has appended to ${tableWriteOf(task)!.table} with ${describeParameters(run.parameters) || 'no parameters'}`;
 }
 
-/** Rows in another partition or batch. A period that has its present output already gets no more rows by another run. */
-async function rowsElsewhere({ history, job, records, readTable }: PeriodWrites, task: Task): Promise<string | undefined> {
+/** Rows that the period's last publication has put into another partition or batch. */
+async function rowsElsewhere({ history, job, runs, records, readTable }: PeriodWrites, task: Task): Promise<string | undefined> {
   const output = outputsOfTask(job, task).at(-1)!;
-  const inTable = records.filter((record) => record.output.location === output.location && record.output.partition);
-  if (inTable.length === 0 || inTable.some((record) => outputKey(record.output) === outputKey(output))) return undefined;
-  const table = await readTable(output.location);
-  if (!table) return undefined;
-  const pathsOf = ({ location, partition }: Output): string[] => {
-    const batch = partition?.[BATCH_COLUMN];
-    const files = batch
-      ? table.files.filter((file) => file.batch === batch)
-      : tryOr(() => selectFiles(table, { sqlTable: location, partition }), []);
-    return files.map(({ path }) => path);
-  };
-  const replacing = Object.values(job.tasks).filter(({ load }) => load && (load.batch || !keepsRows(load)));
-  const replaced = [
-    ...replacing.flatMap((each) => outputsOfTask(job, each)),
-    ...supersededRecords(history, job, inTable).map((each) => each.output),
-  ];
-  const replacedPaths = new Set(replaced.filter(({ location }) => location === output.location).flatMap(pathsOf));
-  const kept = inTable.find((record) => {
-    const origin = parameterOrigin(history, record);
-    // A partition tells its rows from those of other parameters, but a batch does not.
-    const isApart = origin === 'deliberate' || (origin === 'unknown' && !batchIn(record.output));
-    return !isApart && pathsOf(record.output).some((path) => !replacedPaths.has(path));
-  });
-  if (!kept) return undefined;
-  const batch = batchIn(kept.output);
-  return batch ? `the rows that were appended to ${output.location} for ${batch}` : `its rows in ${outputName(kept.output)}`;
+  const { table: name, mode } = tableWriteOf(task)!;
+  // The record of a merge goes to the next period, so the records that are left may be outdated.
+  if (!output.partition && runs.some(({ writeModes }) => writeModes?.[name] === mode)) return undefined;
+  const inTable = records.filter((record) => record.output.location === output.location && !isApart(history, record));
+  const lastMs = Math.max(...inTable.map(({ publishedAtMs }) => publishedAtMs));
+  const last = inTable.filter(({ publishedAtMs }) => publishedAtMs === lastMs).map((record) => record.output);
+  const table = last.length > 0 && !last.map(outputKey).includes(outputKey(output)) && (await readTable(output.location));
+  // A period that has its present batch already gets no more rows by another run.
+  if (!table || (batchIn(output) && pathsOf(table, output).length > 0)) return undefined;
+
+  const replaced = Object.values(job.tasks)
+    .filter(({ load }) => load && (load.batch || !keepsRows(load)))
+    .flatMap((each) => outputsOfTask(job, each).filter(({ location }) => location === output.location))
+    .concat(supersededRecords(history, job, inTable).map((record) => record.output));
+  const replacedPaths = new Set(replaced.flatMap((each) => pathsOf(table, each)));
+  const kept = last.find((each) => each.partition && pathsOf(table, each).some((path) => !replacedPaths.has(path)));
+  return (
+    kept && (batchIn(kept) ? `the rows that were appended to ${output.location} for ${batchIn(kept)}` : `its rows in ${outputName(kept)}`)
+  );
+}
+
+/** Whether the record's rows are meant to stay beside the schedule's. In doubt, a partition of their own shows that. */
+function isApart(history: JobHistory, record: LineageRecord): boolean {
+  const origin = parameterOrigin(history, record);
+  return origin === 'deliberate' || (origin === 'unknown' && !batchIn(record.output));
+}
+
+function pathsOf(table: PartitionedRows, output: Output): string[] {
+  const batch = batchIn(output);
+  const files = batch
+    ? table.files.filter((file) => file.batch === batch)
+    : tryOr(() => selectFiles(table, { sqlTable: output.location, partition: output.partition }), []);
+  return files.map(({ path }) => path);
 }

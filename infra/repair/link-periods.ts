@@ -35,7 +35,7 @@ export function linkPeriods(periods: readonly DeclaredPeriod[]): PeriodNode[] {
     for (const length of DATE_PREFIX_LENGTHS) append(byDatePrefix, `${node.job}@${node.date.slice(0, length)}`, node);
   }
   // As for `after`, the last period before a span without a scheduled time stands for it.
-  const standIn = (job: string, span: string): PeriodNode[] => {
+  const fallback = (job: string, span: string): PeriodNode[] => {
     const last = periods.findLast(({ node }) => node.job === job && node.date < span);
     return last ? [last.node] : [];
   };
@@ -47,7 +47,7 @@ export function linkPeriods(periods: readonly DeclaredPeriod[]): PeriodNode[] {
       const { waits = false, reads = [] } = node.upstream.get(other) ?? {};
       node.upstream.set(other, output === undefined ? { waits: true, reads } : { waits, reads: [...reads, output] });
     };
-    for (const { name, date } of after) for (const other of byDatePrefix.get(`${name}@${date}`) ?? standIn(name, date)) link(other);
+    for (const { name, date } of after) for (const other of byDatePrefix.get(`${name}@${date}`) ?? fallback(name, date)) link(other);
     const read = [...inputs.flatMap((input) => index.readBy(input)), ...recordedInputs];
     const hasReasonToRun = node.upstream.size > 0 || read.some((output) => !farFutureInputs?.some((input) => mayRead(input, output)));
     for (const key of new Set(hasReasonToRun ? read.map(outputKey) : [])) for (const other of writers.get(key) ?? []) link(other, key);

@@ -4,7 +4,7 @@
  */
 import type { z } from 'zod';
 import type { Database } from '../base/database.ts';
-import { evaluateSpan, idleRun, standInFor } from './core/ledger.ts';
+import { evaluateSpan, fallbackPeriod, idleRun } from './core/ledger.ts';
 import { endedRuns, hasRunIn, latestRuns } from './job-records.ts';
 import type { AfterAnswer, earlierJobSchema, JobRunsPort, LedgerRun } from './jobs-contract.ts';
 
@@ -24,9 +24,9 @@ export async function succeededJob(ledger: Ledger, request: z.output<typeof earl
   // Read Temporal before Postgres, so that a run that starts or ends meanwhile is in one of the lists.
   const scheduled = await jobRuns.scheduleOf(name);
   // Most requests come before the span's run has ended, and need no list of Temporal's workflows.
-  const mayStandIn = ({ date, isCumulative, schedule }: LedgerRun): boolean =>
-    Boolean((isCumulative && date > span) || scheduled?.watching || standInFor(span, scheduled?.schedule ?? schedule));
-  if ((await endedRuns(db, name, days)).length === 0 && !(await latestRuns(db, name, parameters)).some(mayStandIn)) return {};
+  const mayCount = ({ date, isCumulative, schedule }: LedgerRun): boolean =>
+    Boolean((isCumulative && date > span) || scheduled?.watching || fallbackPeriod(span, scheduled?.schedule ?? schedule));
+  if ((await endedRuns(db, name, days)).length === 0 && !(await latestRuns(db, name, parameters)).some(mayCount)) return {};
   const unrecorded = [...(scheduled?.queued ?? []), ...(await jobRuns.unrecordedRuns(name))];
   await recordEnds();
   const all = [...(await endedRuns(db, name, days)), ...unrecorded.filter(({ date }) => date.startsWith(days))];
@@ -49,9 +49,9 @@ export async function succeededJob(ledger: Ledger, request: z.output<typeof earl
   const idle = own && idleRun([...runs, ...latest], query, own, Date.now());
   if (idle) return { ...answer, unlessChanged: { run: { workflowId: idle.workflowId, runId: idle.runId }, document: own.watching! } };
   if (answer.why) return answer;
-  const standIn = standInFor(span, (own ?? latest[0])?.schedule);
-  if (standIn) {
-    const { run, why = `it has no run for ${standIn}` } = await succeededJob(ledger, { ...request, date: standIn });
+  const fallback = fallbackPeriod(span, (own ?? latest[0])?.schedule);
+  if (fallback) {
+    const { run, why = `it has no run for ${fallback}` } = await succeededJob(ledger, { ...request, date: fallback });
     return run ? { run } : { why };
   }
   const other = all[0]?.quotaGroup;

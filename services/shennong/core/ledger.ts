@@ -88,7 +88,7 @@ export function evaluateSpan(
 const DAYS_BACK = [1, 7, 62, 8 * 366];
 
 /** Nothing has to run in a span without a scheduled time, so the last period before it stands for it. Undefined for any other span. */
-export function standInFor(span: string, schedule: string | undefined): string | undefined {
+export function fallbackPeriod(span: string, schedule: string | undefined): string | undefined {
   if (schedule === undefined) return undefined;
   const cron = parseCron(schedule);
   const timetable = new Timetable(cron.timeZone, cron);

@@ -1,5 +1,4 @@
 /** What the record of a successful run says about its outputs. A repair can't read that from the schedule, whose document may have changed since. */
-import type { JobRecord } from '../../../shennong/jobs-contract.ts';
 import { describeExport } from '../document/connection-fields.ts';
 import { declaredInputs, declaredOutputs } from '../document/declared-data.ts';
 import { hasCursor, isExport, isExtract, type Job, publishedOutput, type Task } from '../document/job.ts';
@@ -8,7 +7,7 @@ import { upstreamOf } from '../document/task-graph.ts';
 import { type JsonObject, localTime, mentionsDate } from './job-dates.ts';
 
 /** @param job linked */
-export function runWrites(document: JsonObject, job: Job, nowMs: number): Pick<JobRecord, 'writeModes' | 'isCumulative'> {
+export function runWrites(document: JsonObject, job: Job, nowMs: number): { writeModes: Record<string, string>; isCumulative: boolean } {
   const isAhead = job.date !== undefined && job.date > localTime(document.timezone, nowMs);
   return {
     writeModes: Object.fromEntries(
