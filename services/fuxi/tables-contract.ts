@@ -1,5 +1,6 @@
 /** How jobs read and load SQL tables. ODPS implements it as a library, so no process of the role `odps` has to run. */
 
+import type { LooseColumn } from '../connections/keys-contract.ts';
 import type { TableColumn, TableFormat } from '../datasets/contract.ts';
 import type { TaskCursor } from './connections-contract.ts';
 import type { SqlTableSource } from './core/document/job.ts';
@@ -164,7 +165,11 @@ export interface SqlTables {
   ): Promise<LoadedTable & { plan?: QueryPlan }>;
   finishLoad(load: LoadedTable, outputs: readonly string[]): Promise<LoadedTable>;
   /** For a finished load with a `key`: a plan that removes the rows which it replaces, if there can be any. Then call `finishLoad` again. */
-  beginMerge(load: LoadedTable, instancesFor: (bytes: number) => number): Promise<LoadedTable & { plan?: QueryPlan }>;
+  beginMerge(
+    load: LoadedTable,
+    instancesFor: (bytes: number) => number,
+    looseColumns?: LooseColumn[],
+  ): Promise<LoadedTable & { plan?: QueryPlan }>;
   readCursor(cursor: TaskCursor): Promise<StoredCursor>;
   /**
    * The change for the participant `tables` of Pangu's `publish`, which makes the loads visible. It refuses with the code `Conflict` if a table's

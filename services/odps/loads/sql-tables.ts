@@ -194,13 +194,13 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       await pangu.writeFile(manifestPath(load.directory), JSON.stringify(manifest));
       return { ...load, rows: countRows(manifest.staged.files) };
     },
-    beginMerge: (load, instancesFor) =>
+    beginMerge: (load, instancesFor, looseColumns) =>
       withJobErrors(async () => {
         const { request, staged } = (await readManifest(load))!;
         const [table] = await readTables(catalogue(), [staged.table]);
         const candidates = table
           ? await withWorkspace(await scratch.get(), new AbortController().signal, ({ connection }) =>
-              mergeCandidates(connection, table, staged),
+              mergeCandidates(connection, table, staged, looseColumns),
             )
           : [];
         staged.merged = { base: table && { id: table.id, version: table.version }, remove: [], add: [] };
@@ -212,7 +212,15 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
         if (candidates.length === 0) return { ...load, directory };
         const { layout, key = [], files } = staged;
         const partitions = Object.fromEntries(candidates.map(({ path, partition }) => [path, partition]));
-        const work = { kind: 'merge', layout, key, newFiles: files.length, partitions, batches: batchesByPath(candidates) } as const;
+        const work = {
+          kind: 'merge',
+          layout,
+          key,
+          looseColumns,
+          newFiles: files.length,
+          partitions,
+          batches: batchesByPath(candidates),
+        } as const;
         const units = candidates.map((file) => [file]);
         return { ...load, directory, plan: planTableWork(work, units, instancesFor(sizeOfFiles(candidates)), directory, files) };
       }),
