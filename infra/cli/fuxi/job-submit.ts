@@ -64,7 +64,7 @@ export function registerSubmit(job: Command): void {
     );
     if (hasUnfilledDate(sent.document))
       process.stderr.write(
-        'feitian: {date} and {hour} stay plain text here; to fill them in, add --date, or a "timezone" to the document\n',
+        'warning: {date} and {hour} stay plain text here; to fill them in, add --date, or a "timezone" to the document\n',
       );
     if (sent.document.schedule && !options.date && !options.trial)
       process.stderr.write(withNpxPrefix('feitian: this runs it once; to run it by its schedule: feitian job apply FILE\n'));

@@ -20,8 +20,8 @@ export function hiddenFileTest(pattern: string): (path: string) => boolean {
   return (path) => path.split('/').some((name) => isHiddenName(name) && !named.some((isNamed) => isNamed(name)));
 }
 
-/** The markers and checksums of Hadoop, Spark and macOS, which nobody misses. */
-const BY_PRODUCT = /\/(_SUCCESS|_(common_)?metadata|\.DS_Store|\._[^/]*|\.[^/]*\.crc)$/;
+/** The markers and checksums of Hadoop, Spark, macOS and Git, which nobody misses. */
+const BY_PRODUCT = /\/(_SUCCESS|_(common_)?metadata|\.DS_Store|\.(git)?keep|\.gitignore|\._[^/]*|\.[^/]*\.crc)$/;
 
 export interface VisibleFiles<File> {
   visible: File[];
