@@ -12,6 +12,7 @@ const SOAKS: Record<
   hosts: () => import('./hosts.ts'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
   'like-postgres': () => import('./like-postgres.ts'),
+  month: () => import('./month.ts'),
   nuwa: () => import('./nuwa.ts'),
   pangu: () => import('./pangu.ts'),
   'pangu-breaks': () => import('./pangu-breaks.ts'),

@@ -1,0 +1,52 @@
+/** The features of jobs in combination, against a model. `npm run soak -- month` plays whole months. */
+import { afterAll, beforeAll, it } from 'vitest';
+import { checkScenario } from '../../helpers/month/check.ts';
+import { type Action, generateScenario, type JobShape } from '../../helpers/month/scenario.ts';
+import { type Servers, startServers } from '../../helpers/month/servers.ts';
+import { RUN_SEED } from '../../helpers/seeds.ts';
+
+const timeout = 900_000;
+
+let servers: Servers;
+beforeAll(async () => {
+  servers = await startServers();
+});
+afterAll(() => servers?.stop());
+
+it('gives the tables of the model in the first week of a generated month', { timeout }, () =>
+  checkScenario(servers, generateScenario(RUN_SEED, 7), 180_000),
+);
+
+const run: Action = { kind: 'run' };
+const row: Action = { kind: 'row', id: 2, v: 73 };
+
+/** Shrunk failures: a job, and the events of each day. */
+const CASES: Record<string, [JobShape, ...Action[][]]> = {
+  'a repair does not append a day again after its parameter was corrected': [
+    { reads: 'files', mode: 'append', sides: ['inside'] },
+    [run],
+    [
+      { kind: 'edit', edit: 'parameter' },
+      { kind: 'repair', forces: true },
+    ],
+  ],
+  'a restored outside table gets the changes that it has lost': [
+    { reads: 'changes', mode: 'key', sides: ['outside'] },
+    [run, row, run, run],
+    [{ kind: 'damage', side: 'outside', how: 'restoreDatabase' }, run],
+  ],
+  'a retried export does not overwrite a later one': [
+    { reads: 'database', mode: 'key', sides: ['outside'] },
+    [run, row, { kind: 'failExport' }],
+    [{ kind: 'edit', edit: 'query' }, run, { kind: 'retry' }],
+  ],
+  'a replaced table loses a column together with its query, until the undo': [
+    { reads: 'files', mode: 'replace', sides: ['inside'] },
+    [run, { kind: 'edit', edit: 'column' }, run, { kind: 'undo' }],
+  ],
+};
+
+for (const [name, [job, ...days]] of Object.entries(CASES)) {
+  const events = days.flatMap((actions, day) => actions.map((action) => ({ day, job: 0, ...action })));
+  it(name, { timeout }, () => checkScenario(servers, { jobs: [job], events }, 0));
+}

@@ -1,0 +1,62 @@
+import { batchOf, type Code, factorOf, offsetOf, typeOf } from './model.ts';
+import { type JobShape, MONTH_DAYS } from './scenario.ts';
+
+export const CONNECTION = 'shop';
+
+const STARTED_AT = new Date();
+/** The schedules must not start a run during the test. */
+const HOUR = (STARTED_AT.getUTCHours() + 12) % 24;
+
+/** The month is recent, because a repair checks every period up to today. */
+export const dateOf = (day: number) => new Date(Number(STARTED_AT) - (MONTH_DAYS + 2 - day) * 86_400_000).toISOString().slice(0, 10);
+
+export const scheduledTime = (date: string) => `${date}T${String(HOUR).padStart(2, '0')}:00`;
+
+export interface JobDefinition {
+  /** Names its SQL table, its schema in Postgres and its directory. */
+  id: string;
+  shape: JobShape;
+  code: Code;
+  upstream?: JobDefinition;
+}
+
+export const nameOf = ({ id, code }: JobDefinition) => `${id}_${code.jobName ? 'b' : 'a'}`;
+export const taskOf = ({ code }: JobDefinition) => (code.taskName ? 'convert' : 'copy');
+
+export function documentOf(job: JobDefinition) {
+  const { id, shape, code, upstream } = job;
+  // With `after`, parameters of the same name must be equal.
+  const factor = `factor_${id}`;
+  const select = [
+    `* replace ((v * {${factor}} + ${offsetOf(code)})::${typeOf(code)} as v)`,
+    ...(code.column ? [] : ['id + 1 as w']),
+    ...(shape.mode === 'append' ? [`'${batchOf('{date}', code, `{${factor}}`)}' as batch`] : []),
+  ];
+  const mode = { replace: {}, partition: { partition: { day: '{date}' } }, key: { key: ['id'] }, append: { append: true } }[shape.mode];
+  const [output, second] = shape.sides.map((side) => ({
+    ...(side === 'inside' ? { table: id } : { connection: CONNECTION, table: `${id}.target` }),
+    ...mode,
+    ...(code.newColumns && { newColumns: 'add' }),
+  }));
+  const { from, ...input } = inputOf(job);
+  const checks = shape.hasChecks && { checks: { notNull: ['v'] } };
+  return {
+    name: nameOf(job),
+    timezone: 'UTC',
+    schedule: { cron: `0 ${HOUR} * * *` },
+    parameters: { [factor]: String(factorOf(code)) },
+    ...(shape.hasAfter && { after: { jobs: [nameOf(upstream!)], timeout: '10s' } }),
+    tasks: {
+      [taskOf(job)]: { ...input, run: { sql: `select ${select.join(', ')} from (${from})` }, ...checks, output },
+      ...(second && { send: { run: { sql: `from "${taskOf(job)}"` }, output: second } }),
+    },
+  };
+}
+
+function inputOf({ id, shape: { reads }, upstream }: JobDefinition) {
+  if (reads === 'files') return { from: `select id::int as id, v::int as v from '/${id}/{date}.csv'` };
+  const day = upstream?.shape.mode === 'partition' ? "where day = '{date}'" : '';
+  if (upstream) return { from: `select id, sum(v)::int as v from ${upstream.id} ${day} group by id` };
+  const input = { connection: CONNECTION, table: `${id}.shown`, ...(reads === 'changes' && { since: 'updated_at' }) };
+  return { input, from: 'select * exclude (updated_at) from input' };
+}

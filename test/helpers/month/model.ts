@@ -1,0 +1,80 @@
+/** What a table must hold. Each run computes all rows from its whole input: the model has no cursor, marker or cache. */
+import type { Edit, JobShape, Side } from './scenario.ts';
+
+export type Row = Record<string, number | string | null>;
+
+export interface Table {
+  /** The type of each column. */
+  columns: Record<string, string>;
+  rows: Row[];
+  /** A job has created it, and nobody has altered it in SQL. */
+  isOfJob?: boolean;
+}
+
+/** The edits that a job's document has at present. */
+export type Code = Partial<Record<Edit | 'newColumns', boolean>>;
+
+export interface Load extends Table {
+  /** The day of a partition, or the batches of an append. */
+  replaces: string[];
+}
+
+export const factorOf = ({ parameter }: Code) => (parameter ? 3 : 2);
+export const offsetOf = ({ query }: Code) => (query ? 1000 : 0);
+export const typeOf = ({ type }: Code) => (type ? 'BIGINT' : 'INTEGER');
+/** An append happens once for each date, name and parameters. Its query writes them into each row. */
+export const batchOf = (date: string, code: Code, factor: number | string = factorOf(code)) =>
+  `${date} ${code.jobName ? 'b' : 'a'} ${factor}`;
+
+/** What a job reads of an earlier job's table: a total for each id, of one partition if there are any. */
+export function totalsOf({ rows }: Table, date: string): Table {
+  const totals = new Map<Row[string], number>();
+  for (const { id, v, day = date } of rows) if (day === date) totals.set(id!, (totals.get(id!) ?? 0) + Number(v));
+  return { columns: { id: 'INTEGER', v: 'INTEGER' }, rows: [...totals].map(([id, v]) => ({ id, v })) };
+}
+
+export function compute({ mode }: JobShape, code: Code, date: string, input: Table): Load {
+  const columns = {
+    ...input.columns,
+    v: typeOf(code),
+    ...(!code.column && { w: 'INTEGER' }),
+    ...(mode === 'append' && { batch: 'VARCHAR' }),
+    ...(mode === 'partition' && { day: 'DATE' }),
+  };
+  const batch = batchOf(date, code);
+  const rows = input.rows.map((row) => {
+    const v = row.v === null ? null : Number(row.v) * factorOf(code) + offsetOf(code);
+    return { ...row, v, w: Number(row.id) + 1, batch, day: date };
+  });
+  return { ...withColumns({ columns, rows }, columns), replaces: [date, batch] };
+}
+
+export const withColumns = ({ rows }: Table, columns: Table['columns']): Table => ({
+  columns,
+  rows: rows.map((row) => Object.fromEntries(Object.keys(columns).map((name) => [name, row[name] ?? null]))),
+});
+
+export const followsProgram = ({ mode }: JobShape, side: Side, table: Table) => mode === 'replace' && side === 'inside' && table.isOfJob;
+
+export const isReplacedBy = ({ replaces }: Load, { day, batch }: Row) => replaces.includes(String(day ?? batch));
+
+export function write(shape: JobShape, side: Side, table: Table | undefined, load: Load): Table {
+  if (!table || followsProgram(shape, side, table)) return { columns: load.columns, rows: load.rows, isOfJob: true };
+  const { mode } = shape;
+  const find = ({ rows }: Table, { id }: Row) => rows.find((row) => row.id === id);
+  const kept = table.rows.filter((row) => mode !== 'replace' && !(mode === 'key' ? find(load, row) : isReplacedBy(load, row)));
+  // An outside merge keeps the columns that its rows lack.
+  const added = mode === 'key' && side === 'outside' ? load.rows.map((row) => ({ ...find(table, row), ...row })) : load.rows;
+  return withColumns({ ...table, rows: [...kept, ...added] }, { ...load.columns, ...table.columns });
+}
+
+/** Rows as text, whatever their order and that of their columns. */
+export const linesOf = (rows: readonly Row[]): string[] =>
+  rows
+    .map((row) =>
+      Object.entries(row)
+        .map(([name, value]) => `${name}=${value}`)
+        .sort()
+        .join(' '),
+    )
+    .sort();

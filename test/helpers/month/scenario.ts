@@ -1,0 +1,98 @@
+/** A few jobs that feed each other, and what happens to them. It is plain JSON, and stays valid when any of its events are removed. */
+import type { Random } from '../../../services/base/random.ts';
+import { seededRandom } from '../seeded-random.ts';
+
+export type Side = 'inside' | 'outside';
+
+export interface JobShape {
+  /** A view in Postgres, that view with `since`, a CSV file for each day, or the SQL table of an earlier job. */
+  reads: 'database' | 'changes' | 'files' | number;
+  mode: 'replace' | 'partition' | 'key' | 'append';
+  /** It writes a SQL table, a table in Postgres, or both. */
+  sides: Side[];
+  hasChecks?: boolean;
+  hasAfter?: boolean;
+}
+
+/** Each of these has two states, so a second edit brings the first one back. */
+export const EDITS = ['query', 'parameter', 'column', 'type', 'jobName', 'taskName'] as const;
+export type Edit = (typeof EDITS)[number];
+
+export const DAMAGES = ['delete', 'truncate', 'drop', 'rebuild', 'restore', 'restoreDatabase'] as const;
+export type Damage = (typeof DAMAGES)[number];
+
+/** `ago` counts days back from the present one. */
+export type Action =
+  | { kind: 'run'; ago?: number }
+  /** Without `v`, the row is deleted. */
+  | { kind: 'row'; id: number; v?: number | null; ago?: number }
+  | { kind: 'edit' | 'overlap'; edit: Edit }
+  | { kind: 'damage'; side: Side; how: Damage }
+  /** `forces` follows the plan's advice for the days that it spares. */
+  | { kind: 'repair'; downstream?: boolean; forces?: boolean }
+  | { kind: 'sourceColumn' | 'sourceView' | 'failCheck' | 'failExport' | 'retry' | 'trial' | 'promote' | 'undo' };
+
+export type MonthEvent = Action & { day: number; job: number };
+
+export interface Scenario {
+  jobs: JobShape[];
+  events: MonthEvent[];
+}
+
+export const MONTH_DAYS = 30;
+/** Events change only the rows with smaller ids. */
+export const STEADY_ID = 8;
+
+const pick = <T>(random: Random, all: readonly T[]): T => all[random.int(all.length)]!;
+
+export function generateScenario(seed: number, days = MONTH_DAYS): Scenario {
+  const random = seededRandom(seed);
+  const jobs: JobShape[] = [];
+  while (jobs.length < 3) jobs.push(generateJob(random, jobs));
+  const events: MonthEvent[] = [];
+  // Each job gets one story after another, whose steps are spread over the days.
+  const stories = jobs.map((): Action[] => [{ kind: 'run' }]);
+  for (let day = 0; day < days; day++)
+    for (const [job, story] of stories.entries())
+      for (let isOver = false; !isOver; ) {
+        if (story.length === 0) story.push(...generateStory(random, jobs[job]!));
+        const action = story.shift()!;
+        events.push({ day, job, ...action });
+        isOver = (action.kind === 'run' && !action.ago) || ['failCheck', 'failExport', 'overlap'].includes(action.kind);
+      }
+  return { jobs, events };
+}
+
+function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
+  const tables = earlier.flatMap(({ sides }, index) => (sides.includes('inside') ? index : []));
+  const isFed = tables.length > 0 && (earlier.length === 2 || random.int(4) === 0);
+  const reads = isFed ? pick(random, tables) : pick(random, ['database', 'changes', 'changes', 'files', 'files'] as const);
+  const mode = reads === 'changes' ? 'key' : pick(random, ['replace', 'partition', 'key', 'append'] as const);
+  const sides = pick<Side[]>(random, mode === 'partition' ? [['inside']] : [['inside'], ['outside'], ['inside', 'outside']]);
+  return { reads, mode, sides, hasChecks: random.int(2) === 0, hasAfter: isFed && random.int(3) > 0 };
+}
+
+/** Independent events would seldom meet: a retry needs a failure, and a restore needs a change. */
+function generateStory(random: Random, { reads, sides, hasChecks }: JobShape): Action[] {
+  const run: Action = { kind: 'run' };
+  const chance = () => random.int(2) === 0;
+  const maybe = (...actions: Action[]) => (chance() ? actions : []);
+  const row = (ago = 0): Action => ({ kind: 'row', id: random.int(STEADY_ID), ...(random.int(5) > 0 && { v: random.int(100) }), ago });
+  const edit = (): Action => ({ kind: 'edit', edit: pick(random, [...EDITS, 'query', 'parameter', 'column']) });
+  const damage = (): Action => ({ kind: 'damage', side: pick(random, sides), how: pick(random, DAMAGES) });
+  const source = (): Action => ({ kind: pick(random, ['sourceColumn', 'sourceView']) });
+  const change = () => pick(random, [row, row, edit, edit, damage, ...(reads === 'database' || reads === 'changes' ? [source] : [])])();
+  const failures = [...(hasChecks ? ['failCheck' as const] : []), ...(sides.includes('outside') ? ['failExport' as const] : [])];
+  const [ago, twice] = [1 + random.int(2), edit()];
+  return pick<Action[]>(random, [
+    [change(), ...maybe(change()), run],
+    [row(), run, ...maybe(run), damage(), ...maybe(row()), ...maybe({ kind: 'run', ago: 1 }), run],
+    [twice, run, ...maybe(row()), twice, run],
+    [...maybe(row(ago)), { kind: 'run', ago }, run],
+    [row(), run, pick(random, [edit(), edit(), row(ago)]), { kind: 'repair', downstream: chance(), forces: chance() }, run],
+    [change(), { kind: 'trial' }, ...maybe(pick(random, [change(), run])), { kind: 'promote' }, ...maybe({ kind: 'undo' }), run],
+    [change(), run, { kind: 'undo' }, ...maybe(change()), run],
+    [row(), { kind: 'overlap', edit: pick(random, ['query', 'parameter', 'jobName']) }, run],
+    ...failures.map((kind): Action[] => [row(), { kind }, ...maybe(change()), ...maybe(edit(), run), { kind: 'retry' }, run]),
+  ]);
+}

@@ -1,0 +1,23 @@
+import { secretsClient } from '../../../services/secrets/client.ts';
+import { openCluster } from '../cluster.ts';
+import { startOutsideDatabase } from '../outside-databases.ts';
+import { shortJobs } from '../short-jobs.ts';
+import { CONNECTION } from './document.ts';
+
+export type Servers = Awaited<ReturnType<typeof startServers>>;
+
+/** Any number of scenarios can share these. */
+export async function startServers() {
+  const [cluster, database] = await Promise.all([
+    openCluster({ nodes: 1, cpuPerNode: 8, memoryMiBPerNode: 8_192 }),
+    startOutsideDatabase('postgres'),
+  ]);
+  await secretsClient(cluster.kuafu, 'local').setConnection({ group: 'default', name: CONNECTION, url: database.url });
+  await database.query(`alter database shop set timezone = 'Asia/Shanghai';
+    create function reject() returns trigger language plpgsql as $$begin raise check_violation using message = 'closed today'; end$$`);
+  const client = await database.connect();
+  const { sql, put } = shortJobs(() => cluster);
+  let last: Promise<unknown> = Promise.resolve();
+  const postgres: typeof client.query = (text) => (last = last.catch(() => {}).then(() => client.query(text)));
+  return { cluster, sql, put, postgres, stop: () => Promise.all([cluster.stop(), client.end().then(database.stop)]) };
+}

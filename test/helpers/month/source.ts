@@ -1,0 +1,63 @@
+/** The input of a job that no other job feeds. Each change is made to the real source and to its model. */
+import type { Table } from './model.ts';
+import { STEADY_ID } from './scenario.ts';
+import type { Servers } from './servers.ts';
+
+type Values = Map<number, number | null>;
+
+const valuesOf = (ids: number[], base: number): Values => new Map(ids.map((id) => [id, base + id]));
+const change = (values: Values, id: number, v: number | null | undefined) => (v === undefined ? values.delete(id) : values.set(id, v));
+const COLUMNS = { id: 'INTEGER', v: 'INTEGER' };
+
+export interface Source {
+  read(date: string): Promise<Table>;
+  setRow(date: string, id: number, v: number | null | undefined): Promise<unknown>;
+  toggle?(what: 'sourceColumn' | 'sourceView'): Promise<unknown>;
+}
+
+/** Days share some of their keys. */
+export function fileSource({ put }: Servers, directory: string): Source {
+  const days = new Map<string, Values>();
+  const save = (date: string) => put(`/${directory}/${date}.csv`, ['id,v', ...days.get(date)!, ''].join('\n'));
+  async function open(date: string) {
+    const day = Date.parse(date) / 86_400_000;
+    if (!days.has(date)) {
+      days.set(date, valuesOf([days.size % STEADY_ID, (days.size + 1) % STEADY_ID, STEADY_ID], day % 100));
+      await save(date);
+    }
+    return days.get(date)!;
+  }
+  return {
+    read: async (date) => ({ columns: COLUMNS, rows: [...(await open(date))].map(([id, v]) => ({ id, v })) }),
+    async setRow(date, id, v) {
+      change(await open(date), id, v);
+      await save(date);
+    },
+  };
+}
+
+export async function databaseSource({ postgres }: Servers, schema: string): Promise<Source> {
+  const values = valuesOf([0, 1, 2, 3, STEADY_ID, STEADY_ID + 1], 10);
+  const has = { sourceColumn: false, sourceView: false };
+  const lastId = () => STEADY_ID + Number(has.sourceView);
+  const view = () =>
+    `create or replace view ${schema}.shown as select id, v, updated_at ${has.sourceColumn ? ', -id as tag' : ''}
+     from ${schema}.source where id <= ${lastId()}`;
+  await postgres(`create table ${schema}.source (id int primary key, v int, updated_at timestamptz default now() - interval '2 days');
+    insert into ${schema}.source values ${[...values].map((row) => `(${row})`)}; ${view()}`);
+  return {
+    read: async () => ({
+      columns: { ...COLUMNS, ...(has.sourceColumn && { tag: 'INTEGER' }) },
+      rows: [...values].filter(([id]) => id <= lastId()).map(([id, v]) => ({ id, v, tag: -id })),
+    }),
+    setRow(_date, id, v) {
+      change(values, id, v);
+      const insert = v === undefined ? '' : `insert into ${schema}.source values (${id}, ${v}, now())`;
+      return postgres(`delete from ${schema}.source where id = ${id}; ${insert}`);
+    },
+    toggle(what) {
+      has[what] = !has[what];
+      return postgres(`${what === 'sourceColumn' ? `drop view ${schema}.shown;` : ''} ${view()}`);
+    },
+  };
+}
