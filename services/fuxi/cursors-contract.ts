@@ -25,6 +25,8 @@ export interface StoredCursor {
   /** The run that has published last. */
   version?: string | undefined;
   value?: string | undefined;
+  /** The run that has set `value`. */
+  movedBy?: string | undefined;
   /** Absent if a release before 0.4 has moved the cursor. */
   code?: CursorCode | undefined;
   /** What else has happened to its tables, as a clause. */
@@ -36,7 +38,7 @@ export interface StoredCursor {
 }
 
 /** How a run has begun. */
-export interface CursorStart extends Pick<StoredCursor, 'tableVersions'> {
+export interface CursorStart extends Pick<StoredCursor, 'tableVersions' | 'movedBy'> {
   /** It has got the stored value. */
   isResumed: boolean;
 }

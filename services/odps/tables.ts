@@ -139,6 +139,8 @@ export const cursors = odps.table('cursors', {
   tableIds: jsonb('table_ids').$type<string[]>().notNull(),
   isAppended: boolean('is_appended').notNull(),
   // ---
+  /** The run that has set `value`. It is before `version` until that has exported. */
+  movedBy: text('moved_by'),
   /** The run that has set `marks` and `code`. They count only if it is `version`. */
   markedBy: text('marked_by'),
   marks: jsonb('marks').$type<CursorMark[]>().notNull().default([]),

@@ -31,7 +31,8 @@ export async function giveCursor(
   }
   const chosen = isFresh && !task.cursor!.isAppended ? undefined : resume(task, stored, code);
   const isResumed = chosen?.value !== undefined;
-  const given: CursorFile = { version: stored.version, value: chosen?.value, start: { isResumed, tableVersions: stored.tableVersions } };
+  const { version, tableVersions, movedBy } = stored;
+  const given: CursorFile = { version, value: chosen?.value, start: { isResumed, tableVersions, movedBy } };
   await pangu.writeFile(cursorPath(runId, task.name, 'given'), JSON.stringify(given), { parents: true });
   const kept = isFresh && isResumed ? ['it keeps its cursor in a fresh run, because it would append its rows twice'] : [];
   return { isResumed, ...joinNotes(chosen, kept) };

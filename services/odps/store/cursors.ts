@@ -50,7 +50,8 @@ export async function readCursor(db: Queryable, cursor: TaskCursor): Promise<Sto
   }
   // Masters before 0.4 expect no version for other tables.
   const version = hasSameTables ? found.version : undefined;
-  return { version, value: found.value ?? undefined, code: code ?? undefined, targetChange, hasEnded, tableVersions };
+  const [value, movedBy] = [found.value ?? undefined, found.movedBy ?? undefined];
+  return { version, value, movedBy, code: code ?? undefined, targetChange, hasEnded, tableVersions };
 }
 
 /** An older worker does not say how its run began. */
@@ -81,7 +82,8 @@ export const moveCursors: Participant<readonly CursorChange[], StoredCursor[]> =
       const { nextVersion: version, isAppended } = change;
       // Until its export has succeeded, a full read must be repeated in full.
       const value = change.value ?? (isResumed(change, found[i]!) ? found[i]!.value! : null);
-      const fields = { value, version, isAppended, tableIds: idsOf(await tablesOf(tx, change)), ...(await marksOf(tx, change)) };
+      const movedBy = change.value === undefined ? found[i]!.movedBy : version;
+      const fields = { value, movedBy, version, isAppended, tableIds: idsOf(await tablesOf(tx, change)), ...(await marksOf(tx, change)) };
       await tx
         .insert(cursors)
         .values({ id: idOf(change), ...fields })

@@ -1,0 +1,1 @@
+ALTER TABLE "odps"."cursors" ADD COLUMN "moved_by" text;
