@@ -3,6 +3,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { Problem } from '../base/problems.ts';
 import type { QueryText, SplitsFile, TableColumn, TableFormat, TableOptions, TableReading } from '../datasets/contract.ts';
+import type { RowMapping, TracedRows } from '../datasets/row-mapping-contract.ts';
 import type { InstanceValues } from './contract.ts';
 import type { Job, SqlTableSource } from './core/document/job.ts';
 import type { JobLinks } from './core/document/link-tables.ts';
@@ -103,7 +104,9 @@ export interface SqlPlanner {
   /** The first rows of a small Parquet table. */
   values(splits: SplitsFile, rowsMax: number): Promise<InstanceValues[]>;
   /** The columns that a query names, in lowercase, and whether it works row by row, so that instances can each run it on a part of the input. */
-  analyze(query: QueryText): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean; combinesRows?: boolean; hasTotals?: boolean }>;
+  analyze(query: QueryText): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean }>;
+  /** How a query maps the rows of the `traced` tables, by default of all, to its own. */
+  mapRows(sql: string, traced?: ReadonlyMap<string, TracedRows>): Promise<RowMapping>;
   /** Whether the queries certainly use neither the clock nor random numbers. */
   isRepeatable(queries: readonly string[]): Promise<boolean>;
   /** Finds the errors in a job's resolved queries that can be detected without its input. */

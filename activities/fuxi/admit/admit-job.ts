@@ -7,6 +7,7 @@ import { type JobLinks, linkTables } from '../../../services/fuxi/core/document/
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { linkTotalsChecks } from '../cursors/partial-input.ts';
 import { refuse } from '../failures.ts';
 import { pendingLoadsOf, selfAppendProblems } from '../inputs/pending-tables.ts';
 import { needsViewTask, resolveJob } from '../inputs/resolve-task.ts';
@@ -41,7 +42,7 @@ export async function admitJob(services: FuxiServices, signed: Job, wanted: Job,
   if (!linked.ok) throw invalidJob(linked.problems);
 
   assertNoProblems(selfAppendProblems(resolved));
-  const links: JobLinks = { ...linked.links };
+  const links: JobLinks = { ...linked.links, ...(await linkTotalsChecks(services, linked.job, linked.links)) };
   for (const [name, task] of Object.entries(linked.job.tasks)) {
     const pendingLoads = pendingLoadsOf(resolved, resolved.tasks[name]!);
     if (pendingLoads.length > 0) links[name] = { tables: {}, ...links[name], pendingLoads };

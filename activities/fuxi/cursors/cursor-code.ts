@@ -27,7 +27,7 @@ import type { FuxiServices } from '../services.ts';
 export interface PlannedCode {
   tasks: Task[];
   programs: Fingerprints;
-  /** Of the views and SQL functions that the tasks use. */
+  /** The hashes of the views and SQL functions that the tasks use. */
   definitions: Fingerprints;
   /** All of the job's files, in the order that `UsedFiles` refers to. */
   files: [path: string, hash: string][];

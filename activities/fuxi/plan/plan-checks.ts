@@ -12,11 +12,11 @@ export async function withoutPassedChecks(
   { sql }: FuxiServices,
   task: Task,
   checks: Checks,
-  [table]: FoundTable[],
+  [table, ...others]: FoundTable[],
 ): Promise<Task | undefined> {
   const { key, unique, notNull = [], rowsMin = 0, rowsMax = Number.POSITIVE_INFINITY } = checks;
-  // The user's own queries are linked to their tables as one text.
-  if (checks.sql || !table || table.reading.isEmpty) return task;
+  // The user's own queries are linked to their tables as one text, and so are those that the planner has added.
+  if (checks.sql || others.length > 0 || !table || table.reading.isEmpty) return task;
   const flat = table.reading.columns.flatMap(({ name, type }) => (/^(STRUCT|MAP)|\]$/.test(type) ? [] : name));
   const { rows, withoutNulls } = await sql.countRows(tableInputOf(table.files, 'parquet'), flat);
   if (rows < rowsMin || rows > rowsMax || !notNull.every((name) => withoutNulls.includes(name))) return task;

@@ -5,7 +5,7 @@ import { joinNotes, type Notes, notesAbout } from '../../../services/base/notes.
 import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import { admittedInputs } from '../admit/admit-job.ts';
-import { partialInputNotes } from '../plan/plan-extract.ts';
+import { partialInputNotes } from '../cursors/partial-input.ts';
 import { planTask, type TaskToPlan } from '../plan/plan-task.ts';
 import { ownOutputNotes } from '../schedule/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';

@@ -6,7 +6,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { QueryText } from '../contract.ts';
 import { textsOf } from '../core/query-texts.ts';
-import { calledFunctions, type Node, nodesIn, parseSql } from './syntax-tree.ts';
+import { type Node, nodesIn, parseSql } from './syntax-tree.ts';
 
 export interface QueryAnalysis {
   /** Referenced column names, in lowercase. */
@@ -14,10 +14,6 @@ export interface QueryAnalysis {
   isRowByRow: boolean;
   /** The query reads all columns, as `select *` does. */
   isStar: boolean;
-  /** It aggregates whole rows, other than to choose the latest one. */
-  hasTotals?: boolean;
-  /** It has a join, an aggregate or a window. */
-  combinesRows?: boolean;
 }
 
 /** Only the query itself can read a task's `input`, so its views don't matter for `isRowByRow`. */
@@ -29,32 +25,18 @@ export async function analyzeWithViews(connection: DuckDBConnection, query: Quer
 export async function analyzeQuery(connection: DuckDBConnection, sql: string): Promise<QueryAnalysis> {
   const { statements } = await parseSql(connection, sql);
   // DuckDB can't serialise a pivot.
-  if (statements?.length !== 1) return { columns: new Set(), isRowByRow: false, isStar: true, combinesRows: true };
+  if (statements?.length !== 1) return { columns: new Set(), isRowByRow: false, isStar: true };
   const { node } = statements[0]!;
   const columns = new Set<string>();
   for (const { class: kind, column_names: names, using_columns: shared } of nodesIn(node))
     for (const name of ((kind === 'COLUMN_REF' ? names : shared) ?? []) as string[]) columns.add(name.toLowerCase());
   const isStar = nodesIn(node).some(({ class: kind }) => kind === 'STAR');
-  const calls = calledFunctions(nodesIn(node));
-  const known = await aggregates(connection);
-  const combinesRows =
-    calls.some((name) => known.has(name)) || nodesIn(node).some((each) => each.class === 'WINDOW' || each.type === 'JOIN');
-  const hasTotals =
-    (calls.some((name) => known.has(name) && !['arg_max', 'argmax', 'max_by'].includes(name)) ||
-      nodesIn(node).some(({ type }) => type === 'WINDOW_AGGREGATE')) &&
-    !calls.some((name) => ['unnest', 'json_each', 'json_tree'].includes(name));
-  return {
-    columns,
-    isStar,
-    hasTotals,
-    combinesRows,
-    isRowByRow: dependenceOfQuery(node, new Map(), known) === 'each',
-  };
+  return { columns, isStar, isRowByRow: dependenceOfQuery(node, new Map(), await aggregates(connection)) === 'each' };
 }
 
 let cachedAggregates: Promise<ReadonlySet<string>> | undefined;
 /** Cached: the aggregate functions are the same in every database, and listing them is slow. */
-const aggregates = (connection: DuckDBConnection): Promise<ReadonlySet<string>> => (cachedAggregates ??= readAggregates(connection));
+export const aggregates = (connection: DuckDBConnection): Promise<ReadonlySet<string>> => (cachedAggregates ??= readAggregates(connection));
 
 async function readAggregates(connection: DuckDBConnection): Promise<ReadonlySet<string>> {
   const answer = await connection.runAndReadAll(

@@ -1,6 +1,7 @@
 /** Reads one part of a database's table or query. Instance 0 begins the snapshot, and keeps it open until all others have joined. */
 
 import { join } from 'node:path';
+import { joinNotes } from '../../base/notes.ts';
 import type { DatabaseSession, Snapshot } from '../../connections/database-contract.ts';
 import { awaitJson } from '../await-json.ts';
 import type { ExtractProgram } from '../connections-contract.ts';
@@ -10,6 +11,7 @@ import type { ProgramOutcome } from '../runner/runner-services.ts';
 import { deliverResult } from '../sql/deliver-result.ts';
 import { openCursor } from './attempt-cursor.ts';
 import type { ConnectionAttempt } from './prepare-connection.ts';
+import { viewWarnings } from './view-warnings.ts';
 
 /** The width of the rows is unknown, and this lets DuckDB limit a row group by bytes. One thread keeps their order, and is as fast as the server's one. */
 export const EXTRACT_DATABASE = { threads: 1, settings: { preserve_insertion_order: 'false' } };
@@ -42,5 +44,6 @@ export async function extract(session: DatabaseSession, { source }: ExtractProgr
   await read(snapshot);
   for (let other = 1; other < count; other++) await awaitJson(pangu, `${meeting}.${other}`);
   await cursor?.save(snapshot.cursor);
-  return { report: { notes: snapshot.notes, warnings: snapshot.warnings, isIncremental: snapshot.isIncremental } };
+  const notes = joinNotes(snapshot, await viewWarnings(workspace.connection, snapshot.views));
+  return { report: { ...notes, isIncremental: snapshot.isIncremental } };
 }

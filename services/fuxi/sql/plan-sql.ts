@@ -6,9 +6,11 @@ import { hasCode, ignoreCodes, tryOr } from '../../base/errors.ts';
 import { analyzeWithViews } from '../../datasets/duckdb/analyze-query.ts';
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
 import { isRepeatable } from '../../datasets/duckdb/is-repeatable.ts';
+import { mapRows } from '../../datasets/duckdb/row-mapping.ts';
 import { FileInput, type Storage } from '../../datasets/files/input-files.ts';
 import { asTableFiles } from '../../datasets/files/table-files.ts';
 import { inferParquetSchema } from '../../datasets/parquet/infer-parquet-schema.ts';
+import { UNKNOWN_MAPPING } from '../../datasets/row-mapping-contract.ts';
 import { detectFormat } from '../../datasets/schema/detect-format.ts';
 import { divideCsvFiles } from '../../datasets/schema/divide-csv.ts';
 import { inferTable } from '../../datasets/schema/infer-table.ts';
@@ -68,6 +70,10 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
         if (hasCode(error, 'ProgramNotFound')) return { columns: new Set(), isRowByRow: false };
         throw error;
       }
+    },
+    async mapRows(sql, traced) {
+      const opened = await database().catch(ignoreCodes('ProgramNotFound'));
+      return opened ? mapRows(opened.connection, sql, traced) : UNKNOWN_MAPPING;
     },
     async isRepeatable(queries) {
       const opened = await database().catch(ignoreCodes('ProgramNotFound'));

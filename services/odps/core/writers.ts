@@ -2,7 +2,6 @@
  * The files with the rows of a cursor are tagged with their *writer*, among their statistics like a batch. Compaction keeps the files of different
  * writers apart, and a merge removes only files that have its keys. So the catalogue alone shows whether a change has touched a cursor's rows.
  */
-import type { CursorTarget } from '../../fuxi/cursors-contract.ts';
 import type { FileRanges } from './table-columns.ts';
 
 interface File {
@@ -12,10 +11,14 @@ interface File {
 type Partition = readonly (string | null)[];
 
 /** The latest version of a table that is known to have a cursor's rows as its last run has left them. */
-export interface CursorMark extends CursorTarget {
+export interface CursorMark {
+  table: string;
   id: string;
   version: number;
-  /** With `hasPartition`: that of the rows, if there are any. */
+  writer: string;
+  /** Absent for an append. */
+  key?: string[] | undefined;
+  /** Set if the rows are merged into one partition. */
   partition?: Partition | undefined;
   hasRows: boolean;
 }

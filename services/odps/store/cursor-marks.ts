@@ -51,7 +51,7 @@ export const hasFileOf = async (db: Queryable, writer: string, paths: readonly s
   (await rows(db, sql`select from odps.table_files where path in (${textRowsSql(paths)}) and ${WRITER} = ${writer} limit 1`)).length > 0;
 
 /** A file that may have rows of the target. Appended rows may have been copied to any file, except to those of another cursor's append. */
-export async function findFileOf(db: Queryable, { table, writer, key }: CursorTarget): Promise<Located | undefined> {
+export async function findFileOf(db: Queryable, { table, writer, key }: Omit<CursorTarget, 'hasPartition'>): Promise<Located | undefined> {
   const mayBeCopy = key ? sql`false` : sql`not starts_with(coalesce(${WRITER}, ''), ${APPENDER_PREFIX})`;
   const [file] = await rows<Located>(
     db,
@@ -61,10 +61,14 @@ export async function findFileOf(db: Queryable, { table, writer, key }: CursorTa
 }
 
 /** The mark for a table that a run has just loaded. @param versions those of the tables when the run began, by id */
-export async function markOf(tx: Queryable, target: CursorTarget, versions: Record<string, number> = {}): Promise<CursorMark> {
+export async function markOf(
+  tx: Queryable,
+  { hasPartition, ...target }: CursorTarget,
+  versions: Record<string, number> = {},
+): Promise<CursorMark> {
   const { id, name, version } = (await readDefinition(tx, jobTableName(target.table)))!;
   const file = await findFileOf(tx, target);
-  const partition = target.key && target.hasPartition ? file?.partition : undefined;
+  const partition = target.key && hasPartition ? file?.partition : undefined;
   const mark: CursorMark = { ...target, id, version, partition, hasRows: file !== undefined };
   // A merge does not see the rows that are inserted while it runs.
   const start = versions[id] ?? 0;

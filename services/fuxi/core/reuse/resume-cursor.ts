@@ -21,7 +21,7 @@ export function resumeCursor(
     const reason = changedCode ? codeChange : 'an older version of Feitian has not recorded what the cursor relies on';
     return reason ? readsAll(reason) : { value };
   }
-  const advice = `If the source still has all rows, and only cursors append to ${tables[0]}, truncate that table and run its jobs again`;
+  const advice = `If all rows of ${tables[0]} come from cursors whose sources still have them, truncate that table and run its jobs again`;
   const doubts = [
     ...(codeChange ? [`${codeChange}, but the rows that were appended before stay as they are`] : []),
     ...(targetChange ? [`${targetChange}, but the append goes on from its cursor, so rows may be missing or repeated`] : []),

@@ -1,0 +1,60 @@
+import { spawnSync } from 'node:child_process';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
+import { type OutsideDatabase, startOutsideDatabase } from '../../helpers/outside-databases.ts';
+import { query, shortJobs } from '../../helpers/short-jobs.ts';
+import { COMMAND } from '../../infra/feitian.ts';
+
+let test: TestCluster;
+let source: OutsideDatabase;
+beforeAll(async () => {
+  test = await openCluster({ nodes: 1, cpuPerNode: 4, memoryMiBPerNode: 4096 });
+  source = await startOutsideDatabase('postgres');
+  await source.query(`create table orders as
+    select id, 'Lyon' as city, array[id, 10] as amounts, now() - interval '2 days' as updated_at from generate_series(1, 2) id`);
+  spawnSync(process.execPath, [COMMAND, 'connection', 'set', 'shop', '--no-check', '--dir', test.dir], { input: source.url });
+});
+afterAll(async () => {
+  await test?.stop();
+  await source?.stop();
+});
+
+const { start, run, fail, notes, sql } = shortJobs(() => test);
+const input = { connection: 'shop', table: 'orders', since: 'updated_at' };
+
+it('a trial applies a changed query to all rows, and the cursor goes on after its promotion', async () => {
+  const tasks = (v: number) => ({ copy: query(`select id, ${v} as v from input`, { input, output: { table: 'copied', key: ['id'] } }) });
+  await run(tasks(1));
+  const trial = await start(tasks(2), { trial: true });
+  await trial.result();
+  await run(tasks(2), { promotes: (await trial.describe()).runId });
+  expect(await sql('select v from copied')).toEqual([[2], [2]]);
+  expect((await run(tasks(2))).tables).toMatchObject([{ rows: 0 }]);
+});
+
+it('a function begins anew after an edit of its file, but not of another', async () => {
+  const tasks = { api: { run: { typescript: 'api.mjs#next' }, cursor: true, output: { table: 'pages', key: ['n'] } } };
+  const code = 'export const next = ({ cursor }) => ({ rows: [{ n: cursor + 1 }], cursor: cursor + 1 });';
+  await run(tasks, { files: { 'api.mjs': code, 'other.mjs': '1' } });
+  await run(tasks, { files: { 'api.mjs': code, 'other.mjs': '2' } });
+  expect(await notes(tasks, { files: { 'api.mjs': `${code}\n`, 'other.mjs': '2' } })).toContain('because api.mjs changed');
+  expect(await sql('select n::int from pages order by n')).toEqual([[1], [2]]);
+});
+
+it('a total of unnested rows passes for each order, and is refused for each city', async () => {
+  const by = (key: string) => ({
+    totals: query(`select ${key}, sum(amount)::int as total from input, unnest(amounts) u(amount) group by all`, {
+      input,
+      output: { table: `by_${key}`, key: [key] },
+    }),
+  });
+  for (const _ of ['all rows', 'no rows']) await run(by('id'));
+  expect(await sql('select total from by_id order by id')).toEqual([[11], [12]]);
+  expect((await fail(by('city'))).message).toContain('would replace totals by partial ones');
+});
+
+it("a filter in the source's view gets a warning", async () => {
+  await source.query("create view in_lyon as select * from orders where city = 'Lyon'");
+  const copy = query('from input', { input: { ...input, table: 'in_lyon' }, output: { table: 'in_lyon', key: ['id'] } });
+  expect(await notes({ copy })).toContain('a view of its source has a filter');
+});
