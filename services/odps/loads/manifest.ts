@@ -18,7 +18,7 @@ export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'b
   replaces?: TableLayout;
   /** Absent if the rows show no columns. */
   program?: LoadProgram | undefined;
-  /** The table takes the columns of the rows (core/follow-program.ts). */
+  /** The table takes the columns of the rows (loads/follow-program.ts). */
   follows?: true;
   /** Set with `replaces`, unless the table follows: the earlier files that have zeros in those columns, written again from this version of the table. */
   rewritten?: { version: number; remove: string[]; add: TableFile[] };

@@ -8,7 +8,6 @@ import type { TableColumn } from '../../datasets/contract.ts';
 import type { TableDestination, TableRows } from '../../fuxi/tables-contract.ts';
 import { SqlError } from '../contract.ts';
 import { addColumn } from '../core/alter-columns.ts';
-import { followColumns, followsLoad, showsColumns } from '../core/follow-program.ts';
 import {
   checkColumns,
   checkKeyTypes,
@@ -30,6 +29,7 @@ import { storableColumns } from '../engine/new-columns.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { listSchemas } from '../store/schema-store.ts';
 import { readPrograms } from '../store/table-programs.ts';
+import { followColumns, followsLoad, showsColumns } from './follow-program.ts';
 import type { StagedLoad } from './manifest.ts';
 
 /** Files with zeros are rewritten when their column gets its type, so only in a small load do zeros leave it open. */

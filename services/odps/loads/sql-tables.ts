@@ -25,7 +25,6 @@ import {
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
 import { batchesByPath } from '../core/batches.ts';
-import { describeColumnChanges, followsLoad, mayFollow } from '../core/follow-program.ts';
 import { isSameLayout, partitionColumns } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
 import { jobTableName } from '../core/table-name.ts';
@@ -44,6 +43,7 @@ import type { TableFile } from '../store/stored-table.ts';
 import { addProgram } from '../store/table-programs.ts';
 import { planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
+import { describeColumnChanges, followsLoad, mayFollow } from './follow-program.ts';
 import { draftPath, type LoadChange, type Manifest, manifestPath, type StagedLoad } from './manifest.ts';
 import { findLayout, type LoadPlan, planLoads, type Workspace } from './plan-load.ts';
 import { mergeCandidates } from './plan-merge.ts';

@@ -1,4 +1,4 @@
-/** The hashes of the programs that are known to give a table its present columns (core/follow-program.ts). */
+/** The hashes of the programs that are known to give a table its present columns (loads/follow-program.ts). */
 
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';

@@ -6,10 +6,10 @@
  */
 
 import { replacesAll, type TableDestination, type TableRows } from '../../fuxi/tables-contract.ts';
-import { addColumn } from './alter-columns.ts';
-import { type RowColumn, UNKNOWN_COLUMN } from './load-target.ts';
-import type { ExistingLayout } from './provisional-columns.ts';
-import { findColumn, type TableColumn } from './table-columns.ts';
+import { addColumn } from '../core/alter-columns.ts';
+import { type RowColumn, UNKNOWN_COLUMN } from '../core/load-target.ts';
+import type { ExistingLayout } from '../core/provisional-columns.ts';
+import { findColumn, type TableColumn } from '../core/table-columns.ts';
 
 /** A function without rows, or a query of an empty file, may not even show names. */
 export const showsColumns = ({ columns, isEmpty }: TableRows): boolean =>
