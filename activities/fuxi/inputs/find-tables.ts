@@ -48,7 +48,8 @@ export async function findTableFiles(services: InputServices, { task: resolved, 
   if (!table) throw refuse('InputNotFound', `task ${task}: there is no earlier task and no SQL table "${source.sqlTable}"`);
   try {
     const selected = { ...table, files: isReplaced ? [] : selectFiles(table, source) };
-    const appendedBefore = new Set(pending.flatMap(({ batch }) => (batch ? table.files.filter((file) => file.batch === batch) : [])));
+    const replaced = pending.flatMap(({ batch, supersedes = [] }) => (batch ? [batch, ...supersedes] : []));
+    const appendedBefore = new Set(table.files.filter(({ batch }) => batch && replaced.includes(batch)));
     const files = selected.files
       .filter((file) => !appendedBefore.has(file))
       .map(({ path, size }) => ({ path, size, splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));

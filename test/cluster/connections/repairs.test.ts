@@ -119,8 +119,9 @@ test("a backfill finds a pipeline's merges and exports in its latest run", async
 });
 
 test('a repair replaces the rows of a corrected parameter, keeps those of another on purpose, and can be undone', async () => {
-  const taxed = (vat: string) =>
-    saved({ ...jobOf('taxed', { table: 'taxed', append: true }, 'select 1 as id, {vat} as v'), parameters: { vat } });
+  const document = jobOf('taxed', { table: 'taxed', append: true }, 'select 1 as id, {vat} as v');
+  Object.assign(document.tasks.t, { checks: { sql: 'select count(*) from taxed having count(*) > 2' } });
+  const taxed = (vat: string) => saved({ ...document, parameters: { vat } });
   await answer('apply', await taxed('16'));
   await backfill('taxed', ...range(1, 1));
   await answer('submit', await taxed('7'), '--date', '2026-01-01', '--wait');
@@ -140,6 +141,8 @@ test('a repair spares the snapshots of a database, and a backfill of one date re
   await answer('apply', await saved(stock));
   await backfill('stock', ...range(1, 1));
   await database.query('update stock set v = 30');
+  stock.tasks.t.run.sql = 'from input where v >= 0';
+  await answer('apply', await saved(stock));
   const plan = await backfill('stock', ...range(1, 2), '--only', 'missing,stale,unknown', '--downstream');
   for (const day of [1, 2]) expect(plan).toContain(`all the same, use: feitian job backfill stock ${range(day, day).join(' ')}`);
   expect(await all('stock')).toEqual([[1, 10]]);
@@ -176,7 +179,7 @@ test('`after` and the calendar count a day that a later copy has made up for', a
   await database.query('create table caught as select 1 as id, now() as at');
   await answer('apply', await saved(caught));
   await backfill('caught', ...range(2, 2));
-  expect(await states('caught')).toEqual(['done', 'unknown', 'missing']);
+  expect(await states('caught')).toEqual(['done', 'done', 'missing']);
   expect(await waitFor('caught@2026-01-01')).toMatchObject({ code: 0 });
 });
 
