@@ -1,5 +1,6 @@
 /** What a container does with an outside database. All methods throw a ConnectionError whose message has no password. */
 import type { DuckDBConnection } from '@duckdb/node-api';
+import type { LooseColumn } from './keys-contract.ts';
 
 export type DatabaseKind = 'postgres' | 'mysql';
 
@@ -25,7 +26,10 @@ export interface Snapshot {
   cursor?: string | undefined;
   /** Rows before the given cursor are left out. */
   isIncremental: boolean;
-  /** Sentences for the user, such as that an overlap is used. */
+  looseColumns?: LooseColumn[] | undefined;
+  /** With `since`: the queries of the views that it reads. */
+  views?: string[] | undefined;
+  /** Sentences for the user, such as that an overlap is used. `read` may add some. */
   notes: string[];
   /** Those of the `notes` that say why a result may be wrong. */
   warnings?: string[] | undefined;
@@ -36,18 +40,32 @@ export interface Part {
   count: number;
 }
 
+export interface ExportedCursor {
+  name: string;
+  /** The run whose export has brought the earlier rows. Absent if this run has read everything. */
+  movedBy?: string | undefined;
+}
+
 export interface DatabaseExport {
   table: string;
   /** Rows are merged by `key`, or appended. Otherwise they replace all rows. */
   key?: string[] | undefined;
   append?: true | undefined;
   addsColumns?: true | undefined;
-  /** The rows are only recent changes, so a missing table is refused. */
+  /** The rows are only recent changes, so a table that lacks the earlier rows is refused. */
   isIncremental: boolean;
+  /** The cursors of the tasks that the rows come from. */
+  cursors?: ExportedCursor[] | undefined;
   /** Names the job and task, and for a merge or append also the period of its rows. */
   scope: string;
   /** The run that has published the rows, and when. A retry has the same. */
   publication: { runId: string; atMs: number };
+}
+
+export interface ExportedRows {
+  target: DatabaseExport;
+  /** A DuckDB relation, or undefined if there are neither rows nor known columns. */
+  rows: string | undefined;
 }
 
 export interface ExportResult {
@@ -60,6 +78,8 @@ export interface ExportResult {
 
 /** Exactly one connection to the server, which is never opened again. */
 export interface DatabaseSession {
+  /** Says which rows the login may not see. */
+  warnings(): Promise<string[]>;
   /** The size of a source that several sessions can read in parts, and otherwise 0. */
   divisibleBytes(source: DatabaseSource): Promise<number>;
   begin(source: DatabaseSource, cursor: string | undefined): Promise<Snapshot>;
@@ -67,7 +87,14 @@ export interface DatabaseSession {
   join(snapshot: Snapshot): Promise<void>;
   /** Streams one part. `use` gets a DuckDB query that it may describe, and must run exactly once. Rejects unless that has seen all rows. */
   read(snapshot: Snapshot, part: Part, workspace: Workspace, use: (query: string) => Promise<unknown>): Promise<void>;
-  /** Writes in one transaction. `rows` is a DuckDB relation, or undefined if there are neither rows nor known columns. */
+  /**
+   * Changes nothing, and refuses what `writeAll` would refuse, except for the violations of constraints.
+   * @returns for each table that needs all rows instead of the recent changes, what has happened to it
+   */
+  checkAll(exports: readonly ExportedRows[], workspace: Workspace): Promise<(string | undefined)[]>;
+  /** Writes the tables in this order, in one transaction. */
+  writeAll(exports: readonly ExportedRows[], workspace: Workspace): Promise<ExportResult[]>;
+  /** Writes one table. */
   write(target: DatabaseExport, rows: string | undefined, workspace: Workspace): Promise<ExportResult>;
   /** Ends running work too. Resolves when the server has closed its side, and never rejects. */
   close(): Promise<void>;

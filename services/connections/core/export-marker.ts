@@ -12,10 +12,12 @@ export interface Marker {
   digest: string;
 }
 
+export const SUPERSEDED: ExportResult = { rows: 0, notes: ['Nothing is written, because a later run has replaced these rows.'] };
+
 /** @returns the result of an export that must write nothing */
 export function skippedExport({ table, append, publication }: DatabaseExport, digest: string, marker: Marker): ExportResult | undefined {
   if (marker.runId === publication.runId && marker.atMs === publication.atMs) return { rows: marker.rows, notes: [] };
-  if (marker.atMs > publication.atMs) return { rows: 0, notes: [`Nothing is written, because ${table} has the rows of a later run.`] };
+  if (append && marker.atMs > publication.atMs) return SUPERSEDED;
   if (!append || marker.rows === 0) return undefined;
   if (marker.digest === digest)
     return { rows: 0, notes: [`Nothing is appended, because an earlier run has added the same rows to ${table}.`] };

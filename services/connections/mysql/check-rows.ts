@@ -4,12 +4,14 @@
  */
 import { ConnectionError } from '../contract.ts';
 import { backquoted } from '../core/database-names.ts';
+import { lostNumber } from '../core/json-numbers.ts';
 import { SHOWN_CHARACTERS_MAX } from '../core/refused-value.ts';
+import type { TextRow } from '../database-socket.ts';
 import { type Assignment, changedValue, mergedKeys } from '../export-table.ts';
 import type { MysqlLink } from './link.ts';
-import { LOADED, ROW_NUMBER } from './load-rows.ts';
+import { ROW_NUMBER } from './load-rows.ts';
 
-export const CONVERTED = 'feitian_converted';
+const JSON_ROWS_AT_ONCE = 200;
 const EXACT_NUMBER = /^((tiny|small|medium|big)?int|decimal|bit|year)\b/;
 const FLOATING = /^(float|double)$/;
 const POINT_IN_TIME = /^(date|timestamp)/;
@@ -24,14 +26,19 @@ const shownSql = (value: string): string => `left(${textSql(value)}, ${SHOWN_CHA
 const withoutZerosSql = (text: string): string =>
   `if(${text} regexp '[.][0-9]*$', trim(trailing '.' from trim(trailing '0' from ${text})), ${text})`;
 
-export async function checkRows(link: MysqlLink, table: string, assignments: readonly Assignment[]): Promise<void> {
+export async function checkRows(
+  link: MysqlLink,
+  table: string,
+  { loaded, converted }: { loaded: string; converted: string },
+  assignments: readonly Assignment[],
+): Promise<void> {
   const { query } = link;
   const columnsOf = (row: string): string => assignments.map((each) => columnSql(row, each)).join(', ');
   await query(
-    `create temporary table ${CONVERTED} (primary key (${ROW_NUMBER})) engine InnoDB select s.${ROW_NUMBER}, ${columnsOf('t')} from ${LOADED} s, ${table} t limit 0`,
+    `create temporary table ${converted} (primary key (${ROW_NUMBER})) engine InnoDB select s.${ROW_NUMBER}, ${columnsOf('t')} from ${loaded} s, ${table} t limit 0`,
   );
-  await query(`insert into ${CONVERTED} select s.${ROW_NUMBER}, ${columnsOf('s')} from ${LOADED} s`);
-  const pairs = `${LOADED} s join ${CONVERTED} c using (${ROW_NUMBER})`;
+  await query(`insert into ${converted} select s.${ROW_NUMBER}, ${columnsOf('s')} from ${loaded} s`);
+  const pairs = `${loaded} s join ${converted} c using (${ROW_NUMBER})`;
   const position = `case ${assignments.map((each, i) => `when (${isSameSql(each)}) is not true then ${i}`).join(' ')} end`;
   const [changed] = await query(`select ${ROW_NUMBER} as id, ${position} as position from ${pairs} where ${position} is not null limit 1`);
   if (changed) {
@@ -39,8 +46,27 @@ export async function checkRows(link: MysqlLink, table: string, assignments: rea
     const shown = `${shownSql(columnSql('s', assignment))} as given, ${shownSql(columnSql('c', assignment))} as kept`;
     throw changedValue(assignment.to, (await query(`select ${shown} from ${pairs} where ${ROW_NUMBER} = ${Number(changed.id)}`))[0]!);
   }
+  for (const each of assignments) if (each.to.baseType === 'json') await checkJsonNumbers(link, pairs, each);
   const key = assignments.filter(({ isKey }) => isKey);
-  if (key.length > 0) await checkKeys(link, table, key);
+  if (key.length > 0) await checkKeys(link, table, converted, key);
+}
+
+/** MySQL stores a JSON number as a double unless it is an integer of 64 bits. Only one with an exponent or more than 15 digits can change. */
+async function checkJsonNumbers({ query }: MysqlLink, pairs: string, assignment: Assignment): Promise<void> {
+  const [given, kept] = [columnSql('s', assignment), columnSql('c', assignment)];
+  for (let after: string | null | undefined = '0'; after; ) {
+    const rows: TextRow[] = await query(
+      `select ${ROW_NUMBER} as id, ${given} as given, ${kept} as kept from ${pairs}
+       where ${ROW_NUMBER} > ${after} and ${textSql(given)} regexp '[0-9.]{16}|[0-9][eE]' order by 1 limit ${JSON_ROWS_AT_ONCE}`,
+    );
+    const lost = rows.map((row) => lostNumber(row.given!, row.kept!)).find(Boolean);
+    if (lost)
+      throw new ConnectionError(
+        'Refused',
+        `the column ${backquoted(assignment.to.name)} of type json would round the number ${lost.slice(0, SHOWN_CHARACTERS_MAX)}; make the number a JSON string, or cast the value to VARCHAR and use a longtext column`,
+      );
+    after = rows[JSON_ROWS_AT_ONCE - 1]?.id;
+  }
 }
 
 function isSameSql(assignment: Assignment): string {
@@ -59,7 +85,7 @@ function isSameSql(assignment: Assignment): string {
   return sameAs(/^(decimal|float|double|time|datetime)/.test(to) ? (value) => withoutZerosSql(textSql(value)) : textSql);
 }
 
-async function checkKeys({ query }: MysqlLink, table: string, key: readonly Assignment[]): Promise<void> {
+async function checkKeys({ query }: MysqlLink, table: string, converted: string, key: readonly Assignment[]): Promise<void> {
   // Without an index, the server would compare each row with all others.
   const indexes = await query(`show index from ${table}`);
   if (!indexes.some(({ Seq_in_index, Column_name }) => Seq_in_index === '1' && key.some(({ to }) => to.name === Column_name))) {
@@ -71,8 +97,8 @@ async function checkKeys({ query }: MysqlLink, table: string, key: readonly Assi
   const shown = `concat_ws(', ', ${values.map(shownSql).join(', ')})`;
   const differs = key.map((each) => `${bytesSql(columnSql('t', each))} <> ${bytesSql(columnSql('c', each))}`).join(' or ');
   const [merged] = [
-    ...(await query(`select min(${shown}) as given from ${CONVERTED} c group by ${values.join(', ')} having count(*) > 1 limit 1`)),
-    ...(await query(`select ${shown} as given from ${CONVERTED} c join ${table} t on ${sameKeySql(key)} where ${differs} limit 1`)),
+    ...(await query(`select min(${shown}) as given from ${converted} c group by ${values.join(', ')} having count(*) > 1 limit 1`)),
+    ...(await query(`select ${shown} as given from ${converted} c join ${table} t on ${sameKeySql(key)} where ${differs} limit 1`)),
   ];
   if (merged) throw mergedKeys(key, merged);
 }

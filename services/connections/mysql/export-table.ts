@@ -1,47 +1,58 @@
-/** The target of an export in MySQL or MariaDB. DDL commits at once, so the transaction begins after it, and the lock belongs to the session. */
-import { digestOf } from '../../base/digest.ts';
+/** The target of an export in MySQL or MariaDB. */
 import { ConnectionError } from '../contract.ts';
-import { backquoted, parseTableName, tableSql } from '../core/database-names.ts';
+import { backquoted, tableSql } from '../core/database-names.ts';
 import { MARKER_TABLE } from '../core/export-marker.ts';
 import type { OutgoingColumn } from '../core/outgoing-columns.ts';
-import { markerColumnsSql } from '../export-markers.ts';
-import type { Assignment, ExportTable } from '../export-table.ts';
+import type { Assignment, ExportTable, TableOptions } from '../export-table.ts';
 import { cascadesTo } from './cascades.ts';
-import { CONVERTED, checkRows, columnSql, sameKeySql } from './check-rows.ts';
+import { checkRows, columnSql, sameKeySql } from './check-rows.ts';
+import { dialect } from './export-dialect.ts';
+import { hasPrivilege } from './grants.ts';
 import type { MysqlLink } from './link.ts';
-import { fileSql, LOADED, literal, loadRows, tableOptionsSql } from './load-rows.ts';
+import { fileSql, literal, loadRows, tableOptionsSql } from './load-rows.ts';
 
-const SETTINGS =
-  "sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION', sql_safe_updates = 0, max_sort_length = 8192";
-const LOCK_SECONDS = 3_600;
+/** Rows are staged and compared in UTC, where no time is ambiguous. */
+export const IN_UTC = "time_zone = '+00:00'";
 /** InnoDB's limit of 3,072 bytes, at 4 bytes a character. */
 const KEY_CHARACTERS_MAX = 768;
 
-export async function openExportTable(link: MysqlLink, text: string): Promise<ExportTable> {
+/** @param zone the time zone in which the session began */
+export function exportTable(
+  link: MysqlLink,
+  { schema, name }: { schema: string; name: string },
+  { isDryRun, temporaryName, zone }: TableOptions & { zone: string },
+): ExportTable {
   const { query } = link;
-  const { schema = link.url.database, name } = parseTableName(text);
   const sql = tableSql({ schema, name }, backquoted);
   const markersSql = tableSql({ schema, name: MARKER_TABLE }, backquoted);
-  const lockName = await digestOf([Buffer.from(`${MARKER_TABLE} ${sql.toLowerCase()}`)]);
-  await query(`set ${SETTINGS}`);
+  const [loaded, converted] = [temporaryName(), temporaryName()];
+  /** The temporary table that a dry run creates instead of the target. */
+  let standIn: string | undefined;
+  /** Defaults and triggers must see the same local time as in the application's sessions. */
+  const change = async (statement: string, assignments: readonly Assignment[] = []): Promise<void> => {
+    await query(`set time_zone = ${literal(zone)}`);
+    // The server passes a TIMESTAMP through local time, which repeats an hour when the clocks go back. The zone's present offset does not.
+    if (assignments.some(({ to }) => to.baseType === 'timestamp'))
+      await query("set time_zone = concat(if(now() < utc_timestamp(), '', '+'), time_format(timediff(now(), utc_timestamp()), '%H:%i'))");
+    await query(isDryRun ? `explain ${statement}` : statement);
+    await query(`set ${IN_UTC}`);
+  };
   return {
     kind: 'mysql',
+    dialect,
+    stagedSql: `${converted} c`,
+    schema,
     name,
     sql,
     markersSql,
     query,
     literal,
     fileSql,
-    async lock() {
-      if ((await findTable(link, schema, MARKER_TABLE)) === undefined)
-        await query(`create table if not exists ${markersSql} (${markerColumnsSql('text')}) ${tableOptionsSql(link)}`);
-      const [lock] = await query(`select get_lock('${lockName}', ${LOCK_SECONDS}) as is_held`);
-      if (lock!.is_held !== '1') throw new ConnectionError('Unavailable', `another export to ${text} is still running`);
-    },
+    hasMarkers: async () => (await findTable(link, schema, MARKER_TABLE)) !== undefined,
     async describe() {
-      const id = await findTable(link, schema, name);
+      const id = standIn ?? (await findTable(link, schema, name));
       if (id === undefined) return undefined;
-      const columns = (await query(`show full columns from ${sql}`)).map(({ Field, Type, Collation = null }) => ({
+      const columns = (await query(`show full columns from ${standIn ?? sql}`)).map(({ Field, Type, Collation = null }) => ({
         name: Field!,
         type: Type!,
         baseType: /^\w+/.exec(Type!)![0],
@@ -49,39 +60,52 @@ export async function openExportTable(link: MysqlLink, text: string): Promise<Ex
       }));
       return { id, columns };
     },
-    cascadesTo: () => cascadesTo(link, schema, name),
-    load: (columns, path) => loadRows(link, columns, path),
+    cascadesTo: (cleared) => cascadesTo(link, schema, name, cleared),
+    load: (columns, path) => loadRows(link, loaded, columns, path),
     async create(columns, key) {
       const definitions = columns.map(
         (column) => `${backquoted(column.name)} ${key.includes(column) ? keyType(column, key.length) : column.type}`,
       );
       if (key.length > 0) definitions.push(`primary key (${key.map((column) => backquoted(column.name)).join(', ')})`);
-      await query(`create table ${sql} (${definitions.join(', ')}) ${tableOptionsSql(link)}`);
+      else if (await requiresPrimaryKey(link)) definitions.push('feitian_id bigint auto_increment invisible primary key');
+      if (isDryRun) {
+        await assertPrivilege(link, 'CREATE', schema, name);
+        standIn = temporaryName();
+      }
+      await query(`create ${standIn ? `temporary table ${standIn}` : `table ${sql}`} (${definitions.join(', ')}) ${tableOptionsSql(link)}`);
     },
     async addColumns(columns) {
+      if (isDryRun) return await assertPrivilege(link, 'ALTER', schema, name);
       const added = columns.map(
         ({ name, type }) => `add ${backquoted(name)} ${type}${type === 'longtext' ? ' character set utf8mb4' : ''}`,
       );
       await query(`alter table ${sql} ${added.join(', ')}`);
     },
-    check: (assignments) => checkRows(link, sql, assignments),
-    async transact(work) {
-      // The gap locks of higher levels would let exports to different tables deadlock on their markers.
-      await query('set transaction isolation level read committed');
-      await query('start transaction');
-      await work();
-      await query('commit');
+    check: (assignments) => checkRows(link, standIn ?? sql, { loaded, converted }, assignments),
+    async storeHashes(hashesSql) {
+      const hashes = temporaryName();
+      await query(`create temporary table ${hashes} (hash bigint primary key) engine InnoDB`);
+      await query(`insert into ${hashes} ${hashesSql}`);
+      return hashes;
     },
-    async clear() {
-      await query(`delete from ${sql}`);
+    async unstage(key, conditionSql) {
+      await query(`delete c from ${converted} c join ${sql} t on ${sameKeySql(key)} where ${conditionSql}`);
     },
-    write: (assignments) => writeRows(link, sql, assignments),
-    async release() {
-      await query('rollback');
-      await query(`do release_lock('${lockName}')`);
-      await query(`drop temporary table if exists ${LOADED}, ${CONVERTED}`);
-    },
+    clear: () => change(`delete from ${sql}`),
+    write: (assignments) => writeRows((statement) => change(statement, assignments), sql, converted, assignments),
+    // AUTO_INCREMENT follows explicit values by itself.
+    advanceSequences: async () => [],
   };
+}
+
+export async function assertPrivilege(link: MysqlLink, privilege: string, schema: string, name: string): Promise<void> {
+  if (!(await hasPrivilege(link, [privilege], schema, name)))
+    throw new ConnectionError('Refused', `the user lacks the privilege ${privilege} for the table ${name}`);
+}
+
+async function requiresPrimaryKey({ query }: MysqlLink): Promise<boolean> {
+  const settings = await query("show variables where variable_name in ('sql_require_primary_key', 'innodb_force_primary_key')");
+  return settings.some(({ Value }) => Value === 'ON');
 }
 
 function keyType({ type }: OutgoingColumn, keyColumns: number): string {
@@ -103,17 +127,22 @@ async function findTable({ query }: MysqlLink, schema: string, name: string): Pr
 }
 
 /** ON DUPLICATE KEY UPDATE would also overwrite a row that collides in another unique index. */
-async function writeRows({ query }: MysqlLink, table: string, assignments: readonly Assignment[]): Promise<void> {
+async function writeRows(
+  query: (sql: string) => Promise<void>,
+  table: string,
+  converted: string,
+  assignments: readonly Assignment[],
+): Promise<void> {
   const key = assignments.filter(({ isKey }) => isKey);
   // A time in the key is set too, because it may have ON UPDATE CURRENT_TIMESTAMP.
   const updates = assignments
     .filter(({ isKey, to }) => !isKey || /^(datetime|timestamp)$/.test(to.baseType))
     .map((each) => `${columnSql('t', each)} = ${columnSql('c', each)}`);
   if (key.length > 0 && updates.length > 0)
-    await query(`update ${CONVERTED} c straight_join ${table} t on ${sameKeySql(key)} set ${updates.join(', ')}`);
+    await query(`update ${converted} c straight_join ${table} t on ${sameKeySql(key)} set ${updates.join(', ')}`);
   await query(
     `insert into ${table} (${assignments.map(({ to }) => backquoted(to.name)).join(', ')})
-     select ${assignments.map((each) => columnSql('c', each)).join(', ')} from ${CONVERTED} c
+     select ${assignments.map((each) => columnSql('c', each)).join(', ')} from ${converted} c
      ${key.length > 0 ? `where not exists (select 1 from ${table} t where ${sameKeySql(key)})` : ''}`,
   );
 }

@@ -7,7 +7,6 @@ import { backquoted } from '../core/database-names.ts';
 import type { OutgoingColumn } from '../core/outgoing-columns.ts';
 import type { MysqlLink } from './link.ts';
 
-export const LOADED = 'feitian_rows';
 export const ROW_NUMBER = 'feitian_row_number';
 const BLOCK_BYTES = 256 << 10;
 /** The backslash comes first. */
@@ -33,13 +32,13 @@ export function fileSql(columns: readonly OutgoingColumn[], rows: string, path: 
 /** The server would print a float with too few digits, and MySQL would reformat JSON. */
 const loadedType = (type: string): string => (type === 'float' ? 'double' : type === 'json' ? 'longtext' : type);
 
-export async function loadRows(link: MysqlLink, columns: readonly OutgoingColumn[], path: string): Promise<void> {
+export async function loadRows(link: MysqlLink, loaded: string, columns: readonly OutgoingColumn[], path: string): Promise<void> {
   const definitions = columns.map(({ name, type }) => `${backquoted(name)} ${loadedType(type)}`);
   await link.query(
-    `create temporary table ${LOADED} (${ROW_NUMBER} bigint auto_increment primary key, ${definitions.join(', ')}) ${tableOptionsSql(link)}`,
+    `create temporary table ${loaded} (${ROW_NUMBER} bigint auto_increment primary key, ${definitions.join(', ')}) ${tableOptionsSql(link)}`,
   );
   const packetBytes = Number((await link.query('select @@max_allowed_packet as bytes'))[0]!.bytes);
-  const insert = `insert into ${LOADED} (${columns.map(({ name }) => backquoted(name)).join(', ')}) values `;
+  const insert = `insert into ${loaded} (${columns.map(({ name }) => backquoted(name)).join(', ')}) values `;
   let rest = '';
   for await (const block of createReadStream(path, { encoding: 'utf8', highWaterMark: BLOCK_BYTES }) as AsyncIterable<string>) {
     const end = block.lastIndexOf('\n');

@@ -1,19 +1,20 @@
 import { parseDatabaseUrl } from '../core/database-url.ts';
 import type { Connect } from '../database-contract.ts';
-import { exportRows } from '../export-rows.ts';
-import { openExportTable } from './export-table.ts';
+import { exportMethods } from '../export/export-rows.ts';
+import { openExport } from './export-database.ts';
 import { openLink } from './link.ts';
 import { beginRead, type MysqlSnapshot, readPart } from './read.ts';
 
 export const connect: Connect = async (url, { ca }) => {
   const link = await openLink(parseDatabaseUrl('mysql', url), ca);
   return {
+    warnings: async () => [],
     // Sessions can't share a snapshot, so the first part has all rows.
     divisibleBytes: async () => 0,
     begin: (source, cursor) => beginRead(link, source, cursor),
     join: async () => void (await link.query('start transaction read only')),
     read: (snapshot, part, workspace, use) => readPart(link, snapshot as MysqlSnapshot, part, workspace, use),
-    write: async (target, rows, workspace) => exportRows(await openExportTable(link, target.table), target, rows, workspace),
+    ...exportMethods((options) => openExport(link, options)),
     close: link.close,
   };
 };

@@ -6,10 +6,9 @@ import { SHOWN_CHARACTERS_MAX } from '../core/refused-value.ts';
 import { type Assignment, changedValue, mergedKeys } from '../export-table.ts';
 import type { PostgresLink } from './link.ts';
 
-export const LOADED = 'pg_temp.feitian_rows';
 const NUMBER = /^(smallint|integer|bigint|numeric|real|double precision)\b/;
 const POINT_IN_TIME = /^(date|timestamp with(out)? time zone)$/;
-const ZONED = 'timestamp with time zone';
+export const ZONED = 'timestamp with time zone';
 /** These have a spelling of their own for the same value. */
 const NORMALISING = /^(jsonb|uuid|tstz(multi)?range)(\[\])?$/;
 
@@ -41,8 +40,8 @@ const keySql = (key: Assignment): string => `${conversionOf(key).sql}${key.to.co
 export const sameKeySql = (key: readonly Assignment[]): string =>
   key.map((each) => `t.${quotedName(each.to.name)} = ${keySql(each)}`).join(' and ');
 
-export async function checkRows(link: PostgresLink, table: string, assignments: readonly Assignment[]): Promise<void> {
-  for (const assignment of assignments) await checkValues(link, assignment);
+export async function checkRows(link: PostgresLink, table: string, staged: string, assignments: readonly Assignment[]): Promise<void> {
+  for (const assignment of assignments) await checkValues(link, staged, assignment);
   const key = assignments.filter(({ isKey }) => isKey);
   if (!key.some(({ from }) => /^(text|json)/.test(from.type))) return;
   const shown = `left(concat_ws(', ', ${key.map(givenSql).join(', ')}), ${SHOWN_CHARACTERS_MAX})`;
@@ -50,20 +49,20 @@ export async function checkRows(link: PostgresLink, table: string, assignments: 
     .filter(({ to }) => to.collation)
     .map((each) => `t.${quotedName(each.to.name)}::text collate "C" <> ${conversionOf(each).sql}::text`);
   const [merged] = await link.query(
-    `select min(${shown}) as given from ${LOADED} s group by ${key.map(keySql).join(', ')} having count(*) > 1
-     union all select ${shown} from ${LOADED} s join ${table} t on ${sameKeySql(key)} where ${differences.join(' or ') || 'false'} limit 1`,
+    `select min(${shown}) as given from ${staged} group by ${key.map(keySql).join(', ')} having count(*) > 1
+     union all select ${shown} from ${staged} join ${table} t on ${sameKeySql(key)} where ${differences.join(' or ') || 'false'} limit 1`,
   );
   if (merged) throw mergedKeys(key, merged);
 }
 
-async function checkValues(link: PostgresLink, assignment: Assignment): Promise<void> {
+async function checkValues(link: PostgresLink, staged: string, assignment: Assignment): Promise<void> {
   const { to } = assignment;
   const given = givenSql(assignment);
   const { sql, isSameSql = `${sql} is not null` } = conversionOf(assignment);
   if (sql === given) return;
   const shown = `left(${given}::text, ${SHOWN_CHARACTERS_MAX}) as given, left(${sql}::text, ${SHOWN_CHARACTERS_MAX}) as kept`;
   const [changed] = await link
-    .query(`select ${shown} from ${LOADED} s where ${given} is not null and not (${isSameSql}) limit 1`)
+    .query(`select ${shown} from ${staged} where ${given} is not null and not (${isSameSql}) limit 1`)
     .catch((error) => {
       if (!hasCode(error, 'Refused')) throw error;
       throw new ConnectionError('Refused', `a value does not fit the column ${quotedName(to.name)} of type ${to.type}. ${error.reason}`);

@@ -1,30 +1,34 @@
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { ConnectionError } from '../contract.ts';
-import { parseTableName, type TableName, tableSql } from '../core/database-names.ts';
+import { tableSql } from '../core/database-names.ts';
 import { MARKER_TABLE } from '../core/export-marker.ts';
 import type { OutgoingColumn } from '../core/outgoing-columns.ts';
-import { markerColumnsSql } from '../export-markers.ts';
-import type { Assignment, ExportTable, TargetColumn } from '../export-table.ts';
-import { checkRows, conversionOf, LOADED, sameKeySql } from './check-rows.ts';
+import type { Assignment, ExportTable, TableOptions, TargetColumn } from '../export-table.ts';
+import { checkRows, conversionOf, sameKeySql } from './check-rows.ts';
 import { describeColumns } from './columns.ts';
+import { dialect } from './export-dialect.ts';
 import type { PostgresLink } from './link.ts';
+import { advanceSequences } from './sequences.ts';
 import { tableTreeSql } from './source-tables.ts';
 
-/** After waiting for the lock, an export must see what the one before it has committed. */
-const READ_COMMITTED = 'isolation level read committed';
 const NAME_BYTES_MAX = 63;
 
-export async function openExportTable(link: PostgresLink, text: string): Promise<ExportTable> {
+export function exportTable(
+  link: PostgresLink,
+  { schema, name }: { schema: string; name: string },
+  { isDryRun, temporaryName }: TableOptions,
+): ExportTable {
   const { query } = link;
-  const { schema, name } = await resolveName(link, parseTableName(text));
   const sql = tableSql({ schema, name }, wholeName);
   const markersSql = tableSql({ schema, name: MARKER_TABLE }, wholeName);
-  const beginLocked = async (table: string): Promise<void> => {
-    await link.begin(READ_COMMITTED);
-    await query(`select pg_advisory_xact_lock(hashtext('${MARKER_TABLE}'), hashtext(${quoted(table)}))`);
-  };
+  const loaded = temporaryName();
+  const stagedSql = `${loaded} s`;
+  const change = (statement: string): Promise<unknown> => query(isDryRun ? `explain ${statement}` : statement);
   return {
     kind: 'postgres',
+    dialect,
+    stagedSql,
+    schema,
     name,
     sql,
     markersSql,
@@ -32,52 +36,57 @@ export async function openExportTable(link: PostgresLink, text: string): Promise
     literal: quoted,
     fileSql: (columns, rows, path) =>
       `copy (select ${columns.map(({ textSql }) => textSql).join(', ')} from ${rows}) to ${quoted(path)} (format csv, header false, force_quote *)`,
-    async lock() {
-      await beginLocked(markersSql);
-      // Unlike an oid, a regclass still names its table after a dump and restore.
-      if (!(await findTable(link, schema, MARKER_TABLE))) await query(`create table ${markersSql} (${markerColumnsSql('regclass')})`);
-      await query('commit');
-      await beginLocked(sql);
-    },
+    hasMarkers: async () => (await findTable(link, schema, MARKER_TABLE)) !== undefined,
     async describe() {
       const id = await findTable(link, schema, name);
       return id === undefined ? undefined : { id, columns: await targetColumns(link, sql) };
     },
-    async cascadesTo() {
+    async cascadesTo(cleared) {
       // The lock keeps new foreign keys away.
       await query(`lock table ${sql} in row exclusive mode`);
+      const clearedIds = cleared.map((table) => `(${tableTreeSql(table.sql)} table tree)`).join(' union ');
       const [other] = await query(
         `${tableTreeSql(sql)} select conrelid::regclass as name from pg_constraint
-         where confrelid in (table tree) and conrelid not in (table tree) and confdeltype in ('c', 'n', 'd') limit 1`,
+         where confrelid in (table tree) and conrelid not in (${clearedIds}) and confdeltype in ('c', 'n', 'd') limit 1`,
       );
       return other?.name ?? undefined;
     },
     async load(columns, path) {
-      await query(`create table ${LOADED} (${columns.map(definitionSql).join(', ')}) on commit drop`);
-      await link.copyIn(`copy ${LOADED} from stdin (format csv)`, path);
-      await query(`analyze ${LOADED}`);
+      await query(`create table ${loaded} (${columns.map(definitionSql).join(', ')}) on commit drop`);
+      await link.copyIn(`copy ${loaded} from stdin (format csv)`, path);
+      await query(`analyze ${loaded}`);
     },
     async create(columns, key) {
       const primaryKey = key.length > 0 ? `, primary key (${key.map((column) => quotedName(column.name)).join(', ')})` : '';
       await query(`create table ${sql} (${columns.map(definitionSql).join(', ')}${primaryKey})`);
+      // A table in a publication allows no delete without a replica identity.
+      if (key.length === 0) await query(`alter table ${sql} replica identity full`);
     },
     async addColumns(columns) {
-      await query(`alter table ${sql} ${columns.map((column) => `add ${definitionSql(column)}`).join(', ')}`);
+      if (!isDryRun) return void (await query(`alter table ${sql} ${columns.map((column) => `add ${definitionSql(column)}`).join(', ')}`));
+      // Even an ALTER TABLE that is rolled back would block the table's readers.
+      const owned = await query(`select 1 from pg_class where oid = ${quoted(sql)}::regclass and pg_has_role(relowner, 'usage')`);
+      if (owned.length === 0) throw new ConnectionError('Refused', `the role must own the table ${name} to add columns to it`);
     },
-    check: (assignments) => checkRows(link, sql, assignments),
-    async transact(work) {
-      await work();
-      await query('commit');
+    check: (assignments) => checkRows(link, sql, stagedSql, assignments),
+    async storeHashes(hashesSql) {
+      const hashes = temporaryName();
+      await query(`create table ${hashes} (hash bigint primary key) on commit drop`);
+      await query(`insert into ${hashes} ${hashesSql}`);
+      await query(`analyze ${hashes}`);
+      return hashes;
+    },
+    async unstage(key, conditionSql) {
+      await query(`delete from ${stagedSql} using ${sql} t where ${sameKeySql(key)} and ${conditionSql}`);
     },
     async clear() {
       // Postgres then fails if a policy would keep some rows. TRUNCATE would block readers, and show an empty table to older snapshots.
       await query('set local row_security = off');
-      await query(`delete from ${sql}`);
+      await change(`delete from ${sql}`);
+      await query('set local row_security = default');
     },
-    write: (assignments) => writeRows(link, sql, assignments),
-    async release() {
-      await query('rollback');
-    },
+    write: (assignments) => writeRows(change, sql, stagedSql, assignments),
+    advanceSequences: (assignments) => advanceSequences(link, sql, stagedSql, assignments),
   };
 }
 
@@ -88,16 +97,6 @@ function wholeName(name: string): string {
 }
 
 const definitionSql = ({ name, type }: OutgoingColumn): string => `${wholeName(name)} ${type}`;
-
-async function resolveName(link: PostgresLink, { schema, name }: TableName): Promise<{ schema: string; name: string }> {
-  if (schema !== undefined) return { schema, name };
-  await link.begin(READ_COMMITTED);
-  const existing = `select nspname from pg_class c join pg_namespace n on n.oid = relnamespace where c.oid = to_regclass(${quoted(quotedName(name))})`;
-  const [row] = await link.query(`select coalesce((${existing}), current_schema()) as schema`);
-  await link.query('rollback');
-  if (row!.schema) return { schema: row!.schema, name };
-  throw new ConnectionError('Refused', `the role has no default schema; name one, as in public.${name}`);
-}
 
 /** @returns the table's oid. It queries pg_class, because the cache of names is not refreshed after waiting for an advisory lock. */
 async function findTable(link: PostgresLink, schema: string, name: string): Promise<string | undefined> {
@@ -125,14 +124,19 @@ async function targetColumns(link: PostgresLink, table: string): Promise<TargetC
 }
 
 /** Unlike ON CONFLICT, this needs no unique index. */
-async function writeRows({ query }: PostgresLink, table: string, assignments: readonly Assignment[]): Promise<void> {
+async function writeRows(
+  query: (sql: string) => Promise<unknown>,
+  table: string,
+  staged: string,
+  assignments: readonly Assignment[],
+): Promise<void> {
   const key = assignments.filter(({ isKey }) => isKey);
   const updates = assignments.filter(({ isKey }) => !isKey).map((each) => `${quotedName(each.to.name)} = ${conversionOf(each).sql}`);
   if (key.length > 0 && updates.length > 0)
-    await query(`update ${table} t set ${updates.join(', ')} from ${LOADED} s where ${sameKeySql(key)}`);
+    await query(`update ${table} t set ${updates.join(', ')} from ${staged} where ${sameKeySql(key)}`);
   await query(
     `insert into ${table} (${assignments.map(({ to }) => quotedName(to.name)).join(', ')}) overriding system value
-     select ${assignments.map((each) => conversionOf(each).sql).join(', ')} from ${LOADED} s
+     select ${assignments.map((each) => conversionOf(each).sql).join(', ')} from ${staged}
      ${key.length > 0 ? `where not exists (select from ${table} t where ${sameKeySql(key)})` : ''}`,
   );
 }

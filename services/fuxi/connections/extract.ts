@@ -45,5 +45,6 @@ export async function extract(session: DatabaseSession, { source }: ExtractProgr
   for (let other = 1; other < count; other++) await awaitJson(pangu, `${meeting}.${other}`);
   await cursor?.save(snapshot.cursor);
   const notes = joinNotes(snapshot, await viewWarnings(workspace.connection, snapshot.views));
-  return { report: { ...notes, isIncremental: snapshot.isIncremental } };
+  const { isIncremental, looseColumns } = snapshot;
+  return { report: { ...notes, isIncremental, looseColumns } };
 }

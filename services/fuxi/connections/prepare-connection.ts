@@ -84,10 +84,15 @@ function databaseWork(program: ConnectionProgram, connect: () => Promise<Databas
     try {
       const session = await connecting;
       if (program.operator === 'extract') return await extract(session, program, attempt);
-      if (program.operator === 'probe') return { report: { bytes: program.source ? await session.divisibleBytes(program.source) : 0 } };
+      if (program.operator === 'probe')
+        return {
+          report: program.source
+            ? { bytes: await session.divisibleBytes(program.source) }
+            : { bytes: 0, warnings: await session.warnings() },
+        };
       if (!('table' in program.to)) throw kindChanged();
-      const { rows, notes } = await session.write({ ...program.to, ...program.run! }, await rowsToExport(attempt), attempt.workspace);
-      return { recordsOut: rows, report: { notes } };
+      const { rows, ...report } = await session.write({ ...program.to, ...program.run! }, await rowsToExport(attempt), attempt.workspace);
+      return { recordsOut: rows, report };
     } finally {
       await close();
       attempt.services.onStop = undefined;

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
+import { exportLogTests } from './export-log.suite.ts';
+import { exportTargetTests } from './export-targets.suite.ts';
 import type { Harness } from './harness.ts';
 import { startProxy } from './proxy.ts';
 
@@ -10,6 +12,9 @@ export function exportTests(h: Harness): void {
   const stored = async (table: string): Promise<string> => (await h.values(`select * from ${table} order by 1, 2`)).join(' ');
   const publication = { runId: 'run', atMs: 1 };
   const key = ['id'];
+
+  exportLogTests(h);
+  exportTargetTests(h);
 
   test('concurrent attempts create the tables and append once', async () => {
     await h.query('create schema fresh');
@@ -48,7 +53,7 @@ export function exportTests(h: Harness): void {
       model = [...model, ...added.map((id): [number, number] => [id, round])].sort((a, b) => a[0] - b[0] || a[1] - b[1]);
       const target = { table, ...mode, scope: `period ${round}`, publication };
       const rows = rowsOf(ids.map((id) => `(${id}, ${round})`).join());
-      blocksLeft = random.int(90);
+      blocksLeft = random.int(240);
       await h.write(target, rows, url).catch((error) => expect(error.message).toMatch(/^Unavailable/));
       expect([before, model.join(' ')]).toContain(await stored(table));
       await h.write(target, rows);

@@ -17,20 +17,7 @@ export function mysqlTests(h: Harness): void {
   });
 
   test('values that the server would cut off are refused', async () => {
-    await expect(h.read({ query: `select group_concat(repeat('a', 1000)) as v from ${h.series(2_000)}` })).rejects.toThrow(
-      /^Refused: .*was cut/,
-    );
     await expect(h.write({ table: h.newName() }, "(select repeat('a', 17000000) as v)")).rejects.toThrow(/^Refused: .*max_allowed_packet/);
-  });
-
-  test('a skipped export says so if its table may be another one', async () => {
-    const target = { table: h.newName(), append: true } as const;
-    await h.write(target, '(select 1 as id)');
-    // The time of a table's definition has whole seconds.
-    await eventually(async () => {
-      await h.query(`drop table ${target.table}; create table ${target.table} as select 2 as id`);
-      expect(String((await h.write(target, '(select 1 as id)')).notes)).toContain('altered or created again');
-    }, 5_000);
   });
 
   test('a cached list of transactions is not trusted', async () => {

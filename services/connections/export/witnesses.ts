@@ -1,0 +1,122 @@
+/**
+ * A table can be emptied or restored while its markers stay. Any older copy lacks what the last merges have changed, so a sample of those rows, the
+ * *witnesses*, shows that without a scan. An application may edit some of them too, so a quarter of a sample may differ.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { Assignment, ExportTable, TargetColumn } from '../export-table.ts';
+import { differsSql, keyOf, matchedSql, storedHashSql, storedSql, targetsOf } from './compare-sql.ts';
+
+const SAMPLE_ROWS = 32;
+/** The last merge alone may have set its rows back to the values of an older copy. */
+const SAMPLES_MAX = 6;
+const EDITED_SHARE_MAX = 1 / 4;
+/** A sample must fit a `text` of MySQL, together with its columns. */
+const KEY_BYTES_MAX = 24 << 10;
+
+interface Witness {
+  key: string[];
+  keyHash: string;
+  rowHash: string;
+}
+
+export interface Sample {
+  /** Counts up. */
+  position: number;
+  /** If no merge has changed a row, the rows with the highest keys stand in. An older copy may have most of them, so none may differ. */
+  of: 'inserted' | 'updated' | 'unchanged';
+  key: string[];
+  columns: [name: string, baseType: string][];
+  witnesses: Witness[];
+}
+
+const signatureOf = (columns: readonly TargetColumn[]): Sample['columns'] => columns.map(({ name, baseType }) => [name, baseType]);
+const columnsOf = (sample: Sample, columns: readonly TargetColumn[]): TargetColumn[] =>
+  sample.columns.flatMap(([name]) => columns.find((column) => column.name === name) ?? []);
+const isAmong = (rows: readonly Witness[], { rowHash }: Witness): boolean => rows.some((row) => row.rowHash === rowHash);
+
+/** @returns what has happened to the table, if it has lost the rows of a sample */
+export async function findLoss(
+  table: ExportTable,
+  columns: readonly TargetColumn[],
+  samples: readonly Sample[],
+): Promise<string | undefined> {
+  for (const sample of samples) {
+    if (!isDeepStrictEqual(signatureOf(columnsOf(sample, columns)), sample.columns)) return 'has other columns than at the last export';
+    const found = await readWitnesses(table, sample, columns);
+    const differing = sample.witnesses.filter((witness) => !isAmong(found, witness)).length;
+    if (differing > (sample.of === 'unchanged' ? 0 : EDITED_SHARE_MAX * sample.witnesses.length))
+      return 'lacks rows as the last exports wrote them, as if it was emptied or restored';
+  }
+  return undefined;
+}
+
+/** Call before a merge writes. @returns a function that gives the table's samples afterwards */
+export async function beginSamples(
+  table: ExportTable,
+  columns: readonly TargetColumn[],
+  assignments: readonly Assignment[],
+  earlier: readonly Sample[],
+): Promise<() => Promise<Sample[]>> {
+  const { dialect, stagedSql, sql } = table;
+  const [key, matched] = [keyOf(assignments), matchedSql(table, assignments)];
+  let position = Math.max(0, ...earlier.map((sample) => sample.position));
+  const choose = async (of: Sample['of'], from: string): Promise<Sample> => {
+    const texts = key.map((each, i) => `${dialect.keyTextSql(dialect.stagedValueSql(each), each.to)} as feitian_key_${i}`);
+    const order = key.map((each) => `${dialect.stagedValueSql(each)} desc`);
+    const rows = await table.query(`select ${texts.join(', ')} from ${from} order by ${order.join(', ')} limit ${SAMPLE_ROWS}`);
+    let bytes = 0;
+    const witnesses = rows
+      .map((row) => Object.values(row))
+      .filter(
+        (values): values is string[] => !values.includes(null) && (bytes += Buffer.byteLength(JSON.stringify(values))) <= KEY_BYTES_MAX,
+      )
+      .map((values) => ({ key: values, keyHash: '', rowHash: '' }));
+    return { position: ++position, of, key: key.map(({ to }) => to.name), columns: signatureOf(targetsOf(assignments)), witnesses };
+  };
+  const inserted = await choose('inserted', `${stagedSql} where not exists (select 1 from ${sql} t where ${dialect.sameKeySql(key)})`);
+  const updated = await choose('updated', `${matched} where ${differsSql(table, assignments)}`);
+  const before = await readWitnesses(table, updated, columns);
+  // The hashes are those of the stored rows, because a trigger may change or keep values.
+  const observe = async (sample: Sample, except: readonly Witness[]): Promise<Sample> => ({
+    ...sample,
+    witnesses: (await readWitnesses(table, sample, columns)).filter((row) => !isAmong(except, row)).slice(0, sample.witnesses.length),
+  });
+
+  return async () => {
+    const samples: Sample[] = [];
+    for (const sample of earlier.toSorted((a, b) => a.position - b.position)) {
+      const written = await readWitnesses(table, sample, columns, matched);
+      const stays = (witness: Witness): boolean => isAmong(written, witness) || !written.some((row) => row.keyHash === witness.keyHash);
+      samples.push({ ...sample, witnesses: sample.witnesses.filter(stays) });
+    }
+    samples.push(await observe(inserted, []), await observe(updated, before));
+    const changed = samples.filter(({ of, witnesses }) => of !== 'unchanged' && witnesses.length > 0);
+    if (changed.length > 0) return changed.slice(-SAMPLES_MAX);
+    return [samples.find(({ witnesses }) => witnesses.length > 0) ?? (await observe(await choose('unchanged', matched), []))];
+  };
+}
+
+/** The present rows with the keys of a sample. */
+async function readWitnesses(
+  table: ExportTable,
+  sample: Sample,
+  columns: readonly TargetColumn[],
+  from = `${table.sql} t`,
+): Promise<Witness[]> {
+  const { dialect } = table;
+  if (sample.witnesses.length === 0) return [];
+  const key = sample.key.map((name) => columns.find((column) => column.name === name)!);
+  const conditions = sample.witnesses.map((witness) =>
+    key.map((column, i) => `${storedSql(table, column)} = ${dialect.keyValueSql(witness.key[i]!, column)}`).join(' and '),
+  );
+  const texts = key.map((column, i) => `${dialect.keyTextSql(storedSql(table, column), column)} as key_${i}`);
+  const rows = await table.query(
+    `select ${storedHashSql(table, key)} as key_hash, ${storedHashSql(table, columnsOf(sample, columns))} as row_hash, ${texts.join(', ')}
+     from ${from} where ${conditions.join(' or ')}`,
+  );
+  return rows.map(({ key_hash, row_hash, ...values }) => ({
+    key: Object.values(values) as string[],
+    keyHash: key_hash!,
+    rowHash: row_hash!,
+  }));
+}
