@@ -17,6 +17,12 @@ export async function checkBucket(url: string, { ca }: Trust): Promise<void> {
   await listPage(new Bucket(url, http, AbortSignal.timeout(CHECK_MS)), '');
 }
 
+/** Refuses a prefix with objects that an export may not replace. It writes nothing. */
+export async function checkObjects(url: string, { ca }: Trust, prefix: string): Promise<void> {
+  using http = new HttpClient({ ca: () => ca });
+  await new ObjectExport(new Bucket(url, http), { prefix, ending: '', publication: { runId: '', atMs: 0 } }).inspect();
+}
+
 /** @param files local paths. Each is uploaded before the next is asked for, and none is asked for if there is nothing to do. */
 export async function writeObjects(
   url: string,

@@ -78,6 +78,8 @@ export interface ExportResult {
 
 /** Exactly one connection to the server, which is never opened again. */
 export interface DatabaseSession {
+  /** A hash of the server's address and the database's name. */
+  databaseId: string;
   /** Says which rows the login may not see. */
   warnings(): Promise<string[]>;
   /** The size of a source that several sessions can read in parts, and otherwise 0. */

@@ -23,13 +23,22 @@ export interface ExtractProgram {
 
 export type Publication = DatabaseExport['publication'];
 
-/** Writes the table `input` to a database or bucket. The workflow adds `run` when the job has published. */
+/** Writes the table `input` to a database or bucket. The workflow adds either `run` or `targets`. */
 export interface ExportProgram {
   operator: 'export';
   connection: string;
   to: Pick<DatabaseExport, 'table' | 'key' | 'append' | 'addsColumns'> | { prefix: string; format: TableFormat };
   run?: Pick<DatabaseExport, 'scope' | 'publication' | 'isIncremental'>;
+  /** All tables of one transaction. Their rows are the inputs that `exportPortOf` names. */
+  targets?: DatabaseExport[];
+  /** Only checks the destinations. */
+  isDryRun?: true;
 }
+
+export const exportPortOf = (position: number): string => (position === 0 ? 'input' : `input${position}`);
+
+/** A node without it would ignore `targets` and `isDryRun`. */
+export const EXPORTS_NODE_LABEL = { 'feitian.exports': 'on' } as const;
 
 export type ConnectionProgram = ProbeProgram | ExtractProgram | ExportProgram;
 

@@ -328,6 +328,11 @@ export interface AttemptReport {
   /** The size of the source, if it can be read in parts. */
   bytes?: number;
   isIncremental?: boolean;
+  /** The run that has moved the cursor to where this one began. */
+  cursorMovedBy?: string | undefined;
+  /** For each table of an export: what it has written, or in a dry run why the table needs all rows. */
+  exports?: ({ rows?: number; whyIncomplete?: string | undefined } & Pick<AttemptReport, 'notes' | 'warnings'>)[];
+  databaseId?: string;
   looseColumns?: LooseColumn[] | undefined;
 }
 

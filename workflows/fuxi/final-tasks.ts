@@ -5,6 +5,7 @@ import type { Activities } from '../../activities/index.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import { cursorsOf, moveExportedCursors } from './job-connections.ts';
+import { exportToDatabases } from './job-exports.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { runTasks } from './run-tasks.ts';
 import { failedTaskOf } from './task-master-runner.ts';
@@ -21,6 +22,7 @@ export const hasTasksFor = (run: JobRun, when: NonNullable<Task['when']>): boole
 export async function runAfterPublishing(run: JobRun, masters: TaskMasters): Promise<void> {
   // FuxiMaster looks for the TaskMasters of jobs in this phase when it restarts.
   run.enter('running');
+  await exportToDatabases(run, masters);
   await runTasks(run, masters, 'published');
   if (cursorsOf(run).length > 0) await moveExportedCursors(run);
 }

@@ -7,6 +7,7 @@ import type { JobResult } from '../../services/fuxi/contract.ts';
 import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
 import { hasTasksFor, runAfterPublishing, runOnFailure } from './final-tasks.ts';
 import { cleanUp, jobFailureOf } from './job-end.ts';
+import { checkExports } from './job-exports.ts';
 import { setJobHandlers } from './job-handlers.ts';
 import { plan } from './job-plan.ts';
 import { publish } from './job-publish.ts';
@@ -34,6 +35,7 @@ export async function fuxiJob(document: unknown, controls?: JobControls): Promis
     await plan(run);
     run.enter('running');
     const returned = await (run.job.pipeline ? runPipeline(run) : runTasks(run, masters));
+    await checkExports(run, masters);
     await publish(run, masters);
     if (hasTasksFor(run, 'published')) await runAfterPublishing(run, masters);
     run.state.markDone(Date.now());

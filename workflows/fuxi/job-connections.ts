@@ -1,10 +1,11 @@
 import { proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { formatBytes, quantity } from '../../services/base/units.ts';
-import { READER_BYTES_MIN, sizeTaskOf } from '../../services/fuxi/connections-contract.ts';
+import { type ExportProgram, type Publication, READER_BYTES_MIN, sizeTaskOf } from '../../services/fuxi/connections-contract.ts';
 import { isExport, type Task } from '../../services/fuxi/core/document/job.ts';
 import { batchOf, type RowChanges, seriesOf } from '../../services/fuxi/core/document/row-changes.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
+import type { ExportTask } from '../../services/fuxi/core/plan/export-groups.ts';
 import { winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import type { TaskMasters } from './task-masters.ts';
@@ -35,14 +36,22 @@ export async function withReaders(run: JobRun, masters: TaskMasters, task: Task)
   return instances > 1 ? { ...task, gang: true } : task;
 }
 
-export function withPublication({ linkedJob, state, publication }: JobRun, task: Task): Task {
-  const { name, program } = task;
-  if (!isExport(program)) return task;
+export function withPublication(run: JobRun, task: Task): Task {
+  const { program } = task;
+  if (!isExport(program) || program.targets) return task;
+  return { ...task, program: { ...program, run: exportRunOf(run, { ...task, program }, run.publication!) } };
+}
+
+export function exportRunOf(
+  { linkedJob, state }: JobRun,
+  { name, program }: ExportTask,
+  publication: Publication,
+): NonNullable<ExportProgram['run']> {
   const { key, append } = program.to as RowChanges;
   const batch = key || append ? batchOf(linkedJob, name) : undefined;
-  const scope = batch ?? (append ? publication!.runId : seriesOf(linkedJob));
+  const scope = batch ?? (append ? publication.runId : seriesOf(linkedJob));
   const isIncremental = upstreamOf(linkedJob.tasks, name).some((source) => state.reportOf(source.name).isIncremental);
-  return { ...task, program: { ...program, run: { scope, publication: publication!, isIncremental } } };
+  return { scope, publication, isIncremental };
 }
 
 export const cursorsOf = ({ linkedJob, state }: JobRun): Parameters<Activities['moveCursor']>[0]['cursor'][] =>

@@ -2,6 +2,7 @@
 
 import { ChildWorkflowFailure, isCancellation, ParentClosePolicy, workflowInfo } from '@temporalio/workflow';
 import { sharedCopyDestinations } from '../../services/fuxi/core/document/copy-task.ts';
+import { ancestorsOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { usageOf } from '../../services/fuxi/core/job-master/usage.ts';
 import type { FinishedTasks } from '../../services/fuxi/core/plan/planned-job.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
@@ -91,7 +92,9 @@ export async function cleanUp(
 /** The finished tasks to keep for a retry. Without any, the others may still have saved work. */
 export function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
   const { digest, tasks: planned = {} } = run.planned ?? {};
-  const done = run.state.finishedTasks();
+  const isStale = (name: string): boolean =>
+    run.staleTasks.some((stale) => stale === name || ancestorsOf(run.linkedJob.tasks, name).has(stale));
+  const done = Object.fromEntries(Object.entries(run.state.finishedTasks()).filter(([name]) => !isStale(name)));
   if (digest === undefined) return {};
   return {
     finished: {

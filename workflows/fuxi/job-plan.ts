@@ -58,6 +58,7 @@ function requestPlan(run: JobRun): Promise<PlannedJob> {
     ...skips,
     continues: conflictedRunOf(run),
     definitions: run.state.definitions,
+    ...(run.state.rereads.length > 0 && { rereads: run.state.rereads }),
     unsized: run.parsedJob.order.filter((name) => hintsOf(run.document, name).isUnsized),
   };
   const summary = `plan ${run.job.name}: inputs, splits, destinations`;

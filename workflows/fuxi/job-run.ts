@@ -13,6 +13,7 @@ import type { NeededMemory } from '../../services/fuxi/core/plan/start-resources
 import { type SharedFiles, sharedFilesOf } from '../../services/fuxi/core/plan/task-settings.ts';
 import { withStages } from '../../services/fuxi/core/plan/task-stages.ts';
 import type { IndexedOutputs, IndexRequest } from '../../services/fuxi/core/reuse/kept-outputs.ts';
+import { withFresh } from '../../services/fuxi/core/reuse/skipping.ts';
 import { withoutUnaskedBackups } from '../../services/fuxi/core/task-master/backup.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { pageUrlOf } from '../page-links.ts';
@@ -50,6 +51,8 @@ export class JobRun {
 
   /** Set once this run, or the one that it retries, has published. */
   publication: Publication | undefined;
+  /** Finished tasks that a retry must run again, with those after them. */
+  staleTasks: string[] = [];
   /** Queue of the shuffle outputs that readers have reported as lost. */
   readonly lostOutputs: Omit<ShuffleLostSignal, 'reader'>[] = [];
   /** The tables that finished tasks with one instance have described. */
@@ -88,7 +91,7 @@ export class JobRun {
   usePlan(planned: PlannedJob): void {
     const linked = linkTables(this.parsedJob, planned.links);
     if (!linked.ok) throw invalidDocument('InvalidJob', linked.problems);
-    this.linkedJob = withoutUnaskedBackups(linked.job, this.document);
+    this.linkedJob = withoutUnaskedBackups(withFresh(linked.job, this.state.rereads), this.document);
     this.#recordPlan(planned);
     this.hasInlineTaskMasters = has('tasks-in-job') && this.#inlineInstances() <= INSTANCES_IN_JOB_MAX;
   }

@@ -11,12 +11,18 @@ import { has } from './version.ts';
  * repair loop reruns instances whose output was lost.
  * @param when selects the tasks that run after publishing or after a failure, instead of the ordinary ones
  */
-export async function runTasks(run: JobRun, masters: TaskMasters, when?: Task['when']): Promise<undefined> {
+export function runTasks(run: JobRun, masters: TaskMasters, when?: Task['when']): Promise<undefined> {
+  const tasks = run.job.order.map((name) => run.job.tasks[name]!).filter((task) => task.when === when);
+  return runTaskList(run, masters, tasks);
+}
+
+/** @param tasks in topological order, and all with the same `when` */
+export async function runTaskList(run: JobRun, masters: TaskMasters, tasks: readonly Task[]): Promise<undefined> {
+  const when = tasks[0]?.when;
   // The ordinary tasks have ended, so the shuffle outputs that they reported as lost need no repair.
   if (when) run.lostOutputs.length = 0;
   const scope = new CancellationScope();
   await scope.run(async () => {
-    const tasks = run.job.order.map((name) => run.job.tasks[name]!).filter((task) => task.when === when);
     const started = startTasks(run, masters, tasks);
     const repairing = new Map<string, Promise<void>>();
     const repairs = repairLoop(run, masters, repairing);

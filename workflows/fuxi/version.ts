@@ -41,6 +41,7 @@ const PATCHES = {
   'backfill-is-checked': undefined,
   'backfill-is-planned': undefined,
   connections: undefined,
+  'exports-together': undefined,
   'lost-batches-are-left': undefined,
   'sized-by-cluster': undefined,
   'tasks-on-files': undefined,

@@ -12,7 +12,7 @@ import type { JobControls } from '../../../services/fuxi/core/job-master/job-sta
 import { onlySourceOf, readsStorage } from '../../../services/fuxi/core/plan/plan-step.ts';
 import type { FinishedTasks, PlannedJob, PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { KeptIndex } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
-import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { isFresh, withFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { admitJob, admittedInputs, admittedPrograms, assertNoProblems, assertQueriesAreValid } from '../admit/admit-job.ts';
@@ -47,6 +47,7 @@ interface PlanRequest {
   /** The run that could not publish because of a conflict. It takes the place of `retryOf`, which a signature covers. */
   continues?: string | undefined;
   definitions?: JobControls['definitions'];
+  rereads?: JobControls['rereads'];
   /** The tasks without `resources`. */
   unsized?: string[];
 }
@@ -65,11 +66,13 @@ export function createPlanJob(services: FuxiServices) {
     skips,
     continues,
     definitions = {},
+    rereads,
     unsized = [],
   }: PlanRequest): Promise<PlannedJob> {
     const { pangu } = services;
     const admitted = await admitJob(services, parsed, parsed);
-    const { job: linked, links, resolved } = admitted;
+    const { links, resolved } = admitted;
+    const linked = withFresh(admitted.job, rereads);
     const job: Job = { ...linked, ...(skips === 'nothing' && { fresh: true }), ...(continues && { retryOf: continues }) };
     const neededMemory = readNeededMemory(pangu, job);
     try {

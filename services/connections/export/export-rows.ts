@@ -1,6 +1,7 @@
 /** The steps of an export that all databases share. All tables are locked, judged and staged first. Then one transaction writes them, with their markers. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { DatabaseUrl } from '../core/database-url.ts';
 import { canKeepOrder, isSuperseded, modeOf, outOfOrder, whyIncomplete } from '../core/export-log.ts';
 import { markerName, SUPERSEDED, skippedExport } from '../core/export-marker.ts';
 import { refusedValueOf } from '../core/refused-value.ts';
@@ -8,6 +9,7 @@ import type { DatabaseSession, ExportedRows, ExportResult, Workspace } from '../
 import { type ExportDatabase, type OpenExport, refuse } from '../export-table.ts';
 import { stagedHashSql, storedHashSql, targetsOf } from './compare-sql.ts';
 import { checkMarkerPrivileges } from './markers.ts';
+import { hashOf } from './records.ts';
 import { stageRows, writeRowsFile } from './stage-rows.ts';
 import { readState } from './table-state.ts';
 import { entryIdOf, type StagedExport, writeTable } from './write-table.ts';
@@ -17,10 +19,14 @@ interface TableExport extends StagedExport {
   result?: ExportResult | undefined;
 }
 
-export function exportMethods(open: OpenExport): Pick<DatabaseSession, 'write' | 'writeAll' | 'checkAll'> {
+export function exportMethods(
+  { host, port, database }: DatabaseUrl,
+  open: OpenExport,
+): Pick<DatabaseSession, 'databaseId' | 'write' | 'writeAll' | 'checkAll'> {
   const writeAll: DatabaseSession['writeAll'] = async (exports, workspace) =>
     withTables(await open({ isDryRun: false }), exports, workspace, writeTables);
   return {
+    databaseId: hashOf(JSON.stringify([host, port, database])),
     writeAll,
     write: async (target, rows, workspace) => (await writeAll([{ target, rows }], workspace))[0]!,
     checkAll: async (exports, workspace) => withTables(await open({ isDryRun: true }), exports, workspace, checkTables),

@@ -14,7 +14,7 @@ export const connect: Connect = async (url, { ca }) => {
     begin: (source, cursor) => beginRead(link, source, cursor),
     join: async () => void (await link.query('start transaction read only')),
     read: (snapshot, part, workspace, use) => readPart(link, snapshot as MysqlSnapshot, part, workspace, use),
-    ...exportMethods((options) => openExport(link, options)),
+    ...exportMethods(link.url, (options) => openExport(link, options)),
     close: link.close,
   };
 };

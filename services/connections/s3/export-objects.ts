@@ -63,7 +63,7 @@ export class ObjectExport {
       await this.#replace(files);
     } catch (error) {
       if (!(error instanceof Superseded)) throw error;
-      notes.push(`the export to ${this.#directory || '/'} was skipped, because that of a newer publication has begun there`);
+      notes.push(`the export to ${this.#directory || '/'} was skipped, because that of a newer publication has replaced its rows`);
     }
     await this.#settleMarker();
     return { notes };
@@ -71,7 +71,7 @@ export class ObjectExport {
 
   async #replace(files: AsyncIterable<string>): Promise<void> {
     await this.#giveWay();
-    const before = await this.#inspect();
+    const before = await this.inspect();
     const claim = await this.#newestClaim();
     if (claim?.stamp === this.#stamp && isWhole(before, claim)) return;
     const headers = { [STAMP_HEADER]: this.#stamp };
@@ -85,7 +85,7 @@ export class ObjectExport {
       await uploadFile(this.#bucket, path, { key: this.#directory + name, headers, beforeCommit });
       written.add(name);
     }
-    const found = await this.#inspect();
+    const found = await this.inspect();
     if (found.delete(MARKER)) await this.#deleteIfNewest(MARKER);
     const stale = [...found.keys(), ...(await this.#names(CLAIM))].filter((name) => !written.has(name) && name !== CLAIM + this.#stamp);
     await inParallelUntilFailure(stale, REQUESTS_AT_ONCE, (name) => this.#deleteIfNewest(name));
@@ -100,15 +100,19 @@ export class ObjectExport {
   /** Makes the marker agree with the newest claim and the parts. It looks again after each change, because that too may have come late. */
   async #settleMarker(): Promise<void> {
     for (let round = 0; round < SETTLE_ROUNDS_MAX; round++) {
-      const [claim, found] = [await this.#newestClaim(), await this.#inspect()];
+      const [claim, found] = [await this.#newestClaim(), await this.inspect()];
       if (!claim || !isDeepStrictEqual(claim, await this.#newestClaim())) continue;
       const marker = found.get(MARKER);
       if (isWhole(found, claim)) {
         if (isDeepStrictEqual(marker, claim)) return;
         await this.#put(MARKER, claim);
       } else if (marker && !isWhole(found, marker)) await this.#delete(MARKER);
+      // The newer export may have failed, and then the prefix has the rows of neither.
       else if (claim.parts === undefined)
-        return; // a newer export is at work
+        throw new ConnectionError(
+          'Unavailable',
+          `a newer export to ${this.#directory || '/'} has begun but not finished; if it has failed, retry that job`,
+        );
       else if (claim.stamp === this.#stamp) break;
       else
         throw new ConnectionError(
@@ -125,7 +129,7 @@ export class ObjectExport {
   }
 
   /** Finds the parts and the marker, and refuses foreign ones. */
-  async #inspect(): Promise<Found> {
+  async inspect(): Promise<Found> {
     const found: Found = new Map();
     const parts = (await this.#names('part-')).filter((name) => /^part-\d{5}[^/]*$/.test(name));
     await inParallelUntilFailure([...parts, MARKER], REQUESTS_AT_ONCE, async (name) => {

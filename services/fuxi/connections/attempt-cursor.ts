@@ -5,6 +5,7 @@ import type { AttemptAssignment } from '../runner/messages.ts';
 /** The cursor that an attempt begins with, and a way to save the next one for the job's publication. */
 export interface AttemptCursor {
   value: string | undefined;
+  movedBy: string | undefined;
   /** Errors: InvalidJob. */
   save(next: string | undefined, outcome?: AttemptOutcome): Promise<void>;
 }
@@ -13,6 +14,7 @@ export async function openCursor({ job, task, attempt }: AttemptAssignment, pang
   const given: CursorFile = JSON.parse(String(await pangu.readFile(cursorPath(job.runId, task, 'given'))));
   return {
     value: given.value,
+    movedBy: given.start?.movedBy,
     async save(value = given.value, { hasNoFiles } = {}) {
       if (Buffer.byteLength(value ?? '') > CURSOR_BYTES_MAX)
         throw new FuxiError('InvalidJob', `the cursor has more than ${CURSOR_BYTES_MAX >> 10} KiB as JSON`);

@@ -1,11 +1,12 @@
 /** Opens the table that an export writes. */
 
-import { mkdtemp, readdir } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { quoted } from '../../base/sql-quote.ts';
 import type { TableFormat } from '../../datasets/contract.ts';
 import { writableRows } from '../../datasets/duckdb/writable-rows.ts';
-import { fillInputView } from '../functions/open-input-table.ts';
+import { exportPortOf } from '../connections-contract.ts';
+import { ALL_COLUMNS, hasUnknownColumns, openInputTable, sideSources } from '../functions/open-input-table.ts';
 import { planTableInput } from '../functions/planned-input.ts';
 import { runQuery } from '../sql/run-query.ts';
 import type { ConnectionAttempt } from './prepare-connection.ts';
@@ -13,12 +14,19 @@ import type { ConnectionAttempt } from './prepare-connection.ts';
 const PART_SIZE = '256MB';
 
 /** @returns a relation in DuckDB, or undefined if not even the columns are known */
-export async function rowsToExport({ assignment, services, workspace, input, counts }: ConnectionAttempt): Promise<string | undefined> {
-  const planned = await planTableInput(assignment.input, 0, services);
-  const directory = await mkdtemp(join(workspace.directory, 'input-'));
-  return input.kind !== 'none' && (await fillInputView(workspace.connection, { open: input, planned }, counts, directory))
-    ? 'input'
-    : undefined;
+export async function rowsToExport(
+  { assignment, services, workspace, input, counts }: ConnectionAttempt,
+  position = 0,
+): Promise<string | undefined> {
+  const name = exportPortOf(position);
+  const source =
+    position > 0
+      ? (await sideSources([[name, assignment.sideInputs![name]!]], services))[0]
+      : input.kind !== 'none' && { name, open: input, planned: await planTableInput(assignment.input, 0, services) };
+  if (!source || (source.planned && hasUnknownColumns(source.planned))) return undefined;
+  const table = await openInputTable(workspace.connection, source, ALL_COLUMNS, workspace.directory);
+  await table?.fill(counts);
+  return table && name;
 }
 
 /** Writes the rows as local files, and yields their paths in order. */

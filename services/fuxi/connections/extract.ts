@@ -46,5 +46,5 @@ export async function extract(session: DatabaseSession, { source }: ExtractProgr
   await cursor?.save(snapshot.cursor);
   const notes = joinNotes(snapshot, await viewWarnings(workspace.connection, snapshot.views));
   const { isIncremental, looseColumns } = snapshot;
-  return { report: { ...notes, isIncremental, looseColumns } };
+  return { report: { ...notes, isIncremental, looseColumns, cursorMovedBy: cursor?.movedBy } };
 }

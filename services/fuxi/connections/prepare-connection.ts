@@ -15,6 +15,7 @@ import type { AttemptOutput } from '../runner/output.ts';
 import type { PreparedProgram, ProgramOutcome, RunnerServices } from '../runner/runner-services.ts';
 import { becomeUser } from '../runner/sandbox.ts';
 import { partsToExport, rowsToExport } from './export-rows.ts';
+import { exportTables } from './export-tables.ts';
 import { EXTRACT_DATABASE, extract } from './extract.ts';
 import '../functions/read-schema.ts';
 
@@ -91,6 +92,8 @@ function databaseWork(program: ConnectionProgram, connect: () => Promise<Databas
             : { bytes: 0, warnings: await session.warnings() },
         };
       if (!('table' in program.to)) throw kindChanged();
+      if (program.targets) return await exportTables(session, program, attempt);
+      // A workflow of release 0.3 exports each table by itself.
       const { rows, ...report } = await session.write({ ...program.to, ...program.run! }, await rowsToExport(attempt), attempt.workspace);
       return { recordsOut: rows, report };
     } finally {
@@ -101,11 +104,12 @@ function databaseWork(program: ConnectionProgram, connect: () => Promise<Databas
 }
 
 async function bucketWork(program: ConnectionProgram, url: string, options: { ca?: string | undefined }): Promise<Work> {
-  const { checkBucket, writeObjects } = await import('../../connections/buckets.ts');
+  const { checkBucket, checkObjects, writeObjects } = await import('../../connections/buckets.ts');
   return async (attempt) => {
     if (program.operator === 'probe') return checkBucket(url, options).then(() => ({}));
     if (program.operator !== 'export' || !('prefix' in program.to)) throw kindChanged();
     const { prefix, format } = program.to;
+    if (program.isDryRun) return checkObjects(url, options, prefix).then(() => ({}));
     const target = { prefix, ending: `.${format}`, publication: program.run!.publication };
     return { report: await writeObjects(url, options, target, partsToExport(attempt, format)), recordsOut: attempt.counts.recordsIn };
   };

@@ -98,7 +98,7 @@ export async function callFunction(attempt: FunctionAttempt): Promise<ProgramOut
   rmSync(directory, { recursive: true });
   if (outputs.length > 0 && segments.length === 0) outcome.hasNoFiles = true;
   await cursor?.save(nextCursor, outcome);
-  return cursor ? { ...outcome, report: { isIncremental: request.cursor !== 'null' } } : outcome;
+  return cursor ? { ...outcome, report: { isIncremental: request.cursor !== 'null', cursorMovedBy: cursor.movedBy } } : outcome;
 }
 
 /** Decides all that the function gets. `job debug` uses it too. */

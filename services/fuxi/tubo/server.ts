@@ -20,6 +20,7 @@ import type { RoleConfig } from '../../roles/config-contract.ts';
 import { type ClosedAddress, openUserFirewall, UserDialer } from '../../sandbox/client.ts';
 import { connectSecrets } from '../../secrets/client.ts';
 import type { BatchSelector } from '../attempt-contract.ts';
+import { EXPORTS_NODE_LABEL } from '../connections-contract.ts';
 import {
   type BatchRequest,
   type BatchResult,
@@ -247,6 +248,7 @@ export async function startTubo(
           ...PROJECTS_NODE_LABEL,
           ...STAGES_NODE_LABEL,
           ...FILES_NODE_LABEL,
+          ...EXPORTS_NODE_LABEL,
           ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}),
         };
         const attributes = { cpu, memoryMiB, enforcesSlots: true, ...attributesOf(virtual, labels) };

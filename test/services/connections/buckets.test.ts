@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { succeeds } from '../../../services/base/errors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
-import { checkBucket, writeObjects } from '../../../services/connections/buckets.ts';
+import { checkBucket, checkObjects, writeObjects } from '../../../services/connections/buckets.ts';
 import type { OutsideObjects } from '../../../services/connections/objects-contract.ts';
 import { ObjectReader } from '../../../services/connections/s3/object-reader.ts';
 import { findOutsideObjects } from '../../../services/datasets/files/find-objects.ts';
@@ -175,8 +175,19 @@ describe.skipIf(lacksSeaweedFs())('a bucket', { timeout: 120_000 }, () => {
       expect(await stored('out')).toEqual({ ...others, ...setOf([]) });
     });
 
+    test('does not succeed by giving way to a newer export that has failed', async () => {
+      relay.intercept = ({ method, url }, response) => method === 'PUT' && url!.includes('part-') && response.writeHead(403).end();
+      await expect(write('failed', 2, ['b'])).rejects.toThrow();
+      relay.intercept = () => {};
+      await expect(write('failed', 1, ['a'])).rejects.toThrow('retry that job');
+      await write('failed', 2, ['b']);
+      await write('failed', 1, ['a']);
+      expect(await stored('failed')).toEqual(setOf(['b']));
+    });
+
     test.each(['part-00001.csv', '_SUCCESS'])('changes nothing beside a foreign %s', async (name) => {
       await weed.put(`team/of${name}/${name}`, 'theirs');
+      await expect(checkObjects(url, {}, `of${name}`)).rejects.toThrow('which no export has written');
       await expect(write(`of${name}`, 1, ['a', 'b'])).rejects.toThrow('which no export has written');
       expect(await weed.objects(`team/of${name}/`)).toEqual({ [name]: Buffer.from('theirs') });
     });

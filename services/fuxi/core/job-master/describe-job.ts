@@ -12,7 +12,10 @@ const SQL_SHOWN_MAX = 100;
 export function describeProgram({ program, checksOf }: Task): string {
   if (checksOf !== undefined) return `the checks of ${checksOf}`;
   if ('operator' in program) {
-    if (isExport(program)) return `export to ${describeExport(program)}`;
+    if (isExport(program)) {
+      const destinations = (program.targets?.length ? program.targets : [program.to]).map((to) => describeExport({ ...program, to }));
+      return `${program.isDryRun ? 'check' : 'export to'} ${destinations.join(', ')}`;
+    }
     if (isExtract(program))
       return `read ${program.source.table ?? 'a query'} of ${program.connection}${program.source.since ? `, by ${program.source.since}` : ''}`;
     if (program.operator === 'probe') return `connect to ${program.connection}`;

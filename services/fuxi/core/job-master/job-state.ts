@@ -45,6 +45,8 @@ export interface JobControls {
   skipsNothing?: true;
   /** What had changed each time that an earlier run could not publish. */
   conflicts?: string[];
+  /** The tasks that read everything, because an outside table lacks the rows before their cursors. */
+  rereads?: string[];
   /** For each task whose types the job has corrected: the hash of its definition as the user wrote it. */
   definitions?: Record<string, string> | undefined;
 }
@@ -65,6 +67,7 @@ export class JobState {
   isPublished = false;
   skipsNothing = false;
   conflicts: string[] = [];
+  rereads: string[] = [];
   definitions: JobControls['definitions'];
   readonly decisions: Decision[] = [];
   readonly busy = new BusyTime();
@@ -255,12 +258,14 @@ export class JobState {
       priority: this.priority,
       ...(this.skipsNothing ? { skipsNothing: true } : {}),
       ...(this.conflicts.length > 0 && { conflicts: this.conflicts }),
+      ...(this.rereads.length > 0 && { rereads: this.rereads }),
       ...(this.definitions && { definitions: this.definitions }),
     };
   }
 
-  restoreControls({ paused, pausedTasks, priority, skipsNothing, conflicts = [], definitions }: JobControls): void {
+  restoreControls({ paused, pausedTasks, priority, skipsNothing, conflicts = [], rereads = [], definitions }: JobControls): void {
     this.conflicts = conflicts;
+    this.rereads = rereads;
     this.definitions = definitions;
     this.skipsNothing = skipsNothing === true;
     this.paused = paused;
@@ -360,7 +365,7 @@ export class JobState {
     if (after && this.phase === 'waiting') progress.waitsFor = [...after.jobs.map(describeAwaitedJob), ...after.files];
     if (this.cameAfter.length > 0) progress.after = this.cameAfter;
     if (this.plan?.tables) progress.tables = this.plan.tables.map(({ table }) => table);
-    const exports = Object.values(this.#job.tasks).flatMap(({ name, program }) =>
+    const exports = Object.values(this.#declaredJob.tasks).flatMap(({ name, program }) =>
       isExport(program) ? { to: describeExport(program), isDone: this.isFinished(name) } : [],
     );
     if (exports.length > 0) progress.exports = exports;

@@ -36,6 +36,10 @@ export function isFresh({ fresh = [], tasks }: Pick<Job, 'fresh' | 'tasks'>, nam
   return fresh === true || (fresh.length > 0 && [name, ...ancestorsOf(tasks, name)].some((each) => fresh.includes(each.split('.')[0]!)));
 }
 
+/** Makes these tasks fresh too. The document can't say so, because it may be signed. */
+export const withFresh = (job: Job, tasks: readonly string[] = []): Job =>
+  tasks.length === 0 || job.fresh === true ? job : { ...job, fresh: [...(job.fresh ?? []), ...tasks.map((name) => name.split('.')[0]!)] };
+
 export const hasShuffle = ({ input, output }: Task): boolean =>
   input.kind === 'shuffle' || outputsOf<OneDestination>(output).some(({ kind }) => kind === 'shuffle');
 

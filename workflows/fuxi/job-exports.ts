@@ -1,0 +1,110 @@
+/** Checks the targets of a job's exports before it publishes, and writes those in databases afterwards. */
+import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
+import { asWarnings } from '../../services/base/notes.ts';
+import type { DatabaseExport } from '../../services/connections/database-contract.ts';
+import type { Publication } from '../../services/fuxi/connections-contract.ts';
+import { describeExport } from '../../services/fuxi/core/document/connection-fields.ts';
+import { isExtract, type Task } from '../../services/fuxi/core/document/job.ts';
+import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { dryRunOf, type ExportTask, exportGroupsOf, groupTaskOf, isToDatabase } from '../../services/fuxi/core/plan/export-groups.ts';
+import { noProgress } from '../../services/fuxi/core/task-master/progress.ts';
+import { exportRunOf } from './job-connections.ts';
+import type { JobRun } from './job-run.ts';
+import { runTaskList } from './run-tasks.ts';
+import type { TaskMasters } from './task-masters.ts';
+import { has } from './version.ts';
+
+/** Failures: those of an export, and Conflict if a target needs all rows. The job then starts again without the cursors of that target. */
+export async function checkExports(run: JobRun, masters: TaskMasters): Promise<void> {
+  const { linkedJob, state } = run;
+  const groups = exportGroupsOf(linkedJob);
+  if (groups.length === 0 || run.planned!.finished?.isPublished || !has('exports-together')) return;
+  const publication = { runId: workflowInfo().runId, atMs: Date.now() };
+  const checks = groups.map((group) => dryRunOf(taskOf(run, group, publication)));
+  for (const [i, check] of checks.entries()) addStage(run, groups[i]![0]!, check);
+  try {
+    await runTaskList(run, masters, checks);
+  } catch (error) {
+    // A retry publishes after the runs that have come meanwhile, and its old snapshot would set their rows back.
+    const sources = groups.flat().flatMap(({ name }) => upstreamOf(linkedJob.tasks, name));
+    run.staleTasks = sources.flatMap(({ name, program }) => (isExtract(program) ? name : []));
+    throw error;
+  }
+  warnOfSharedDatabases(run, checks);
+  const incomplete = groups.flatMap((group, i) =>
+    (state.reportOf(checks[i]!.name).exports ?? []).flatMap(({ whyIncomplete }, j) =>
+      whyIncomplete ? { task: group[j]!, whyIncomplete } : [],
+    ),
+  );
+  if (incomplete.length === 0) return;
+  run.staleTasks = [...new Set(incomplete.flatMap(({ task }) => cursorTasksOf(run, task).map(({ name }) => name)))];
+  state.rereads.push(...run.staleTasks);
+  const reasons = incomplete.map(({ task, whyIncomplete }) => `the table ${describeExport(task.program)} ${whyIncomplete}`);
+  const message = `${run.staleTasks.join(', ')} must read all rows, because ${reasons.join(', and ')}`;
+  throw ApplicationFailure.nonRetryable(message, 'Conflict', { mayRestart: true });
+}
+
+export async function exportToDatabases(run: JobRun, masters: TaskMasters): Promise<void> {
+  const { linkedJob, state } = run;
+  for (const all of exportGroupsOf(linkedJob)) {
+    const group = all.filter((task) => isToDatabase(task) && !state.isFinished(task.name));
+    if (group.length === 0 || !has('exports-together')) continue;
+    const writer = taskOf(run, group, run.publication!);
+    addStage(run, group[0]!, writer);
+    await runTaskList(run, masters, [writer]);
+    const [{ exports }, winners, atMs] = [state.reportOf(writer.name), state.winners(writer.name), Date.now()];
+    for (const [i, { name }] of group.entries()) {
+      const { rows = 0, ...report } = exports![i]!;
+      if (i > 0) {
+        const decision = { atMs, task: name, rule: 'export', because: `written by ${writer.name}, in one transaction` };
+        state.report(name, 0, { ...noProgress(1, 0), done: 1, recordsOut: rows, startedAtMs: atMs, finishedAtMs: atMs }, [decision], atMs);
+      }
+      state.finishTask(name, { winners, report }, atMs);
+    }
+  }
+}
+
+const cursorTasksOf = ({ linkedJob }: JobRun, { name }: Task): Task[] => upstreamOf(linkedJob.tasks, name).filter(({ cursor }) => cursor);
+
+const taskOf = (run: JobRun, group: ExportTask[], publication: Publication): ExportTask =>
+  groupTaskOf(
+    group,
+    group.flatMap((task) => targetOf(run, task, publication) ?? []),
+  );
+
+function targetOf(run: JobRun, task: ExportTask, publication: Publication): DatabaseExport | undefined {
+  const { to } = task.program;
+  if (!('table' in to)) return undefined;
+  const cursors = cursorTasksOf(run, task).map(({ name, cursor }) => {
+    const { isIncremental, cursorMovedBy = '' } = run.state.reportOf(name);
+    return { name: cursor!.name, ...(isIncremental && { movedBy: cursorMovedBy }) };
+  });
+  // Release 0.3 does not say who has moved a cursor. Once its run has published, it is too late to read everything instead.
+  const isUnchecked = run.state.isPublished && cursors.some(({ movedBy }) => movedBy === '');
+  return { ...to, ...exportRunOf(run, task, publication), ...(!isUnchecked && { cursors }) };
+}
+
+/** Puts a task before an export, or in its place if it has the same name. */
+function addStage(run: JobRun, declared: Task, task: Task): void {
+  const { stepAfter, ...deferred } = run.planned!.tasks[declared.name]!;
+  const earlier = run.planned!.stages?.[declared.name] ?? [declared];
+  run.addPlan({
+    tasks: { [task.name]: { ...deferred, ...(stepAfter && Object.keys(task.tables!).length === 1 && { stepAfter }) } },
+    stages: { [declared.name]: task.name === declared.name ? [...earlier.slice(0, -1), task] : [task, ...earlier] },
+  });
+}
+
+function warnOfSharedDatabases({ state }: JobRun, checks: ExportTask[]): void {
+  for (const { name } of checks) {
+    const { databaseId } = state.reportOf(name);
+    const names = checks.flatMap((each) =>
+      databaseId && state.reportOf(each.name).databaseId === databaseId ? each.program.connection : [],
+    );
+    if (names.length > 1)
+      state.addNotes(
+        asWarnings([
+          `the connections ${names.join(' and ')} lead to one database, but each has its own transaction; use one of them for all its exports`,
+        ]),
+      );
+  }
+}
