@@ -77,6 +77,8 @@ function isSameSql(assignment: Assignment): string {
   if (from === 'longblob') return sameAs((value) => value);
   // MySQL reformats JSON. In MariaDB it is a longtext.
   if (to === 'json') return 'true';
+  // A double(m,d) shows only d decimals, whatever it stores.
+  if (both(FLOATING) && assignment.to.type.startsWith('double(')) return `${given} <=> concat(${kept}) * 1e0`;
   // The double 0.1 has no exact float, but the float prints as 0.1 again.
   if (both(FLOATING)) return `${given} <=> ${kept} * 1e0 or ${given} = concat(${kept}) * 1e0`;
   if (EXACT_NUMBER.test(from) && FLOATING.test(to))

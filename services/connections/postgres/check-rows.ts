@@ -32,7 +32,8 @@ export function conversionOf(assignment: Assignment): { sql: string; isSameSql?:
   }
   const sql = `${given}::text::${to.type}`;
   // A cast to text and the printed form differ for some types, such as char(n) and inet.
-  return NORMALISING.test(to.baseType) ? { sql } : { sql, isSameSql: `${given}::text collate "C" in (${sql}::text, format('%s', ${sql}))` };
+  const spellings = [`${sql}::text`, `format('%s', ${sql})`, ...(to.baseType === 'character[]' ? [`${sql}::text[]::text`] : [])];
+  return NORMALISING.test(to.baseType) ? { sql } : { sql, isSameSql: `${given}::text collate "C" in (${spellings.join(', ')})` };
 }
 
 const keySql = (key: Assignment): string => `${conversionOf(key).sql}${key.to.collation ? ` collate ${key.to.collation}` : ''}`;

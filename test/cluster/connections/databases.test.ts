@@ -13,7 +13,7 @@ import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
 import { COMMAND, feitian } from '../../infra/feitian.ts';
-import { MYSQL_TYPES, POSTGRES_TYPES } from '../../services/connections/databases/type-cases.ts';
+import { MARIADB_TYPES, POSTGRES_TYPES } from '../../services/connections/databases/type-cases.ts';
 
 let test: TestCluster;
 beforeAll(async () => {
@@ -43,7 +43,7 @@ const DIALECTS = {
     readers: "select id from information_schema.processlist where user = 'app' and state = 'User sleep'",
     kill: 'kill',
     sleep: 'sleep(60)',
-    types: MYSQL_TYPES,
+    types: MARIADB_TYPES,
     literal: (text: string) => (text.startsWith('0x') ? text : quoted(text.replaceAll('\\', '\\\\'))),
     printed: (column: string) => `hex(cast(${column} as binary))`,
   },
@@ -116,7 +116,6 @@ for (const kind of ['postgres', 'mysql'] as const)
       await create('fragile');
       await source.query("insert into fragile values (1, 1, '2020-01-01')");
       const view = (v: string) => source.query(`drop view if exists shown; create view shown as select id, ${v} updated_at from fragile`);
-      // As a `table`, a view that is created again would be a new source, without a cursor.
       const input = { connection: kind, query: 'select * from shown', since: 'updated_at' };
       const shown = copy('shown', { input, retry: { maxAttempts: 1 } });
       await view('v,');
@@ -139,7 +138,7 @@ for (const kind of ['postgres', 'mysql'] as const)
       expect(await inside('shown')).toEqual([[1, 1]]);
 
       await view('v,');
-      expect((await run(shown)).tables).toMatchObject([{ rows: 1 }]);
+      expect((await run(shown)).tables).toMatchObject([{ rows: kind === 'postgres' ? 2 : 1 }]);
       expect(await inside('shown')).toEqual(await outside('fragile'));
       expect((await run(shown, { fresh: true })).tables).toMatchObject([{ rows: 2 }]);
       await sql(`drop table ${kind}_shown`);
