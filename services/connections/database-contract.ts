@@ -58,6 +58,10 @@ export interface DatabaseExport {
   cursors?: ExportedCursor[] | undefined;
   /** Names the job and task, and for a merge or append also the period of its rows. */
   scope: string;
+  /** For an append: the scopes whose rows it corrects. It can't remove those, so it is refused while they are there. */
+  supersedes?: string[] | undefined;
+  /** The columns of the key for which the source takes several spellings as one. */
+  looseColumns?: LooseColumn[] | undefined;
   /** The run that has published the rows, and when. A retry has the same. */
   publication: { runId: string; atMs: number };
 }

@@ -5,12 +5,14 @@ import type { DatabaseExport } from '../../services/connections/database-contrac
 import type { Publication } from '../../services/fuxi/connections-contract.ts';
 import { describeExport } from '../../services/fuxi/core/document/connection-fields.ts';
 import { isExtract, type Task } from '../../services/fuxi/core/document/job.ts';
+import { supersededBatches } from '../../services/fuxi/core/document/row-changes.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { dryRunOf, type ExportTask, exportGroupsOf, groupTaskOf, isToDatabase } from '../../services/fuxi/core/plan/export-groups.ts';
 import { noProgress } from '../../services/fuxi/core/task-master/progress.ts';
 import { exportRunOf } from './job-connections.ts';
 import type { JobRun } from './job-run.ts';
 import { runTaskList } from './run-tasks.ts';
+import { looseKeyOf } from './table-writer.ts';
 import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
 
@@ -81,7 +83,13 @@ function targetOf(run: JobRun, task: ExportTask, publication: Publication): Data
   });
   // Release 0.3 does not say who has moved a cursor. Once its run has published, it is too late to read everything instead.
   const isUnchecked = run.state.isPublished && cursors.some(({ movedBy }) => movedBy === '');
-  return { ...to, ...exportRunOf(run, task, publication), ...(!isUnchecked && { cursors }) };
+  return {
+    ...to,
+    ...exportRunOf(run, task, publication),
+    ...(!isUnchecked && { cursors }),
+    ...(to.key && { looseColumns: looseKeyOf(run, task.name, to.key) }),
+    ...(to.append && supersededBatches(run.linkedJob, task.name)),
+  };
 }
 
 /** Puts a task before an export, or in its place if it has the same name. */

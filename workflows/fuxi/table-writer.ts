@@ -29,9 +29,9 @@ export function writerOf({ linkedJob, state }: JobRun, source: string, step = 'l
 type BegunLoad = Awaited<ReturnType<Activities['loadTaskTable']>>;
 
 /** Rows of several sources can differ in what each of them ignores. */
-function looseKeyOf({ linkedJob: { tasks }, state }: JobRun, name: string): LooseColumn[] {
+export function looseKeyOf({ linkedJob: { tasks }, state }: JobRun, name: string, key = tasks[name]!.load?.key): LooseColumn[] {
   const [source, ...others] = upstreamOf(tasks, name).filter(({ program }) => isExtract(program));
-  return source && others.length === 0 ? looseColumnsOf(tasks[name]!.load?.key ?? [], state.reportOf(source.name).looseColumns) : [];
+  return source && others.length === 0 ? looseColumnsOf(key ?? [], state.reportOf(source.name).looseColumns) : [];
 }
 
 export async function runMerge(run: JobRun, masters: TaskMasters, source: string, loaded: LoadedTable): Promise<LoadedTable> {

@@ -21,10 +21,13 @@ export function skippedExport({ table, append, publication }: DatabaseExport, di
   if (!append || marker.rows === 0) return undefined;
   if (marker.digest === digest)
     return { rows: 0, notes: [`Nothing is appended, because an earlier run has added the same rows to ${table}.`] };
-  throw new ConnectionError(
+  throw hasOtherRows(table, marker);
+}
+
+export const hasOtherRows = (table: string, marker: Marker): ConnectionError =>
+  new ConnectionError(
     'Refused',
     `an earlier run has written other rows to ${table} for the same period. Merge with a "key" instead, or delete those rows and ${markerName(table, marker)}`,
   );
-}
 
 export const markerName = (table: string, { runId }: Marker): string => `the row for ${table} with the run_id ${runId} in ${MARKER_TABLE}`;

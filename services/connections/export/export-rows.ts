@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DatabaseUrl } from '../core/database-url.ts';
 import { canKeepOrder, isSuperseded, modeOf, outOfOrder, whyIncomplete } from '../core/export-log.ts';
-import { markerName, SUPERSEDED, skippedExport } from '../core/export-marker.ts';
+import { hasOtherRows, markerName, SUPERSEDED, skippedExport } from '../core/export-marker.ts';
 import { refusedValueOf } from '../core/refused-value.ts';
 import type { DatabaseSession, ExportedRows, ExportResult, Workspace } from '../database-contract.ts';
 import { type ExportDatabase, type OpenExport, refuse } from '../export-table.ts';
@@ -115,6 +115,10 @@ async function resultWithoutWriting(each: TableExport): Promise<ExportResult | u
   const own = target.key && state.log.entries.find(({ id }) => id === ownId);
   if (own) return { rows: own.rows, notes: [] };
   if (isSuperseded(state.log, target)) return SUPERSEDED;
+  for (const scope of target.supersedes ?? []) {
+    const { marker } = await readState(table, { ...target, scope });
+    if (marker?.rows) throw hasOtherRows(target.table, marker);
+  }
   const skipped = state.marker && skippedExport(target, file.digest, state.marker);
   if (skipped) {
     if (target.append && file.count > 0 && state.marker!.atMs < target.publication.atMs) await assertStillAppended(each);

@@ -4,6 +4,7 @@ import { findColumn } from '../core/database-names.ts';
 import { type OutgoingColumn, outgoingColumn } from '../core/outgoing-columns.ts';
 import type { DatabaseExport, ExportedRows, Workspace } from '../database-contract.ts';
 import { type Assignment, type ExportTable, refuse, type TableDescription } from '../export-table.ts';
+import { checkSpellings } from './loose-keys.ts';
 
 /** The rows in a local file, in the form that their database loads. */
 export interface RowsFile {
@@ -54,5 +55,6 @@ export async function stageRows(
     return to ? { from, to, isKey: key.includes(from) } : [];
   });
   if (assignments.length > 0) await table.check(assignments);
+  if (existing) await checkSpellings(table, assignments, target.looseColumns);
   return assignments;
 }

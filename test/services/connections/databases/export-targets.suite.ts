@@ -61,6 +61,18 @@ export function exportTargetTests(h: Harness): void {
     expect(await h.values(`select v from ${table} order by id`)).toEqual([[2], [1]]);
   });
 
+  test('a key that its source has respelled is not added a second time', async () => {
+    const target = { table: h.newName(), key, looseColumns: [{ name: 'id', ignoresCase: true, ignoresPadding: true, uniqueWith: [] }] };
+    for (const id of ['Bob ', 'Bob ', 'Ada']) await h.write(target, `(select '${id}' as id)`);
+    for (const id of ['bob ', 'Bob']) await expect(h.write(target, `(select '${id}' as id)`)).rejects.toThrow('has the key "Bob "');
+  });
+
+  test('a period is not appended a second time with a corrected parameter', async () => {
+    const target = { table: h.newName(), append: true } as const;
+    await h.write({ ...target, scope: 'rate=1', supersedes: ['rate=0'] }, '(select 1 as v)');
+    await expect(h.write({ ...target, scope: 'rate=2', supersedes: ['rate=1'] }, '(select 2 as v)')).rejects.toThrow('other rows');
+  });
+
   test('a period whose appended rows are gone is not skipped', async () => {
     const target = { table: h.newName(), append: true } as const;
     await h.write(target, '(select 1 as id)');
