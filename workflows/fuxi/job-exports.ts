@@ -21,7 +21,8 @@ export async function checkExports(run: JobRun, masters: TaskMasters): Promise<v
   const { linkedJob, state } = run;
   const groups = exportGroupsOf(linkedJob);
   if (groups.length === 0 || run.planned!.finished?.isPublished || !has('exports-together')) return;
-  const publication = { runId: workflowInfo().runId, atMs: Date.now() };
+  // The job will publish after every export that the check can see.
+  const publication = { runId: workflowInfo().runId, atMs: Number.MAX_SAFE_INTEGER };
   const checks = groups.map((group) => dryRunOf(taskOf(run, group, publication)));
   for (const [i, check] of checks.entries()) addStage(run, groups[i]![0]!, check);
   try {
