@@ -1,15 +1,21 @@
-import { digestOf } from '../base/digest.ts';
+import { hash } from 'node:crypto';
 import type { DatabaseUrl } from './core/database-url.ts';
 import type { IncomingColumn } from './core/incoming-columns.ts';
+import { ASPECTS, type Aspect, type SourceIdentity } from './core/since-cursor.ts';
 import type { DatabaseSource } from './database-contract.ts';
 
+/** What a server tells about each aspect, as any JSON. */
+export type SourceFacts = Partial<Record<Aspect, unknown>>;
+
+export const shortHash = (facts: unknown): string => hash('sha256', JSON.stringify([facts]), 'base64url').slice(0, 10);
+
 /** Hashes all that a cursor is valid for. The user is part of it, because names and visible rows can differ by user. */
-export async function sourceIdentity(
+export function hashAspects(
   { host, port, database, user }: DatabaseUrl,
   { table, query, since }: DatabaseSource,
   columns: readonly IncomingColumn[],
-  tableId?: string | null,
-): Promise<string> {
-  const facts = [host, port, database, user, table, tableId, query, since, columns.map(({ name, sourceType }) => [name, sourceType])];
-  return (await digestOf([Buffer.from(JSON.stringify(facts))])).slice(0, 16);
+  facts: SourceFacts,
+): SourceIdentity['hashes'] {
+  const source = [host, port, database, user, table, query, since, columns.map(({ name, sourceType }) => [name, sourceType])];
+  return ASPECTS.map((aspect) => shortHash({ ...facts, source }[aspect]));
 }

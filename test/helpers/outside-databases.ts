@@ -49,6 +49,10 @@ export async function startOutsideDatabase(product: OutsideProduct, certificate?
   return { ...server, query };
 }
 
+/** A MySQL or MariaDB that has run the statements, and was restarted with innodb_read_only, which Aurora's readers have. */
+export const startReadOnlyMysql = (product: OutsideProduct, statements: string): Promise<Server> =>
+  startMysql(product === 'mysql', undefined, 'UTC', statements);
+
 async function connectPostgres(port: number, user: string, database: string): Promise<OutsideClient> {
   const client = new pg.Client({ host: '127.0.0.1', port, user, password: OUTSIDE_PASSWORD, database, ssl: false });
   await client.on('error', () => {}).connect();
@@ -86,7 +90,12 @@ async function startPostgres(certificate: Certificate | undefined, timeZone: str
 /** Ends the server and removes its data when its input closes, which also happens if this process dies. */
 const GUARD = 'directory=$1; shift; PATH=$PATH:/usr/sbin; "$@" >"$directory/log" 2>&1 & read -r _; kill -9 $!; wait; rm -rf "$directory"';
 
-async function startMysql(isMariaDb: boolean, certificate: Certificate | undefined, timeZone: string): Promise<Server> {
+async function startMysql(
+  isMariaDb: boolean,
+  certificate: Certificate | undefined,
+  timeZone: string,
+  beforeReadOnly?: string,
+): Promise<Server> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-mysql-'));
   const fileOption = async (name: string, text: string): Promise<string> => {
     await writeFile(join(directory, name), text);
@@ -110,9 +119,15 @@ async function startMysql(isMariaDb: boolean, certificate: Certificate | undefin
     ...common,
     ...[`--port=${port}`, '--bind-address=127.0.0.1', '--socket=socket', '--character-set-server=utf8mb4', '--max-allowed-packet=16M'],
     ...(process.getuid?.() === 0 ? ['--user=root'] : []),
-    await fileOption('init-file', `create database shop;\n${users.join('')}`),
     ...(certificate ? [await fileOption('ssl-cert', certificate.cert), await fileOption('ssl-key', certificate.key)] : []),
   ];
+  const initFile = await fileOption('init-file', `create database shop;\n${users.join('')}`);
+  if (beforeReadOnly) {
+    const fill = async (): Promise<unknown> =>
+      (await eventually(() => connectMysql(port), 60_000)).query(`${beforeReadOnly}; set global innodb_fast_shutdown = 0; shutdown`);
+    await Promise.all([runProgram('env', [`PATH=${process.env.PATH}:/usr/sbin`, ...command, initFile], { timeoutMs: 120_000 }), fill()]);
+  }
+  command.push(beforeReadOnly ? '--innodb-read-only' : initFile);
   const guard = spawn('/bin/sh', ['-c', GUARD, 'sh', directory, ...command], {
     env: { ...process.env, TZ: timeZone },
     stdio: ['pipe', 'ignore', 'ignore'],

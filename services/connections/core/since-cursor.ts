@@ -13,6 +13,30 @@ import { type IncomingColumn, TIMESTAMPTZ } from './incoming-columns.ts';
 const MARGIN_MS = 1_000;
 /** No time zone is further behind UTC. */
 const ANY_ZONE_MS = 12 * HOUR_MS;
+/** Keeps a cursor below its limit of 64 KiB. Further partitions count as new in each run. */
+const PARTITIONS_MAX = 5_000;
+
+/** Each of these can bring rows with old times. A cursor has their hashes in this order. */
+const CHANGES = {
+  source: 'the source or its columns have changed',
+  server: 'the server has failed over, or was restored or replaced',
+  settings: "the server's time zone or the user's settings have changed",
+  policies: "the source's row security has changed for the role",
+  privileges: "the user's privileges have changed",
+  definitions: 'a view or function of the source has changed',
+  tables: 'a table of the source was replaced, truncated, altered or rewritten',
+};
+export type Aspect = keyof typeof CHANGES;
+export const ASPECTS = Object.keys(CHANGES) as Aspect[];
+
+export interface SourceIdentity {
+  /** One for each aspect. */
+  hashes: string[];
+  /** Partitions come and go, so the driver judges the new ones. */
+  partitions?: string[];
+  /** Why a change could go unnoticed. */
+  blindSpot?: string | undefined;
+}
 
 /** What a server tells about the rows that may still appear. Times are by its clock. */
 export interface Horizon {
@@ -29,7 +53,10 @@ export interface CursorStep {
   /** The column may have the local times of the server, which can be before `from`. */
   mayBeLocal: boolean;
   cursor: string;
+  /** The partitions that the previous run has seen. */
+  knownPartitions: Set<string>;
   notes: string[];
+  warnings: string[];
 }
 
 export function sinceColumn(columns: readonly IncomingColumn[], since: string): IncomingColumn {
@@ -52,21 +79,27 @@ export const horizonOfCopy = ({ nowMs, oldestMs }: Horizon, latestMs: number | u
   doubt: "The source is a replica or another copy, which can't tell the open transactions of its origin.",
 });
 
-/** @param identity a hash of the source and its columns */
+export const fullReadNote = (reason: string): string => `All rows are read, because ${reason}.`;
+
+function findChange(before: readonly string[], now: readonly string[]): string | undefined {
+  if (before.length !== now.length) return 'the cursor is from another release, which checks the source differently';
+  return Object.values(CHANGES).find((_, i) => before[i] !== now[i]);
+}
+
 export function stepCursor(
   previous: string | undefined,
-  identity: string,
+  { hashes, partitions = [], blindSpot }: SourceIdentity,
   { nowMs, oldestMs, doubt }: Horizon,
   column: IncomingColumn,
   overlapMs: number | undefined,
 ): CursorStep {
-  const notes: string[] = [];
-  const [time = '', certainty, previousIdentity] = previous?.split(' ') ?? [];
+  const identity = [hashes.join('.'), ...partitions.slice(0, PARTITIONS_MAX)].join(' ');
+  const [time = '', certainty, previousHashes, ...knownPartitions] = previous?.split(' ') ?? [];
   const previousMs = Date.parse(time);
-  const isValid = previousIdentity === identity && previousMs <= nowMs;
-  if (previous !== undefined && previousIdentity !== identity)
-    notes.push('All rows are read, because the source or its columns have changed.');
-  else if (previousMs > nowMs) notes.push("All rows are read, because the server's clock is before the cursor.");
+  const clock = previousMs > nowMs ? "the server's clock is before the cursor" : undefined;
+  const reason = blindSpot ?? (previousHashes && findChange(previousHashes.split('.'), hashes)) ?? clock;
+  const notes = reason ? [fullReadNote(reason)] : [];
+  const isValid = !reason && previousMs <= nowMs;
 
   const hasZone = column.type === TIMESTAMPTZ;
   if (!hasZone && overlapMs === undefined)
@@ -75,20 +108,21 @@ export function stepCursor(
     );
   const defaultOverlapMs = (certainty === 'exact' ? 0 : HOUR_MS) + (hasZone ? 0 : ANY_ZONE_MS);
   const from = isValid ? wholeSeconds(previousMs - MARGIN_MS - (overlapMs ?? defaultOverlapMs)) : undefined;
-  const step = { from, mayBeLocal: !hasZone && overlapMs !== undefined, notes };
+  const step = { from, mayBeLocal: !hasZone && overlapMs !== undefined, knownPartitions: new Set(knownPartitions), notes, warnings: [] };
 
   if (oldestMs === undefined) {
     notes.push('The cursor does not advance, because the source has a prepared transaction or is an empty copy.');
     return { ...step, cursor: isValid ? previous! : `start exact ${identity}` };
   }
   const overlap = overlapMs === undefined ? 'an overlap of 1 hour' : 'the given overlap';
-  if (doubt) notes.push(`${doubt} The next run uses ${overlap}, and misses rows that commit later than that.`);
-  return { ...step, cursor: `${new Date(oldestMs).toISOString()} ${doubt ? 'estimated' : 'exact'} ${identity}` };
+  const warnings = doubt && !blindSpot ? [`${doubt} The next run uses ${overlap}, and misses rows that commit later than that.`] : [];
+  notes.push(...warnings);
+  return { ...step, warnings, cursor: `${new Date(oldestMs).toISOString()} ${doubt ? 'estimated' : 'exact'} ${identity}` };
 }
 
 /** Rounds down, as a column of low precision may. */
 const wholeSeconds = (ms: number): string | undefined => (ms > 0 ? new Date(ms).toISOString().slice(0, 19).replace('T', ' ') : undefined);
 
 /** A row without a time may have changed at any time, so each run reads it. */
-export const sinceFilterSql = ({ selectSql, type }: IncomingColumn, fromSql: string): string =>
-  `(${selectSql} >= ${type === 'DATE' ? `cast(${fromSql} as date)` : fromSql} or ${selectSql} is null)`;
+export const sinceFilterSql = ({ type }: IncomingColumn, nameSql: string, fromSql: string): string =>
+  `(${nameSql} >= ${type === 'DATE' ? `cast(${fromSql} as date)` : fromSql} or ${nameSql} is null)`;

@@ -2,6 +2,7 @@ import type { FieldPacket } from 'mysql2';
 import { backquoted } from '../core/database-names.ts';
 import { decimalOrText, type IncomingColumn, TIMESTAMPTZ } from '../core/incoming-columns.ts';
 import type { MysqlLink } from './link.ts';
+import { utcTextSql } from './timestamps.ts';
 
 type Types = [source: string, duck: string];
 
@@ -28,8 +29,12 @@ const UNSIGNED_FLAG = 32;
 const BINARY_CHARSET = 63;
 
 /** The columns of a table expression. In a transaction, they then can't change. */
-export async function describeColumns(link: MysqlLink, relation: string): Promise<IncomingColumn[]> {
-  return (await link.stream(`select * from ${relation} limit 0`, () => {})).map((field) => {
+export async function describeColumns(link: MysqlLink, relation: string, isTable: boolean): Promise<IncomingColumn[]> {
+  const describe = (list: string): Promise<FieldPacket[]> => link.stream(`select ${list} from ${relation} limit 0`, () => {});
+  const visible = await describe('*');
+  // The star leaves out INVISIBLE columns.
+  const names = isTable ? (await link.query(`show columns from ${relation}`)).map(({ Field }) => backquoted(Field!)) : [];
+  return (names.length > visible.length ? await describe(names.join(', ')) : visible).map((field) => {
     const [sourceType, type] = typesOf(field);
     const value = backquoted(field.name);
     return { name: field.name, sourceType, type, selectSql: selectSql(value, sourceType), asTextSql: `cast(${value} as char)` };
@@ -51,6 +56,7 @@ function typesOf({ columnType, columnLength, decimals, flags, characterSet, exte
 }
 
 function selectSql(value: string, sourceType: string): string {
+  if (sourceType === 'timestamp') return utcTextSql(value);
   // The server prints only 6 digits of a float, and only the declared digits of a double.
   if (sourceType === 'float' || sourceType === 'double') return `${value} * 1e0`;
   return sourceType === 'bit' ? `cast(${value} as unsigned)` : value;

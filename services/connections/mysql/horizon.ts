@@ -7,12 +7,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode } from '../../base/errors.ts';
 import type { Horizon } from '../core/since-cursor.ts';
 import type { MysqlLink } from './link.ts';
+import { NOW_MS_SQL } from './timestamps.ts';
 
 /** The server refreshes innodb_trx only if nobody has read it for this long. */
 const CACHE_MS = 100;
 const REFRESH_TRIES = 8;
 
-const HIDDEN = "The user can't see the open transactions of others; to change that, grant it the PROCESS privilege.";
+const HIDDEN =
+  "The user can't see the open transactions of others, or that a table was truncated; to change that, grant it the PROCESS privilege.";
 const STALE = "The server can't tell its open transactions, because another client keeps reading innodb_trx.";
 const WAITED = "A writing transaction is open, and the server can't tell how long its first statement has waited for a table.";
 
@@ -20,16 +22,16 @@ const WAITED = "A writing transaction is open, and the server can't tell how lon
 export async function findHorizon(link: MysqlLink): Promise<Horizon & { isCopy: boolean }> {
   const local = (time: string): string => `convert_tz(${time}, '+00:00', 'SYSTEM')`;
   const [server] = await link.query(
-    `select floor(1000 * unix_timestamp(now(3))) as now, max(user = 'system user') as is_replica,
+    `select ${NOW_MS_SQL} as now, max(user = 'system user') as is_replica,
        max(if(command = 'Sleep' or user = 'system user', 0, time + 1)) as statement_seconds,
-       86400 - timestampdiff(second, ${local('now() - interval 1 day')}, ${local('now()')}) as repeated_seconds
+       86400 - timestampdiff(second, ${local('utc_timestamp() - interval 1 day')}, ${local('utc_timestamp()')}) as repeated_seconds
      from information_schema.processlist where id <> connection_id() and command <> 'Daemon' and command not like 'Binlog Dump%'`,
   );
-  // Beside an aggregate, MariaDB gives 0 for this variable.
-  const [readOnly] = await link.query('select @@read_only as value');
+  // Beside an aggregate, MariaDB gives 0 for these variables. Aurora's readers have only the second.
+  const [readOnly] = await link.query('select @@read_only, @@innodb_read_only');
   const { now, is_replica, statement_seconds, repeated_seconds } = server!;
   const nowMs = Number(now);
-  const isCopy = is_replica === '1' || !['0', 'OFF'].includes(readOnly!.value!);
+  const isCopy = is_replica === '1' || Object.values(readOnly!).some((value) => !['0', 'OFF'].includes(value!));
   const horizon = { nowMs, oldestMs: nowMs - 1_000 * Math.max(0, Number(statement_seconds)), isCopy };
   try {
     const open = await lastingTransactions(link);

@@ -3,14 +3,23 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import mysql, { type Connection, type FieldPacket, type QueryError } from 'mysql2';
+import { ignoreCodes } from '../../base/errors.ts';
 import { within } from '../../base/within.ts';
 import { ConnectionError } from '../contract.ts';
 import type { DatabaseUrl } from '../core/database-url.ts';
 import { closeSocket, lacksTls, networkFailure, openSocket, type TextRow, trustOf } from '../database-socket.ts';
 
-/** In any zone but UTC, the text of a TIMESTAMP can be ambiguous. A server's own limit would cut results off. */
-const SETTINGS =
-  "names utf8mb4, time_zone = '+00:00', autocommit = 1, completion_type = 0, sql_select_limit = 18446744073709551615, net_write_timeout = 600";
+/** A server's own limits would cut results off, or end a long read. A task has its own timeout. */
+const SETTINGS = [
+  'names utf8mb4, autocommit = 1, completion_type = 0',
+  'sql_select_limit = 18446744073709551615, sql_big_selects = 1, group_concat_max_len = @@max_allowed_packet',
+  'net_write_timeout = 600, wait_timeout = 28800',
+  // While it waits for a table, by default for a year, MySQL doesn't notice that its client was killed.
+  'lock_wait_timeout = cast(least(@@lock_wait_timeout, 3600) as signed)',
+];
+const MYSQL_SETTINGS = 'max_execution_time = 0';
+const MARIADB_SETTINGS =
+  'max_statement_time = 0, idle_transaction_timeout = 0, idle_readonly_transaction_timeout = 0, idle_write_transaction_timeout = 0';
 /** The errors of full disks, too many connections, shutdowns, the network, lock conflicts, kills, timeouts, and DDL after the snapshot. */
 const TRANSIENT_ERRORS = [
   1020, 1021, 1040, 1041, 1053, 1114, 1158, 1159, 1160, 1161, 1203, 1205, 1213, 1226, 1317, 1412, 1927, 1969, 3024, 4031,
@@ -20,7 +29,7 @@ const CLIENT_SSL = 0x800;
 // The driver loads its character sets when it first encodes a text, which may be after the process has lost the right to read them.
 mysql.createConnection({ stream: new Writable({ write() {} }), isServer: true, connectTimeout: 0 }).writeError({ code: 0, message: 'é' });
 
-type RawRow = (Buffer | null)[];
+export type RawRow = (Buffer | null)[];
 
 export interface MysqlLink {
   url: DatabaseUrl;
@@ -84,8 +93,11 @@ export async function openLink(url: DatabaseUrl, ca: string | undefined): Promis
   };
   const open = async (): Promise<TextRow[]> => {
     await once(driver, 'connect');
-    await query(`set ${SETTINGS}`);
-    return await query(`select version() as version, id, host from information_schema.processlist where id = connection_id()`);
+    await query(`set ${SETTINGS.join(', ')}`);
+    const rows = await query('select version() as version, id, host from information_schema.processlist where id = connection_id()');
+    // Old versions lack these limits.
+    await query(`set ${isMariaDb(rows[0]) ? MARIADB_SETTINGS : MYSQL_SETTINGS}`).catch(ignoreCodes('Refused'));
+    return rows;
   };
   try {
     [server] = await within(url.connectTimeoutMs, open());
@@ -95,7 +107,7 @@ export async function openLink(url: DatabaseUrl, ca: string | undefined): Promis
   }
   return {
     url,
-    isMariaDb: /mariadb/i.test(server?.version ?? ''),
+    isMariaDb: isMariaDb(server),
     query,
     stream,
     close,
@@ -104,6 +116,8 @@ export async function openLink(url: DatabaseUrl, ca: string | undefined): Promis
     resume: () => driver.stream.resume(),
   };
 }
+
+const isMariaDb = (server: TextRow | undefined): boolean => /mariadb/i.test(server?.version ?? '');
 
 function createDriver(url: DatabaseUrl, ca: string | undefined): Connection & { stream: Socket } {
   const { host, port, user, password, database, sslMode } = url;

@@ -1,23 +1,21 @@
-import { ConnectionError } from '../contract.ts';
 import { backquoted, parseTableName, subquerySql, tableSql } from '../core/database-names.ts';
-import { checkColumnNames, type IncomingColumn, isText, numbersAsTextNotes, selectListSql, TIMESTAMPTZ } from '../core/incoming-columns.ts';
+import { checkColumnNames, type IncomingColumn, isText, numbersAsTextNotes, TIMESTAMPTZ } from '../core/incoming-columns.ts';
 import { type CursorStep, horizonOfCopy, sinceColumn, sinceFilterSql, stepCursor } from '../core/since-cursor.ts';
 import type { DatabaseSource, Part, Snapshot, Workspace } from '../database-contract.ts';
-import { sourceIdentity } from '../source-identity.ts';
+import { hashAspects } from '../source-identity.ts';
 import { streamRows, type WriteRows } from '../stream-rows.ts';
 import { describeColumns } from './columns.ts';
+import { findDependencies, findFacts, findHiddenView } from './dependencies.ts';
 import { findHorizon } from './horizon.ts';
 import type { MysqlLink } from './link.ts';
+import { findLooseColumns } from './loose-columns.ts';
+import { type Selection, selectRows } from './select-rows.ts';
+import { unambiguousSql } from './timestamps.ts';
 
 const BLOCK_BYTES = 64 << 10;
 const ESCAPES: Record<string, string> = { '\\': '\\\\', '\t': '\\t', '\n': '\\n', '\r': '\\r' };
-/** The server only warns when it cuts a group_concat off, turns a long result into null, stops early, or can't convert a character. */
-const LOSS_WARNINGS = ['1260', '1301', '1931', '1977'];
 
-export interface MysqlSnapshot extends Snapshot {
-  relation: string;
-  filter: string;
-}
+export type MysqlSnapshot = Snapshot & Selection & { warnings: string[] };
 
 export async function beginRead(link: MysqlLink, source: DatabaseSource, cursor: string | undefined): Promise<MysqlSnapshot> {
   const relation = source.table === undefined ? subquerySql(source.query!) : tableSql(parseTableName(source.table), backquoted);
@@ -26,36 +24,44 @@ export async function beginRead(link: MysqlLink, source: DatabaseSource, cursor:
   await link.query('start transaction with consistent snapshot, read only');
   // A query that parses on its own can't close the parentheses around it.
   if (source.query !== undefined) await link.parse(source.query);
-  const columns = await describeColumns(link, relation);
+  const columns = await describeColumns(link, relation, source.table !== undefined);
   checkColumnNames(columns);
+  const dependencies = await findDependencies(link, relation);
+  const views = dependencies.filter(({ kind }) => kind === 'view').map(({ definition }) => definition);
+  const isTable = source.table !== undefined && views.length === 0;
+  const looseColumns = await findLooseColumns(link, dependencies);
   const notes = numbersAsTextNotes(columns);
-  const whole = { relation, filter: 'true', isIncremental: false, notes };
+  const whole = { relation, isTable, columns, filter: 'true', isIncremental: false, looseColumns, notes, warnings: [] };
   if (!horizon) return whole;
 
   const column = sinceColumn(columns, source.since!);
   const known = horizon.isCopy ? horizonOfCopy(horizon, await latestMs(link, relation, column)) : horizon;
-  const step = stepCursor(cursor, await sourceIdentity(link.url, source, columns), known, column, source.overlapMs);
+  const hashes = hashAspects(link.url, source, columns, await findFacts(link, dependencies));
+  const step = stepCursor(cursor, { hashes, blindSpot: await findHiddenView(link, dependencies) }, known, column, source.overlapMs);
   notes.push(...step.notes);
-  return { ...whole, cursor: step.cursor, ...(step.from && { isIncremental: true, filter: sinceFilterSql(column, fromSql(step)) }) };
+  const full = { ...whole, views: views.filter(Boolean), cursor: step.cursor, warnings: step.warnings };
+  if (!step.from) return full;
+  return { ...full, isIncremental: true, filter: sinceFilterSql(column, backquoted(column.name), await fromSql(link, step, column)) };
 }
 
 export async function readPart(
   link: MysqlLink,
-  { relation, filter }: MysqlSnapshot,
+  snapshot: MysqlSnapshot,
   { index }: Part,
   workspace: Workspace,
   use: (query: string) => Promise<unknown>,
 ): Promise<void> {
-  const columns = await describeColumns(link, relation);
-  const rows = `select ${selectListSql(columns)} from ${relation} where ${index === 0 ? filter : 'false'}`;
-  await streamRows(columns, workspace, (write) => sendRows(link, rows, columns, write), use);
-  const loss = (await link.query('show warnings')).find(({ Code }) => LOSS_WARNINGS.includes(Code!));
-  if (loss) throw new ConnectionError('Refused', `the database has not sent the exact result: ${loss.Message}`);
+  const send = async (write: WriteRows): Promise<void> => {
+    const warnings = await sendRows(link, index === 0 ? snapshot : { ...snapshot, filter: 'false' }, write);
+    snapshot.notes.push(...warnings);
+    snapshot.warnings.push(...warnings);
+  };
+  await streamRows(snapshot.columns, workspace, send, use);
 }
 
-/** Latin-1 maps bytes to characters one to one, so UTF-8 passes without being decoded. */
-async function sendRows(link: MysqlLink, sql: string, columns: readonly IncomingColumn[], write: WriteRows): Promise<void> {
-  const formats = columns.map((column): ((value: Buffer) => string) => {
+/** Latin-1 maps bytes to characters one to one, so UTF-8 passes without being decoded. @returns warnings */
+async function sendRows(link: MysqlLink, selection: Selection, write: WriteRows): Promise<string[]> {
+  const formats = selection.columns.map((column): ((value: Buffer) => string) => {
     if (column.type === 'BLOB') return (value) => value.toString('hex');
     if (isText(column)) return (value) => value.toString('latin1').replace(/[\\\t\n\r]/g, (character) => ESCAPES[character]!);
     const zone = column.type === TIMESTAMPTZ ? '+00' : '';
@@ -66,24 +72,32 @@ async function sendRows(link: MysqlLink, sql: string, columns: readonly Incoming
     write(Buffer.from(block, 'latin1'), link);
     block = '';
   };
-  await link.stream(sql, (row) => {
+  const warnings = await selectRows(link, selection, (row) => {
     const line = `${row.map((value, i) => (value === null ? '\\N' : formats[i]!(value))).join('\t')}\n`;
     if (block.length + line.length > BLOCK_BYTES) flush();
     block += line;
   });
   flush();
+  return warnings;
 }
 
-/** Local time can go back, so the offset of the next day counts too. */
-function fromSql({ from, mayBeLocal }: CursorStep): string {
+async function fromSql(link: MysqlLink, { from, mayBeLocal }: CursorStep, { type }: IncomingColumn): Promise<string> {
+  if (type === TIMESTAMPTZ) {
+    // The server compares local times.
+    const [row] = await link.query(`select ${unambiguousSql(String(Date.parse(`${from}Z`) / 1_000))} as seconds`);
+    return `from_unixtime(${Number(row!.seconds)})`;
+  }
+  // Local time can go back, so the offset of the next day counts too.
   const utc = `timestamp '${from}'`;
   const local = (time: string): string => `convert_tz(${time}, '+00:00', @@global.time_zone)`;
   return mayBeLocal ? `least(${utc}, ${local(utc)}, ${local(`${utc} + interval 1 day`)} - interval 1 day)` : utc;
 }
 
-async function latestMs(link: MysqlLink, relation: string, { selectSql }: IncomingColumn): Promise<number | undefined> {
-  const [row] = await link.query(
-    `select floor(1000 * unix_timestamp(max(${selectSql}))) as ms from ${relation} where ${selectSql} <= now(6)`,
-  );
+/** A time without a zone counts as UTC or as the server's, whichever is earlier. */
+async function latestMs(link: MysqlLink, relation: string, { name, type }: IncomingColumn): Promise<number | undefined> {
+  const latest = `max(${backquoted(name)})`;
+  const local = unambiguousSql(`unix_timestamp(${latest})`);
+  const seconds = type === TIMESTAMPTZ ? local : `least(${local}, timestampdiff(second, '1970-01-01', ${latest}))`;
+  const [row] = await link.query(`select floor(1000 * (${seconds})) as ms from ${relation} where ${backquoted(name)} <= now(6)`);
   return row!.ms === null ? undefined : Number(row!.ms);
 }

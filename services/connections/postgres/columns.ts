@@ -36,12 +36,14 @@ export async function describeColumns(link: PostgresLink, relation: string): Pro
   return fields.map(({ name }, i) => {
     const { name: sourceType, item, built_in: builtIn } = types[i]!;
     const value = quotedName(name);
+    // The cast removes the padding of char(n), which Postgres ignores in comparisons.
+    const sent = builtIn === 'bpchar' ? `${value}::text${item === null ? '' : '[]'}` : value;
     return {
       name,
       sourceType: sourceType!,
       type: builtIn === 'numeric' ? numericType(sourceType!) : (TYPES[builtIn ?? ''] ?? 'VARCHAR'),
       isList: item !== null,
-      selectSql: item === null ? value : listSql(value),
+      selectSql: item === null ? sent : listSql(sent),
       asTextSql: `${value}::text`,
     };
   });

@@ -1,3 +1,4 @@
+import { ignoreCodes } from '../../base/errors.ts';
 import { quotedName } from '../../base/sql-quote.ts';
 import type { Horizon } from '../core/since-cursor.ts';
 import type { PostgresLink } from './link.ts';
@@ -6,10 +7,13 @@ export const millisecondsSql = (time: string): string => `floor(1000 * extract(e
 
 /** Must be called outside a transaction, before the snapshot is taken. */
 export async function findHorizon(link: PostgresLink): Promise<Horizon> {
-  const replayed = 'case when pg_is_in_recovery() then pg_last_xact_replay_timestamp() end';
+  // Aurora's readers lack this function. The cursor of a replica doesn't pass its latest row anyway.
+  const replayed = await link
+    .query(`select ${millisecondsSql('case when pg_is_in_recovery() then pg_last_xact_replay_timestamp() end')} as ms`)
+    .catch(ignoreCodes('Refused'));
   // Autovacuum has no user. The type of a session that this role may not see is null.
   const [open] = await link.query(
-    `select ${millisecondsSql('now()')} as now, ${millisecondsSql(`least(now(), min(xact_start), ${replayed})`)} as oldest,
+    `select ${millisecondsSql('now()')} as now, ${millisecondsSql('least(now(), min(xact_start))')} as oldest,
        bool_or(backend_type is null) as is_hidden, bool_or(state = 'disabled') as is_untracked, current_user as role
      from pg_stat_activity where datname = current_database() and usesysid is not null and pid <> pg_backend_pid()`,
   );
@@ -20,7 +24,7 @@ export async function findHorizon(link: PostgresLink): Promise<Horizon> {
   const untracked = "The server can't tell its open transactions, because track_activities is off.";
   return {
     nowMs: Number(now),
-    oldestMs: prepared.length > 0 ? undefined : Number(oldest),
+    oldestMs: prepared.length > 0 ? undefined : Math.min(Number(oldest), Number(replayed?.[0]?.ms ?? oldest)),
     doubt: is_hidden === 't' ? hidden : is_untracked === 't' ? untracked : undefined,
   };
 }

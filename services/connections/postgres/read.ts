@@ -9,13 +9,16 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { ConnectionError } from '../contract.ts';
 import { parseTableName, subquerySql, tableSql } from '../core/database-names.ts';
 import { checkColumnNames, type IncomingColumn, numbersAsTextNotes, selectListSql, TIMESTAMPTZ } from '../core/incoming-columns.ts';
-import { type CursorStep, horizonOfCopy, sinceColumn, sinceFilterSql, stepCursor } from '../core/since-cursor.ts';
+import { type CursorStep, fullReadNote, horizonOfCopy, sinceColumn, sinceFilterSql, stepCursor } from '../core/since-cursor.ts';
 import type { DatabaseSource, Part, Snapshot, Workspace } from '../database-contract.ts';
-import { sourceIdentity } from '../source-identity.ts';
+import { hashAspects } from '../source-identity.ts';
 import { streamRows } from '../stream-rows.ts';
 import { describeColumns } from './columns.ts';
+import { findDependencies, findTimeline, type Partition } from './dependencies.ts';
 import { findHorizon, millisecondsSql } from './horizon.ts';
 import type { PostgresLink } from './link.ts';
+import { caselessColumns, paddedColumns } from './loose-columns.ts';
+import { hasRowSecurity, ROW_SECURITY_WARNING } from './row-security.ts';
 import { lockedTables, measureTable } from './source-tables.ts';
 
 const READ_ONLY = 'isolation level repeatable read read only';
@@ -47,12 +50,13 @@ export async function divisibleBytes(link: PostgresLink, source: DatabaseSource)
 export async function beginRead(link: PostgresLink, source: DatabaseSource, cursor: string | undefined): Promise<PostgresSnapshot> {
   const relation = relationOf(source);
   const horizon = source.since === undefined ? undefined : await findHorizon(link);
+  const server = horizon && (await findTimeline(link));
   for (let tries = 0; tries < BEGIN_TRIES; tries++) {
     await link.begin(READ_ONLY);
     // A query that parses on its own can't close the parentheses around it.
     if (source.query !== undefined) await link.describe(source.query);
     await link.query(`select * from ${relation} limit 0`);
-    const { hash, isChanged, isCopy } = await lockedTables(link);
+    const { ids, hash, isChanged, isCopy } = await lockedTables(link);
     if (isChanged) {
       await link.query('rollback');
       continue;
@@ -61,22 +65,45 @@ export async function beginRead(link: PostgresLink, source: DatabaseSource, curs
     checkColumnNames(columns);
     const table = source.table === undefined ? undefined : await measureTable(link, relation);
     const [exported] = await link.query('select pg_export_snapshot() as id');
-    const notes = numbersAsTextNotes(columns);
-    const whole = { id: exported!.id!, relation, tables: hash, blocks: table?.blocks ?? 0, filter: 'true', isIncremental: false, notes };
+    const isFiltered = await hasRowSecurity(link, relation);
+    const warnings = isFiltered ? [ROW_SECURITY_WARNING] : [];
+    const notes = [...warnings, ...numbersAsTextNotes(columns)];
+    const looseColumns = [...paddedColumns(columns), ...(table ? await caselessColumns(link, relation) : [])];
+    const snapshot = { id: exported!.id!, relation, tables: hash, blocks: table?.blocks ?? 0 };
+    const whole = { ...snapshot, filter: 'true', isIncremental: false, looseColumns, notes, warnings };
     if (!horizon) return whole;
 
     const column = sinceColumn(columns, source.since!);
-    const identity = await sourceIdentity(link.url, source, columns, table?.id);
+    const { facts, partitions, views } = await findDependencies(link, ids, source.query ?? '', isFiltered);
+    const identity = { hashes: hashAspects(link.url, source, columns, { ...facts, server }), partitions: partitions.map(({ id }) => id) };
     const known = isCopy ? horizonOfCopy(horizon, await latestMs(link, relation, column)) : horizon;
     const step = stepCursor(cursor, identity, known, column, source.overlapMs);
     notes.push(...step.notes);
-    return {
-      ...whole,
-      cursor: step.cursor,
-      ...(step.from && { isIncremental: true, filter: sinceFilterSql(column, fromSql(step, column)) }),
-    };
+    warnings.push(...step.warnings);
+    const full = { ...whole, views, cursor: step.cursor };
+    if (!step.from) return full;
+
+    const filter = sinceFilterSql(column, column.selectSql, fromSql(step, column));
+    const added = partitions.filter(({ id }) => !step.knownPartitions.has(id));
+    const older = await findOlderRows(link, added, table && views.length === 0 && !isFiltered ? filter : undefined);
+    if (!older) return { ...full, isIncremental: true, filter };
+    notes.push(fullReadNote(`the partition ${older.nameSql} was attached or rewritten, and may have older rows`));
+    return full;
   }
   throw tablesChanged();
+}
+
+/** A partition with rows that the filter may leave out. @param filter undefined if the partitions may have other columns than the source */
+async function findOlderRows(
+  link: PostgresLink,
+  partitions: readonly Partition[],
+  filter: string | undefined,
+): Promise<Partition | undefined> {
+  for (const partition of partitions.filter(({ isEmpty }) => !isEmpty)) {
+    if (filter === undefined || !partition.isReadable) return partition;
+    if ((await link.query(`select 1 from only ${partition.nameSql} where not ${filter} limit 1`)).length > 0) return partition;
+  }
+  return undefined;
 }
 
 export async function joinRead(link: PostgresLink, { id, relation }: PostgresSnapshot): Promise<void> {

@@ -2,7 +2,7 @@
 import { quoted } from '../../base/sql-quote.ts';
 import type { PostgresLink } from './link.ts';
 
-const FIRST_USER_OID = 16_384;
+export const FIRST_USER_OID = 16_384;
 /** Older versions scan the whole table for a range of blocks. */
 const TID_RANGE_VERSION = 140_000;
 
@@ -11,20 +11,24 @@ export const tableTreeSql = (table: string): string =>
   `with recursive tree (id) as (select ${quoted(table)}::regclass::oid union select inhrelid from pg_inherits join tree on inhparent = id)`;
 
 /** The sizes are 0 unless the table can be read in ranges of blocks. A policy of row security might decide differently in each session. */
-export async function measureTable(link: PostgresLink, table: string): Promise<{ id: string; bytes: number; blocks: number }> {
+export async function measureTable(link: PostgresLink, table: string): Promise<{ bytes: number; blocks: number }> {
   const [row] = await link.query(
     `${tableTreeSql(table)}
-     select ${quoted(table)}::regclass::oid as id, sum(pg_relation_size(id)) as bytes,
+     select sum(pg_relation_size(id)) as bytes,
        max(pg_relation_size(id)) / current_setting('block_size')::int as blocks,
        bool_and(relkind = 'p' or coalesce(amname = 'heap', false)) and has_table_privilege(${quoted(table)}, 'select')
          and not row_security_active(${quoted(table)}) and current_setting('server_version_num')::int >= ${TID_RANGE_VERSION} as is_divisible
      from tree join pg_class c on c.oid = id left join pg_am on pg_am.oid = relam`,
   );
-  const { id, bytes, blocks, is_divisible } = row!;
-  return is_divisible === 't' ? { id: id!, bytes: Number(bytes), blocks: Number(blocks) } : { id: id!, bytes: 0, blocks: 0 };
+  const { bytes, blocks, is_divisible } = row!;
+  // TimescaleDB refuses to plan this for a table with compressed chunks.
+  const isDivisible = is_divisible === 't' && (await link.accepts(`select ctid >= '(0,0)' from ${table} limit 0`));
+  return isDivisible ? { bytes: Number(bytes), blocks: Number(blocks) } : { bytes: 0, blocks: 0 };
 }
 
 interface LockedTables {
+  /** As the text of an array. */
+  ids: string;
   hash: string;
   /** One was created, renamed or rewritten after the snapshot. */
   isChanged: boolean;
@@ -35,12 +39,12 @@ interface LockedTables {
 /** The tables that this transaction has used. A query sees pg_class as of the snapshot, while functions see the present. */
 export async function lockedTables(link: PostgresLink): Promise<LockedTables> {
   const [row] = await link.query(
-    `select md5(coalesce(array_agg(distinct relation order by relation)::text, '')) as hash,
+    `select md5(coalesce(array_agg(distinct relation order by relation)::text, '')) as hash, array_agg(distinct relation) as ids,
        bool_or(c.oid is null or relfilenode <> pg_relation_filenode(relation) or relname <> all (parse_ident(relation::regclass::text))) as is_changed,
        pg_is_in_recovery() or bool_or(relkind in ('f', 'm') or relation in (select srrelid from pg_subscription_rel)) as is_copy
      from pg_locks left join pg_class c on c.oid = relation
      where pid = pg_backend_pid() and locktype = 'relation' and relation >= ${FIRST_USER_OID}
        and (pg_identify_object('pg_class'::regclass, relation, 0)).type not in ('index', 'toast table')`,
   );
-  return { hash: row!.hash!, isChanged: row!.is_changed === 't', isCopy: row!.is_copy === 't' };
+  return { ids: row!.ids ?? '{}', hash: row!.hash!, isChanged: row!.is_changed === 't', isCopy: row!.is_copy === 't' };
 }

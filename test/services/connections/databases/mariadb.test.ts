@@ -5,6 +5,7 @@ import { Harness } from './harness.ts';
 import { mysqlTests } from './mysql.suite.ts';
 import { sessionTests } from './sessions.suite.ts';
 import { sinceTests } from './since.suite.ts';
+import { sourceTests } from './sources.suite.ts';
 import { typeTests } from './types.suite.ts';
 
 describe.skipIf(lacks('mariadb-install-db'))('MariaDB', () => {
@@ -12,6 +13,7 @@ describe.skipIf(lacks('mariadb-install-db'))('MariaDB', () => {
 
   describe('types', () => typeTests(h));
   describe('sessions', () => sessionTests(h));
+  describe('sources', () => sourceTests(h));
   describe('since', () => sinceTests(h));
   describe('exports', () => exportTests(h));
   describe('not in Postgres', () => mysqlTests(h));

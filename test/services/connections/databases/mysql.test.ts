@@ -6,6 +6,7 @@ import { Harness } from './harness.ts';
 import { mysqlTests } from './mysql.suite.ts';
 import { sessionTests } from './sessions.suite.ts';
 import { sinceTests } from './since.suite.ts';
+import { sourceTests } from './sources.suite.ts';
 import { typeTests } from './types.suite.ts';
 
 describe.skipIf(lacks(ORACLE_MYSQLD))('MySQL', () => {
@@ -13,6 +14,7 @@ describe.skipIf(lacks(ORACLE_MYSQLD))('MySQL', () => {
 
   describe('types', () => typeTests(h));
   describe('sessions', () => sessionTests(h));
+  describe('sources', () => sourceTests(h));
   describe('since', () => sinceTests(h));
   describe('exports', () => exportTests(h));
   describe('not in Postgres', () => mysqlTests(h));

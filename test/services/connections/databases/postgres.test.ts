@@ -4,12 +4,14 @@ import { exportTests } from './exports.suite.ts';
 import { Harness } from './harness.ts';
 import { sessionTests } from './sessions.suite.ts';
 import { sinceTests } from './since.suite.ts';
+import { sourceTests } from './sources.suite.ts';
 import { typeTests } from './types.suite.ts';
 
 const h = new Harness('postgres');
 
 describe('types', () => typeTests(h));
 describe('sessions', () => sessionTests(h));
+describe('sources', () => sourceTests(h));
 describe('since', () => sinceTests(h));
 describe('exports', () => exportTests(h));
 

@@ -69,12 +69,15 @@ export function sinceTests(h: Harness): void {
   test("a user who can't see other transactions gets an overlap, until the advised grant", async () => {
     const source = await sourceOf();
     const url = await h.user(`select on ${source.table}`);
-    const { cursor, notes } = await h.read(source, undefined, url);
+    const { cursor, notes, warnings } = await h.read(source, undefined, url);
+    expect(warnings).toEqual(notes);
     expect(notes).toEqual([expect.stringMatching(/(pg_read_all_stats|PROCESS).*overlap of 1 hour/)]);
     await insert(source.table, 0, 30, 90);
-    await h.query(`grant ${h.pick('pg_read_all_stats', 'process on *.*')} to ${new URL(url).username}`);
     expect(await idsOf(source, cursor, url)).toEqual([0, 30]);
-    expect(await h.read(source, cursor, url)).toMatchObject({ notes: [], isIncremental: true });
+    await h.query(`grant ${h.pick('pg_read_all_stats', 'process on *.*')} to ${new URL(url).username}`);
+    // Until now, MySQL has also hidden whether the table was truncated.
+    expect(await idsOf(source, cursor, url)).toEqual(h.pick([0, 30], [0, 30, 90]));
+    expect(await h.read(source, (await h.read(source, cursor, url)).cursor, url)).toMatchObject({ notes: [], isIncremental: true });
   });
 
   test("a column without a zone may be in any zone, or with an overlap in the server's", async () => {

@@ -38,7 +38,7 @@ export const POSTGRES_TYPES: TypeCase[] = [
     '-infinity',
   ],
   ['timestamptz(3)', ZONED, '2024-11-03 05:30:00.001+00', '2024-11-03 06:30:00.001+00'],
-  ['char(3)', 'VARCHAR', ['a', 'a  ']],
+  ['char(3)', 'VARCHAR', 'a', ' a', ['a  ', 'a'], ''],
   ...asText({
     text: TEXTS,
     'varchar(20)': TEXTS,
