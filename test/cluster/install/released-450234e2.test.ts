@@ -61,6 +61,11 @@ describe('the jobs of the released version', () => {
     expect(await rows()).toBe(TODAY);
   });
 
+  it('change the columns of a table that they have created', async () => {
+    await run(replace('created', 'select id from input'));
+    expect(await inside('created')).toBe('1 2 3 4 5');
+  });
+
   it('keep the columns of a table that was made in SQL', async () => {
     await expect(run(replace('declared', 'select id, amount, 1 as extra from input'))).rejects.toThrow('extra');
     expect(await jobs.sql('select typeof(columns(*)) from declared limit 1')).toEqual([['BIGINT', 'INTEGER']]);
