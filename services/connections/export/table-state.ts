@@ -5,7 +5,7 @@ import type { ExportTable, TableDescription } from '../export-table.ts';
 import { deleteKeys } from './key-sets.ts';
 import { type FoundMarkers, findMarkers } from './markers.ts';
 import { listSql, readRecords, saveRecords } from './records.ts';
-import { findLoss, type Sample } from './witnesses.ts';
+import { asLost, findLoss, type Sample } from './witnesses.ts';
 
 export interface TableState extends Pick<FoundMarkers, 'marker' | 'staleSql'> {
   existing: TableDescription | undefined;
@@ -15,12 +15,13 @@ export interface TableState extends Pick<FoundMarkers, 'marker' | 'staleSql'> {
 
 export async function readState(table: ExportTable, { scope, publication }: DatabaseExport): Promise<TableState> {
   const existing = await table.describe();
-  if (!existing || !(await table.hasMarkers())) {
+  const hasMarkers = await table.hasMarkers();
+  const samples = hasMarkers ? await readRecords<Sample>(table, listSql('witnesses', table.name)) : [];
+  if (!existing || !hasMarkers) {
     const log = { entries: [], unlogged: [], loss: existing ? undefined : 'does not exist' };
-    return { existing, log, samples: [], marker: undefined, staleSql: 'true' };
+    return { existing, log, samples: asLost(samples), marker: undefined, staleSql: 'true' };
   }
   const stored = (await readRecords<LogEntry>(table, listSql('log', table.name))).sort((a, b) => a.atMs - b.atMs);
-  const samples = await readRecords<Sample>(table, listSql('witnesses', table.name));
   const isEmpty = (await table.query(`select 1 from ${table.sql} limit 1`)).length === 0;
   const sinceMs = stored.length === 0 ? 0 : Math.min(publication.atMs, stored.find(hasValidCursor)?.atMs ?? publication.atMs);
   const { marker, staleSql, recent, isRecreated } = await findMarkers(table, { id: existing.id, isEmpty }, scope, sinceMs);
@@ -32,7 +33,13 @@ export async function readState(table: ExportTable, { scope, publication }: Data
   if (!loss) return { existing, marker, staleSql, samples, log: { entries: stored, unlogged } };
   // Any of the remaining rows may be those of a logged export, so its place in the order still counts.
   const summaries = isEmpty ? [] : stored.map((entry): LogEntry => ({ ...entry, isSummary: true }));
-  return { existing, marker, staleSql, samples: [], log: { entries: invalidate(summaries, loss, () => true), unlogged, loss } };
+  return {
+    existing,
+    marker,
+    staleSql,
+    samples: asLost(samples),
+    log: { entries: invalidate(summaries, loss, () => true), unlogged, loss },
+  };
 }
 
 /** @param added the entry whose keys are saved next */

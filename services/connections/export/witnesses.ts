@@ -1,6 +1,8 @@
 /**
  * A table can be emptied or restored while its markers stay. Any older copy lacks what the last merges have changed, so a sample of those rows, the
  * *witnesses*, shows that without a scan. An application may edit some of them too, so a quarter of a sample may differ.
+ *
+ * A merge that refills a table also changes rows that an older copy has. So its samples allow no difference, and it revives those of earlier merges.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Assignment, ExportTable, TargetColumn } from '../export-table.ts';
@@ -22,8 +24,10 @@ interface Witness {
 export interface Sample {
   /** Counts up. */
   position: number;
-  /** If no merge has changed a row, the rows with the highest keys stand in. An older copy may have most of them, so none may differ. */
-  of: 'inserted' | 'updated' | 'unchanged';
+  /** No row may differ. */
+  isStrict: boolean;
+  /** The table has lost its rows, so the sample counts only when a merge has written them again. */
+  isLost?: boolean;
   key: string[];
   columns: [name: string, baseType: string][];
   witnesses: Witness[];
@@ -32,7 +36,11 @@ export interface Sample {
 const signatureOf = (columns: readonly TargetColumn[]): Sample['columns'] => columns.map(({ name, baseType }) => [name, baseType]);
 const columnsOf = (sample: Sample, columns: readonly TargetColumn[]): TargetColumn[] =>
   sample.columns.flatMap(([name]) => columns.find((column) => column.name === name) ?? []);
+const fits = (sample: Sample, columns: readonly TargetColumn[]): boolean =>
+  isDeepStrictEqual(signatureOf(columnsOf(sample, columns)), sample.columns);
 const isAmong = (rows: readonly Witness[], { rowHash }: Witness): boolean => rows.some((row) => row.rowHash === rowHash);
+
+export const asLost = (samples: readonly Sample[]): Sample[] => samples.map((sample) => ({ ...sample, isLost: true }));
 
 /** @returns what has happened to the table, if it has lost the rows of a sample */
 export async function findLoss(
@@ -40,11 +48,11 @@ export async function findLoss(
   columns: readonly TargetColumn[],
   samples: readonly Sample[],
 ): Promise<string | undefined> {
-  for (const sample of samples) {
-    if (!isDeepStrictEqual(signatureOf(columnsOf(sample, columns)), sample.columns)) return 'has other columns than at the last export';
+  for (const sample of samples.filter(({ isLost }) => !isLost)) {
+    if (!fits(sample, columns)) return 'has other columns than at the last export';
     const found = await readWitnesses(table, sample, columns);
     const differing = sample.witnesses.filter((witness) => !isAmong(found, witness)).length;
-    if (differing > (sample.of === 'unchanged' ? 0 : EDITED_SHARE_MAX * sample.witnesses.length))
+    if (differing > (sample.isStrict ? 0 : EDITED_SHARE_MAX * sample.witnesses.length))
       return 'lacks rows as the last exports wrote them, as if it was emptied or restored';
   }
   return undefined;
@@ -56,13 +64,16 @@ export async function beginSamples(
   columns: readonly TargetColumn[],
   assignments: readonly Assignment[],
   earlier: readonly Sample[],
+  { isRefill }: { isRefill: boolean },
 ): Promise<() => Promise<Sample[]>> {
   const { dialect, stagedSql, sql } = table;
   const [key, matched] = [keyOf(assignments), matchedSql(table, assignments)];
+  // The latest rows are those that an older copy most likely lacks.
+  const times = assignments.filter(({ to }) => /^(timestamp|datetime)/.test(to.baseType)).reverse();
+  const order = [...times, ...key].map(dialect.stagedValueSql).map((value) => `${value} is null, ${value} desc`);
   let position = Math.max(0, ...earlier.map((sample) => sample.position));
-  const choose = async (of: Sample['of'], from: string): Promise<Sample> => {
+  const choose = async (from: string, isStrict = isRefill): Promise<Sample> => {
     const texts = key.map((each, i) => `${dialect.keyTextSql(dialect.stagedValueSql(each), each.to)} as feitian_key_${i}`);
-    const order = key.map((each) => `${dialect.stagedValueSql(each)} desc`);
     const rows = await table.query(`select ${texts.join(', ')} from ${from} order by ${order.join(', ')} limit ${SAMPLE_ROWS}`);
     let bytes = 0;
     const witnesses = rows
@@ -71,10 +82,10 @@ export async function beginSamples(
         (values): values is string[] => !values.includes(null) && (bytes += Buffer.byteLength(JSON.stringify(values))) <= KEY_BYTES_MAX,
       )
       .map((values) => ({ key: values, keyHash: '', rowHash: '' }));
-    return { position: ++position, of, key: key.map(({ to }) => to.name), columns: signatureOf(targetsOf(assignments)), witnesses };
+    return { position: ++position, isStrict, key: key.map(({ to }) => to.name), columns: signatureOf(targetsOf(assignments)), witnesses };
   };
-  const inserted = await choose('inserted', `${stagedSql} where not exists (select 1 from ${sql} t where ${dialect.sameKeySql(key)})`);
-  const updated = await choose('updated', `${matched} where ${differsSql(table, assignments)}`);
+  const inserted = await choose(`${stagedSql} where not exists (select 1 from ${sql} t where ${dialect.sameKeySql(key)})`);
+  const updated = await choose(`${matched} where ${differsSql(table, assignments)}`);
   const before = await readWitnesses(table, updated, columns);
   // The hashes are those of the stored rows, because a trigger may change or keep values.
   const observe = async (sample: Sample, except: readonly Witness[]): Promise<Sample> => ({
@@ -84,15 +95,18 @@ export async function beginSamples(
 
   return async () => {
     const samples: Sample[] = [];
-    for (const sample of earlier.toSorted((a, b) => a.position - b.position)) {
+    for (const sample of earlier.filter((each) => fits(each, columns)).sort((a, b) => a.position - b.position)) {
       const written = await readWitnesses(table, sample, columns, matched);
       const stays = (witness: Witness): boolean => isAmong(written, witness) || !written.some((row) => row.keyHash === witness.keyHash);
-      samples.push({ ...sample, witnesses: sample.witnesses.filter(stays) });
+      if (sample.isLost && written.length > 0)
+        samples.push({ ...sample, isLost: false, witnesses: written.slice(0, sample.witnesses.length) });
+      else samples.push({ ...sample, witnesses: sample.witnesses.filter(stays) });
     }
     samples.push(await observe(inserted, []), await observe(updated, before));
-    const changed = samples.filter(({ of, witnesses }) => of !== 'unchanged' && witnesses.length > 0);
-    if (changed.length > 0) return changed.slice(-SAMPLES_MAX);
-    return [samples.find(({ witnesses }) => witnesses.length > 0) ?? (await observe(await choose('unchanged', matched), []))];
+    const kept = samples.filter(({ witnesses }) => witnesses.length > 0);
+    // If no merge has changed a row, unchanged ones stand in.
+    if (kept.every(({ isLost }) => isLost)) kept.push(await observe(await choose(matched, true), []));
+    return kept.slice(-SAMPLES_MAX);
   };
 }
 

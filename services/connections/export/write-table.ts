@@ -8,7 +8,7 @@ import { saveMarker } from './markers.ts';
 import { hashOf } from './records.ts';
 import type { RowsFile } from './stage-rows.ts';
 import { saveState, type TableState } from './table-state.ts';
-import { beginSamples } from './witnesses.ts';
+import { asLost, beginSamples } from './witnesses.ts';
 
 const OVERWRITTEN = 'has rows that another job, or this one with other parameters, has overwritten';
 
@@ -27,13 +27,13 @@ export async function writeTable(staged: StagedExport): Promise<{ rows: number; 
   const merges = target.key !== undefined && file.count > 0;
   const entry = entryOf(staged, merges ? await leaveOutNewerKeys(staged, columns) : file.count);
   const entries = withEntry(await invalidateCursors(staged, columns, entry), entry);
-  const finishSamples = merges && (await beginSamples(table, columns, assignments, state.samples));
+  const finishSamples = merges && (await beginSamples(table, columns, assignments, state.samples, { isRefill: isRefill(staged, entry) }));
   if (entry.rows > 0) await table.write(assignments);
   return {
     rows: entry.rows,
     async record() {
       const replaces = entry.mode === 'replace';
-      await saveState(table, id, entries, entry, finishSamples ? await finishSamples() : replaces ? [] : state.samples);
+      await saveState(table, id, entries, entry, finishSamples ? await finishSamples() : replaces ? asLost(state.samples) : state.samples);
       if (entries.includes(entry) && hasKeys(entry)) await saveKeys(table, id, entry, assignments);
       const own = { ...target.publication, rows: entry.rows, digest: file.digest };
       const marker = state.marker && state.marker.atMs > own.atMs ? state.marker : own;
@@ -41,6 +41,12 @@ export async function writeTable(staged: StagedExport): Promise<{ rows: number; 
       await saveMarker(table, id, target.scope, marker, replaces ? `${state.staleSql} or digest <> ''` : state.staleSql);
     },
   };
+}
+
+/** Whether a cursor starts over, and the table may have had its rows before. */
+function isRefill({ target, state: { samples, log } }: StagedExport, { cursors, series }: LogEntry): boolean {
+  const hasHistory = samples.some(({ isLost }) => isLost) || log.entries.some((entry) => entry.series === series);
+  return cursors.length > 0 && !target.isIncremental && hasHistory;
 }
 
 function entryOf({ table, target, file, assignments }: StagedExport, rows: number): LogEntry {

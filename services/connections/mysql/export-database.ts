@@ -22,6 +22,8 @@ export async function openExport(link: MysqlLink, { isDryRun }: { isDryRun: bool
   const { query } = link;
   const zone = (await query('select @@session.time_zone as zone'))[0]!.zone!;
   await query(`set ${SETTINGS.join(', ')}`);
+  // Higher levels would lock the rows that a check reads, and let exports to different tables deadlock on their markers.
+  await query('set session transaction isolation level read committed');
   const [temporaries, locks]: [string[], string[]] = [[], []];
   const temporaryName = (): string => {
     temporaries.push(`feitian_rows_${temporaries.length}`);
@@ -44,8 +46,6 @@ export async function openExport(link: MysqlLink, { isDryRun }: { isDryRun: bool
       }
     },
     async transact(work) {
-      // The gap locks of higher levels would let exports to different tables deadlock on their markers.
-      await query('set transaction isolation level read committed');
       await query('start transaction');
       await work();
       await query('commit');

@@ -62,6 +62,8 @@ export function exportLogTests(h: Harness): void {
     expect(await run()).toBeDefined();
     expect(await stored(table)).toEqual(sorted(source));
     expect(await run()).toBeUndefined();
+    await h.query(`delete from ${table}; insert into ${table} select * from ${table}_copy`);
+    if (!statements.includes('drop table feitian_exports')) expect(await run()).toContain('restored');
   });
 
   test("a cursor outlasts the application's writes, and series with other keys or columns, but not one with its keys", async () => {
