@@ -5,6 +5,7 @@ import { promotionOf, resultOf } from '../../../infra/operations/trials.ts';
 import { newId } from '../../../services/base/ids.ts';
 import type { TrialDiff } from '../../../services/fuxi/trials-contract.ts';
 import { openCluster, progressOf, type TestCluster } from '../../helpers/cluster.ts';
+import { pipelines } from '../../helpers/pipelines.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
 
 let test: TestCluster;
@@ -61,6 +62,28 @@ it("a day's CSV changes no column, but an edit does, even if it gives the same r
   expect(String((await progressOf(second)).warnings)).toContain('default or null: note');
   await run(tasks('limit 6'), { date: '2026-01-02', name: 'renamed' });
   expect(await columnsOf('daily')).toBe('id BIGINT');
+});
+
+it("a pipeline's table follows its step, also one of an earlier job", async () => {
+  const { write, succeed } = pipelines(() => test);
+  const code = `import { sql } from 'feitian/pipeline';
+    export async function edited() {
+      await sql\`select 1 as a, 2 as b\`.publish({ table: 'stepped' });
+      const step = await sql\`select 'x' as b\`;
+      await step.publish({ table: 'stepped' });
+    }`;
+  await succeed('pipeline', 'run', await write('edited.ts', code));
+  expect(await columnsOf('stepped')).toBe('b VARCHAR');
+});
+
+it('a large result follows its Parquet files', async () => {
+  const tasks = load('large', "from '/large'");
+  for (const id of ['range as id, 1 as dropped', 'range::text as id']) {
+    await run({ files: query(`select ${id}, sha256(range::text) as text from range(200000)`, { output: '/large' }) });
+    await run(tasks);
+  }
+  expect(await columnsOf('large')).toBe('id VARCHAR, text VARCHAR');
+  expect(await sql('select count(*)::int from large where sha256(id) = text')).toEqual([[200_000]]);
 });
 
 it("a function's table follows its code and its typed input, but not its objects", async () => {

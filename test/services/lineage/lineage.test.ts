@@ -164,6 +164,16 @@ test('a table is left alone only while it is intact', async () => {
   expect(await jobs.filesIn('/out/kept')).toEqual([]);
 });
 
+test('rows that a load with new columns has replaced are loaded again', async () => {
+  const part = { location: 'widened', partition: { day: 'a' } };
+  await jobs.run('part', [], [part], 1);
+  const request = await jobs.prepare('whole', [], ['other'], 2);
+  request.tables = [await jobs.load(request.runId, { table: 'widened', addsColumns: true }, "select 2 as n, 'a' as day, 3 as m")];
+  await jobs.publish(request);
+  await jobs.run('part', [], [part], 1);
+  expect(await jobs.linesOf('select n from widened')).toEqual(['1']);
+});
+
 test('a partition without rows makes its readers stale', async () => {
   const day = { location: 'empty', partition: { day: '2026-03-14' } };
   await jobs.write('/in/empty');

@@ -73,7 +73,7 @@ test.each([
   [
     day('strict', '2026-01-01'),
     'select 1 as id, 2 as other',
-    'has no column other; set "newColumns": "add" in the output, leave it out of the rows, or run: alter table',
+    'set "newColumns": "add" in the output, leave it out of the rows, or run: alter table "strict" add "other" INTEGER',
     true,
   ],
   [day('strict', '2026-01-01'), 'select 1.5 as amount', 'the column id of the table strict is not null, but the rows lack it', true],

@@ -8,6 +8,9 @@ import { DuckDBInstance } from '@duckdb/node-api';
 import { sql } from 'drizzle-orm';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { messageOf } from '../../../../services/base/errors.ts';
+import { newId } from '../../../../services/base/ids.ts';
+import type { TableRows } from '../../../../services/fuxi/tables-contract.ts';
+import { createSqlTables } from '../../../../services/odps/client.ts';
 import { lacks } from '../../../helpers/requirements.ts';
 import { pythonPackages } from '../postgres/python-packages.ts';
 import { type CatalogueUnderTest, openCatalogue } from './open-catalogue.ts';
@@ -53,6 +56,7 @@ beforeAll(async () => {
   ])
     await odps.ask(statement);
   await publishWithoutIds();
+  for (const query of ['select 1 as id, 2 as dropped, 3 as kept', "select 4 as kept, 5 as added, 'x' as id"]) await loadAsJob(query);
   const script = fileURLToPath(new URL('read-tables.py', import.meta.url));
   const env = {
     ...process.env,
@@ -64,6 +68,18 @@ beforeAll(async () => {
   found = JSON.parse((await run('python3', [script], { env })).stdout);
 }, 180_000);
 afterAll(() => odps?.stop());
+
+/** Replaces the table `loaded`, which follows the query's columns. */
+async function loadAsJob(query: string): Promise<void> {
+  const [runId, dataDir] = [newId(), await mkdtemp(join(tmpdir(), 'feitian-test-iceberg-'))];
+  const tables = createSqlTables({ db: odps.db, pangu: odps.pangu, dataDir });
+  await odps.ask(`create table result as ${query}`);
+  const rows = { ...((await tables.read('result')) as TableRows), program: { hash: query, isTyped: true } };
+  const load = await tables.load({ destination: { table: 'loaded' }, rows, owner: 'ann' }, `/${runId}`, new AbortController().signal);
+  await odps.pangu.publish(runId, [], { tables: (await tables.change([load])).change });
+  await odps.ask('drop table result');
+  await rm(dataDir, { recursive: true });
+}
 
 /** As the first version of Feitian with tables did. */
 async function publishWithoutIds(): Promise<void> {
@@ -78,7 +94,7 @@ async function publishWithoutIds(): Promise<void> {
 }
 
 test.for<[string, unknown]>([
-  ['tables', ['default.days', 'default.empty', 'default.old', 'default.sales', 'default.types']],
+  ['tables', ['default.days', 'default.empty', 'default.loaded', 'default.old', 'default.sales', 'default.types']],
   ['columns', ['id int', 'town string', 'price string']],
   [
     'sales',
@@ -95,6 +111,13 @@ test.for<[string, unknown]>([
   ['day', [1, 4].map((id) => [`${id}`, '2024-01-02'])],
   ['types', [Object.values(TYPES).map(([, text]) => text)]],
   ['without ids', [['7']]],
+  [
+    'loaded',
+    [
+      ['1', '2', '3'],
+      ['4', '5', 'x'],
+    ],
+  ],
   ['empty', []],
 ])('pyiceberg reads: %s', ([name, expected], { skip }) => {
   skip(lacks('pyiceberg', missing === undefined), missing);

@@ -23,5 +23,6 @@ print(json.dumps({
     "day": sorted(rows("days", row_filter="day = '2024-01-02'")),
     "types": rows("types"),
     "without ids": rows("old"),
+    "loaded": rows("loaded", snapshot_id=1) + rows("loaded", row_filter="id = 'x'"),
     "empty": rows("empty"),
 }))
