@@ -46,7 +46,7 @@ export function recordJob(db: Database, given: JobRecord, cluster: string): Prom
   });
 }
 
-/** The last run of each workflow id, for each group, date and set of parameters. Only runs whose date begins with `datePrefix` count. */
+/** For each workflow id, group, date and set of parameters: the last run without success, and the last success that is not undone. Only dates with this prefix count. */
 export async function endedRuns(db: Database, name: string, datePrefix: string): Promise<LedgerRun[]> {
   const found = await rows<
     Omit<LedgerRun, 'period' | 'schedule' | 'startedAtMs' | 'writeModes'> & {
@@ -57,12 +57,13 @@ export async function endedRuns(db: Database, name: string, datePrefix: string):
     }
   >(
     db,
-    sql`select distinct on (quota_group, parameters, date, workflow_id) workflow_id as "workflowId", run_id as "runId", quota_group as "quotaGroup",
+    sql`select distinct on (quota_group, parameters, date, workflow_id, outcome = 'done') workflow_id as "workflowId", run_id as "runId", quota_group as "quotaGroup",
         date, period, schedule, parameters, is_dated as "isDated", outcome, (extract(epoch from at) * 1000)::float8 as "atMs",
         (extract(epoch from started_at) * 1000)::float8 as "startedAtMs", left(split_part(reason, chr(10), 1), 240) as reason,
         is_cumulative as "isCumulative", write_modes as "writeModes"
-      from shennong.jobs where name = ${name} and outcome <> 'late' and starts_with(date, ${datePrefix})
-      order by quota_group, parameters, date, workflow_id, at desc`,
+      from shennong.jobs j where name = ${name} and outcome <> 'late' and starts_with(date, ${datePrefix})
+        and not exists (select from shennong.jobs undo where j.outcome = 'done' and undo.run_id = j.run_id and undo.outcome = 'cancelled')
+      order by quota_group, parameters, date, workflow_id, outcome = 'done', at desc`,
   );
   return found.map(({ period, schedule, startedAtMs, writeModes, ...run }) => ({
     ...run,
@@ -79,9 +80,8 @@ export async function latestRuns(db: Database, name: string, parameters: Record<
   const periods = await rows<{ period: string }>(
     db,
     sql`with runs as (
-        select distinct on (quota_group, parameters, date, workflow_id) quota_group, parameters, date, coalesce(period, date) as period, outcome, at, is_cumulative
-        from shennong.jobs where name = ${name} and outcome <> 'late' and parameters || ${given} = ${given} || parameters
-        order by quota_group, parameters, date, workflow_id, at desc)
+        select quota_group, parameters, date, coalesce(period, date) as period, outcome, at, is_cumulative
+        from shennong.jobs where name = ${name} and outcome <> 'late' and parameters || ${given} = ${given} || parameters)
       (select distinct on (quota_group, parameters) period from runs order by quota_group, parameters, at desc)
       union
       (select distinct on (quota_group, parameters) period from runs r where is_cumulative and not exists (select from runs c

@@ -145,7 +145,7 @@ describe('the ledger', () => {
     const days = () => Promise.all([1, 2, 4].map((day) => asked('copy', `2025-03-0${day}`)));
     await recorded(copy, '2025-03-01', 'failed');
     for (const day of ['2025-03-03', '2025-03-05']) await recorded(copy, day, 'done', true);
-    await recorded(copy, '2025-03-06', 'failed');
+    for (const day of ['2025-03-05', '2025-03-06']) await recorded(copy, day, 'failed');
     expect(await days()).toEqual(Array(3).fill('2025-03-05'));
     await recorded(copy, '2025-03-05', 'cancelled');
     expect(await days()).toEqual(['2025-03-03', '2025-03-03', undefined]);
