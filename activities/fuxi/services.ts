@@ -8,7 +8,7 @@ import type { CutTask, SqlPlanner } from '../../services/fuxi/sql-contract.ts';
 import type { SqlTables } from '../../services/fuxi/tables-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { Output } from '../../services/lineage/contract.ts';
-import type { FindUnchangedLoad, JournalEntry, OutputVersion } from '../../services/lineage/publish-contract.ts';
+import type { FindAppendTimes, FindUnchangedLoad, JournalEntry, OutputVersion } from '../../services/lineage/publish-contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { ossFilesService } from '../../services/oss/files-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
@@ -30,6 +30,7 @@ export interface FuxiServices {
   cutTask: CutTask;
   sqlTables: SqlTables;
   findUnchangedLoad: FindUnchangedLoad;
+  findAppendTimes: FindAppendTimes;
   secrets: Secrets;
   /** Absent if the worker has no database. */
   otherRuns?: OtherRuns | undefined;

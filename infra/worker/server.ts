@@ -15,6 +15,7 @@ import type { BatchSinks } from '../../services/fuxi/attempt-contract.ts';
 import { FEITIAN_QUEUE, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract.ts';
 import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import { createSqlPlanner } from '../../services/fuxi/sql/plan-sql.ts';
+import { createFindAppendTimes } from '../../services/lineage/append-times.ts';
 import { lineageClient } from '../../services/lineage/client.ts';
 import { localLineage } from '../../services/lineage/local-reader.ts';
 import { createFindUnchangedLoad } from '../../services/lineage/unchanged-load.ts';
@@ -126,6 +127,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     cutTask: createTaskCutter(storage, sharedDirectories),
     sqlTables: createSqlTables({ db: database?.db, pangu, dataDir: join(config.dataDir, 'loads') }),
     otherRuns: database && createOtherRuns(client, database.db, cluster),
+    findAppendTimes: createFindAppendTimes(database?.db),
     findUnchangedLoad: createFindUnchangedLoad(database?.db, lineageStorage),
     fuxiMaster,
     dayuMaster,

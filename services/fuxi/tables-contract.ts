@@ -20,6 +20,8 @@ export interface TableDestination {
   batch?: string;
   /** Other batches that the rows replace. */
   supersedes?: string[];
+  /** The user confirms that no file without a batch has rows of this period. */
+  isCleared?: true;
   /** Set if the rows come from a cursor: the tag of their files. */
   writer?: string;
   addsColumns?: true;

@@ -86,6 +86,9 @@ export interface UnchangedLoad {
 /** Looks for an earlier load with this `content` whose result is unchanged. `paths` are its files in Pangu. */
 export type FindUnchangedLoad = (content: string) => Promise<(UnchangedLoad & { paths: string[] }) | undefined>;
 
+/** When each batch with rows was last appended to a SQL table, in milliseconds. */
+export type FindAppendTimes = (table: string) => Promise<Map<string, number>>;
+
 export const distinctReads = (reads: readonly ReadInput[]): ReadInput[] => [
   ...new Map(reads.map((read) => [JSON.stringify(read), read])).values(),
 ];

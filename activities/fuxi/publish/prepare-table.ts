@@ -5,6 +5,7 @@ import type { Exchange } from '../../../services/fuxi/master-contract.ts';
 import { createIndexOutputs } from '../reuse/keep-outputs.ts';
 import { createExchange } from '../run/exchange.ts';
 import type { FuxiServices } from '../services.ts';
+import { assertNotRestored } from './check-restored.ts';
 import { type ComparedLoad, createCompareLoads } from './compare-loads.ts';
 import { inspectLoad, type LoadNotes, loadNotes } from './find-load-notes.ts';
 import { type BegunLoad, createLoadTaskTable, type TaskLoad } from './load-task-table.ts';
@@ -34,6 +35,7 @@ export function createPrepareTable(services: FuxiServices) {
 async function prepare(services: FuxiServices, load: TaskLoad, index?: IndexRequest): Promise<Omit<PreparedTable, 'isUnreleased'>> {
   const inspected = await inspectLoad(services, load);
   const { target, rows, columnChanges } = inspected;
+  if (target) await assertNotRestored(services, load.destination, target);
   const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [load] }))[0]!;
   // An earlier program may have loaded the same rows into other columns.
   if (columnChanges.length > 0) compared.unchanged = undefined;

@@ -28,6 +28,7 @@ const RESERVED_FIELDS = [
   'partOf',
   'valuesFrom',
   'supersedes',
+  'cleared',
   'files',
   'programs',
   'date',

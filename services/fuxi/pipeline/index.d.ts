@@ -27,6 +27,7 @@ export type PipelineConfig = Partial<
     | 'partOf'
     | 'valuesFrom'
     | 'supersedes'
+    | 'cleared'
     | 'files'
     | 'programs'
     | 'date'

@@ -31,19 +31,23 @@ export function markMixed<Each extends File>(added: readonly Each[], removed: re
   );
 }
 
+export function untracedRowsProblem(table: string, batch: string): string {
+  const [period] = splitBatch(batch);
+  return `the table ${table} was rewritten or restored, and does not know which rows were appended for ${batch}, so appending them again could repeat rows; delete those rows in SQL, and then confirm that in the job's document: "cleared": ["${period}"]`;
+}
+
 /** The files that a batch replaces. Errors: InvalidSql if it could end up in the table twice. */
-export function filesOfBatch<Each extends File>(table: string, files: readonly Each[], batch: string): Each[] {
-  const refuse = (problem: string): never => {
-    throw new SqlError('InvalidSql', `${problem}, so appending ${batch} could repeat rows; give the output a "key" instead`);
-  };
+export function filesOfBatch<Each extends File>(table: string, files: readonly Each[], batch: string, isCleared = false): Each[] {
   const [period, series] = splitBatch(batch);
   for (const file of files) {
     const { min = '', max = '', nulls = 0 } = file.ranges?.batch ?? {};
-    if (nulls > 0 && min <= batch && batch <= max)
-      refuse(`the table ${table} was rewritten as a whole, and no longer knows the dates of its older rows`);
+    if (nulls > 0 && min <= batch && batch <= max && !isCleared) throw new SqlError('InvalidSql', untracedRowsProblem(table, batch));
     const [otherPeriod, otherSeries] = splitBatch(batchOfFile(file) ?? '');
     if (otherSeries === series && otherPeriod !== period && (otherPeriod.startsWith(period) || period.startsWith(otherPeriod)))
-      refuse(`the table ${table} has rows for the overlapping period ${otherPeriod}`);
+      throw new SqlError(
+        'InvalidSql',
+        `the table ${table} has rows for the overlapping period ${otherPeriod}, so appending ${batch} could repeat rows; to replace them, delete those rows in SQL, and backfill all the time that they cover`,
+      );
   }
   return files.filter((file) => batchOfFile(file) === batch);
 }

@@ -6,7 +6,7 @@ import type { TableLayout } from '../core/load-target.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 
 /** The files of a load, ready to become part of a table. */
-export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'batch' | 'supersedes' | 'writer'> {
+export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'batch' | 'supersedes' | 'isCleared' | 'writer'> {
   /** The name in the catalogue. */
   table: string;
   owner: string;

@@ -35,6 +35,11 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     [run, row, run, run],
     [{ kind: 'damage', side: 'outside', how: 'restoreDatabase' }, run],
   ],
+  'a day is not appended twice to a restored table': [
+    { reads: 'files', mode: 'append', sides: ['inside'] },
+    [run],
+    [run, { kind: 'damage', side: 'inside', how: 'restore' }, { kind: 'run', ago: 1 }],
+  ],
   'a retried export does not overwrite a later one': [
     { reads: 'database', mode: 'key', sides: ['outside'] },
     [run, row, { kind: 'failExport' }],

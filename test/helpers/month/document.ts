@@ -44,6 +44,7 @@ export function documentOf(job: JobDefinition) {
     name: nameOf(job),
     timezone: 'UTC',
     schedule: { cron: `0 ${HOUR} * * *` },
+    cleared: code.cleared,
     parameters: { [factor]: String(factorOf(code)) },
     ...(shape.hasAfter && { after: { jobs: [nameOf(upstream!)], timeout: '10s' } }),
     tasks: {

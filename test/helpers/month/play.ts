@@ -117,10 +117,13 @@ class Month {
   async #run(job: PlayedJob, date: string): Promise<EndedRun> {
     for (let refusals = 0; refusals <= REFUSALS_MAX; refusals++) {
       const run = await job.settle(await job.submit(await job.prepare(date)));
-      if (!run.failure || !job.refusalsOf(run).includes(run.failure.type)) return run;
+      if (!run.failure || !job.refusalsOf(run).includes(run.failure.type)) {
+        job.code = { ...job.code, cleared: undefined };
+        await this.applySchedules();
+        return run;
+      }
       assert(!isPublished(run), 'a table has refused the rows only after the job had published');
       await followAdvice(job, run);
-      await this.applySchedules();
     }
     assert.fail('the advice of the refusals does not help');
   }

@@ -92,7 +92,7 @@ export class PlayedJob implements JobDefinition {
   }
 
   /** The types of failure with which a table may refuse these rows. */
-  refusalsOf({ load, code }: Run): string[] {
+  refusalsOf({ load, code, date }: Run): string[] {
     return this.targets.flatMap(({ side, expected }) => {
       if (!load || !expected || followsProgram(this.shape, side, expected)) return [];
       const hasMore = (a: Table, b: Table) => Object.keys(a.columns).some((name) => !(name in b.columns));
@@ -100,9 +100,9 @@ export class PlayedJob implements JobDefinition {
       const wasAppended =
         this.shape.mode === 'append' &&
         (this.damagedAt[side] >= 0
-          ? this.runs.some(({ date }) => load.replaces.includes(date))
+          ? this.runs.some((run) => run.date >= date)
           : side === 'outside' && expected.rows.some((row) => isReplacedBy(load, row)));
-      return differs || wasAppended ? (side === 'inside' ? 'InvalidJob' : 'ConnectionRefused') : [];
+      return differs || wasAppended ? (side === 'inside' ? ['InvalidJob', 'StorageFailed'] : 'ConnectionRefused') : [];
     });
   }
 

@@ -42,10 +42,11 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   if (problems.length > 0) return { ok: false, problems };
   const parsed = readJob(filled);
   if (!parsed.ok) return parsed;
-  const { after, due, schedule, supersedes, timezone = 'UTC' } = runFieldsSchema.parse(filled);
+  const { after, due, schedule, supersedes, cleared, timezone = 'UTC' } = runFieldsSchema.parse(filled);
   const job: Job = { ...parsed.job, date: dateOf(localMsOf(date)), ...(due === undefined ? {} : { due: { at: due, timezone } }) };
   if (parameters.data) job.parameters = parameters.data as Record<string, string>;
   if (supersedes) job.supersedes = supersedes;
+  if (cleared) job.cleared = cleared;
   if (Object.values(job.tasks).some(({ load, program }) => load?.append || isExport(program)))
     job.period = periodOfRows(document, job.date!);
   if (job.period && hasVaguePeriod(document, date)) job.hasVaguePeriod = true;
