@@ -17,7 +17,7 @@ export async function startServers() {
     create function reject() returns trigger language plpgsql as $$begin raise check_violation using message = 'closed today'; end$$`);
   const client = await database.connect();
   const { sql, put } = shortJobs(() => cluster);
-  let last: Promise<unknown> = Promise.resolve();
+  let last: ReturnType<typeof client.query> = Promise.resolve([]);
   const postgres: typeof client.query = (text) => (last = last.catch(() => {}).then(() => client.query(text)));
   return { cluster, sql, put, postgres, stop: () => Promise.all([cluster.stop(), client.end().then(database.stop)]) };
 }
