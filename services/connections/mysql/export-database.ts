@@ -13,7 +13,6 @@ const SETTINGS = [
   "sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION'",
   'sql_safe_updates = 0',
   'max_sort_length = 8192',
-  'group_concat_max_len = 1073741824',
   IN_UTC,
 ];
 const LOCK_SECONDS = 3_600;

@@ -1,5 +1,4 @@
 /** The exports of a job that share a connection to a database are one transaction, so the task of the first writes them all. */
-import type { DatabaseExport } from '../../../connections/database-contract.ts';
 import { EXPORTS_NODE_LABEL, type ExportProgram, exportPortOf } from '../../connections-contract.ts';
 import { isExport, type Job, type Task } from '../document/job.ts';
 import { ancestorsOf, tableSourcesOf } from '../document/task-graph.ts';
@@ -27,7 +26,7 @@ export function exportGroupsOf({ tasks, order }: Job): ExportTask[][] {
 }
 
 /** The task that writes a whole group. It has the settings of the first export, with the labels, memory and time for all. */
-export function groupTaskOf(group: readonly ExportTask[], targets: DatabaseExport[]): ExportTask {
+export function groupTaskOf(group: readonly ExportTask[], targets: NonNullable<ExportProgram['targets']>): ExportTask {
   const { timeoutMs: _, ...first } = group[0]!;
   const timeoutMs = group.reduce((sum, task) => sum + (task.timeoutMs ?? Number.POSITIVE_INFINITY), 0);
   return {
