@@ -126,6 +126,8 @@ export function createActivities(
     loadTaskTable: withMaskedFailures(services, createLoadTaskTable(services), ({ table }) => table.secrets),
     finishLoad: createFinishLoad(services),
     prepareTable: withMaskedFailures(services, createPrepareTable(services), ({ load }) => load.table.secrets),
+    // Workers without this name would ignore `supersedes`, and so repeat a period.
+    prepareCorrection: withMaskedFailures(services, createPrepareTable(services), ({ load }) => load.table.secrets),
     publishJob: createPublishJob(services),
     // The same under a name that older workers don't know. They would ignore `tables` and `ending`.
     publishOutputs: createPublishJob(services),
@@ -134,6 +136,8 @@ export function createActivities(
     // Workers without this name would replace the table of a merge, and ignore cursors.
     publishChanges: createPublishJob(services),
     beginMerge: createBeginMerge(services),
+    // Workers without this name would ignore `looseColumns`, and so repeat keys.
+    beginLooseMerge: createBeginMerge(services),
     moveCursor: createMoveCursor(services),
     sizeExtract: createSizeExtract(services),
     holdTrial: createHoldTrial(services),

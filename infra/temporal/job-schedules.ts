@@ -71,14 +71,12 @@ export async function applySchedule(client: Client, document: JsonObject, memo?:
   await client.schedule.create(options).catch(async (error: Error) => {
     if (error.name !== 'ScheduleAlreadyRunning') throw error;
     const { spec, action, policies } = options;
-    await client.schedule
-      .getHandle(options.scheduleId)
-      .update((before) => ({
-        spec,
-        action: { ...action, memo: { ...memo, ...timelineMemo(before, document) } },
-        policies: policies!,
-        state: before.state,
-      }));
+    await client.schedule.getHandle(options.scheduleId).update((before) => ({
+      spec,
+      action: { ...action, memo: { ...memo, ...timelineMemo(before, document) } },
+      policies: policies!,
+      state: before.state,
+    }));
   });
 }
 

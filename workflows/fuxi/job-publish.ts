@@ -21,10 +21,11 @@ import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
 
 /** Publishing writes a table's files again if the table has changed meanwhile, so it can take as long as loading. */
-const { findEmptied, loadTaskTable, prepareTable, publishChanges, publishOutputs, publishTrees } = proxyActivities<Activities>({
-  ...JOB_ACTIVITY_OPTIONS,
-  startToCloseTimeout: '1 day',
-});
+const { findEmptied, loadTaskTable, prepareCorrection, prepareTable, publishChanges, publishOutputs, publishTrees } =
+  proxyActivities<Activities>({
+    ...JOB_ACTIVITY_OPTIONS,
+    startToCloseTimeout: '1 day',
+  });
 const { publishJob } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
 
 /** One of the concurrent merges into a table wins in each round. */
@@ -53,7 +54,7 @@ async function prepareTables(run: JobRun, masters: TaskMasters): Promise<[Compar
   let index = outputsToIndex(run);
   for (const [i, { summary, ...load }] of loads.entries()) {
     const request = { load, release: masters.takeRelease(), index: i === loads.length - 1 ? index : undefined };
-    const prepared = await prepareTable.executeWithOptions({ summary }, [request]);
+    const prepared = await (load.destination.supersedes ? prepareCorrection : prepareTable).executeWithOptions({ summary }, [request]);
     if (prepared.isUnreleased) masters.releaseContainers();
 
     const { loaded } = prepared;

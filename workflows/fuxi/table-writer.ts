@@ -3,6 +3,7 @@
 import { proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { type LooseColumn, looseColumnsOf } from '../../services/connections/keys-contract.ts';
+import { EXPORTS_NODE_LABEL } from '../../services/fuxi/connections-contract.ts';
 import { helperQueryOf } from '../../services/fuxi/core/document/helper-query.ts';
 import { isExtract, type Task } from '../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
@@ -10,8 +11,9 @@ import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { runTasks } from './run-tasks.ts';
 import type { TaskMasters } from './task-masters.ts';
+import { has } from './version.ts';
 
-const { beginMerge, finishLoad } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
+const { beginLooseMerge, beginMerge, finishLoad } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
 
 export function writerOf({ linkedJob, state }: JobRun, source: string, step = 'load'): Task {
   const task = linkedJob.tasks[source]!;
@@ -36,9 +38,12 @@ export function looseKeyOf({ linkedJob: { tasks }, state }: JobRun, name: string
 
 export async function runMerge(run: JobRun, masters: TaskMasters, source: string, loaded: LoadedTable): Promise<LoadedTable> {
   const request = { runId: workflowInfo().runId, loaded, writer: writerOf(run, source, 'merge'), looseColumns: looseKeyOf(run, source) };
-  const begun = await beginMerge.executeWithOptions({ summary: `find the files of ${loaded.table} that may have the same keys` }, [
-    request,
-  ]);
+  const isLoose = request.looseColumns.length > 0 && has('loose-keys');
+  if (isLoose) request.writer.labels = { ...request.writer.labels, ...EXPORTS_NODE_LABEL };
+  const begun = await (isLoose ? beginLooseMerge : beginMerge).executeWithOptions(
+    { summary: `find the files of ${loaded.table} that may have the same keys` },
+    [request],
+  );
   return begun.writing ? runWriter(run, masters, source, begun) : begun;
 }
 

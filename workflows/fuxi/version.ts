@@ -42,6 +42,7 @@ const PATCHES = {
   'backfill-is-planned': undefined,
   connections: undefined,
   'exports-together': undefined,
+  'loose-keys': undefined,
   'lost-batches-are-left': undefined,
   'sized-by-cluster': undefined,
   'tasks-on-files': undefined,
