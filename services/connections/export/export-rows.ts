@@ -121,7 +121,10 @@ async function resultWithoutWriting(each: TableExport): Promise<ExportResult | u
   }
   const skipped = state.marker && skippedExport(target, file.digest, state.marker);
   if (skipped) {
-    if (target.append && file.count > 0 && state.marker!.atMs < target.publication.atMs) await assertStillAppended(each);
+    if (target.append && file.count > 0 && state.marker!.atMs < target.publication.atMs) {
+      const warnings = await checkAppendedRows(each);
+      if (warnings.length > 0) return { rows: 0, notes: warnings, warnings };
+    }
     return skipped;
   }
   assertWritable(each);
@@ -139,13 +142,18 @@ function assertWritable({ target, state: { log } }: TableExport): void {
   if (!canKeepOrder(log, target)) throw outOfOrder(target);
 }
 
-/** Appended rows have no key, so one that was edited can't be told from one that is gone. */
-async function assertStillAppended({ table, target, file, state }: TableExport): Promise<void> {
+/** Appended rows have no key, so one that was edited can't be told from one that is gone. @returns warnings */
+async function checkAppendedRows({ table, target, file, state }: TableExport): Promise<string[]> {
   const assignments = await stageRows(table, { ...target, addsColumns: undefined }, file, state.existing);
   const hashes = await table.storeHashes(`select distinct ${stagedHashSql(table, assignments)} from ${table.stagedSql}`);
-  const isStaged = `${storedHashSql(table, targetsOf(assignments))} in (select hash from ${hashes})`;
-  if ((await table.query(`select 1 from ${table.sql} t where ${isStaged} limit 1`)).length === 0)
+  const count = async (sql: string): Promise<number> => Number((await table.query(`select count(*) as n from ${sql}`))[0]!.n);
+  const stored = storedHashSql(table, targetsOf(assignments));
+  const left = await count(`(select distinct ${stored} as hash from ${table.sql} t where ${stored} in (select hash from ${hashes})) kept`);
+  if (left === 0)
     refuse(
       `an earlier run has appended the same rows to ${target.table}, but all of them were changed or deleted since. To append them again, delete ${markerName(target.table, state.marker!)}, and submit the job again`,
     );
+  const lost = (await count(hashes)) - left;
+  const warning = `Nothing is appended, because an earlier run has added the same rows to ${target.table}, but ${lost} of them were changed or deleted since. To append them again, delete all of those rows and ${markerName(target.table, state.marker!)}, and submit the job again.`;
+  return lost > 0 ? [warning] : [];
 }

@@ -3,6 +3,7 @@
  * *witnesses*, shows that without a scan. An application may edit some of them too, so a quarter of a sample may differ.
  *
  * A merge that refills a table also changes rows that an older copy has. So its samples allow no difference, and it revives those of earlier merges.
+ * If it changes more rows than a sample holds, a checksum of the whole table stands in until the next merge that changes a row.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Assignment, ExportTable, TargetColumn } from '../export-table.ts';
@@ -28,6 +29,8 @@ export interface Sample {
   isStrict: boolean;
   /** The table has lost its rows, so the sample counts only when a merge has written them again. */
   isLost?: boolean;
+  /** Covers the sample's columns in all rows. */
+  checksum?: string | undefined;
   key: string[];
   columns: [name: string, baseType: string][];
   witnesses: Witness[];
@@ -40,7 +43,7 @@ const fits = (sample: Sample, columns: readonly TargetColumn[]): boolean =>
   isDeepStrictEqual(signatureOf(columnsOf(sample, columns)), sample.columns);
 const isAmong = (rows: readonly Witness[], { rowHash }: Witness): boolean => rows.some((row) => row.rowHash === rowHash);
 
-export const asLost = (samples: readonly Sample[]): Sample[] => samples.map((sample) => ({ ...sample, isLost: true }));
+export const asLost = (samples: readonly Sample[]): Sample[] => samples.map((sample) => ({ ...sample, isLost: true, checksum: undefined }));
 
 /** @returns what has happened to the table, if it has lost the rows of a sample */
 export async function findLoss(
@@ -54,6 +57,8 @@ export async function findLoss(
     const differing = sample.witnesses.filter((witness) => !isAmong(found, witness)).length;
     if (differing > (sample.isStrict ? 0 : EDITED_SHARE_MAX * sample.witnesses.length))
       return 'lacks rows as the last exports wrote them, as if it was emptied or restored';
+    if (sample.checksum && sample.checksum !== (await readChecksum(table, sample, columns)))
+      return 'has changed since it was written in full, and may have been restored';
   }
   return undefined;
 }
@@ -102,12 +107,24 @@ export async function beginSamples(
         samples.push({ ...sample, isLost: false, witnesses: written.slice(0, sample.witnesses.length) });
       else samples.push({ ...sample, witnesses: sample.witnesses.filter(stays) });
     }
-    samples.push(await observe(inserted, []), await observe(updated, before));
+    const changed = [await observe(inserted, []), await observe(updated, before)].filter(({ witnesses }) => witnesses.length > 0);
+    const needsChecksum =
+      isRefill && (changed.some(({ witnesses }) => witnesses.length === SAMPLE_ROWS) || samples.some(({ checksum }) => checksum));
+    if (changed[0]) {
+      for (const sample of samples) sample.checksum = undefined;
+      if (needsChecksum) changed[0].checksum = await readChecksum(table, changed[0], columns);
+    }
+    samples.push(...changed);
     const kept = samples.filter(({ witnesses }) => witnesses.length > 0);
     // If no merge has changed a row, unchanged ones stand in.
     if (kept.every(({ isLost }) => isLost)) kept.push(await observe(await choose(matched, true), []));
     return kept.slice(-SAMPLES_MAX);
   };
+}
+
+async function readChecksum(table: ExportTable, sample: Sample, columns: readonly TargetColumn[]): Promise<string> {
+  const [row] = await table.query(`select sum(${storedHashSql(table, columnsOf(sample, columns))}) as total from ${table.sql} t`);
+  return String(row!.total);
 }
 
 /** The present rows with the keys of a sample. */

@@ -14,7 +14,7 @@ export async function followAdvice(job: PlayedJob, { failure, date, code }: Ende
     job.code = { ...job.code, newColumns: true };
     return;
   }
-  assert(/delete (those|these|its) rows/i.test(message), `the refusal has no advice that can be followed: ${message}`);
+  assert(/delete (those rows|the row for)/.test(message), `the refusal has no advice that can be followed: ${message}`);
   await target.deleteBatches(batchOf(date, code));
   if (message.includes(`"cleared": ["${date}"]`)) job.code = { ...job.code, cleared: [date] };
   const [, runId] = /run_id (\S+) in feitian_exports/.exec(message) ?? [];
