@@ -54,6 +54,8 @@ export interface DatabaseExport {
   addsColumns?: true | undefined;
   /** The rows are only recent changes, so a table that lacks the earlier rows is refused. */
   isIncremental: boolean;
+  /** All rows were read again, because a target had lost some. */
+  isReread?: boolean;
   /** The cursors of the tasks that the rows come from. */
   cursors?: ExportedCursor[] | undefined;
   /** Names the job and task, and for a merge or append also the period of its rows. */

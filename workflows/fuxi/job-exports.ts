@@ -88,6 +88,7 @@ function targetOf(run: JobRun, task: ExportTask, publication: Publication): Data
     ...to,
     ...exportRunOf(run, task, publication),
     ...(!isUnchecked && { cursors }),
+    isReread: cursorTasksOf(run, task).some(({ name }) => run.state.rereads.includes(name)),
     ...(to.key && { looseColumns: looseKeyOf(run, task.name, to.key) }),
     ...(to.append && supersededBatches(run.linkedJob, task.name)),
   };

@@ -45,7 +45,7 @@ export async function writeTable(staged: StagedExport): Promise<{ rows: number; 
 
 /** Whether a cursor starts over, and the table may have had its rows before. */
 function isRefill({ target, state: { samples, log } }: StagedExport, { cursors, series }: LogEntry): boolean {
-  const hasHistory = samples.some(({ isLost }) => isLost) || log.entries.some((entry) => entry.series === series);
+  const hasHistory = target.isReread || samples.some(({ isLost }) => isLost) || log.entries.some((entry) => entry.series === series);
   return cursors.length > 0 && !target.isIncremental && hasHistory;
 }
 

@@ -36,7 +36,7 @@ export function exportLogTests(h: Harness): void {
         await expect(session.write(next(), select(changes), h.workspace)).rejects.toThrow(reason);
         from = undefined;
       }
-      await session.write(next(), select(from ? changes : [...source]), h.workspace).finally(session.close);
+      await session.write({ ...next(), isReread: !!reason }, select(from ? changes : [...source]), h.workspace).finally(session.close);
       from = at(clock).publication.runId;
       return reason;
     }
@@ -63,7 +63,7 @@ export function exportLogTests(h: Harness): void {
     expect(await stored(table)).toEqual(sorted(source));
     expect(await run()).toBeUndefined();
     await h.query(`delete from ${table}; insert into ${table} select * from ${table}_copy`);
-    if (!statements.includes('drop table feitian_exports')) expect(await run()).toContain('restored');
+    expect(await run()).toContain('restored');
   });
 
   test("a cursor outlasts the application's writes, and series with other keys or columns, but not one with its keys", async () => {
@@ -149,6 +149,17 @@ export function exportLogTests(h: Harness): void {
         expect(await stored(table), `round ${round}`).toEqual(sorted(model));
       }
     }
+  });
+
+  test('a repeated append warns if the table has lost some of its rows, and is refused if it has lost all', async () => {
+    const table = await h.table('id int, v int', 'values (9, 9)');
+    const append = () => h.write({ table, append: true, ...at(++clock), scope: 'Monday' }, rowsOf(range(3, (i) => [i, 1])));
+    await append();
+    expect((await append()).warnings).toBeUndefined();
+    await h.query(`delete from ${table} where id < 2`);
+    expect((await append()).warnings).toEqual([expect.stringContaining('2 of them were changed or deleted')]);
+    await h.query(`delete from ${table} where id = 2`);
+    await expect(append()).rejects.toThrow('all of them were changed or deleted');
   });
 
   test('a late merge is refused if a newer one has written only some of its columns', async () => {
