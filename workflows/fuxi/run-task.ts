@@ -127,7 +127,8 @@ function planInActivity(run: JobRun, task: Task): Promise<TaskPlan> {
         shared: run.sharedFiles,
         hints: {
           ...hintsOf(run.document, task.name),
-          isFresh: isFresh(run.linkedJob, task.name),
+          // The check of an export is no task of the document.
+          isFresh: Object.hasOwn(run.linkedJob.tasks, task.name) && isFresh(run.linkedJob, task.name),
           ...(!has('job-version-7') && { checks: undefined }),
         },
         ...(planned[task.name]!.skipping ? { kept: { ...kept!, ranIn: Object.fromEntries((task.needs ?? []).map(ranIn)) } } : {}),

@@ -31,7 +31,7 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     ],
   ],
   'a restored outside table gets the changes that it has lost': [
-    { reads: 'changes', mode: 'key', sides: ['outside'] },
+    { reads: 'changes', mode: 'key', sides: ['outside'], exportsIds: true },
     [run, row, run, run],
     [{ kind: 'damage', side: 'outside', how: 'restoreDatabase' }, run],
   ],

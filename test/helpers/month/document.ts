@@ -49,6 +49,9 @@ export function documentOf(job: JobDefinition) {
     ...(shape.hasAfter && { after: { jobs: [nameOf(upstream!)], timeout: '10s' } }),
     tasks: {
       [taskOf(job)]: { ...input, run: { sql: `select ${select.join(', ')} from (${from})` }, ...checks, output },
+      ...(shape.exportsIds && {
+        ids: { run: { sql: `select id from "${taskOf(job)}"` }, output: { connection: CONNECTION, table: `${id}.ids`, key: ['id'] } },
+      }),
       ...(second && { send: { run: { sql: `from "${taskOf(job)}"` }, output: second } }),
     },
   };

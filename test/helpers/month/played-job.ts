@@ -134,6 +134,10 @@ export class PlayedJob implements JobDefinition {
   async compare(): Promise<void> {
     const difference = await this.difference();
     assert(!difference, difference);
+    const exported = new Set(this.runs.flatMap(({ failure, load }) => (failure ? [] : load!.rows.map(({ id }) => id))));
+    if (!this.shape.exportsIds || exported.size === 0) return;
+    const found = await this.#servers.postgres(`select id from ${this.id}.ids`);
+    assert.deepEqual(new Set(found.map(({ id }) => id)), exported);
   }
 
   async settle(run: EndedRun, ...excuses: string[]): Promise<EndedRun> {

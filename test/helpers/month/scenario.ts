@@ -10,6 +10,8 @@ export interface JobShape {
   mode: 'replace' | 'partition' | 'key' | 'append';
   /** It writes a SQL table, a table in Postgres, or both. */
   sides: Side[];
+  /** It also merges its ids into a second table in Postgres. */
+  exportsIds?: boolean;
   hasChecks?: boolean;
   hasAfter?: boolean;
 }
@@ -69,7 +71,8 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
   const reads = isFed ? pick(random, tables) : pick(random, ['database', 'changes', 'changes', 'files', 'files'] as const);
   const mode = reads === 'changes' ? 'key' : pick(random, ['replace', 'partition', 'key', 'append'] as const);
   const sides = pick<Side[]>(random, mode === 'partition' ? [['inside']] : [['inside'], ['outside'], ['inside', 'outside']]);
-  return { reads, mode, sides, hasChecks: random.int(2) === 0, hasAfter: isFed && random.int(3) > 0 };
+  const exportsIds = sides.includes('outside') && random.int(3) === 0;
+  return { reads, mode, sides, exportsIds, hasChecks: random.int(2) === 0, hasAfter: isFed && random.int(3) > 0 };
 }
 
 /** Independent events would seldom meet: a retry needs a failure, and a restore needs a change. */
