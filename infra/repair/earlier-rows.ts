@@ -23,6 +23,8 @@ export interface PeriodWrites {
   /** The newest first. */
   runs: readonly LedgerRun[];
   records: readonly LineageRecord[];
+  /** Describes the rows that it may have appended under another name (former-names.ts). */
+  formerRows?: string | undefined;
   readTable(name: string): Promise<PartitionedRows | undefined>;
 }
 
@@ -43,11 +45,11 @@ export function supersededRecords<Each extends LineageRecord>(history: JobHistor
 
 /** Describes rows of the period that another run would keep beside its own. */
 export async function findKeptRows(period: PeriodWrites): Promise<string | undefined> {
-  for (const task of Object.values(period.job.tasks).filter(tableWriteOf)) {
-    const rows = (await rowsOfOtherMode(period, task)) ?? (task.load ? await rowsElsewhere(period, task) : exportedRows(period, task));
-    if (rows) return `another run would not replace ${rows}`;
-  }
-  return undefined;
+  let rows: string | undefined;
+  for (const task of Object.values(period.job.tasks).filter(tableWriteOf))
+    rows ??= (await rowsOfOtherMode(period, task)) ?? (task.load ? await rowsElsewhere(period, task) : exportedRows(period, task));
+  const kept = [rows, period.formerRows].filter(Boolean);
+  return kept.length > 0 ? `another run would not replace ${kept.join(', nor ')}` : undefined;
 }
 
 /** With the same parameters, an export's marker keeps it from appending twice. */
@@ -57,7 +59,8 @@ export function outsideAppendRisk({ history, job, runs }: PeriodWrites): string 
   return task && hasAppended ? `it has appended to ${tableWriteOf(task)!.table}, where another run can't replace its rows` : undefined;
 }
 
-const appendsBatch = (job: Job, task: Task): boolean => tableWriteOf(task)?.mode === 'append' && batchOf(job, task.name) !== undefined;
+export const appendsBatch = (job: Job, task: Task): boolean =>
+  tableWriteOf(task)?.mode === 'append' && batchOf(job, task.name) !== undefined;
 
 async function rowsOfOtherMode({ history, job, runs, records, readTable }: PeriodWrites, task: Task): Promise<string | undefined> {
   const { table, mode } = tableWriteOf(task)!;

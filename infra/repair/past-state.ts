@@ -38,3 +38,9 @@ export function plannedStateRisk({ presentReads = [] }: PeriodNode, runs: readon
 /** For the first run of a past period, which has no history to lose. */
 export const presentStateCaveat = (job: string, [read]: readonly PresentRead[]): string | undefined =>
   read && `past periods of ${job} are made from ${describe(read)} as it is today`;
+
+/** For another run of a past period. A database does not tell a correction from a later change. */
+export function rereadCaveat(job: string, reads: readonly PresentRead[]): string | undefined {
+  const read = reads.find(({ isByDay }) => isByDay);
+  return read && `past periods of ${job} are read again from ${describe(read)}, where their rows may have changed since`;
+}

@@ -1,6 +1,6 @@
 /**
  * Finds the tables that a job reads without regard to its date, and so in their *present* state. It compares the job for two dates: an input is read
- * by day if it differs, or if it is the only input of a query whose conditions differ. A date in the select list only labels the rows.
+ * by day if its name or partition differs, if the date bounds its rows on both sides (date-bounds.ts), or if the date chooses its partitions.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -8,7 +8,7 @@ import { changingInputs, mayRead, outputKey, outputOf } from '../../activities/f
 import { ignoreCodes } from '../../services/base/errors.ts';
 import { quotedName } from '../../services/base/sql-quote.ts';
 import { openDatabase } from '../../services/datasets/duckdb/database.ts';
-import { nodesIn, parseSql } from '../../services/datasets/duckdb/syntax-tree.ts';
+import { parseSql } from '../../services/datasets/duckdb/syntax-tree.ts';
 import { type DeclaredInput, declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
 import { isExtract, type Job, type Task } from '../../services/fuxi/core/document/job.ts';
 import { sourcesOf, upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
@@ -16,7 +16,9 @@ import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { mayReadDate } from '../../services/fuxi/core/schedule/run-writes.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
+import { conditionBounds, type DateBounds, queryBounds } from './date-bounds.ts';
 import { mergedOutputs, outputsOfTask, writtenOutputs } from './job-outputs.ts';
+import type { PlannerSources } from './planner-sources.ts';
 
 export interface PresentRead {
   kind: 'database' | 'table';
@@ -24,36 +26,40 @@ export interface PresentRead {
   name: string;
   /** The output has no input that is read by day, so it is a snapshot. */
   isSnapshot: boolean;
+  /** Only the period's rows of a database are read. They are no history, but may have changed too. */
+  isByDay?: boolean;
 }
 
 type Read = Omit<PresentRead, 'isSnapshot'> | 'byDay';
 
-/** The fields of DuckDB's syntax tree that choose rows. A query for a database may also have the date in a table's name or arguments. */
-const CONDITIONS = ['where_clause', 'condition', 'having', 'qualify', 'filter'];
-const OUTSIDE_CONDITIONS = [...CONDITIONS, 'table_name', 'function'];
+type ReadTable = PlannerSources['readTable'];
+
+const UNBOUNDED: DateBounds = { isClosed: false, columns: [] };
 
 /** Returns the present reads behind the outputs of which each period has its own. @param job and `other` are resolved, for two dates */
-export async function findPresentReads(document: JsonObject, job: Job, other: Job): Promise<PresentRead[]> {
-  const filtering = await tasksFilteringByDay(job, other);
+export async function findPresentReads(document: JsonObject, job: Job, other: Job, readTable: ReadTable): Promise<PresentRead[]> {
+  const boundsByTask = await boundsOfTasks(job, other);
   const written = writtenOutputs(job).map(({ location }) => location);
 
-  function readsOf(name: string, isFilteredLater: boolean, visited: Set<string>): Read[] {
-    if (visited.has(`${name} ${isFilteredLater}`)) return [];
-    visited.add(`${name} ${isFilteredLater}`);
+  /** @param later the bounds of the later tasks */
+  async function readsOf(name: string, later: DateBounds, visited: Set<string>): Promise<Read[]> {
+    const visit = JSON.stringify([name, later]);
+    if (visited.has(visit)) return [];
+    visited.add(visit);
     const [task, twin] = [job.tasks[name]!, other.tasks[name]!];
-    const isFiltered = isFilteredLater || filtering.has(name);
-    if (isExtract(task.program)) return [isFiltered ? 'byDay' : { kind: 'database', name: task.program.connection }];
+    const own = boundsByTask.get(name) ?? UNBOUNDED;
+    const bounds = { isClosed: own.isClosed || later.isClosed, columns: [...own.columns, ...later.columns] };
+    const reads: Read[] = bounds.isClosed ? ['byDay'] : [];
+    if (isExtract(task.program)) return [...reads, { kind: 'database', name: task.program.connection, isByDay: bounds.isClosed }];
     const [{ inputs, sources }, twins] = [inputsOf(job, task), inputsOf(other, twin).inputs];
-    const filtersAll = isFiltered && inputs.length + sources.length === 1;
-    return [
-      ...(isFiltered ? ['byDay' as const] : []),
-      ...inputs.flatMap((input, i): Read[] => {
-        if (filtersAll || !isDeepStrictEqual(input, twins[i])) return ['byDay'];
-        const table = 'sqlTable' in input && jobTableName(input.sqlTable);
-        return table && !written.includes(table) ? [{ kind: 'table', name: table }] : [];
-      }),
-      ...sources.flatMap((source) => readsOf(source, filtersAll, visited)),
-    ];
+    const passed = { ...bounds, isClosed: bounds.isClosed && inputs.length + sources.length === 1 };
+    for (const [i, input] of inputs.entries()) {
+      const table = 'sqlTable' in input && jobTableName(input.sqlTable);
+      if (await isReadByDay(input, twins[i], passed, readTable)) reads.push('byDay');
+      else if (table && !written.includes(table)) reads.push({ kind: 'table', name: table });
+    }
+    for (const source of sources) reads.push(...(await readsOf(source, passed, visited)));
+    return reads;
   }
 
   const [shared, merged] = [writtenOutputs(other).map(outputKey), mergedOutputs(document, job).map(outputKey)];
@@ -63,12 +69,33 @@ export async function findPresentReads(document: JsonObject, job: Job, other: Jo
     !isDeepStrictEqual(inputsOf(job, task), inputsOf(other, other.tasks[task.name]!));
   const isOfPeriod = ({ name }: Task, key: string): boolean =>
     !isStepTable(key) && (!shared.includes(key) || (merged.includes(key) && upstreamOf(job.tasks, name).some(usesDate)));
-  return Object.values(job.tasks)
-    .filter((task) => outputsOfTask(job, task).some((output) => isOfPeriod(task, outputKey(output))))
-    .flatMap(({ name }) => {
-      const reads = readsOf(name, false, new Set());
-      return reads.flatMap((read) => (read === 'byDay' ? [] : { ...read, isSnapshot: !reads.includes('byDay') }));
-    });
+  const found: PresentRead[] = [];
+  for (const task of Object.values(job.tasks)) {
+    if (!outputsOfTask(job, task).some((output) => isOfPeriod(task, outputKey(output)))) continue;
+    const reads = await readsOf(task.name, UNBOUNDED, new Set());
+    for (const read of reads) if (read !== 'byDay') found.push({ ...read, isSnapshot: !reads.includes('byDay') });
+  }
+  return found;
+}
+
+async function isReadByDay(
+  input: DeclaredInput,
+  twin: DeclaredInput | undefined,
+  bounds: DateBounds,
+  readTable: ReadTable,
+): Promise<boolean> {
+  if (bounds.isClosed || !twin || !isDeepStrictEqual({ ...input, filters: [] }, { ...twin, filters: [] })) return true;
+  if (!('sqlTable' in input && 'sqlTable' in twin)) return false;
+  const references = (input.filters ?? []).map((conditions, i) => conditionBounds(conditions, twin.filters?.[i]));
+  if (references.length > 0 && references.every(({ isClosed }) => isClosed)) return true;
+  const columns = [bounds, ...references].flatMap((each) => each.columns);
+  if (columns.length === 0) return false;
+  // A table that the repair has yet to create is taken to be partitioned by the date of its own conditions.
+  const choosesPartitions = await readTable(jobTableName(input.sqlTable)).then(
+    (table) => (table ? table.partitionedBy.some((name) => columns.includes(name.toLowerCase())) : !isDeepStrictEqual(input, twin)),
+    ignoreCodes('PermissionDenied'),
+  );
+  return choosesPartitions === true;
 }
 
 /** A pipeline has put its date into its steps. This gives them another one. */
@@ -99,19 +126,16 @@ function queryOf({ program }: Task): string {
 }
 
 /** A query that can't be parsed does not count. */
-async function tasksFilteringByDay(job: Job, other: Job): Promise<Set<string>> {
-  const found = new Set<string>();
+async function boundsOfTasks(job: Job, other: Job): Promise<Map<string, DateBounds>> {
+  const found = new Map<string, DateBounds>();
   const dated = Object.values(job.tasks).filter((task) => queryOf(task) !== queryOf(other.tasks[task.name]!));
   const options = { threads: 1, memoryMiB: 64, directories: [], spillDirectory: '' };
   const database = dated.length > 0 && (await openDatabase(options).catch(ignoreCodes('ProgramNotFound')));
   if (!database) return found;
-  const conditionsOf = async (task: Task): Promise<unknown[]> => {
-    const fields = isExtract(task.program) ? OUTSIDE_CONDITIONS : CONDITIONS;
-    return nodesIn(await parseSql(database.connection, queryOf(task))).flatMap((node) => fields.map((field) => node[field]));
-  };
+  const parse = (task: Task) => parseSql(database.connection, queryOf(task));
   try {
     for (const task of dated)
-      if (!isDeepStrictEqual(await conditionsOf(task), await conditionsOf(other.tasks[task.name]!))) found.add(task.name);
+      found.set(task.name, queryBounds(await parse(task), await parse(other.tasks[task.name]!), isExtract(task.program)));
     return found;
   } finally {
     database.close();

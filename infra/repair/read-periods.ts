@@ -13,6 +13,7 @@ import { isDatabasePath } from '../../services/lineage/core/locations.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { append } from './append.ts';
 import type { JobRecords } from './check-periods.ts';
+import { createFormerRowsFinder } from './former-names.ts';
 import type { JobHistory } from './job-history.ts';
 import { exportedOutputs, mergedOutputs, rereadExports, writtenOutputs } from './job-outputs.ts';
 import type { DeclaredPeriod } from './link-periods.ts';
@@ -56,7 +57,8 @@ export async function readPeriods(
   const mergedBySteps = new Set(latest && mergedOutputs(document, latest.steps).map(({ location }) => location));
   const presentReads = latest
     ? await presentReadsOfSteps(sources, document, latest.steps)
-    : await findPresentReads(document, farFutureJob, await resolvedAt(OTHER_DATE));
+    : await findPresentReads(document, farFutureJob, await resolvedAt(OTHER_DATE), sources.readTable);
+  const findFormerRows = createFormerRowsFinder(sources, history);
   const runsByPeriod = new Map<string, LedgerRun[]>();
   for (const run of history.runs.toSorted((a, b) => b.atMs - a.atMs)) append(runsByPeriod, timetable.periodOf(run.date), run);
 
@@ -78,6 +80,7 @@ export async function readPeriods(
       job,
       runs,
       records,
+      formerRows: await findFormerRows(job),
       readTable: sources.readTable,
       ownInputs,
       presentReads,
@@ -120,7 +123,7 @@ async function latestSteps({ client }: PlannerSources, periods: readonly Period[
 async function presentReadsOfSteps(sources: PlannerSources, document: JsonObject, steps: Job): Promise<PresentRead[]> {
   const linked = await sources.link(steps);
   const job = linked.ok ? await sources.resolve(linked.job) : steps;
-  return findPresentReads(document, job, withOtherDates(job));
+  return findPresentReads(document, job, withOtherDates(job), sources.readTable);
 }
 
 interface RecordedData {

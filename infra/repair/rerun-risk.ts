@@ -12,7 +12,7 @@ import { outputName } from '../../services/lineage/core/locations.ts';
 import { ignoreNotFound } from '../temporal/paused-work.ts';
 import { findKeptRows, outsideAppendRisk, type PeriodWrites, parameterOrigin, supersededRecords } from './earlier-rows.ts';
 import type { JobHistory } from './job-history.ts';
-import { pastStateRisk, presentStateCaveat } from './past-state.ts';
+import { pastStateRisk, presentStateCaveat, rereadCaveat } from './past-state.ts';
 import { hasData, type Period } from './periods.ts';
 import type { PresentRead } from './present-reads.ts';
 
@@ -48,7 +48,8 @@ export async function assessRerun(client: Client, period: Period, facts: PeriodF
   const { history, job, ownInputs } = facts;
   const records = facts.records.filter((record) => ['current', 'superseded'].includes(parameterOrigin(history, record)));
   const evidence = { records, ownInputs, isPipeline: job.pipeline !== undefined };
-  const presentReads = facts.presentReads.length > 0 && isPast(history, period) ? facts.presentReads : [];
+  const pastReads = facts.presentReads.length > 0 && isPast(history, period) ? facts.presentReads : [];
+  const presentReads = pastReads.filter(({ isByDay }) => !isByDay);
   const hasPublished = hasData(period) || records.length > 0;
   const [harm, pastState, keptRows] = [
     await rerunRisk(client, period, evidence),
@@ -60,7 +61,9 @@ export async function assessRerun(client: Client, period: Period, facts: PeriodF
     risk: [harm ?? pastState, keptRows].filter(Boolean).join(', and ') || outsideAppendRisk(facts),
     riskKind: keptRows ? 'keptRows' : pastState && hasPublished ? 'history' : undefined,
     doubt: await possibleDeletion(client, period, evidence),
-    ...(hasPublished ? { presentReads } : { caveat: presentStateCaveat(history.name, presentReads) }),
+    ...(hasPublished
+      ? { presentReads, caveat: rereadCaveat(history.name, pastReads) }
+      : { caveat: presentStateCaveat(history.name, presentReads) }),
     ...(superseded.size > 0 && { supersedes: [...superseded.values()] }),
   };
 }

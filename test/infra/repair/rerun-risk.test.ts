@@ -110,3 +110,34 @@ test.each([
   const { risk } = await assessRerun(client, nodeOf({}), { ...facts, job: await jobAt(document, DAY) });
   expect(risk).toEqual(expected && expect.stringContaining(expected));
 });
+
+async function assessedNode(fields: Partial<PeriodNode>, more: { presentReads?: PresentRead[]; formerRows?: string }): Promise<PeriodNode> {
+  const document = dailyJob('select 1', { output: { table: 'o', append: true } });
+  const history = { name: 'a', document, timetable, parameters: {}, now: '2026-01-09T12:00' } as unknown as JobHistory;
+  const facts = { history, runs: [], records: [], readTable: async () => undefined, ownInputs: [], presentReads: [], ...more };
+  const node = nodeOf(fields);
+  return { ...node, ...(await assessRerun(client, node, { ...facts, job: await jobAt(document, node.date) })) };
+}
+
+test('a repair warns once that it reads past days from a database again', async () => {
+  const presentReads: PresentRead[] = [{ kind: 'database', name: 'shop', isSnapshot: false, isByDay: true }];
+  const nodes: PeriodNode[] = [];
+  for (const period of [DAY, '2026-01-06', '2026-01-09'])
+    nodes.push(await assessedNode({ period, date: `${period}T00:00` }, { presentReads }));
+  const { runs, warnings } = planRepair(nodes, { job: 'a', only: ['stale'] });
+  expect(runs).toHaveLength(3);
+  expect(warnings).toEqual([expect.stringContaining('read again from the database shop')]);
+  expect(nodes.at(-1)!.caveat).toBeUndefined();
+});
+
+test('a repair spares a day that was appended under a former name, and a plain backfill warns', async () => {
+  const node = await assessedNode({ state: 'missing' }, { formerRows: 'the rows of old' });
+  expect(planRepair([node], { job: 'a', only: ['missing'] })).toMatchObject({
+    runs: [],
+    notes: [expect.stringContaining('the rows of old; delete those rows unless they should stay, and then use: feitian job backfill a')],
+  });
+  expect(planRepair([node], { job: 'a', dates: [node.date] })).toMatchObject({
+    runs: [{ period: DAY }],
+    warnings: [expect.stringContaining('would not replace the rows of old')],
+  });
+});
