@@ -6,7 +6,22 @@ export interface LooseColumn {
   ignoresPadding: boolean;
   /** The other columns of the unique index that keeps two rows from differing only in that. */
   uniqueWith: string[];
+  /** The values arrive without their padding, so the source can't change their spelling. */
+  isTrimmed?: true;
 }
+
+/** A column of a merge's key that a query has defined. All names are lowercase. */
+export interface KeyColumn {
+  name: string;
+  /** The source's column, if the query has only renamed it. */
+  copyOf?: string | undefined;
+  /** The source's columns that it is made of. */
+  origins: string[];
+}
+
+/** Follows the reason for a full read. It does not advise a replace outright, because the table may be an archive or have other writers. */
+export const KEPT_ROWS_ADVICE =
+  'A merge never deletes, so rows that the job no longer gives stay in its output. To find them, run the job into a new table and compare the keys.';
 
 /** Those of the columns by which a merge with this key can't confuse two rows of the source. */
 export function looseColumnsOf(key: readonly string[], columns: readonly LooseColumn[] = []): LooseColumn[] {

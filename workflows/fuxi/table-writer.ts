@@ -2,7 +2,9 @@
 
 import { proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { type LooseColumn, looseColumnsOf } from '../../services/connections/keys-contract.ts';
+import { asWarnings, notesAbout } from '../../services/base/notes.ts';
+import { followLooseColumns } from '../../services/connections/core/merge-keys.ts';
+import type { LooseColumn } from '../../services/connections/keys-contract.ts';
 import { EXPORTS_NODE_LABEL } from '../../services/fuxi/connections-contract.ts';
 import { helperQueryOf } from '../../services/fuxi/core/document/helper-query.ts';
 import { isExtract, type Task } from '../../services/fuxi/core/document/job.ts';
@@ -30,10 +32,16 @@ export function writerOf({ linkedJob, state }: JobRun, source: string, step = 'l
 
 type BegunLoad = Awaited<ReturnType<Activities['loadTaskTable']>>;
 
-/** Rows of several sources can differ in what each of them ignores. */
-export function looseKeyOf({ linkedJob: { tasks }, state }: JobRun, name: string, key = tasks[name]!.load?.key): LooseColumn[] {
+/** What a merge must ignore in its key. Warns of what it can't. */
+export function looseKeyOf({ linkedJob: { tasks }, state, planned }: JobRun, name: string, key = tasks[name]!.load?.key): LooseColumn[] {
   const [source, ...others] = upstreamOf(tasks, name).filter(({ program }) => isExtract(program));
-  return source && others.length === 0 ? looseColumnsOf(key ?? [], state.reportOf(source.name).looseColumns) : [];
+  // Rows of several sources can differ in what each of them ignores.
+  if (!source || others.length > 0) return [];
+  const keys = planned?.keys ?? {};
+  const defined = Object.hasOwn(keys, name) ? keys[name] : [];
+  const { columns, warnings } = followLooseColumns(key ?? [], defined, state.reportOf(source.name).looseColumns);
+  state.addNotes(notesAbout(name, asWarnings(warnings)));
+  return columns;
 }
 
 export async function runMerge(run: JobRun, masters: TaskMasters, source: string, loaded: LoadedTable): Promise<LoadedTable> {

@@ -66,7 +66,7 @@ export async function partialInputNotes(services: Services, job: Job, task: Task
   if (readsOnlyChanges(job, task) && totals.some((columns) => columns.length === 0))
     throw refuse('InvalidJob', partialTotals(task, 'its query aggregates them'));
   // An appended row never changes.
-  const harmless = sources.every((source) => source.cursor!.isAppended) ? ['filter', 'expansion'] : [];
+  const harmless = sources.every((source) => source.cursor!.isAppended) ? ['filter', 'expansion', 'volatile'] : [];
   return asWarnings(
     hazardWarnings(
       'its query',

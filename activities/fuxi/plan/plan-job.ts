@@ -36,6 +36,7 @@ import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
 import { planStages } from './plan-stages.ts';
 import { planValues } from './plan-tables.ts';
 import { makeDirectories, NO_INPUT, planTask, type TaskToPlan } from './plan-task.ts';
+import { traceKeys } from './trace-keys.ts';
 
 const DIRECTORIES_AT_ONCE = 8;
 
@@ -132,7 +133,9 @@ export function createPlanJob(services: FuxiServices) {
       const jobNotes = isPublished
         ? asWarnings(warnings)
         : joinNotes(trialNotes(resolved), asWarnings(await services.otherRuns?.replacedOutputNotes(job)));
+      const keys = await traceKeys(services, job);
       return {
+        ...(keys && { keys }),
         runId,
         tasks,
         digest,

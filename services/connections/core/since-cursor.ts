@@ -6,6 +6,7 @@
 import { quotedName } from '../../base/sql-quote.ts';
 import { HOUR_MS } from '../../base/units.ts';
 import { ConnectionError } from '../contract.ts';
+import { KEPT_ROWS_ADVICE } from '../keys-contract.ts';
 import { findColumn } from './database-names.ts';
 import { type IncomingColumn, TIMESTAMPTZ } from './incoming-columns.ts';
 
@@ -25,6 +26,7 @@ const CHANGES = {
   privileges: "the user's privileges have changed",
   definitions: 'a view or function of the source has changed',
   tables: 'a table of the source was replaced, truncated, altered or rewritten',
+  labels: 'the labels of an enum have changed',
 };
 export type Aspect = keyof typeof CHANGES;
 export const ASPECTS = Object.keys(CHANGES) as Aspect[];
@@ -79,12 +81,9 @@ export const horizonOfCopy = ({ nowMs, oldestMs }: Horizon, latestMs: number | u
   doubt: "The source is a replica or another copy, which can't tell the open transactions of its origin.",
 });
 
-export const fullReadNote = (reason: string): string => `All rows are read, because ${reason}.`;
+const fullReadNote = (reason: string): string => `All rows are read, because ${reason}.`;
 
-function findChange(before: readonly string[], now: readonly string[]): string | undefined {
-  if (before.length !== now.length) return 'the cursor is from another release, which checks the source differently';
-  return Object.values(CHANGES).find((_, i) => before[i] !== now[i]);
-}
+export const changedSourceWarning = (change: string): string => `${fullReadNote(change)} ${KEPT_ROWS_ADVICE}`;
 
 export function stepCursor(
   previous: string | undefined,
@@ -97,9 +96,13 @@ export function stepCursor(
   const [time = '', certainty, previousHashes, ...knownPartitions] = previous?.split(' ') ?? [];
   const previousMs = Date.parse(time);
   const clock = previousMs > nowMs ? "the server's clock is before the cursor" : undefined;
-  const reason = blindSpot ?? (previousHashes && findChange(previousHashes.split('.'), hashes)) ?? clock;
-  const notes = reason ? [fullReadNote(reason)] : [];
-  const isValid = !reason && previousMs <= nowMs;
+  const before = previousHashes?.split('.') ?? hashes;
+  const release = before.length === hashes.length ? undefined : 'the cursor is from another release, which checks the source differently';
+  const change = release ? undefined : Object.values(CHANGES).find((_, i) => before[i] !== hashes[i]);
+  const reason = blindSpot ?? release ?? clock;
+  const warnings = change ? [changedSourceWarning(change)] : [];
+  const notes = [...warnings, ...(reason ? [fullReadNote(reason)] : [])];
+  const isValid = !change && !reason && previousMs <= nowMs;
 
   const hasZone = column.type === TIMESTAMPTZ;
   if (!hasZone && overlapMs === undefined)
@@ -108,16 +111,17 @@ export function stepCursor(
     );
   const defaultOverlapMs = (certainty === 'exact' ? 0 : HOUR_MS) + (hasZone ? 0 : ANY_ZONE_MS);
   const from = isValid ? wholeSeconds(previousMs - MARGIN_MS - (overlapMs ?? defaultOverlapMs)) : undefined;
-  const step = { from, mayBeLocal: !hasZone && overlapMs !== undefined, knownPartitions: new Set(knownPartitions), notes, warnings: [] };
+  const step = { from, mayBeLocal: !hasZone && overlapMs !== undefined, knownPartitions: new Set(knownPartitions), notes, warnings };
 
   if (oldestMs === undefined) {
     notes.push('The cursor does not advance, because the source has a prepared transaction or is an empty copy.');
     return { ...step, cursor: isValid ? previous! : `start exact ${identity}` };
   }
   const overlap = overlapMs === undefined ? 'an overlap of 1 hour' : 'the given overlap';
-  const warnings = doubt && !blindSpot ? [`${doubt} The next run uses ${overlap}, and misses rows that commit later than that.`] : [];
-  notes.push(...warnings);
-  return { ...step, warnings, cursor: `${new Date(oldestMs).toISOString()} ${doubt ? 'estimated' : 'exact'} ${identity}` };
+  const doubts = doubt && !blindSpot ? [`${doubt} The next run uses ${overlap}, and misses rows that commit later than that.`] : [];
+  notes.push(...doubts);
+  warnings.push(...doubts);
+  return { ...step, cursor: `${new Date(oldestMs).toISOString()} ${doubt ? 'estimated' : 'exact'} ${identity}` };
 }
 
 /** Rounds down, as a column of low precision may. */

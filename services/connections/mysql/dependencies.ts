@@ -67,11 +67,19 @@ export async function findFacts(link: MysqlLink, dependencies: readonly Dependen
   const ids = await Promise.all(tables.map((table) => storageIds(link, table)));
   return {
     tables: [tables, ids],
+    labels: await Promise.all(tables.map((table) => findLabels(link, table))),
     privileges: ids.includes(undefined),
     definitions: dependencies.filter(({ kind }) => kind !== 'table'),
     settings: await link.query(`select ${zoneRulesSql} as zone`),
   };
 }
+
+/** The server can respell a label without rewriting the table. */
+const findLabels = (link: MysqlLink, { schema, name }: Dependency): Promise<TextRow[]> =>
+  link.query(
+    `select column_type from information_schema.columns
+     where table_schema = ${textSql(schema)} and table_name = ${textSql(name)} and data_type in ('enum', 'set') order by ordinal_position`,
+  );
 
 /** The ids of a table or its partitions, which a truncation changes too. Undefined without the PROCESS privilege. */
 function storageIds(link: MysqlLink, { schema, name }: Dependency): Promise<TextRow[] | undefined> {

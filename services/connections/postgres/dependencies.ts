@@ -44,12 +44,25 @@ export async function findDependencies(link: PostgresLink, ids: string, query: s
          and setdatabase in (0, (select oid from pg_database where datname = current_database())) order by setrole, setdatabase, 1)`,
   );
   const definitions = await findDefinitions(link, locked, query, isFiltered);
+  const labels = await findLabels(link, locked);
   return {
-    facts: { tables, settings, definitions, policies: isFiltered && (await findPolicies(link, locked)) },
+    facts: { tables, settings, definitions, labels, policies: isFiltered && (await findPolicies(link, locked)) },
     partitions: await findPartitions(link, locked),
     views: views.map(({ text }) => text!),
   };
 }
+
+/** Renaming a label changes values without an update. Enums also count within arrays, domains, ranges and composite types. */
+const findLabels = (link: PostgresLink, locked: string): Promise<TextRow[]> =>
+  link.query(
+    `with recursive types (id) as (
+       select atttypid from pg_attribute where attrelid = ${locked}
+       union select part.* from types join pg_type t on t.oid = id, lateral (
+         select typelem union all select typbasetype
+         union all select rngsubtype from pg_range where rngtypid = id
+         union all select atttypid from pg_attribute where attrelid = typrelid) as part)
+     select e.oid, enumlabel from types join pg_enum e on enumtypid = id order by 1`,
+  );
 
 /** The server doesn't record the calls in a query or in a function's text, so each function that these name counts. */
 function findDefinitions(link: PostgresLink, locked: string, query: string, isFiltered: boolean): Promise<TextRow[]> {

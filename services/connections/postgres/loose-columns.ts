@@ -7,7 +7,7 @@ import type { PostgresLink } from './link.ts';
 export const paddedColumns = (columns: readonly IncomingColumn[]): LooseColumn[] =>
   columns
     .filter(({ sourceType }) => /^(character\(\d+\)|bpchar)$/.test(sourceType))
-    .map(({ name }) => ({ name, ignoresCase: false, ignoresPadding: true, uniqueWith: [] }));
+    .map(({ name }) => ({ name, ignoresCase: false, ignoresPadding: true, uniqueWith: [], isTrimmed: true }));
 
 /** The columns of type citext in a table's unique constraints. */
 export async function caselessColumns(link: PostgresLink, table: string): Promise<LooseColumn[]> {

@@ -9,7 +9,7 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { ConnectionError } from '../contract.ts';
 import { parseTableName, subquerySql, tableSql } from '../core/database-names.ts';
 import { checkColumnNames, type IncomingColumn, numbersAsTextNotes, selectListSql, TIMESTAMPTZ } from '../core/incoming-columns.ts';
-import { type CursorStep, fullReadNote, horizonOfCopy, sinceColumn, sinceFilterSql, stepCursor } from '../core/since-cursor.ts';
+import { type CursorStep, changedSourceWarning, horizonOfCopy, sinceColumn, sinceFilterSql, stepCursor } from '../core/since-cursor.ts';
 import type { DatabaseSource, Part, Snapshot, Workspace } from '../database-contract.ts';
 import { hashAspects } from '../source-identity.ts';
 import { streamRows } from '../stream-rows.ts';
@@ -87,8 +87,8 @@ export async function beginRead(link: PostgresLink, source: DatabaseSource, curs
     const added = partitions.filter(({ id }) => !step.knownPartitions.has(id));
     const older = await findOlderRows(link, added, table && views.length === 0 && !isFiltered ? filter : undefined);
     if (!older) return { ...full, isIncremental: true, filter };
-    notes.push(fullReadNote(`the partition ${older.nameSql} was attached or rewritten, and may have older rows`));
-    return full;
+    const warning = changedSourceWarning(`the partition ${older.nameSql} was attached or rewritten, and may have older rows`);
+    return { ...full, notes: [...notes, warning], warnings: [...warnings, warning] };
   }
   throw tablesChanged();
 }

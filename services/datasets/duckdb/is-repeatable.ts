@@ -19,6 +19,9 @@ let cached: Functions | undefined;
 /** Cached: the functions are the same in every database, and listing them is slow. */
 const functions = async (connection: DuckDBConnection): Promise<Functions> => (cached ??= await readFunctions(connection));
 
+export const volatileFunctions = async (connection: DuckDBConnection): Promise<ReadonlySet<string>> =>
+  (await functions(connection)).volatile;
+
 async function readFunctions(connection: DuckDBConnection): Promise<Functions> {
   // Macros without parameters, and those in pg_catalog, describe the session.
   const answer = await connection.runAndReadAll(

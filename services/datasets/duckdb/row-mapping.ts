@@ -1,13 +1,16 @@
 /**
  * Decides from its syntax tree whether a query maps each row of some tables, the *traced* ones, to one row. Only such a query can be applied to the
- * changed rows alone. Select lists, `order by` and `union all` are safe, also in CTEs and subqueries. All else is a hazard.
+ * changed rows alone. Select lists, `order by` and `union all` are safe, also in CTEs and subqueries. All else is a hazard, and so is
+ * a volatile value.
  */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { type RowHazard, type RowMapping, SOURCE_ROWS, type TracedRows, UNKNOWN_MAPPING, UNKNOWN_ROWS } from '../row-mapping-contract.ts';
 import { aggregates } from './analyze-query.ts';
+import { volatileFunctions } from './is-repeatable.ts';
 import { calledFunctions, type Node, nodesIn, parseSql } from './syntax-tree.ts';
 import { groupsOf, isExpansion, nodesOutsideSubqueries, originsOf, withAliases } from './trace-columns.ts';
+import { findVolatile } from './volatile-values.ts';
 
 /** Undefined for rows that are made of no traced table. */
 type Rows = TracedRows | undefined;
@@ -15,6 +18,7 @@ type Rows = TracedRows | undefined;
 interface Scope {
   rowsOf(table: string): Rows;
   aggregates: ReadonlySet<string>;
+  volatile: ReadonlySet<string>;
   found: Omit<RowMapping, 'rows'>;
 }
 
@@ -27,7 +31,8 @@ export async function mapRows(connection: DuckDBConnection, sql: string, traced?
   if (statements?.length !== 1) return UNKNOWN_MAPPING;
   const found: Scope['found'] = { hazards: [], totals: [] };
   const rowsOf = (table: string): Rows => (traced ? traced.get(table) : SOURCE_ROWS);
-  const rows = traceQuery(statements[0]!.node, { rowsOf, aggregates: await aggregates(connection), found });
+  const volatile = await volatileFunctions(connection);
+  const rows = traceQuery(statements[0]!.node, { rowsOf, aggregates: await aggregates(connection), volatile, found });
   return { hazards: [...new Set(found.hazards)], totals: found.totals, rows };
 }
 
@@ -60,19 +65,21 @@ function traceSelect(node: Node, scope: Scope): Rows {
   if (!rows) return undefined;
   const isAggregate = (each: Node): boolean => each.class === 'FUNCTION' && scope.aggregates.has(String(each.function_name));
   const isGrouped = (node.group_sets as unknown[]).length > 0 || node.aggregate_handling !== 'STANDARD_HANDLING';
+  const { isVolatile, clocks } = findVolatile(node.select_list as Node[], scope.volatile, rows.clocks);
   const uses: [RowHazard, unknown][] = [
     ['filter', node.where_clause ?? node.having],
     ['choice', node.qualify ?? node.sample],
     ['expansion', own.some(isExpansion)],
     ['join', tablesIn(subqueries).length > 0],
     ['aggregate', isGrouped || own.some((each) => isAggregate(each) || each.class === 'WINDOW')],
+    ['volatile', isVolatile],
   ];
   scope.found.hazards.push(...uses.flatMap(([hazard, isUsed]) => (isUsed ? hazard : [])));
   if (own.some((each) => isAggregate(each) && !CHOICES.includes(String(each.function_name))))
     for (const groups of groupsOf(node, isAggregate)) addTotal(scope, rows, groups);
   const selected = withAliases(rows, node.select_list as Node[]);
   for (const { type, partitions } of own) if (type === 'WINDOW_AGGREGATE') addTotal(scope, selected, partitions);
-  return { ...selected, isExpanded: rows.isExpanded || own.some(isExpansion) };
+  return { ...selected, clocks, isExpanded: rows.isExpanded || own.some(isExpansion) };
 }
 
 function traceTable(table: Node, scope: Scope): Rows {
@@ -99,7 +106,7 @@ function traceJoin(sides: Node[], condition: unknown, scope: Scope): Rows {
   if (!parts) return rows;
   const names = [parts.alias, ...((parts.column_name_alias ?? []) as string[])];
   const added = names.map((name): [string, string[]] => [String(name).toLowerCase(), []]);
-  return { isExpanded: true, origins: rows.origins && new Map([...rows.origins, ...added]) };
+  return { ...rows, isExpanded: true, origins: rows.origins && new Map([...rows.origins, ...added]) };
 }
 
 function traceUnknown(part: unknown, scope: Scope): Rows {

@@ -8,6 +8,9 @@ const EXPANSION = /^(unnest|unlist|generate_subscripts|\w+_to_table|jsonb?_(each
 
 export const isExpansion = ({ function_name: name }: Node): boolean => EXPANSION.test(String(name));
 
+/** Undefined unless the node refers to a column. */
+export const columnNameOf = (node: Node): string | undefined => (node.column_names as string[] | undefined)?.at(-1)?.toLowerCase();
+
 export function nodesOutsideSubqueries(part: unknown): Node[] {
   const all = nodesIn(part);
   const inner = new Set(nodesIn(all.map(({ subquery }) => subquery)));
@@ -31,11 +34,15 @@ export function withAliases(rows: TracedRows, selected: readonly Node[]): Traced
   const isHidden = stars.some((star) => star.columns || [star.rename_list, star.replace_list].flat().length > 0);
   if (!rows.origins || isHidden) return { ...rows, origins: undefined };
   const origins = new Map(rows.origins);
+  const copies = new Map(rows.copies);
   for (const item of selected) {
-    const name = item.alias || (item.column_names as string[] | undefined)?.at(-1);
-    if (name) origins.set(String(name).toLowerCase(), originsOf(item, origins));
+    const column = columnNameOf(item);
+    const name = String(item.alias).toLowerCase() || column;
+    if (!name) continue;
+    origins.set(name, originsOf(item, origins));
+    copies.set(name, column && rows.copies?.has(column) ? rows.copies.get(column) : column);
   }
-  return { ...rows, origins };
+  return { ...rows, origins, copies };
 }
 
 /** The expressions of each grouping set of a select, with those of the select list in place of positions and aliases. */

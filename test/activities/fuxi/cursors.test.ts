@@ -97,7 +97,7 @@ describe('the cursor of a merge', () => {
   it('depends only on its partition, and begins anew in another', async () => {
     const day = (date: string) => jobs.run({ ...copy('a', { output: { ...MERGE, partition: { day: '{date}' } } }), date }, ids(1));
     await day('2026-01-01');
-    expect((await day('2026-01-02')).notes).toEqual(['All rows are read, because the "partition" of copy changed.']);
+    expect((await day('2026-01-02')).notes).toEqual([expect.stringContaining('because the "partition" of copy changed.')]);
     await jobs.runJob({ table: 't', partition: { day: '2026-01-01' } }, 'select 1 as id, 5 as v');
     expect((await day('2026-01-02')).isResumed).toBe(true);
     await ask("delete from t where day = '2026-01-02'");
@@ -149,7 +149,9 @@ describe('the code of a cursor', () => {
     await run('2026-01-01', {}, 2);
     expect((await run('2026-01-02', { 'other.py': '22' }, 1)).isResumed).toBe(true);
     expect((await jobs.begin(api('a', MERGE, { 'README.md': 'new' }), ids(1))).isResumed).toBe(true);
-    expect((await run('2026-01-03', { 'lazy.py': '2' }, 1)).notes).toEqual(['All rows are read, because lazy.py changed.']);
+    expect((await run('2026-01-03', { 'lazy.py': '2' }, 1)).notes).toEqual([
+      expect.stringContaining('lazy.py changed. A merge never deletes'),
+    ]);
   });
 
   it('is applied to all rows until their export has succeeded', async () => {

@@ -44,6 +44,8 @@ it.each([
   'select id, upper(city), list_sum(amounts), case when gone then 1 end from input order by id',
   'with a as (select * exclude (n) from input), unused as (select sum(n) from input) from (from a)',
   'select id, (select sum(item.n) from unnest(items) u(item) where item.n > 0) from input',
+  'from (select *, now() as loaded_at, current_timestamp::timestamp as local_at from input) order by random()',
+  "select age, uuid, age(a, b), to_char(a, 'YY'), year(a), a + interval 1 day, coalesce(n, error('none')) from input",
   'select id from input union all select -id from input',
 ])('is silent about: %s', async (sql) => {
   expect(await judge(sql)).toEqual([]);
@@ -67,6 +69,11 @@ it.each([
   ['select city, sum(n) from orders where city in (select city from input) group by city', 'aggregate'],
   ['select o.id, sum(item.n) from input o, unnest(items) u(item) group by 1', 'aggregate'],
   ['select nr, city, count(*) from (select id as nr, city, unnest(items) from input) group by all', 'aggregate'],
+  ['select id, due < NOW() as is_late from input', 'clock'],
+  ['select id, current_date - due from input', 'clock'],
+  ['select id, age(born) from input', 'clock'],
+  ['select id, due < t from (select *, now() as t from input)', 'clock'],
+  ['select uuid() as id from input', 'volatile'],
   ['with recursive r as (from input union all from r where false) from r', 'not known'],
 ])('warns of: %s', async (sql, hazard) => {
   expect(await judge(sql)).toEqual([expect.stringContaining(hazard)]);
@@ -93,6 +100,7 @@ it.each([
   ['select `id`, `at` from `shop`.`orders`', []],
   ['select * from orders where not is_gone', [expect.stringContaining('filter')]],
   ['select * from orders join cities using (city)', [expect.stringContaining('join')]],
+  ['select *, due < curdate() from orders', [expect.stringContaining('clock')]],
   ['select * from orders force index (a)', [expect.stringContaining('not known')]],
 ])("judges a source's query: %s", async (query, warnings) => {
   expect(await warningsOf({ copy: { input: { connection: 'shop', query, since: 'at' }, run: { sql: 'from input' }, output } })).toEqual(
@@ -100,8 +108,8 @@ it.each([
   );
 });
 
-it('lets an append filter and unnest, and a result count the new rows', async () => {
+it('lets an append filter, unnest and be volatile, and a result count the new rows', async () => {
   const api = { run: { python: 'api.py#rows' }, cursor: true };
-  const last = { run: { sql: 'select unnest(items) from api where n > 0' }, output: { table: 't', append: true } };
+  const last = { run: { sql: 'select unnest(items), random() from api where n > 0' }, output: { table: 't', append: true } };
   expect(await warningsOf({ api, last, count: { run: { sql: 'select count(*) from api' }, result: true } })).toEqual([]);
 });

@@ -1,6 +1,7 @@
 /** The types of a job's plan, which the activity `planJob` returns, and of the finished tasks that a failed run keeps for a retry. */
 
 import type { Notes } from '../../../base/notes.ts';
+import type { KeyColumn } from '../../../connections/keys-contract.ts';
 import type { Splits } from '../../../datasets/contract.ts';
 import type { Publication } from '../../connections-contract.ts';
 import type {
@@ -88,6 +89,8 @@ export interface PlannedJob extends Notes {
   /** The workflow run that owns the private directory. Absent in plans of older versions. */
   runId?: string;
   tasks: Record<string, PlannedTask>;
+  /** For each task that merges the rows of a database. Plans of releases before 0.4 have none. */
+  keys?: Record<string, KeyColumn[]>;
   /** Hash of the document's tasks. A failed run keeps its files for a retry only if its plan has a digest. */
   digest?: string;
   links?: JobLinks;

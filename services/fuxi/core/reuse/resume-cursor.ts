@@ -1,7 +1,7 @@
 /** Decides whether a run goes on from its cursor, and tells the user why not. An append goes on in doubt, since it would add its rows twice. */
 
 import { asWarnings, type Notes } from '../../../base/notes.ts';
-import type { TaskCursor } from '../../connections-contract.ts';
+import { KEPT_ROWS_ADVICE, type TaskCursor } from '../../connections-contract.ts';
 import type { StoredCursor } from '../../cursors-contract.ts';
 import { describeChanges } from './skipping.ts';
 
@@ -11,15 +11,17 @@ export function resumeCursor(
   { version, value, targetChange, hasEnded }: StoredCursor,
   changedCode: string[] | undefined,
 ): Notes & { value?: string } {
-  const readsAll = (reason: string): Notes => ({ notes: [`All rows are read, because ${reason}.`] });
+  const readsAll = (reason: string, ...more: string[]): Notes => ({
+    notes: [[`All rows are read, because ${reason}.`, ...more].join(' ')],
+  });
   if (value === undefined) return isExported && version !== undefined ? readsAll('the last full read has not been exported') : {};
   if (hasEnded) return readsAll(targetChange!);
   // Nothing has the rows, so a full read would correct nothing.
   if (tables.length === 0 && !isExported) return { value };
   const codeChange = changedCode?.length ? describeChanges(changedCode) : undefined;
   if (!isAppended) {
-    const reason = changedCode ? codeChange : 'an older version of Feitian has not recorded what the cursor relies on';
-    return reason ? readsAll(reason) : { value };
+    if (!changedCode) return readsAll('an older version of Feitian has not recorded what the cursor relies on');
+    return codeChange ? readsAll(codeChange, KEPT_ROWS_ADVICE) : { value };
   }
   const advice = `If all rows of ${tables[0]} come from cursors whose sources still have them, truncate that table and run its jobs again`;
   const doubts = [

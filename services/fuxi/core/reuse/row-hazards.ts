@@ -8,6 +8,7 @@ const CONSEQUENCES: Record<RowHazard, string> = {
   expansion: 'makes several rows of one, as unnest does, so those that a changed row no longer gives stay in the output',
   join: 'has a join or a subquery, so the older rows do not follow changes of the other table',
   aggregate: 'has an aggregate or a window, whose values may depend on rows that the run does not read',
+  volatile: 'uses the clock or another volatile function, so the older rows keep the values of the run that has read them',
   unknown: 'is not known to map each row to one row, so the output may keep outdated rows',
 };
 

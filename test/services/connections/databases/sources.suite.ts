@@ -68,16 +68,40 @@ export function sourceTests(h: Harness): void {
     for (const [i, source] of sources.entries()) expect(await rowsOf(source, cursors[i])).toEqual([]);
     await run(change);
     for (const [i, source] of sources.entries()) {
-      const { rows, notes, cursor } = await h.read(source, cursors[i]);
+      const { rows, notes, warnings, cursor } = await h.read(source, cursors[i]);
       expect(notes).toEqual([expect.stringContaining(reason)]);
+      expect(warnings).toEqual([expect.stringContaining('never deletes')]);
       expect(await h.duck(`select id from ${rows} order by 1`)).toEqual(await h.values(`select id from ${name} order by 1`));
       expect(await rowsOf(source, cursor)).toEqual([]);
     }
   });
 
+  test.each(
+    h.pick(
+      [
+        ['$_enum', 'held'],
+        ['$_enum[]', '{held}'],
+        ['$_domain', '{held}'],
+        ['$_record', '(held)'],
+      ],
+      [
+        ["enum('held')", 'held'],
+        ["set('held')", 'held'],
+      ],
+    ),
+  )('a cursor ends with a renamed label in %s', async (type, value) => {
+    const table = h.newName();
+    const next = follower(h, table, { table });
+    const types = "create type $_enum as enum ('held'); create domain $_domain as $_enum[]; create type $_record as (v $_enum);";
+    await next(`${h.pick(types, '')} create table $ (id int, v ${type}, at ${zoned}); insert into $ values (1, '${value}', '2020-01-01')`);
+    expect((await next(h.pick("create type $_other as enum ('a')", "create table $_other (v enum('a'))"))).ids).toEqual([]);
+    const { rows } = await next(h.pick("alter type $_enum rename value 'held' to 'HELD'", `alter table $ modify v ${type!.toUpperCase()}`));
+    expect(await h.duck(`select v::text from ${rows}`)).toEqual([[expect.stringContaining('HELD')]]);
+  });
+
   test('a cursor of an earlier release reads all rows', async () => {
     const read = await h.read({ table: await h.table(`at ${zoned}`), since: 'at' }, '2024-01-01T00:00:00.000Z exact 0123456789abcdef');
-    expect(read).toMatchObject({ isIncremental: false, notes: [expect.stringContaining('another release')] });
+    expect(read).toMatchObject({ isIncremental: false, notes: [expect.stringContaining('another release')], warnings: [] });
   });
 
   test("the server's timeouts don't end a long read", async () => {
@@ -138,7 +162,7 @@ function postgresSourceTests(h: Harness): void {
     expect((await next('grant $_team to @')).ids).toEqual([1, 2]);
     expect((await next("alter policy own on $ using (id::text = current_setting('app.id', true))")).ids).toEqual([2]);
     expect((await next('alter role @ set app.id = 3')).ids).toEqual([2, 3]);
-    expect(await next('alter role @ bypassrls')).toMatchObject({ ids: [1, 2, 3, 4], warnings: [] });
+    expect(await next('alter role @ bypassrls')).toMatchObject({ ids: [1, 2, 3, 4], warnings: [expect.stringContaining('never deletes')] });
     expect(await (await h.session(url)).warnings()).toEqual([]);
   });
 
