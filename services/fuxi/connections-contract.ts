@@ -6,7 +6,7 @@ import type { CursorCode, CursorStart, CursorTarget } from './cursors-contract.t
 import { savedDirectory } from './files-contract.ts';
 
 export { connectionName, connectionReference } from '../connections/contract.ts';
-export { KEPT_ROWS_ADVICE } from '../connections/keys-contract.ts';
+export { KEPT_ROWS_ADVICE, type KeyColumn } from '../connections/keys-contract.ts';
 
 /** Connects, and reports the size of `source` if there is one. */
 export interface ProbeProgram {

@@ -8,6 +8,7 @@ import { describeDestination } from '../../services/fuxi/core/job-master/describ
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { needsCurrentWorker } from '../../services/fuxi/core/plan/task-settings.ts';
 import { withMovedTable } from '../../services/fuxi/core/reuse/kept-outputs.ts';
+import { rowCountWarnings } from '../../services/fuxi/core/reuse/row-counts.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { undoableMsOf } from '../../services/fuxi/trials-contract.ts';
 import { cursorsOf } from './job-connections.ts';
@@ -83,6 +84,8 @@ const isOutputChanged = (error: unknown): boolean =>
 
 /** A merge is for one version of its table. If that has changed, only the loads are repeated, and not the job's tasks. */
 async function mergeAndCommit(run: JobRun, masters: TaskMasters): Promise<void> {
+  const { tasks } = run.state.progress();
+  run.state.addNotes(rowCountWarnings(run.linkedJob, (name) => tasks[name]?.recordsOut ?? 0));
   run.publication = run.planned!.finished?.publication;
   for (let round = 1; !run.publication; round++) {
     const [compared, tables] = await prepareTables(run, masters);

@@ -83,5 +83,5 @@ export async function markOf(
 /** Says what has happened to a table since its mark. Undefined if the mark holds. */
 export function changeSince({ table, id, version }: CursorMark, now: Pick<TableRow, 'id' | 'version'> | undefined): string | undefined {
   if (now?.id !== id) return `the table ${table} was ${now ? 'replaced' : 'dropped or renamed'}`;
-  return now.version === version ? undefined : `another job or statement has changed the table ${table} after its version ${version}`;
+  return now.version === version ? undefined : `another run or statement has changed the table ${table} after its version ${version}`;
 }

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { linkTotalsChecks, partialInputNotes } from '../../../activities/fuxi/cursors/partial-input.ts';
 import { mapRows } from '../../../services/datasets/duckdb/row-mapping.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
+import { rowCountWarnings } from '../../../services/fuxi/core/reuse/row-counts.ts';
 import { linkQueries } from '../../../services/fuxi/sql/link-queries.ts';
 import type { SqlPlanner } from '../../../services/fuxi/sql-contract.ts';
 import { nameJobTables } from '../../../services/odps/stages/name-job-tables.ts';
@@ -112,4 +113,17 @@ it('lets an append filter, unnest and be volatile, and a result count the new ro
   const api = { run: { python: 'api.py#rows' }, cursor: true };
   const last = { run: { sql: 'select unnest(items), random() from api where n > 0' }, output: { table: 't', append: true } };
   expect(await warningsOf({ api, last, count: { run: { sql: 'select count(*) from api' }, result: true } })).toEqual([]);
+});
+
+it.each([
+  ['a merge', { output }, 1],
+  ['an export', { output: { ...output, connection: 'other' } }, 1],
+  ['a result', { result: true }, 0],
+  ['a full read', { input: { connection: 'shop', table: 'orders' }, output }, 0],
+])('judges a function by its number of rows: %s', async (_, fields, count) => {
+  const parsed = parseJob({ name: 'job', tasks: { total: { input, run: { python: 'a.py#total' }, ...fields } } });
+  const linked = parsed.ok ? await linkQueries(parsed.job, nameJobTables, async () => ({ connection, close() {} })) : parsed;
+  if (!linked.ok) throw new Error(JSON.stringify(linked.problems));
+  expect(rowCountWarnings(linked.job, () => 18)).toEqual({});
+  expect(rowCountWarnings(linked.job, (name) => (name === 'total' ? 1 : 18)).warnings ?? []).toHaveLength(count);
 });

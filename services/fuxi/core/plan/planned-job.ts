@@ -1,9 +1,8 @@
 /** The types of a job's plan, which the activity `planJob` returns, and of the finished tasks that a failed run keeps for a retry. */
 
 import type { Notes } from '../../../base/notes.ts';
-import type { KeyColumn } from '../../../connections/keys-contract.ts';
 import type { Splits } from '../../../datasets/contract.ts';
-import type { Publication } from '../../connections-contract.ts';
+import type { KeyColumn, Publication } from '../../connections-contract.ts';
 import type {
   AttemptReport,
   BatchRequest,

@@ -5,7 +5,8 @@ import type { RowHazard } from '../../../datasets/row-mapping-contract.ts';
 const CONSEQUENCES: Record<RowHazard, string> = {
   filter: 'has a filter, so a row that stops meeting the condition stays in the output',
   choice: 'chooses among rows, as distinct and limit do, so a row that is no longer chosen stays in the output',
-  expansion: 'makes several rows of one, as unnest does, so those that a changed row no longer gives stay in the output',
+  expansion:
+    'can give several rows or none for one, as unnest or a join with a list of values can, so those that a changed row no longer gives stay in the output',
   join: 'has a join or a subquery, so the older rows do not follow changes of the other table',
   aggregate: 'has an aggregate or a window, whose values may depend on rows that the run does not read',
   volatile: 'uses the clock or another volatile function, so the older rows keep the values of the run that has read them',
