@@ -2,9 +2,10 @@
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
-import { FeitianError } from '../../../services/base/errors.ts';
+import { basename, dirname, join, resolve } from 'node:path';
+import { FeitianError, reasonOf } from '../../../services/base/errors.ts';
 import { quoted } from '../../../services/base/sql-quote.ts';
+import { refuseLakeTables } from '../../../services/datasets/files/refuse-lake-tables.ts';
 import { LENT_BYTES_MAX } from '../../../services/odps/contract.ts';
 import { globMatcher } from '../../../services/pangu/client.ts';
 import { formatBytes, quantity } from '../../terminal/units.ts';
@@ -127,7 +128,18 @@ async function filesAt(name: string): Promise<LocalFile[]> {
   const matches = globMatcher(basename(path));
   const names = await readdir(dirname(path)).catch(() => []);
   const found = names.filter((each) => !each.startsWith('.') && matches(each)).sort();
-  return (await Promise.all(found.map((each) => fileAt(join(dirname(path), each))))).flat();
+  const files = (await Promise.all(found.map((each) => fileAt(resolve(dirname(path), each))))).flat();
+  // The cluster gets only the files, and so can't see a table's metadata.
+  await refuseLakeTables(resolve(path), files, {
+    mayHaveMetadata: () => true,
+    list: async (directory) => (await readdir(directory).catch(() => [])).map((each) => directory + each),
+  }).catch((error) => {
+    throw new FeitianError(
+      'InvalidSql',
+      `${reasonOf(error)}\n\nFirst copy the table's directory into the cluster with \`feitian fs put\`.`,
+    );
+  });
+  return files;
 }
 
 async function fileAt(path: string): Promise<LocalFile[]> {

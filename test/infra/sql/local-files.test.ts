@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -70,4 +70,11 @@ test('a name of no file is told here, and one of a table goes to the cluster', a
   const files = new LocalFiles(lender().odps, () => {});
   await expect(files.lend("from 'nothing.csv'")).rejects.toThrow('there is no file nothing.csv here');
   expect(await files.lend('from "nothing"')).toEqual([]);
+});
+
+test('the files of a local Delta table are refused', async () => {
+  await mkdir(join(directory, 'lake/_delta_log'), { recursive: true });
+  for (const name of ['part-0.parquet', '_delta_log/0.json']) await writeFile(join(directory, 'lake', name), '');
+  const files = new LocalFiles({} as Odps, () => {});
+  await expect(files.lend(`from '${directory}/lake/*.parquet'`)).rejects.toThrow(`the Delta table ${directory}/lake/`);
 });
