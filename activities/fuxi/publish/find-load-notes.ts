@@ -67,13 +67,17 @@ export function loadNotes({ table, destination }: LoadNotesRequest, { target, ro
   const doubled =
     kept &&
     `the table ${destination.table} keeps the rows that were appended for ${kept}; if the parameters were corrected, the period is now in it twice: backfill it, or name the old parameters in "supersedes"`;
+  const trusted =
+    destination.isCleared &&
+    `"cleared" says that you have deleted this period's rows from ${destination.table}; otherwise they are now in it twice. Remove that field after this run`;
   return {
     notes: ofTask(
+      trusted,
       filled,
       added.length > 0 && `the table ${destination.table} gets new columns: ${added.join(', ')}`,
       ...replaced.map((each) => `its rows replace those that were appended for ${each}`),
       doubled,
     ),
-    warnings: ofTask(missing.some((name) => !Object.hasOwn(target.defaults, name)) && filled, doubled),
+    warnings: ofTask(missing.some((name) => !Object.hasOwn(target.defaults, name)) && filled, doubled, trusted),
   };
 }

@@ -33,7 +33,7 @@ export function markMixed<Each extends File>(added: readonly Each[], removed: re
 
 export function untracedRowsProblem(table: string, batch: string): string {
   const [period] = splitBatch(batch);
-  return `the table ${table} was rewritten or restored, and does not know which rows were appended for ${batch}, so appending them again could repeat rows; delete those rows in SQL, and then confirm that in the job's document: "cleared": ["${period}"]`;
+  return `the table ${table} was rewritten or restored, and does not know which rows were appended for ${batch}, so appending them again could repeat rows; delete those rows in SQL, and then confirm that in the job's document, for one run only: "cleared": ["${period}"]`;
 }
 
 /** The files that a batch replaces. Errors: InvalidSql if it could end up in the table twice. */

@@ -11,18 +11,16 @@ export function resumeCursor(
   { version, value, targetChange, hasEnded }: StoredCursor,
   changedCode: string[] | undefined,
 ): Notes & { value?: string } {
-  const readsAll = (reason: string, ...more: string[]): Notes => ({
-    notes: [[`All rows are read, because ${reason}.`, ...more].join(' ')],
-  });
+  const readsAll = (reason: string): Notes => ({ notes: [`All rows are read, because ${reason}.`] });
+  // If nothing has the rows, a full read would correct nothing.
+  const isStored = tables.length > 0 || isExported;
+  const codeChange = isStored && changedCode?.length ? describeChanges(changedCode) : undefined;
+  // Other code may give other keys.
+  if (codeChange && !isAppended) return asWarnings([`All rows are read, because ${codeChange}. ${KEPT_ROWS_ADVICE}`]);
   if (value === undefined) return isExported && version !== undefined ? readsAll('the last full read has not been exported') : {};
   if (hasEnded) return readsAll(targetChange!);
-  // Nothing has the rows, so a full read would correct nothing.
-  if (tables.length === 0 && !isExported) return { value };
-  const codeChange = changedCode?.length ? describeChanges(changedCode) : undefined;
-  if (!isAppended) {
-    if (!changedCode) return readsAll('an older version of Feitian has not recorded what the cursor relies on');
-    return codeChange ? readsAll(codeChange, KEPT_ROWS_ADVICE) : { value };
-  }
+  if (!isAppended)
+    return isStored && !changedCode ? readsAll('an older version of Feitian has not recorded what the cursor relies on') : { value };
   const advice = `If all rows of ${tables[0]} come from cursors whose sources still have them, truncate that table and run its jobs again`;
   const doubts = [
     ...(codeChange ? [`${codeChange}, but the rows that were appended before stay as they are`] : []),
