@@ -29,6 +29,8 @@ export interface Snapshot {
   looseColumns?: LooseColumn[] | undefined;
   /** With `since`: the queries of the views that it reads. */
   views?: string[] | undefined;
+  /** With `since`: the stored functions that it may call, and that may read other rows. */
+  functions?: string[] | undefined;
   /** Sentences for the user, such as that an overlap is used. `read` may add some. */
   notes: string[];
   /** Those of the `notes` that say why a result may be wrong. */

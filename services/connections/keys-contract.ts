@@ -6,6 +6,8 @@ export interface LooseColumn {
   ignoresPadding: boolean;
   /** The other columns of the unique index that keeps two rows from differing only in that. */
   uniqueWith: string[];
+  /** That index is the primary key. */
+  isPrimary?: boolean;
   /** The values arrive without their padding, so the source can't change their spelling. */
   isTrimmed?: true;
 }

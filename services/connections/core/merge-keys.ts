@@ -11,10 +11,12 @@ export function followLooseColumns(
   const renamed = ofSource.map((column) => ({ ...column, name: rename(column.name), uniqueWith: column.uniqueWith.map(rename) }));
   const columns = looseColumnsOf(key, renamed);
   const used = looseColumnsOf([...key, ...defined.flatMap(({ origins }) => origins)], ofSource);
-  const lost = used.filter(({ name, isTrimmed }) => !isTrimmed && !columns.some((column) => column.name === rename(name)));
+  // A function or a view can rename the primary key without a trace.
+  const likely = used.length > 0 ? used : ofSource.filter(({ isPrimary }) => isPrimary);
+  const lost = likely.filter(({ name, isTrimmed }) => !isTrimmed && !columns.some((column) => column.name === rename(name)));
   const warnings = lost.map(
     ({ name }) =>
-      `its source ignores letter case or trailing spaces in ${name}, but its "key" is computed, so a change of spelling may leave the old row beside the new one. A "key" of the source's unchanged columns avoids that`,
+      `its source ignores letter case or trailing spaces in ${name}, but its "key" is not known to be that column, so a change of spelling may leave the old row beside the new one. A "key" of the source's unchanged columns avoids that`,
   );
   return { columns, warnings };
 }

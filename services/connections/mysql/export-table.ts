@@ -27,7 +27,7 @@ export function exportTable(
   const markersSql = tableSql({ schema, name: MARKER_TABLE }, backquoted);
   const [loaded, converted] = [temporaryName(), temporaryName()];
   /** The temporary table that a dry run creates instead of the target. */
-  let standIn: string | undefined;
+  let temporaryTarget: string | undefined;
   /** Defaults and triggers must see the same local time as in the application's sessions. */
   const change = async (statement: string, assignments: readonly Assignment[] = []): Promise<void> => {
     await query(`set time_zone = ${literal(zone)}`);
@@ -50,9 +50,9 @@ export function exportTable(
     fileSql,
     hasMarkers: async () => (await findTable(link, schema, MARKER_TABLE)) !== undefined,
     async describe() {
-      const id = standIn ?? (await findTable(link, schema, name));
+      const id = temporaryTarget ?? (await findTable(link, schema, name));
       if (id === undefined) return undefined;
-      const columns = (await query(`show full columns from ${standIn ?? sql}`)).map(({ Field, Type, Collation = null }) => ({
+      const columns = (await query(`show full columns from ${temporaryTarget ?? sql}`)).map(({ Field, Type, Collation = null }) => ({
         name: Field!,
         type: Type!,
         baseType: /^\w+/.exec(Type!)![0],
@@ -70,9 +70,11 @@ export function exportTable(
       else if (await requiresPrimaryKey(link)) definitions.push('feitian_id bigint auto_increment invisible primary key');
       if (isDryRun) {
         await assertPrivilege(link, 'CREATE', schema, name);
-        standIn = temporaryName();
+        temporaryTarget = temporaryName();
       }
-      await query(`create ${standIn ? `temporary table ${standIn}` : `table ${sql}`} (${definitions.join(', ')}) ${tableOptionsSql(link)}`);
+      await query(
+        `create ${temporaryTarget ? `temporary table ${temporaryTarget}` : `table ${sql}`} (${definitions.join(', ')}) ${tableOptionsSql(link)}`,
+      );
     },
     async addColumns(columns) {
       if (isDryRun) return await assertPrivilege(link, 'ALTER', schema, name);
@@ -81,7 +83,7 @@ export function exportTable(
       );
       await query(`alter table ${sql} ${added.join(', ')}`);
     },
-    check: (assignments) => checkRows(link, standIn ?? sql, { loaded, converted }, assignments),
+    check: (assignments) => checkRows(link, temporaryTarget ?? sql, { loaded, converted }, assignments),
     async storeHashes(hashesSql) {
       const hashes = temporaryName();
       await query(`create temporary table ${hashes} (hash bigint primary key) engine InnoDB`);

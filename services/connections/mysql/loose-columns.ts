@@ -22,7 +22,8 @@ export async function findLooseColumns(link: MysqlLink, dependencies: readonly D
     const [same] = await link.query(`select ${text('i')} = ${text('I')} as by_case, ${text('i')} = ${text('i ')} as by_padding`);
     const [ignoresCase, ignoresPadding] = [same!.by_case === '1', same!.by_padding === '1'];
     const uniqueWith = parts.filter((each) => each !== part && each.Key_name === part.Key_name).map(({ Column_name }) => Column_name ?? '');
-    if (ignoresCase || ignoresPadding) found.push({ name: part.Column_name!, ignoresCase, ignoresPadding, uniqueWith });
+    if (ignoresCase || ignoresPadding)
+      found.push({ name: part.Column_name!, ignoresCase, ignoresPadding, uniqueWith, isPrimary: part.Key_name === 'PRIMARY' });
   }
   return found;
 }

@@ -39,7 +39,8 @@ export async function beginRead(link: MysqlLink, source: DatabaseSource, cursor:
   const hashes = hashAspects(link.url, source, columns, await findFacts(link, dependencies));
   const step = stepCursor(cursor, { hashes, blindSpot: await findHiddenView(link, dependencies) }, known, column, source.overlapMs);
   notes.push(...step.notes);
-  const full = { ...whole, views: views.filter(Boolean), cursor: step.cursor, warnings: step.warnings };
+  const functions = dependencies.filter(({ kind }) => kind === 'function').map(({ name }) => name);
+  const full = { ...whole, views: views.filter(Boolean), functions, cursor: step.cursor, warnings: step.warnings };
   if (!step.from) return full;
   return { ...full, isIncremental: true, filter: sinceFilterSql(column, backquoted(column.name), await fromSql(link, step, column)) };
 }

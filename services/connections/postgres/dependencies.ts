@@ -19,6 +19,8 @@ interface Dependencies {
   facts: SourceFacts;
   partitions: Partition[];
   views: string[];
+  /** Those that are not immutable. */
+  functions: string[];
 }
 
 /** Changes with a failover or a point-in-time restore, which may set rows back. Must be called outside a transaction. */
@@ -49,6 +51,7 @@ export async function findDependencies(link: PostgresLink, ids: string, query: s
     facts: { tables, settings, definitions, labels, policies: isFiltered && (await findPolicies(link, locked)) },
     partitions: await findPartitions(link, locked),
     views: views.map(({ text }) => text!),
+    functions: definitions.flatMap(({ mutable_function }) => mutable_function ?? []),
   };
 }
 
@@ -78,8 +81,9 @@ function findDefinitions(link: PostgresLink, locked: string, query: string, isFi
          union all select refclassid, refobjid from pg_depend where classid = class and objid = id
          union all select called.* from pg_proc caller, lateral (${namedIn('caller.prosrc collate "default"')}) as called
            where class = caller.tableoid and caller.oid = id) as next)
-     select ev_action::text as text from used join pg_rewrite r on (r.tableoid, r.oid) = (class, id)
-     union all select pg_get_functiondef(p.oid) from used join pg_proc p on (p.tableoid, p.oid) = (class, id)
+     select ev_action::text as text, null::name as mutable_function from used join pg_rewrite r on (r.tableoid, r.oid) = (class, id)
+     union all select pg_get_functiondef(p.oid), case when provolatile <> 'i' then proname end
+       from used join pg_proc p on (p.tableoid, p.oid) = (class, id)
        where not exists (select from pg_aggregate where aggfnoid = p.oid)
      order by 1`,
   );

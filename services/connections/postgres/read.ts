@@ -74,13 +74,13 @@ export async function beginRead(link: PostgresLink, source: DatabaseSource, curs
     if (!horizon) return whole;
 
     const column = sinceColumn(columns, source.since!);
-    const { facts, partitions, views } = await findDependencies(link, ids, source.query ?? '', isFiltered);
+    const { facts, partitions, views, functions } = await findDependencies(link, ids, source.query ?? '', isFiltered);
     const identity = { hashes: hashAspects(link.url, source, columns, { ...facts, server }), partitions: partitions.map(({ id }) => id) };
     const known = isCopy ? horizonOfCopy(horizon, await latestMs(link, relation, column)) : horizon;
     const step = stepCursor(cursor, identity, known, column, source.overlapMs);
     notes.push(...step.notes);
     warnings.push(...step.warnings);
-    const full = { ...whole, views, cursor: step.cursor };
+    const full = { ...whole, views, functions, cursor: step.cursor };
     if (!step.from) return full;
 
     const filter = sinceFilterSql(column, column.selectSql, fromSql(step, column));

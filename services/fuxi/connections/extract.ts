@@ -44,7 +44,7 @@ export async function extract(session: DatabaseSession, { source }: ExtractProgr
   await read(snapshot);
   for (let other = 1; other < count; other++) await awaitJson(pangu, `${meeting}.${other}`);
   await cursor?.save(snapshot.cursor);
-  const notes = joinNotes(snapshot, await viewWarnings(workspace.connection, snapshot.views));
+  const notes = joinNotes(snapshot, await viewWarnings(workspace.connection, source, snapshot));
   const { isIncremental, looseColumns } = snapshot;
   return { report: { ...notes, isIncremental, looseColumns, cursorMovedBy: cursor?.movedBy } };
 }

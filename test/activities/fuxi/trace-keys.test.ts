@@ -53,3 +53,8 @@ it.each<[sql: string, key: string[], followed: string[], warnings: number, query
     expect(warnings).toHaveLength(warningCount);
   }
 });
+
+it('warns if a primary key that ignores case has no trace in the key', () => {
+  const warningsOf = (key: string) => followLooseColumns([key], [], [{ ...loose[0]!, isPrimary: true }]).warnings;
+  expect([warningsOf('sku'), warningsOf('item')]).toEqual([[], [expect.stringContaining('in Sku')]]);
+});

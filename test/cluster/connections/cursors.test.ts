@@ -58,3 +58,11 @@ it("a filter in the source's view gets a warning", async () => {
   const copy = query('from input', { input: { ...input, table: 'in_lyon' }, output: { table: 'in_lyon', key: ['id'] } });
   expect(await notes({ copy })).toContain('a view of its source has a filter');
 });
+
+it("a stored function in the source's view gets a warning, unless it is immutable", async () => {
+  await source.query(`create function last_id() returns int language sql as 'select max(id) from orders';
+    create function one() returns int immutable language sql as 'select 1';
+    create view looked_up as select *, last_id(), one() from orders`);
+  const copy = query('from input', { input: { ...input, table: 'looked_up' }, output: { table: 'looked_up', key: ['id'] } });
+  expect(await notes({ copy })).toContain('its source calls last_id, whose');
+});
