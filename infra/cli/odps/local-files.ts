@@ -136,7 +136,7 @@ async function filesAt(name: string): Promise<LocalFile[]> {
   }).catch((error) => {
     throw new FeitianError(
       'InvalidSql',
-      `${reasonOf(error)}\n\nFirst copy the table's directory into the cluster with \`feitian fs put\`.`,
+      `copy this table into the cluster with \`feitian fs put\`, and give its new path as "files" below. ${reasonOf(error)}`,
     );
   });
   return files;

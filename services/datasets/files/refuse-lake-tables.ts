@@ -56,6 +56,7 @@ function refusal(pattern: string, root: string, { name, requirements, reader }: 
   const input = isOutsidePath(root) ? `connection: ${connection}, files: ${JSON.stringify(key || '*')}` : `files: ${JSON.stringify(root)}`;
   return `${pattern} has files of the ${name} table ${root}, which may hold replaced and deleted rows. Read the table in a job, with a function:
 
+name: lake
 requirements: [${requirements}]
 tasks:
   live:

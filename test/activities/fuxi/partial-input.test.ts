@@ -117,13 +117,14 @@ it('lets an append filter, unnest and be volatile, and a result count the new ro
 
 it.each([
   ['a merge', { output }, 1],
+  ['a merge of batches', { output, batches: 64 }, 1],
   ['an export', { output: { ...output, connection: 'other' } }, 1],
   ['a result', { result: true }, 0],
   ['a full read', { input: { connection: 'shop', table: 'orders' }, output }, 0],
-])('judges a function by its number of rows: %s', async (_, fields, count) => {
+])('judges a function by its batches and its number of rows: %s', async (_, fields, count) => {
   const parsed = parseJob({ name: 'job', tasks: { total: { input, run: { python: 'a.py#total' }, ...fields } } });
   const linked = parsed.ok ? await linkQueries(parsed.job, nameJobTables, async () => ({ connection, close() {} })) : parsed;
   if (!linked.ok) throw new Error(JSON.stringify(linked.problems));
-  expect(rowCountWarnings(linked.job, () => 18)).toEqual({});
+  expect(rowCountWarnings(linked.job, () => 18).warnings ?? []).toHaveLength('batches' in fields ? 0 : count);
   expect(rowCountWarnings(linked.job, (name) => (name === 'total' ? 1 : 18)).warnings ?? []).toHaveLength(count);
 });

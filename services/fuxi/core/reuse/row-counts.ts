@@ -6,7 +6,7 @@ import { tasksOfCursor } from '../document/link-cursors.ts';
 import { tableSourcesOf, upstreamOf } from '../document/task-graph.ts';
 import { STAGING_ADVICE } from './row-hazards.ts';
 
-const WARNING = `only changed rows are read, and it has given more or fewer rows than it got, so the output may have outdated rows or partial totals. ${STAGING_ADVICE}`;
+const WARNING = `only changed rows are read, and its program is not known to map each of them to one row, so the output may have outdated rows or partial totals. ${STAGING_ADVICE}`;
 
 /** @param rowsOf how many rows a finished task has given */
 export function rowCountWarnings(job: Job, rowsOf: (task: string) => number): Notes {
@@ -15,7 +15,8 @@ export function rowCountWarnings(job: Job, rowsOf: (task: string) => number): No
   const uneven = [...new Set(sources.flatMap((source) => tasksOfCursor(job, source)))].filter((task) => {
     if ('sql' in task.program || isExport(task.program)) return false;
     const inputs = [...new Set(tableSourcesOf(task))].filter(isPartial);
-    return inputs.length > 0 && inputs.reduce((sum, name) => sum + rowsOf(name), 0) !== rowsOf(task.name);
+    // Equal counts can be chance, as for the total of one row. With `batches`, the user says that rows don't depend on each other.
+    return inputs.length > 0 && (!task.isBatched || inputs.reduce((sum, name) => sum + rowsOf(name), 0) !== rowsOf(task.name));
   });
   return joinNotes(...uneven.map(({ name }) => notesAbout(name, asWarnings([WARNING]))));
 }
