@@ -38,9 +38,6 @@ export interface ExportProgram {
 
 export const exportPortOf = (position: number): string => (position === 0 ? 'input' : `input${position}`);
 
-/** A node without it would ignore `targets` and `isDryRun`, and the `looseColumns` of a merge. */
-export const EXPORTS_NODE_LABEL = { 'feitian.exports': 'on' } as const;
-
 export type ConnectionProgram = ProbeProgram | ExtractProgram | ExportProgram;
 
 /** The key of the connection's URL among the secrets of these tasks. */

@@ -5,10 +5,10 @@ import type { Activities } from '../../activities/index.ts';
 import { asWarnings, notesAbout } from '../../services/base/notes.ts';
 import { followLooseColumns } from '../../services/connections/core/merge-keys.ts';
 import type { LooseColumn } from '../../services/connections/keys-contract.ts';
-import { EXPORTS_NODE_LABEL } from '../../services/fuxi/connections-contract.ts';
 import { helperQueryOf } from '../../services/fuxi/core/document/helper-query.ts';
 import { isExtract, type Task } from '../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { NODE_LABEL_0_4 } from '../../services/fuxi/labels-contract.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { runTasks } from './run-tasks.ts';
@@ -47,7 +47,7 @@ export function looseKeyOf({ linkedJob: { tasks }, state, planned }: JobRun, nam
 export async function runMerge(run: JobRun, masters: TaskMasters, source: string, loaded: LoadedTable): Promise<LoadedTable> {
   const request = { runId: workflowInfo().runId, loaded, writer: writerOf(run, source, 'merge'), looseColumns: looseKeyOf(run, source) };
   const isLoose = request.looseColumns.length > 0 && has('loose-keys');
-  if (isLoose) request.writer.labels = { ...request.writer.labels, ...EXPORTS_NODE_LABEL };
+  if (isLoose) request.writer.labels = { ...request.writer.labels, ...NODE_LABEL_0_4 };
   const begun = await (isLoose ? beginLooseMerge : beginMerge).executeWithOptions(
     { summary: `find the files of ${loaded.table} that may have the same keys` },
     [request],

@@ -20,7 +20,6 @@ import type { RoleConfig } from '../../roles/config-contract.ts';
 import { type ClosedAddress, openUserFirewall, UserDialer } from '../../sandbox/client.ts';
 import { connectSecrets } from '../../secrets/client.ts';
 import type { BatchSelector } from '../attempt-contract.ts';
-import { EXPORTS_NODE_LABEL } from '../connections-contract.ts';
 import {
   type BatchRequest,
   type BatchResult,
@@ -37,6 +36,7 @@ import { attributesOf, attributesOfServices, type ServicesUsage } from '../core/
 import { CallStore } from '../debug/call-store.ts';
 import { serveFailedCalls } from '../debug/server.ts';
 import { FILES_NODE_LABEL } from '../files-contract.ts';
+import { NODE_LABEL_0_4 } from '../labels-contract.ts';
 import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
 import { STAGES_NODE_LABEL } from '../query-contract.ts';
 import { passedEnvironment } from '../runner/environment.ts';
@@ -248,7 +248,7 @@ export async function startTubo(
           ...PROJECTS_NODE_LABEL,
           ...STAGES_NODE_LABEL,
           ...FILES_NODE_LABEL,
-          ...EXPORTS_NODE_LABEL,
+          ...NODE_LABEL_0_4,
           ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}),
         };
         const attributes = { cpu, memoryMiB, enforcesSlots: true, ...attributesOf(virtual, labels) };

@@ -1,5 +1,6 @@
 /** The exports of a job that share a connection to a database are one transaction, so the task of the first writes them all. */
-import { EXPORTS_NODE_LABEL, type ExportProgram, exportPortOf } from '../../connections-contract.ts';
+import { type ExportProgram, exportPortOf } from '../../connections-contract.ts';
+import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
 import { isExport, type Job, type Task } from '../document/job.ts';
 import { ancestorsOf, tableSourcesOf } from '../document/task-graph.ts';
 
@@ -33,7 +34,7 @@ export function groupTaskOf(group: readonly ExportTask[], targets: NonNullable<E
     ...first,
     program: { ...first.program, targets },
     tables: Object.fromEntries(group.map((task, i) => [exportPortOf(i), { task: exportedTaskOf(task) }])),
-    labels: Object.assign({}, ...group.map(({ labels }) => labels), EXPORTS_NODE_LABEL),
+    labels: Object.assign({}, ...group.map(({ labels }) => labels), NODE_LABEL_0_4),
     resources: { ...first.resources, memoryMiB: Math.max(...group.map(({ resources }) => resources.memoryMiB)) },
     ...(Number.isFinite(timeoutMs) && { timeoutMs }),
   };
