@@ -2,7 +2,9 @@
  * Finds the periods that a job may have appended under a former name. A batch belongs to a job's name, so a run would append them again. Nothing
  * records a rename, so each other job that has appended to the table and has no schedule counts.
  */
+
 import { ignoreCodes } from '../../services/base/errors.ts';
+import { memoize } from '../../services/base/memoize.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { tableWriteOf } from '../../services/fuxi/core/schedule/run-writes.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
@@ -23,13 +25,13 @@ export function createFormerRowsFinder(
   { name: ownName, quotaGroup }: Pick<JobHistory, 'name' | 'quotaGroup'>,
 ): (job: Job) => Promise<string | undefined> {
   let ofClients: ReturnType<typeof clientSchedules> | undefined;
-  const isFormer = memoize(async (name) => {
+  const isFormer = memoize(async (name: string) => {
     if (name === ownName || (await findVisibleSchedule(client, name))) return false;
     ofClients ??= clientSchedules(client);
     return !(await ofClients).some(({ document }) => document.name === name);
   });
 
-  const storedAppends = memoize(async (table) => {
+  const storedAppends = memoize(async (table: string) => {
     const stored = await readTable(table).catch(ignoreCodes('PermissionDenied'));
     const found: Append[] = [];
     for (const batch of new Set(stored ? stored.files.flatMap((file) => file.batch ?? []) : [])) {
@@ -40,7 +42,7 @@ export function createFormerRowsFinder(
     return found;
   });
 
-  const recordedAppends = memoize(async (datePrefix) => {
+  const recordedAppends = memoize(async (datePrefix: string) => {
     const found: (Append & { table: string })[] = [];
     for (const { name, quotaGroup: group } of (await shennong.jobNames({ datePrefix })).jobs) {
       if (group !== quotaGroup || !(await isFormer(name))) continue;
@@ -62,13 +64,5 @@ export function createFormerRowsFinder(
         return `${task.load ? 'the' : 'any'} rows that the job ${found.name}, which has no schedule, has appended to ${table} for ${found.period}`;
     }
     return undefined;
-  };
-}
-
-function memoize<T>(read: (key: string) => Promise<T>): (key: string) => Promise<T> {
-  const results = new Map<string, Promise<T>>();
-  return (key) => {
-    if (!results.has(key)) results.set(key, read(key));
-    return results.get(key)!;
   };
 }

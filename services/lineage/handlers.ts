@@ -2,6 +2,7 @@
 
 import { type Database, isDatabaseUnavailable } from '../base/database.ts';
 import { tryOr } from '../base/errors.ts';
+import { memoize } from '../base/memoize.ts';
 import type { CallContext, Implementation } from '../kuafu/contract.ts';
 import { implement, unavailableWhile } from '../kuafu/server.ts';
 import type { LineageContext } from './context.ts';
@@ -11,7 +12,7 @@ import { describe } from './ops/describe.ts';
 import { publishersOf } from './ops/publishers-of.ts';
 import { readersOf } from './ops/readers-of.ts';
 import { recordsOfJob } from './ops/records-of-job.ts';
-import { memoize, withSnapshot } from './snapshot.ts';
+import { withSnapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
 
 /** The maximum size of a reply, measured as JSON. Kuafu's limit is 8 MiB of MessagePack, which is more compact. */

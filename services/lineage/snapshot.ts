@@ -3,6 +3,7 @@
 import { eq, sql } from 'drizzle-orm';
 import type { Database, Queryable } from '../base/database.ts';
 import { hasCode } from '../base/errors.ts';
+import { memoize } from '../base/memoize.ts';
 import { partName } from '../fuxi/contract.ts';
 import type { PatternSource, TableSelection } from '../fuxi/inputs-contract.ts';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
@@ -132,13 +133,4 @@ export class Snapshot {
 function partPaths({ output: { location }, names }: NamedOutput, { allParts }: { allParts: boolean }): string[] {
   if (!names) return USUAL_EXTENSIONS.map((extension) => `${location}/${partName(0)}${extension}`);
   return Array.from({ length: allParts ? Math.max(1, names.parts) : 1 }, (_, i) => `${location}/${partName(i)}${names.ending}`);
-}
-
-export function memoize<Key, Value>(compute: (key: Key) => Value): (key: Key) => Value {
-  const known = new Map<string, Value>();
-  return (key) => {
-    const text = JSON.stringify(key);
-    if (!known.has(text)) known.set(text, compute(key));
-    return known.get(text)!;
-  };
 }
