@@ -56,8 +56,8 @@ export interface JobDocument {
   keepReplaced?: string;
   /** Other values of the parameters. The rows that the job has appended with them for the same period are replaced too. */
   supersedes?: Record<string, string>[];
-  /** Periods whose appended rows were deleted from a restored table, so that they can be appended again. */
-  cleared?: string[];
+  /** By period, when you confirmed that its appended rows are deleted from a restored table. The period can then be appended once. */
+  cleared?: Record<string, string>;
   /** No task is skipped, or none of these and of those that come after them. Written by `--fresh` and `job retry --from`. @default false */
   fresh?: boolean | string[];
   /** The submitter's signature, added by `feitian job submit --sign`. */

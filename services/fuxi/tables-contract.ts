@@ -20,8 +20,8 @@ export interface TableDestination {
   batch?: string;
   /** Other batches that the rows replace. */
   supersedes?: string[];
-  /** The user confirms that no file without a batch has rows of this period. */
-  isCleared?: true;
+  /** When the user confirmed that no file without a batch has rows of this period. */
+  clearedAtMs?: number | undefined;
   /** Set if the rows come from a cursor: the tag of their files. */
   writer?: string;
   addsColumns?: true;
@@ -128,6 +128,8 @@ export interface LoadedTable {
   directory: string;
   /** Set if the task's own files become the table's: the directory to which the commit moves them. */
   movesTo?: string;
+  /** For a merge: how many rows of the table or partition it does not replace. */
+  keptRows?: number | undefined;
 }
 
 export interface LargeLoadOptions {

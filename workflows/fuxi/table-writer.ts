@@ -8,6 +8,7 @@ import type { LooseColumn } from '../../services/connections/keys-contract.ts';
 import { helperQueryOf } from '../../services/fuxi/core/document/helper-query.ts';
 import { isExtract, type Task } from '../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { keptRowsWarning } from '../../services/fuxi/core/reuse/row-counts.ts';
 import { NODE_LABEL_0_4 } from '../../services/fuxi/labels-contract.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
@@ -52,7 +53,9 @@ export async function runMerge(run: JobRun, masters: TaskMasters, source: string
     { summary: `find the files of ${loaded.table} that may have the same keys` },
     [request],
   );
-  return begun.writing ? runWriter(run, masters, source, begun) : begun;
+  const merged = begun.writing ? await runWriter(run, masters, source, begun) : begun;
+  run.state.addNotes(keptRowsWarning(run.linkedJob, source, merged.keptRows, (name) => run.state.reportOf(name).isIncremental));
+  return merged;
 }
 
 export async function runWriter(

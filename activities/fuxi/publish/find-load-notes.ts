@@ -68,8 +68,8 @@ export function loadNotes({ table, destination }: LoadNotesRequest, { target, ro
     kept &&
     `the table ${destination.table} keeps the rows that were appended for ${kept}; if the parameters were corrected, the period is now in it twice: backfill it, or name the old parameters in "supersedes"`;
   const trusted =
-    destination.isCleared &&
-    `"cleared" says that you have deleted this period's rows from ${destination.table}; otherwise they are now in it twice. Remove that field after this run`;
+    destination.clearedAtMs !== undefined &&
+    `"cleared" says that you have deleted this period's rows from ${destination.table}; otherwise they are now in it twice`;
   return {
     notes: ofTask(
       trusted,

@@ -5,7 +5,7 @@ import type { Exchange } from '../../../services/fuxi/master-contract.ts';
 import { createIndexOutputs } from '../reuse/keep-outputs.ts';
 import { createExchange } from '../run/exchange.ts';
 import type { FuxiServices } from '../services.ts';
-import { assertNotRestored } from './check-restored.ts';
+import { assertNotRestored, withoutExpiredClearance } from './check-restored.ts';
 import { type ComparedLoad, createCompareLoads } from './compare-loads.ts';
 import { inspectLoad, type LoadNotes, loadNotes } from './find-load-notes.ts';
 import { type BegunLoad, createLoadTaskTable, type TaskLoad } from './load-task-table.ts';
@@ -32,7 +32,8 @@ export function createPrepareTable(services: FuxiServices) {
   };
 }
 
-async function prepare(services: FuxiServices, load: TaskLoad, index?: IndexRequest): Promise<Omit<PreparedTable, 'isUnreleased'>> {
+async function prepare(services: FuxiServices, given: TaskLoad, index?: IndexRequest): Promise<Omit<PreparedTable, 'isUnreleased'>> {
+  const load = { ...given, destination: await withoutExpiredClearance(services, given.destination) };
   const inspected = await inspectLoad(services, load);
   const { target, rows, columnChanges } = inspected;
   if (target) await assertNotRestored(services, load.destination, target);

@@ -31,17 +31,22 @@ export function markMixed<Each extends File>(added: readonly Each[], removed: re
   );
 }
 
-export function untracedRowsProblem(table: string, batch: string): string {
+export function untracedRowsProblem(table: string, batch: string, nowMs: number): string {
   const [period] = splitBatch(batch);
-  return `the table ${table} was rewritten or restored, and does not know which rows were appended for ${batch}, so appending them again could repeat rows; delete those rows in SQL, and then confirm that in the job's document, for one run only: "cleared": ["${period}"]`;
+  return `the table ${table} was rewritten or restored, and does not know which rows were appended for ${batch}, so appending them again could repeat rows; delete those rows in SQL, and then confirm that in the job's document: "cleared": {"${period}": "${new Date(nowMs).toISOString()}"}`;
 }
 
 /** The files that a batch replaces. Errors: InvalidSql if it could end up in the table twice. */
-export function filesOfBatch<Each extends File>(table: string, files: readonly Each[], batch: string, isCleared = false): Each[] {
+export function filesOfBatch<Each extends File>(
+  table: string,
+  files: readonly Each[],
+  batch: string,
+  { isCleared, nowMs }: { isCleared: boolean; nowMs: number },
+): Each[] {
   const [period, series] = splitBatch(batch);
   for (const file of files) {
     const { min = '', max = '', nulls = 0 } = file.ranges?.batch ?? {};
-    if (nulls > 0 && min <= batch && batch <= max && !isCleared) throw new SqlError('InvalidSql', untracedRowsProblem(table, batch));
+    if (nulls > 0 && min <= batch && batch <= max && !isCleared) throw new SqlError('InvalidSql', untracedRowsProblem(table, batch, nowMs));
     const [otherPeriod, otherSeries] = splitBatch(batchOfFile(file) ?? '');
     if (otherSeries === series && otherPeriod !== period && (otherPeriod.startsWith(period) || period.startsWith(otherPeriod)))
       throw new SqlError(

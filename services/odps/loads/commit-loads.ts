@@ -122,7 +122,7 @@ function refuseOverlap(name: string, loads: readonly StagedLoad[]): void {
 
 /** The paths of the files that the loads replace, also among those that were written again for new types. */
 async function replacedFiles(tx: Queryable, name: string, loads: readonly StagedLoad[]): Promise<string[]> {
-  const { merged, append, batch, supersedes = [], isCleared, rewritten } = loads[0]!;
+  const { merged, append, batch, supersedes = [], clearedAtMs, rewritten } = loads[0]!;
   if (merged || (append && batch === undefined)) return merged?.remove ?? [];
   if (batch) {
     const files = await rows<Pick<TableFile, 'path' | 'ranges'>>(
@@ -130,7 +130,9 @@ async function replacedFiles(tx: Queryable, name: string, loads: readonly Staged
       sql`select path, jsonb_build_object('batch', ranges -> 'batch') as ranges from odps.table_files where "table" = ${name} and ranges ? 'batch'`,
     );
     return [batch, ...supersedes]
-      .flatMap((each) => filesOfBatch(name, [...files, ...(rewritten?.add ?? [])], each, isCleared))
+      .flatMap((each) =>
+        filesOfBatch(name, [...files, ...(rewritten?.add ?? [])], each, { isCleared: clearedAtMs !== undefined, nowMs: Date.now() }),
+      )
       .map(({ path }) => path);
   }
   const partitions = JSON.stringify(loads.map(({ partition }) => partition));

@@ -6,7 +6,7 @@ import type { TableLayout } from '../core/load-target.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 
 /** The files of a load, ready to become part of a table. */
-export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'batch' | 'supersedes' | 'isCleared' | 'writer'> {
+export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'batch' | 'supersedes' | 'clearedAtMs' | 'writer'> {
   /** The name in the catalogue. */
   table: string;
   owner: string;
@@ -35,6 +35,9 @@ export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'b
 export interface Manifest {
   request: TableLoad;
   staged: StagedLoad;
+  /** For a merge: the row counts of its table or partition, and by path those of the files that it may remove. */
+  rowsBefore?: number;
+  candidateRows?: Record<string, number>;
 }
 
 export const manifestPath = (directory: string): string => `${directory}/manifest.json`;

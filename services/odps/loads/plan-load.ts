@@ -54,7 +54,7 @@ export type LoadPlan = Pick<
   | 'append'
   | 'batch'
   | 'supersedes'
-  | 'isCleared'
+  | 'clearedAtMs'
 >;
 
 /** The layout of the destination; undefined if a load would create the table. Errors: InvalidSql if no load can go there. */
@@ -86,7 +86,7 @@ export async function findLayout(db: Queryable, { table, partition = {} }: Table
 /** Checks all that needs no rows. `columns` is empty if they are unknown, and `existing` is absent for a new table. Errors: InvalidSql. */
 async function planLoad(
   workspace: Workspace,
-  { table: written, partition = {}, key, append, batch, supersedes, isCleared, addsColumns, needsAllColumns }: TableDestination,
+  { table: written, partition = {}, key, append, batch, supersedes, clearedAtMs, addsColumns, needsAllColumns }: TableDestination,
   rows: TableRows,
   existing: ExistingLayout | undefined,
 ): Promise<LoadPlan> {
@@ -140,7 +140,7 @@ async function planLoad(
     partition: values,
     ...(showsColumns(rows) && { program }),
     ...(key && { key }),
-    ...(append && { append, batch, supersedes, isCleared }),
+    ...(append && { append, batch, supersedes, clearedAtMs }),
   };
 }
 

@@ -44,7 +44,7 @@ import { addProgram } from '../store/table-programs.ts';
 import { planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
 import { describeColumnChanges, followsLoad, mayFollow } from './follow-program.ts';
-import { draftPath, type LoadChange, type Manifest, manifestPath, type StagedLoad } from './manifest.ts';
+import { draftPath, type LoadChange, type Manifest, manifestPath, overlap, type StagedLoad } from './manifest.ts';
 import { findLayout, type LoadPlan, planLoads, type Workspace } from './plan-load.ts';
 import { mergeCandidates } from './plan-merge.ts';
 import { queryAfterLoads } from './query-after.ts';
@@ -187,12 +187,13 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
         return { ...loaded, plan: planTableWork({ kind: 'load', columns: rows.columns, plan: planned }, units, instances, directory) };
       }),
     async finishLoad(load, outputs) {
-      const manifest: Manifest = JSON.parse(String(await pangu.readFile(draftPath(load.directory))));
+      const { rowsBefore, candidateRows, ...manifest }: Manifest = JSON.parse(String(await pangu.readFile(draftPath(load.directory))));
       const { add, remove } = await readWrittenFiles(pangu, outputs);
       if (manifest.staged.merged) Object.assign(manifest.staged.merged, { add, remove });
       else manifest.staged.files = add;
       await pangu.writeFile(manifestPath(load.directory), JSON.stringify(manifest));
-      return { ...load, rows: countRows(manifest.staged.files) };
+      const keptRows = candidateRows && remove.reduce((kept, path) => kept - candidateRows[path]!, rowsBefore! + countRows(add));
+      return { ...load, rows: countRows(manifest.staged.files), keptRows };
     },
     beginMerge: (load, instancesFor, looseColumns) =>
       withJobErrors(async () => {
@@ -206,10 +207,11 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
         staged.merged = { base: table && { id: table.id, version: table.version }, remove: [], add: [] };
         // A call that has timed out may still be running, with another version of the table.
         const directory = `${load.directory}/${newId('merge')}`;
-        await pangu.writeFile((candidates.length > 0 ? draftPath : manifestPath)(directory), JSON.stringify({ request, staged }), {
-          parents: true,
-        });
-        if (candidates.length === 0) return { ...load, directory };
+        const rowsBefore = countRows(table?.files.filter((file) => overlap(staged.partition, file.partition)) ?? []);
+        const candidateRows = Object.fromEntries(candidates.map(({ path, rows }) => [path, rows]));
+        const manifest: Manifest = { request, staged, rowsBefore, candidateRows };
+        await pangu.writeFile((candidates.length > 0 ? draftPath : manifestPath)(directory), JSON.stringify(manifest), { parents: true });
+        if (candidates.length === 0) return { ...load, directory, keptRows: rowsBefore };
         const { layout, key = [], files } = staged;
         const partitions = Object.fromEntries(candidates.map(({ path, partition }) => [path, partition]));
         const work = {

@@ -149,9 +149,7 @@ describe('the code of a cursor', () => {
     await run('2026-01-01', {}, 2);
     expect((await run('2026-01-02', { 'other.py': '22' }, 1)).isResumed).toBe(true);
     expect((await jobs.begin(api('a', MERGE, { 'README.md': 'new' }), ids(1))).isResumed).toBe(true);
-    expect((await run('2026-01-03', { 'lazy.py': '2' }, 1)).warnings).toEqual([
-      expect.stringContaining('lazy.py changed. A merge never deletes'),
-    ]);
+    expect((await run('2026-01-03', { 'lazy.py': '2' }, 1)).notes).toEqual([expect.stringContaining('lazy.py changed')]);
   });
 
   it('is applied to all rows until their export has succeeded', async () => {

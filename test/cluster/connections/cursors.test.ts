@@ -66,3 +66,15 @@ it("a stored function in the source's view gets a warning, unless it is immutabl
   const copy = query('from input', { input: { ...input, table: 'looked_up' }, output: { table: 'looked_up', key: ['id'] } });
   expect(await notes({ copy })).toContain('its source calls last_id, whose');
 });
+
+it('a full read counts the rows whose keys it no longer gives, and its advice removes them', async () => {
+  const by = (id: string) => ({ copy: query(`select ${id} as id from input`, { input, output: { table: 'rekeyed', key: ['id'] } }) });
+  await run(by('id'));
+  expect(await notes(by('id + 0'))).not.toContain('keeps');
+  expect(await notes(by('id + 1'))).toContain('rekeyed keeps 1 row that');
+  expect(await notes(by('id + 10'))).toContain('rekeyed keeps 3 rows that');
+  expect(await notes(by('id + 10'), { fresh: true })).toContain('rekeyed keeps 3 rows that');
+  await sql('delete from rekeyed');
+  expect(await notes(by('id + 10'))).not.toContain('keeps');
+  expect(await sql('from rekeyed order by id')).toEqual([[11], [12]]);
+});

@@ -32,7 +32,7 @@ afterAll(async () => {
 });
 
 const { job, answer, saved, local, put } = jobCommand(() => cluster);
-const { sql } = shortJobs(() => cluster);
+const { fail, run, sql } = shortJobs(() => cluster);
 const range = (from: number, to: number): string[] => ['--from', `2026-01-0${from}`, '--to', `2026-01-0${to}`];
 const states = async (name: string) => (await answer<DaysView>('days', name, ...range(1, 3))).periods.map(({ state }) => state);
 const putDay = (name: string, day: number, rows: string) => put(`/${name}/2026-01-0${day}.csv`, `id,v\n${rows}\n`);
@@ -193,4 +193,23 @@ test('`after` counts a day without a run of an `onChange` job, unless a change i
   await answer('schedules', 'pause', 'idle');
   await put('/idle.csv', 'id,v\n2,2\n');
   expect(await waitFor('idle@2026-01-01')).toMatchObject({ code: 1, stderr: expect.stringContaining('its input has changed') });
+});
+
+test('`cleared` holds for one append, so a second restore is refused again', async () => {
+  const tasks = { t: { run: { sql: 'select 1 as id, 1 as v' }, output: { table: 'restored', append: true } } };
+  let fields: object = { date: '2026-01-01' };
+  await run(tasks, fields);
+  for (const _ of ['first restore', 'second restore']) {
+    for (const statement of [
+      'create or replace table backup as from restored union all select 2, 2',
+      'truncate restored',
+      'insert into restored from backup',
+    ])
+      await sql(statement);
+    const [advice] = /"cleared": \{.*\}/.exec((await fail(tasks, fields)).message)!;
+    await sql('delete from restored where id = 1');
+    fields = { ...fields, ...JSON.parse(`{${advice}}`) };
+    await run(tasks, fields);
+  }
+  expect((await all('restored')).join(' ')).toBe('1,1 2,2 2,2');
 });

@@ -158,8 +158,8 @@ export interface Job {
   parameters?: Record<string, string>;
   /** Other parameters, whose batches of the same period its appends replace too. */
   supersedes?: Record<string, string>[];
-  /** Periods whose appended rows were deleted from a restored table, so that they can be appended again. */
-  cleared?: string[];
+  /** By period, when you confirmed that its appended rows are deleted from a restored table. The period can then be appended once. */
+  cleared?: Record<string, string>;
   /** Set if the job has a date, and appends or exports: the prefix of the date that its rows are for. */
   period?: string;
   hasVaguePeriod?: true;

@@ -44,7 +44,8 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
     refuseVagueAppend({ ...job, tasks }, task, refuse);
     const batch = task.load?.append && batchOf({ ...job, tasks }, task.name);
     if (batch) task.load = { ...task.load!, batch, ...supersededBatches({ ...job, tasks }, task.name) };
-    if (batch && job.cleared?.some((period) => batch.startsWith(period))) task.load!.isCleared = true;
+    const clearedMs = Object.entries(job.cleared ?? {}).flatMap(([period, at]) => (batch?.startsWith(period) ? Date.parse(at) : []));
+    if (clearedMs.length > 0) task.load!.clearedAtMs = Math.max(...clearedMs);
     if (task.load && upstreamOf(tasks, task.name).some(({ program }) => hasCursor(program)))
       task.load = { ...task.load, writer: writerOf(job, task.name, task.load) };
     if (hasCursor(task.program)) task.cursor = cursorOf({ ...job, tasks }, task, refuse);

@@ -75,9 +75,12 @@ export const RUN_FIELDS = {
     .optional(),
   /** Other values of the parameters. The rows that the job has appended with them for the same period are replaced too. */
   supersedes: z.array(z.record(z.string(), z.string())).max(SUPERSEDED_MAX).optional(),
-  /** Periods whose appended rows were deleted from a restored table, so that they can be appended again. */
+  /** By period, when you confirmed that its appended rows are deleted from a restored table. The period can then be appended once. */
   cleared: z
-    .array(z.string().regex(/^\d{4}(-\d\d){1,2}(T\d\d(:\d\d)?)?$/, 'must be a period, such as "2026-01", "2026-01-31" or "2026-01-31T02"'))
+    .record(
+      z.string().regex(/^\d{4}(-\d\d){1,2}(T\d\d(:\d\d)?)?$/, 'must be a period, such as "2026-01", "2026-01-31" or "2026-01-31T02"'),
+      z.iso.datetime({ offset: true, error: 'must be a time, such as "2026-02-03T10:15:00Z"' }),
+    )
     .optional(),
   after: z
     .strictObject({

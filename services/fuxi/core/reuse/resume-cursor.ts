@@ -15,8 +15,9 @@ export function resumeCursor(
   // If nothing has the rows, a full read would correct nothing.
   const isStored = tables.length > 0 || isExported;
   const codeChange = isStored && changedCode?.length ? describeChanges(changedCode) : undefined;
-  // Other code may give other keys.
-  if (codeChange && !isAppended) return asWarnings([`All rows are read, because ${codeChange}. ${KEPT_ROWS_ADVICE}`]);
+  // Other code may give other keys. A merge into a SQL table counts the rows with old keys, but an export does not.
+  if (codeChange && !isAppended)
+    return isExported ? asWarnings([`All rows are read, because ${codeChange}. ${KEPT_ROWS_ADVICE}`]) : readsAll(codeChange);
   if (value === undefined) return isExported && version !== undefined ? readsAll('the last full read has not been exported') : {};
   if (hasEnded) return readsAll(targetChange!);
   if (!isAppended)

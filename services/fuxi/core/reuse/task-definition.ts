@@ -36,9 +36,9 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
   const { program, output, forEach, libraries, variables, ...others } = fields;
   const { FEITIAN_HOUR: _hour, ...daily } = variables ?? {};
   const outputs = outputsOf<OneDestination>(output).map((one) => ({ ...one, overwrite: undefined }));
-  // These follow from other fields, and the hashes of earlier releases lack them. `supersedes` and `isCleared` are set for a single run.
+  // These follow from other fields, and the hashes of earlier releases lack them. `supersedes` and `clearedAtMs` are set for a single run.
   const derived = {
-    ...(task.load && { load: { ...task.load, writer: undefined, supersedes: undefined, isCleared: undefined } }),
+    ...(task.load && { load: { ...task.load, writer: undefined, supersedes: undefined, clearedAtMs: undefined } }),
     ...(task.cursor && { cursor: { ...task.cursor, targets: undefined } }),
   };
   const parts = {
