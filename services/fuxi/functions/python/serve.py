@@ -21,6 +21,7 @@ from .imports import import_file
 from .loop import EventLoop
 from .records import as_row
 from .shutdown import Shutdown
+from .signatures import check_signature, parameters_of
 from .values import decode_values
 
 try:
@@ -57,7 +58,7 @@ class Channel:
         return self.receive()
 
 
-def load(directory, file, name, inputs):
+def load(directory, file, name, inputs, loop):
     """A class is constructed, with the named inputs that its __init__ has parameters for. Returns the function, and the names that it needs no more."""
     try:
         module = import_file(directory, file)
@@ -73,33 +74,14 @@ def load(directory, file, name, inputs):
         return found, set()
     taken = {key: inputs[key] for key in parameters_of(found) & inputs.keys()}
     check_signature(found, name, [], taken)
-    instance = found(**taken)
+    instance = loop.construct(found, taken)
     if not callable(instance):
         raise Refusal(f'the class {name} of {file} has no method __call__', 'ProgramNotFound')
     return instance, taken.keys() - parameters_of(instance)
 
 
-def parameters_of(function):
-    try:
-        return set(inspect.signature(function).parameters)
-    except ValueError:
-        return set()
-
-
 def is_success(error):
     return isinstance(error, SystemExit) and (error.code is None or isinstance(error.code, int) and error.code == 0)
-
-
-def check_signature(function, name, arguments, values):
-    try:
-        signature = inspect.signature(function, follow_wrapped=False)
-    except ValueError:
-        return  # Some built-in functions have none.
-    try:
-        signature.bind(*arguments, **values)
-    except TypeError as error:
-        call = ', '.join([*arguments, *(f'{key}=…' for key in values)])
-        raise Refusal(f"{name}{signature} can't be called as {name}({call}): {error}") from None
 
 
 class Discarder:
@@ -134,7 +116,7 @@ class Server:
         self._pid = os.getpid()
         self._function = None
         self._taken = set()
-        self._loop = None
+        self._loop = EventLoop()
         self._variables = {}
         # The state of one attempt.
         self._request = self._reader = self._writer = self._values = self._cursor = None
@@ -173,7 +155,7 @@ class Server:
             directory = os.path.join(request['directory'], f'table-{name}')
             inputs[name] = TableReader(directory, request['tables'][name], functools.partial(self._channel.next_piece, name)).whole()
         if self._function is None:
-            self._function, self._taken = load(self._directory, request['file'], request['name'], inputs)
+            self._function, self._taken = load(self._directory, request['file'], request['name'], inputs, self._loop)
         self._values = decode_values(request['values'], request.get('valueColumns'))
         self._values.update({name: inputs[name] for name in sorted(inputs.keys() - self._taken)}, **({'out': None} if request['hasTree'] else {}))
         if self._cursor:
@@ -227,17 +209,16 @@ class Server:
                     raise
 
     def unfinished(self):
-        return ['a task of asyncio'] if self._loop and self._loop.has_tasks() else []
+        return ['a task of asyncio'] if self._loop.tasks() else []
 
     def open_file(self):
         return getattr(self._writer, 'path', None)
 
     def close_loop(self):
-        if self._loop:
-            self._loop.close()
+        self._loop.close()
 
     def release(self):
-        self._function = self._loop = self._values = None
+        self._function = self._values = None
 
     def _calls(self, source):
         if not source:
@@ -258,7 +239,6 @@ class Server:
         if self._cursor:
             result = self._cursor.rows_of(result)
         if inspect.isawaitable(result) or isinstance(result, AsyncIterable):
-            self._loop = self._loop or EventLoop()
             self._loop.run(self._collect_async(result, writer))
         else:
             _add(result, writer)
