@@ -73,6 +73,7 @@ it('a full read counts the rows whose keys it no longer gives, and its advice re
   expect(await notes(by('id + 0'))).not.toContain('keeps');
   expect(await notes(by('id + 1'))).toContain('rekeyed keeps 1 row that');
   expect(await notes(by('id + 10'))).toContain('rekeyed keeps 3 rows that');
+  expect(await notes(by('id + 10'))).not.toContain('keeps');
   expect(await notes(by('id + 10'), { fresh: true })).toContain('rekeyed keeps 3 rows that');
   await sql('delete from rekeyed');
   expect(await notes(by('id + 10'))).not.toContain('keeps');
