@@ -112,6 +112,7 @@ export function createActivities(
     // Older workers lack these names, so they can't plan a job whose fields they would ignore.
     planTableJob: createPlanJob(services),
     planConnectedJob: createPlanJob(services),
+    planImageJob: createPlanJob(services),
     forecastJob: createForecastJob(services),
     planBackfill: createPlanBackfill(services),
     indexOutputs: createIndexOutputs(services),

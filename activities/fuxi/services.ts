@@ -3,6 +3,7 @@ import type { SharedStore } from '../../services/datasets/files-contract.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { RunIdentity } from '../../services/fuxi/core/schedule/run-identity.ts';
+import type { imagesService } from '../../services/fuxi/images-contract.ts';
 import type { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import type { CutTask, SqlPlanner } from '../../services/fuxi/sql-contract.ts';
 import type { SqlTables } from '../../services/fuxi/tables-contract.ts';
@@ -25,6 +26,8 @@ export interface FuxiServices {
   ossFiles: ServiceClient<typeof ossFilesService>;
   /** The objects in the buckets of connections (`s3://` paths). */
   outsideObjects: OutsideObjects;
+  /** Any node with a sandbox. */
+  images: ServiceClient<typeof imagesService>;
   nuwa: Pick<NuwaClient, 'create' | 'transact'>;
   sql: SqlPlanner;
   cutTask: CutTask;

@@ -8,6 +8,7 @@ import { onDemand } from '../../services/base/on-demand.ts';
 import { declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
+import { IMAGE_DIGEST } from '../../services/fuxi/core/reuse/task-definition.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { isManifest } from '../../services/fuxi/project-contract.ts';
 import type { CheckedRecord, Output } from '../../services/lineage/contract.ts';
@@ -184,12 +185,13 @@ async function checkDeclaredOutputs({ sources, history, records, period }: Perio
   return [...findings, ...(await programFindings(sources, job, own)), ...own.flatMap(dataFindings)];
 }
 
+/** No registry is asked, so an image counts by its name. */
 async function programFindings(sources: Sources, job: Job, records: readonly CheckedRecord[]): Promise<Finding[]> {
   try {
     const present = await sources.programs(job);
     return records
       .flatMap(({ programs }) => Object.entries(programs))
-      .flatMap(([task, recorded]) => {
+      .flatMap(([task, { [IMAGE_DIGEST]: _, ...recorded }]) => {
         if (!present[task]) return [stale(`the task ${task} was removed`)];
         const { changed, unrecorded } = compareRecorded(recorded, present[task]);
         // Only a schedule that was applied after the upgrade has a manifest.

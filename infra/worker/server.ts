@@ -12,7 +12,8 @@ import { dayuAgentService } from '../../services/dayu/agent-contract.ts';
 import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE } from '../../services/dayu/contract.ts';
 import { dayuMasterService } from '../../services/dayu/master-contract.ts';
 import type { BatchSinks } from '../../services/fuxi/attempt-contract.ts';
-import { FEITIAN_QUEUE, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract.ts';
+import { FEITIAN_QUEUE, FUXI_MASTER_SERVICE, TUBO_SERVICE } from '../../services/fuxi/contract.ts';
+import { imagesService } from '../../services/fuxi/images-contract.ts';
 import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import { createSqlPlanner } from '../../services/fuxi/sql/plan-sql.ts';
 import { createFindAppendTimes } from '../../services/lineage/append-times.ts';
@@ -134,6 +135,9 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     dayuAgent: (node) => clusterConnection.kuafu.service(dayuAgentService, `nuwa://${cluster}/${DAYU_AGENT_SERVICE}/${node}`),
     ossFiles: clusterConnection.kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`),
     outsideObjects,
+    images: clusterConnection.kuafu.service(imagesService, `nuwa://${cluster}/${TUBO_SERVICE}/`, {
+      elsewhere: ['Unimplemented', 'NoSandbox'],
+    }),
     ossWork,
     otsWork: clusterConnection.kuafu.service(otsWorkService, `nuwa://${cluster}/${OTS_SERVICE}/`),
     odps: clusterConnection.kuafu.service(odpsService, `nuwa://${cluster}/${ODPS_SERVICE}/`),

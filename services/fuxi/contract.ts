@@ -272,8 +272,12 @@ export interface BatchRequest extends FileSettings {
   programs?: string;
   /** Pangu path of a `.tgz` with the document's `files`, unpacked after `package` or `programs`. */
   files?: string;
-  /** Pangu path of a tar with the root file system that the command runs in. */
+  /** The root file system of the program: the Pangu path of a tar, or a name in a registry. */
   image?: string;
+  /** What that name stands for in this run. */
+  imageDigest?: string;
+  /** The secret with the registry's login. */
+  imageLogin?: string;
   /** The command can't reach any network. */
   network?: false;
   /** The date and the parameters of the job, for the environment of the program. */

@@ -1,6 +1,7 @@
 /** Plans a job: its inputs, the instances of its tasks, and which tasks it takes from an earlier run. */
 
 import { workflowInfo } from '@temporalio/workflow';
+import { pullsImages } from '../../services/fuxi/core/document/job.ts';
 import { hasConnectionFields } from '../../services/fuxi/core/document/task-connections.ts';
 import type { PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
 import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
@@ -63,7 +64,8 @@ function requestPlan(run: JobRun): Promise<PlannedJob> {
   };
   const summary = `plan ${run.job.name}: inputs, splits, destinations`;
   return runStep(PLAN_OPTIONS, (steps) => plannerOf(steps, run.parsedJob).executeWithOptions({ summary }, [input]), {
-    isLocal: has('short-steps'),
+    // A registry may take longer to answer than a local activity has.
+    isLocal: has('short-steps') && !pullsImages(run.job),
     onFallback: () => has('quick-steps') && run.enter('planning'),
   });
 }

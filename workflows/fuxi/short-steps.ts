@@ -20,7 +20,7 @@ import {
   TimeoutFailure,
 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import type { Job } from '../../services/fuxi/core/document/job.ts';
+import { type Job, pullsImages } from '../../services/fuxi/core/document/job.ts';
 import { hasConnectionFields } from '../../services/fuxi/core/document/task-connections.ts';
 import { needsCurrentWorker } from '../../services/fuxi/core/plan/task-settings.ts';
 import { has } from './version.ts';
@@ -31,6 +31,7 @@ type Steps = ActivityInterfaceFor<
     | 'planJob'
     | 'planTableJob'
     | 'planConnectedJob'
+    | 'planImageJob'
     | 'indexOutputs'
     | 'compareLoads'
     | 'readFacts'
@@ -82,8 +83,10 @@ export const exchangeOf = (steps: Steps, { want, holding }: { want: number; hold
 
 /** These are all `planJob`, under names that older workers lack. A local activity can't reach those. */
 export const plannerOf = (steps: Steps, job: Job): Steps['planJob'] =>
-  steps !== local && (hasConnectionFields(job) || job.trial || job.promotes)
-    ? steps.planConnectedJob
-    : !needsCurrentWorker(job) || (steps === local && has('job-version-7'))
-      ? steps.planJob
-      : steps.planTableJob;
+  pullsImages(job)
+    ? steps.planImageJob
+    : steps !== local && (hasConnectionFields(job) || job.trial || job.promotes)
+      ? steps.planConnectedJob
+      : !needsCurrentWorker(job) || (steps === local && has('job-version-7'))
+        ? steps.planJob
+        : steps.planTableJob;

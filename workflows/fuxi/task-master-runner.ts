@@ -384,7 +384,7 @@ export class TaskMasterRunner {
       ...(restartsAsOne ? { gang: { size: instances.indexes.length, round: batch.attempts[0]!.attempt } } : {}),
       ...(task.package === undefined ? {} : { package: task.package }),
       ...(task.programs === undefined ? {} : { programs: task.programs }),
-      ...(task.image === undefined ? {} : { image: task.image }),
+      ...(task.image === undefined ? {} : { image: task.image, imageDigest: task.imageDigest, imageLogin: task.imageLogin }),
       ...(task.network === undefined ? {} : { network: task.network }),
       ...(task.variables ? { variables: task.variables } : {}),
       input: this.#taskInput,

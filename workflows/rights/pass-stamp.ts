@@ -9,6 +9,7 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'planJob',
   'planTableJob',
   'planConnectedJob',
+  'planImageJob',
   'planDeferredTask',
   'planConnectedTask',
   'planFailureTasks',

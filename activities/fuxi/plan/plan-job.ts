@@ -31,6 +31,7 @@ import { skipTasks, type Verdict } from '../reuse/skip-tasks.ts';
 import { examineTask } from '../reuse/task-key.ts';
 import { ownOutputNotes } from '../schedule/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';
+import { pinImages } from './pin-images.ts';
 import { planSecrets } from './plan-secrets.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
 import { planStages } from './plan-stages.ts';
@@ -71,7 +72,7 @@ export function createPlanJob(services: FuxiServices) {
     unsized = [],
   }: PlanRequest): Promise<PlannedJob> {
     const { pangu } = services;
-    const admitted = await admitJob(services, parsed, parsed);
+    const admitted = await pinImages(services, await admitJob(services, parsed, parsed));
     const { links, resolved } = admitted;
     const linked = withFresh(admitted.job, rereads);
     const job: Job = { ...linked, ...(skips === 'nothing' && { fresh: true }), ...(continues && { retryOf: continues }) };
@@ -93,7 +94,8 @@ export function createPlanJob(services: FuxiServices) {
       const { tasks, stages }: Required<TaskPlan> = { tasks: {}, stages: {} };
       for (const name of job.order) {
         const task = job.tasks[name]!;
-        if (task.cursor) await writeCode(pangu, runId, name, await planCode(services, job, task, programs));
+        // Published rows keep the code that has made them.
+        if (task.cursor && !finished?.isPublished) await writeCode(pangu, runId, name, await planCode(services, job, task, programs));
         if (Object.hasOwn(finished?.done ?? {}, name)) {
           tasks[name] = finished!.planned[name]!;
           continue;
@@ -190,7 +192,8 @@ async function planOrDefer(
 export function createPlanFailureTasks(services: FuxiServices) {
   return async function planFailureTasks({ runId, job: parsed }: PlanRequest): Promise<PlannedJob> {
     const handlers = Object.entries(parsed.tasks).filter(([, { when }]) => when === 'failed');
-    const { job, links, resolved } = await admitJob(services, parsed, { ...parsed, tasks: Object.fromEntries(handlers) });
+    const admitted = await admitJob(services, parsed, { ...parsed, tasks: Object.fromEntries(handlers) });
+    const { job, links, resolved } = await pinImages(services, admitted);
     try {
       await storeFiles(services.pangu, runId, job);
       const tasks = Object.fromEntries(

@@ -72,7 +72,7 @@ const digestOf = (...parts: unknown[]): string =>
 /** Programs are compared task by task, while the digests of older versions cover them. A trial takes over no failed run of production. */
 export const tasksDigest = (parsed: Job, linked: Job): string =>
   digestOf(
-    Object.values(parsed.tasks).map(({ programs: _, package: __, image: ___, ...task }) => task),
+    Object.values(parsed.tasks).map(({ programs: _, package: __, image: ___, imageLogin: _login, ...task }) => task),
     ...linked.order.filter((name) => !Object.hasOwn(parsed.tasks, name)),
     parsed.trial,
   );

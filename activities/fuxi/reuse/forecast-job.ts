@@ -5,6 +5,7 @@ import { describeChanges, FRESH_RUN, hasShuffle, skipsByInstance } from '../../.
 import { FORECAST_SIGNED_ID, type JobForecast, type TaskForecast } from '../../../services/fuxi/forecast-contract.ts';
 import { admitJob, admittedPrograms } from '../admit/admit-job.ts';
 import { asJobFailure } from '../failures.ts';
+import { pinImages } from '../plan/pin-images.ts';
 import type { FuxiServices } from '../services.ts';
 import { forecastTaskWarnings } from './forecast-warnings.ts';
 import { keptRunsOf, keptScopeOf, readIndexes } from './kept-indexes.ts';
@@ -17,7 +18,7 @@ import { examineTask } from './task-key.ts';
 export function createForecastJob(services: FuxiServices) {
   return async function forecastJob({ runId, job: parsed }: { runId: string; job: Job }): Promise<JobForecast> {
     const { pangu } = services;
-    const admitted = await admitJob(services, parsed, parsed, FORECAST_SIGNED_ID);
+    const admitted = await pinImages(services, await admitJob(services, parsed, parsed, FORECAST_SIGNED_ID));
     const { job, resolved } = admitted;
     try {
       const request = {

@@ -29,7 +29,7 @@ export async function findLibraries(
   { directory, kind }: Project,
 ): Promise<LibraryFiles & { needsInterpreter?: true; fields: { requirements?: 'auto' } }> {
   const tasks = Object.values(document.tasks as Record<string, TaskLike | null>).filter(
-    (task) => task?.run && !task.package && !task.image,
+    (task) => task?.run && !task.package && !(task.image && task.run.command && !task.requirements),
   );
   const isRequested = document.requirements === true || tasks.some((task) => task!.requirements === true);
   if (document.requirements === false && !isRequested) return { files: [], languages: [], fields: {} };

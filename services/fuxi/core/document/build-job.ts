@@ -4,6 +4,8 @@ import type { Problem, ReportProblem } from '../../../base/problems.ts';
 import { parseMs } from '../../../base/units.ts';
 import { connectionReference, URL_SECRET } from '../../connections-contract.ts';
 import { type Program, SANDBOX_NODE_LABEL } from '../../contract.ts';
+import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
+import { isInRegistry } from '../images/reference.ts';
 import { INSTANCES_IN_JOB_MAX } from '../plan/shards.ts';
 import { connectPipes, refuseClashingOutputs } from './connect-pipes.ts';
 import { parseProbe } from './connection-fields.ts';
@@ -100,6 +102,7 @@ function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string
       ...(spec.package === undefined ? {} : { package: spec.package }),
       ...(spec.package !== undefined || document.programs === undefined ? {} : { programs: document.programs }),
       ...(spec.image === undefined ? {} : { image: spec.image }),
+      ...(spec.imageLogin === undefined ? {} : { imageLogin: spec.imageLogin }),
       ...(spec.network ? {} : { network: false }),
       instances: spec.instances,
       resources: { cpu, memoryMiB, virtual },
@@ -129,17 +132,21 @@ function expandTasks(document: UsableDocument, tasks: Record<string, Task>, refu
 }
 
 /** Adds the sandbox node label if the task uses an image or disables the network. */
-function labelsOf({ labels, image, network }: TaskSpec): { labels?: Record<string, string> } {
+function labelsOf({ labels, image, network, run, requirements }: TaskSpec): { labels?: Record<string, string> } {
   if (image === undefined && network) return labels ? { labels } : {};
-  return { labels: { ...labels, ...SANDBOX_NODE_LABEL } };
+  // Older nodes have images only as tar files, for commands without libraries.
+  const isNew = image !== undefined && (isInRegistry(image) || !run.command || Boolean(requirements));
+  return { labels: { ...labels, ...SANDBOX_NODE_LABEL, ...(isNew && NODE_LABEL_0_4) } };
 }
 
-/** Modules, SQL and operators run in Feitian's own process, which needs its files and access to Pangu. A function needs the node's libraries. */
-function refuseIsolation({ run, image, network }: TaskSpec, at: string, refuse: ReportProblem): void {
-  if (run.command !== undefined) return;
-  if (image !== undefined) refuse(`${at}.image`, 'only a "command" can run in an image');
-  if (!network && (run.python ?? run.typescript) === undefined)
-    refuse(`${at}.network`, 'only a "command" or a function can run without the network');
+/** Modules, SQL and operators run in Feitian's own process, which needs its files and access to Pangu. */
+function refuseIsolation({ run, image, imageLogin, network }: TaskSpec, at: string, refuse: ReportProblem): void {
+  if (imageLogin !== undefined && !isInRegistry(image)) refuse(`${at}.imageLogin`, 'is for an "image" in a registry');
+  if (image !== undefined && (run.python ?? run.typescript)?.includes('://'))
+    refuse(`${at}.run`, 'must name a file of the project or of a "package", because it runs in an image');
+  if ((run.command ?? run.python ?? run.typescript) !== undefined) return;
+  if (image !== undefined) refuse(`${at}.image`, 'only a "command" or a function can run in an image');
+  if (!network) refuse(`${at}.network`, 'only a "command" or a function can run without the network');
 }
 
 function programOf({ run, batches, cursor }: TaskSpec, at: string, refuse: ReportProblem): Program {

@@ -3,7 +3,9 @@ import { DAY_MS, parseMs } from '../../../base/units.ts';
 import { TABLE_FORMATS } from '../../../datasets/contract.ts';
 import { connectionName } from '../../connections-contract.ts';
 import { bindingSchema, requirementsSchema, SHUFFLES, tableOptionsSchema } from '../../contract.ts';
+import { secretName } from '../../images-contract.ts';
 import { REPLACED_DAYS_MAX } from '../../trials-contract.ts';
+import { isInRegistry } from '../images/reference.ts';
 import { STEP_TABLES_DIRECTORY } from '../job-master/pipelines.ts';
 import { INSTANCES_MAX } from '../plan/shards.ts';
 import { ATTEMPTS_DEFAULT } from '../task-master/failure-policy.ts';
@@ -108,7 +110,14 @@ export const taskSchema = z.strictObject({
   cursor: z.boolean().optional(),
   requirements: librariesSchema.optional(),
   package: panguPath.optional(),
-  image: panguPath.optional(),
+  image: z
+    .string()
+    .refine(
+      (image) => PANGU_PATH.test(image) || isInRegistry(image),
+      'must be a name with a tag, such as python:3.12-slim, or a path such as pangu://local/images/a.tar',
+    )
+    .optional(),
+  imageLogin: secretName.optional(),
   network: z.boolean().default(true),
   instances: z.custom<number | 'auto'>(isInstances, `must be "auto" or a whole number from 1 to ${INSTANCES_MAX}`).default('auto'),
   resources: z

@@ -13,6 +13,7 @@ import {
   type TableOptions,
 } from '../../contract.ts';
 import type { ColumnCondition, TableDestination } from '../../tables-contract.ts';
+import { imageFileOf, isInRegistry } from '../images/reference.ts';
 import { isStepTable } from '../job-master/pipelines.ts';
 import type { TaskPublication } from '../plan/planned-job.ts';
 import type { ForEach } from './for-each.ts';
@@ -85,8 +86,12 @@ export interface Task {
   programs?: string;
   /** Its query opens none of the job's files. */
   isSelfContained?: true;
-  /** A tar in Pangu with the root file system that its command runs in. */
+  /** The root file system of its program: a tar in Pangu, or a name in a registry. */
   image?: string;
+  /** What that name stands for in this run. The planner links it. */
+  imageDigest?: string;
+  /** The secret with the registry's login. */
+  imageLogin?: string;
   /** Set to false if the command can't reach any network. */
   network?: false;
   /** The date and the parameters of the job, for the environment of its program. */
@@ -247,10 +252,12 @@ export function outputTo(
 /** How the records of one task reach another. */
 export const shuffleBetween = (task: Pick<Task, 'output'>, reader: string): Shuffle => outputTo(task, reader)?.output.by ?? 'hash';
 
+export const pullsImages = ({ tasks }: Job): boolean => Object.values(tasks).some(({ image }) => isInRegistry(image));
+
 /** The files in Pangu that hold a task's code. The uploaded archive `programs` is left out, because its name is the hash of its content. */
 export function programFiles({ program, package: archive, image }: Task): string[] {
   const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
-  return [archive, image, module].filter((path) => path !== undefined);
+  return [archive, imageFileOf(image), module].filter((path) => path !== undefined);
 }
 
 export const NO_TABLE_OUTPUT = 'gives no table; only "sql", "python", "typescript" and a "command" with "stdout" do';

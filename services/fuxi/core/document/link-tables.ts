@@ -17,7 +17,7 @@ import { connectionsOf } from './task-connections.ts';
 import { ancestorsOf, orderTasks, predecessorsOf, tableSourcesOf, upstreamOf } from './task-graph.ts';
 
 /** The tables that a query names. `sql` is set if the query had to be rewritten, so that each of them has a single identifier. */
-export interface QueryLinks extends Pick<Task, 'pendingLoads' | 'isSelfContained'> {
+export interface QueryLinks extends Pick<Task, 'pendingLoads' | 'isSelfContained' | 'imageDigest'> {
   tables: Record<string, TableSource>;
   sql?: string;
   /** The task's `input` is a view, which it can't query itself. The task `<name>.input` does that. */
@@ -26,7 +26,7 @@ export interface QueryLinks extends Pick<Task, 'pendingLoads' | 'isSelfContained
   slots?: Resources['slots'];
 }
 
-/** Links by task name. A task has an entry only if its query names a table that its pipes don't provide, filters its input table, or needs none of the job's files. */
+/** Links by task name. A task has an entry only if the planner has something to add to it. */
 export type JobLinks = Record<string, QueryLinks>;
 
 export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
@@ -58,11 +58,12 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
   return { ok: true, job: { ...job, tasks, order: orderTasks(tasks, refuse) } };
 }
 
-const withLinks = (task: Task, { tables, sql, pendingLoads, isSelfContained, slots = {} }: QueryLinks): Task => ({
+const withLinks = (task: Task, { tables, sql, pendingLoads, isSelfContained, imageDigest, slots = {} }: QueryLinks): Task => ({
   ...task,
   ...(pendingLoads && { pendingLoads }),
   ...(Object.keys(slots).length > 0 && { resources: { ...task.resources, slots } }),
   ...(sql === undefined ? {} : { program: { sql } }),
+  ...(imageDigest && { imageDigest }),
   ...(isSelfContained && { isSelfContained }),
   ...(Object.keys(tables).length > 0 && { tables: { ...task.tables, ...tables } }),
 });

@@ -1,4 +1,5 @@
 import { outputsOf } from '../../contract.ts';
+import { imageFileOf } from '../images/reference.ts';
 import { fileSourcesOf, type Job, type OneDestination } from './job.ts';
 
 /**
@@ -48,7 +49,7 @@ export function fileAccessesOf(job: Pick<Job, 'tasks' | 'after'>): FileAccess[] 
         one.kind === 'files' ? [{ operation: 'write', path: one.directory } as const] : [],
       ),
       ...('operator' in program && program.operator === 'copy' ? [{ operation: 'write', path: program.to } as const] : []),
-      ...[archive, programs, image].filter((path) => path !== undefined).map(reads),
+      ...[archive, programs, imageFileOf(image)].filter((path) => path !== undefined).map(reads),
       ...('operator' in program && program.operator === 'query' ? [reads(program.plan)] : []),
       ...('module' in program && program.module.startsWith('pangu://') ? [reads(program.module.replace(/#[^#]*$/, ''))] : []),
     ];

@@ -74,7 +74,9 @@ const REQUIREMENT_FILES = ['requirements.txt', 'pyproject.toml', '.python-versio
 /** A function uses the requirement files among its own files. A command or module does so only if the document asks for it. */
 function librariesOf(document: UsableDocument, spec: TaskSpec, program: Program): LibraryRequest | undefined {
   const hasInlineFile = REQUIREMENT_FILES.some((name) => Object.hasOwn(document.files ?? {}, name));
-  const inherited = spec.image === undefined ? (document.requirements ?? ('function' in program || hasInlineFile)) : false;
+  // A command in an image gets only the libraries that its own task asks for.
+  const inherited =
+    spec.image === undefined || 'function' in program ? (document.requirements ?? ('function' in program || hasInlineFile)) : false;
   const requirements = spec.requirements ?? inherited;
   const usesFiles = requirements === true || requirements === 'auto';
   const isNode = 'module' in program || ('function' in program && program.language === 'typescript');
@@ -100,7 +102,6 @@ function refuseUnusable(spec: TaskSpec, program: Program, at: string, refuse: Re
     refuse(`${at}.batches`, 'must be true, since a command reads its part as a stream');
   if (Array.isArray(spec.requirements) && (spec.run.module ?? spec.run.typescript))
     refuse(`${at}.requirements`, 'lists Python packages; TypeScript takes its libraries from package.json');
-  if (spec.image !== undefined) refuseFields(['requirements'], 'are not installed into an "image"; add them to the image');
   if (spec.forEach !== undefined) refuseFields(['batches'], 'can\'t be combined with "forEach", where each instance gets the whole input');
   if (spec.forEach !== undefined && spec.instances !== 'auto')
     refuse(`${at}.instances`, 'follows from "forEach"; leave it out, or use "atOnce"');

@@ -111,10 +111,12 @@ export function whyNeverFits(pool: Pool, requester: Requester): string | undefin
 
 function describeLabels(wanted: Labels): string {
   const { 'feitian.fence': sandbox, 'feitian.tables': current, 'feitian.projects': projects, 'feitian.slots': slots, ...labels } = wanted;
-  const named = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
+  const { 'feitian.0-4': newest, ...own } = labels;
+  const version = newest ? '0.4' : projects ? '0.3' : current && '0.2';
+  const named = Object.entries(own).map(([name, value]) => `${name}=${value}`);
   return [
     ...(sandbox ? ['a sandbox (its Tubo runs as root with --sandbox, has "unshare", and has its data outside /tmp)'] : []),
-    ...(projects || current ? [`Feitian ${projects ? '0.3' : '0.2'} or later`] : []),
+    ...(version ? [`Feitian ${version} or later`] : []),
     ...(slots ? ['a version of Feitian that has connections'] : []),
     ...(named.length > 0 ? [`the label ${named.join(' and ')}`] : []),
   ].join(' and ');

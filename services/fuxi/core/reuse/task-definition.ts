@@ -3,6 +3,7 @@
 import { outputsOf } from '../../contract.ts';
 import { type OneDestination, readsTables, type Task, writesTable } from '../document/job.ts';
 import { runsUserCode } from '../document/task-options.ts';
+import { isInRegistry } from '../images/reference.ts';
 import type { Fingerprints } from '../plan/planned-job.ts';
 
 /** The name under which the fields without a name of their own are hashed, such as `types`. */
@@ -10,6 +11,9 @@ export const DEFINITION = 'its definition';
 
 /** The name under which the values of `forEach` are hashed. Each instance depends only on its own. */
 export const EACH_VALUES = 'its "forEach"';
+
+/** The name under which the digest of an image from a registry is hashed. Only a planned task has one. */
+export const IMAGE_DIGEST = 'its image digest';
 
 export const VARIABLES = 'its date or parameters';
 
@@ -31,6 +35,8 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
     graceMs: _grace,
     retryDelayMs: _delay,
     afterChecks: _checks,
+    imageDigest: _digest,
+    imageLogin: _login,
     ...fields
   } = placed;
   const { program, output, forEach, libraries, variables, ...others } = fields;
@@ -46,6 +52,7 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
     [DEFINITION]: { ...others, ...derived, outputs },
     [EACH_VALUES]: forEach,
     'its "requirements"': libraries,
+    ...(isInRegistry(task.image) && { 'its image': task.image, [IMAGE_DIGEST]: task.imageDigest }),
     // A query has no environment. Its text has the date and parameters that it uses.
     ...(variables && runsUserCode(program) && (readsHour ? { [VARIABLES]: variables } : { [VARIABLES]: daily, [HOUR]: variables })),
   };

@@ -106,11 +106,15 @@ test.each<[string, (document: Anything) => void, string[]]>([
     'image of a module',
     (d) => Object.assign(d.tasks.map, { image: 'pangu://local/images/a.tar', network: false }),
     [
-      'tasks.map.image: only a "command" can run in an image',
+      'tasks.map.image: only a "command" or a function can run in an image',
       'tasks.map.network: only a "command" or a function can run without the network',
     ],
   ],
-  ['image relative', (d) => (d.tasks.reduce.image = 'a.tar'), ['tasks.reduce.image: must be a path such as pangu://local/books/*.txt']],
+  [
+    'image relative',
+    (d) => (d.tasks.reduce.image = 'a.tar'),
+    ['tasks.reduce.image: must be a name with a tag, such as python:3.12-slim, or a path such as pangu://local/images/a.tar'],
+  ],
   ['instances text', (d) => (d.tasks.map.instances = '4'), ['tasks.map.instances: must be "auto" or a whole number from 1 to 100000']],
   ['instances half', (d) => (d.tasks.map.instances = 1.5), ['tasks.map.instances: must be "auto" or a whole number from 1 to 100000']],
   [
