@@ -2,17 +2,22 @@
 
 import { readFile } from 'node:fs/promises';
 import { Client, Connection, type ConnectionOptions } from '@temporalio/client';
+import { defaultDataConverter } from '@temporalio/common';
 import { backoffMs } from '../../services/base/backoff.ts';
 import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { systemRandom } from '../../services/base/random.ts';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
+import { payloadConverter } from '../../workflows/payload-converter.ts';
 import { STATUS } from '../errors.ts';
 import { retryFailover } from './retry-failover.ts';
 
 /** How long to wait for a server that is starting. Once connected, clients and workers (connect-worker.ts) reconnect by themselves. */
 const WAIT_MS = 30_000;
 const FAILOVER_WAIT_MS = 60_000;
+
+/** Clients read the documents of schedules, which any client may have written. */
+const DATA_CONVERTER = { ...defaultDataConverter, payloadConverter };
 
 const CLOUD = /\.(tmprl\.cloud|temporal\.io)(:\d+)?$/;
 
@@ -44,7 +49,7 @@ const isKeyRefused = (error: unknown): boolean =>
 /** A client that connects on first use and does not retry calls. */
 export async function lazyClient(config: TemporalConfig): Promise<Client> {
   const connection = Connection.lazy({ ...(await clientOptions(config)), interceptors: [] });
-  return new Client({ connection, namespace: config.namespace });
+  return new Client({ connection, namespace: config.namespace, dataConverter: DATA_CONVERTER });
 }
 
 export async function connectClient(config: TemporalConfig): Promise<Client> {
@@ -57,7 +62,7 @@ export async function connectClient(config: TemporalConfig): Promise<Client> {
     });
     return opened;
   });
-  return new Client({ connection, namespace: config.namespace });
+  return new Client({ connection, namespace: config.namespace, dataConverter: DATA_CONVERTER });
 }
 
 export async function connectWithRetry<T>({ address, gateHosts, failsOver }: TemporalConfig, connect: () => Promise<T>): Promise<T> {

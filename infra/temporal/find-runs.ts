@@ -1,8 +1,10 @@
 /** Looks up how the workflows and schedules that calls to Temporal name were started. */
+
 import type { Client } from '@temporalio/client';
-import { defaultPayloadConverter, type Payload } from '@temporalio/common';
+import type { Payload } from '@temporalio/common';
 import { tryOr } from '../../services/base/errors.ts';
 import { GenerationCache } from '../../services/zhongkui/generations.ts';
+import { payloadConverter } from '../../workflows/payload-converter.ts';
 import type { Workflow } from '../../workflows/rights/decide.ts';
 import { STAMP_HEADER, type Stamp } from '../../workflows/rights/stamp.ts';
 
@@ -31,8 +33,7 @@ export interface Run extends Workflow {
 /** Together, these limit the cache to about 64 MiB. */
 const [RUNS_CACHED, CACHED_INPUT_BYTES_MAX] = [1_024, 32 * 1024];
 
-export const decode = (payload: Payload | undefined): unknown =>
-  payload && tryOr(() => defaultPayloadConverter.fromPayload(payload), undefined);
+export const decode = (payload: Payload | undefined): unknown => payload && tryOr(() => payloadConverter.fromPayload(payload), undefined);
 
 export const stampOf = (start: Start): Stamp | undefined => decode(start?.header?.fields?.[STAMP_HEADER]) as Stamp | undefined;
 

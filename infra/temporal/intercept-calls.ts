@@ -11,5 +11,6 @@ export function interceptCalls(client: Client, intercept: Interceptor): Client {
       typeof service[name] === 'function' ? (request: object) => intercept(name, request, () => service[name]!(request)) : service[name],
   });
   const connection = Object.create(client.connection, { workflowService: { value: workflowService } });
-  return new Client({ connection, namespace: client.options.namespace, identity: client.options.identity });
+  const { namespace, identity, dataConverter } = client.options;
+  return new Client({ connection, namespace, identity, dataConverter });
 }

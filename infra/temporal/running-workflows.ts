@@ -1,6 +1,8 @@
 /** Helpers that ask Temporal about workflow runs: which are open, their input and their status. */
+
 import type { Client } from '@temporalio/client';
 import { tryOr } from '../../services/base/errors.ts';
+import { inputWithWrittenValues } from '../../services/fuxi/core/document/written-values.ts';
 
 /** Temporal visibility query for open workflows. Testing for the status `Running` would miss paused ones. */
 export const OPEN_WORKFLOWS_QUERY = 'CloseTime IS NULL';
@@ -18,7 +20,8 @@ export async function workflowInputOf(
     maximumPageSize: 1,
   });
   const [input] = history?.events?.[0]?.workflowExecutionStartedEventAttributes?.input?.payloads ?? [];
-  return tryOr(() => JSON.parse(Buffer.from(input?.data ?? []).toString()), undefined);
+  const json = Buffer.from(input?.data ?? []).toString();
+  return tryOr(() => inputWithWrittenValues(JSON.parse(json), () => json), undefined);
 }
 
 export const hasEnded = (status: string | undefined): boolean => status !== 'RUNNING' && status !== 'PAUSED';

@@ -27,6 +27,7 @@ export async function workflowBundle(log: Logger): Promise<WorkflowBundleOption 
   const bundle = await bundleWorkflowCode({
     workflowsPath: join(ROOT, 'workflows', 'index.ts'),
     workflowInterceptorModules: [join(ROOT, 'workflows', 'interceptors.ts')],
+    payloadConverterPath: join(ROOT, 'workflows', 'payload-converter.ts'),
     preloadModules: [join(ROOT, 'workflows', 'preloaded.ts')],
     logger: webpackLogger(log),
     webpackConfigHook: adaptWebpackConfig,

@@ -1,4 +1,5 @@
 import type { Alias, Document, LineCounter, Scalar } from 'yaml';
+import { needsLiteral, parseWithLiterals } from './number-literals.ts';
 import { assertUniqueKeys } from './unique-keys.ts';
 
 /** Matches JSON strings, comments, and non-ASCII lookalikes of punctuation and spaces. Strings come first: they may contain the others. */
@@ -6,8 +7,11 @@ const TOKENS = /"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\/\/.*|\/\*[\s\S]*?\*\/|[\u00a0\u2
 const ASCII: Readonly<Record<string, string>> = { '：': ':', '，': ',', '｛': '{', '｝': '}', '［': '[', '］': ']' };
 const LOOKALIKE = /[“”„‟‘’：，｛｝［］]/;
 
-/** Parses a user's JSON (with comments and trailing commas) or YAML. The YAML parser is the fallback for both, as it reports error lines. */
-export async function parseDocument(input: string): Promise<unknown> {
+/**
+ * Parses a user's JSON (with comments and trailing commas) or YAML. The YAML parser is the fallback for both, as it reports error lines.
+ * With `keepsLiterals`, a number such as `1.0` becomes a `NumberLiteral`.
+ */
+export async function parseDocument(input: string, { keepsLiterals = false } = {}): Promise<unknown> {
   let value: unknown;
   try {
     value = JSON.parse(input);
@@ -17,13 +21,14 @@ export async function parseDocument(input: string): Promise<unknown> {
     const text = /^\s*```/.test(lines) ? lines.replaceAll(/^\s*```.*$/gm, '') : lines;
     const isJson = /^\s*[{[/]/.test(text);
     try {
-      return await parseYaml(isJson ? plainJson(text) : text.replaceAll(/^[ \u00a0\u3000]+/gm, (indent) => ' '.repeat(indent.length)));
+      const plain = isJson ? plainJson(text) : text.replaceAll(/^[ \u00a0\u3000]+/gm, (indent) => ' '.repeat(indent.length));
+      return await parseYaml(plain, keepsLiterals);
     } catch (error) {
       throw new Error(`this is not JSON${isJson ? '' : ' or YAML'}: ${(error as Error).message}`);
     }
   }
   await assertUniqueKeys(input);
-  return value;
+  return keepsLiterals ? parseWithLiterals(input) : value;
 }
 
 function plainJson(text: string): string {
@@ -34,7 +39,7 @@ function plainJson(text: string): string {
   });
 }
 
-async function parseYaml(text: string): Promise<object> {
+async function parseYaml(text: string, keepsLiterals: boolean): Promise<object> {
   const yaml = await import('yaml');
   const lineCounter = new yaml.LineCounter();
   const document = yaml.parseDocument(text, { lineCounter, merge: true });
@@ -50,10 +55,17 @@ async function parseYaml(text: string): Promise<object> {
     Scalar: (_, node) => refuseCurlyQuote(node, lineCounter),
     Alias: (_, node) => refuseUnknownAlias(node, document, lineCounter),
   });
+  if (keepsLiterals) yaml.visit(document, { Scalar: (position, node) => (position === 'key' ? undefined : keepLiteral(node)) });
   const value: unknown = document.toJS();
   if (typeof value === 'object' && value !== null) return value;
   refuseLookalike(text);
   throw new Error('it has no fields');
+}
+
+function keepLiteral(node: Scalar): void {
+  const { source = '', value } = node;
+  // A document that declares YAML 1.1 means 8 by `010`.
+  if (needsLiteral(source) && Number(source) === value) node.value = { $number: source };
 }
 
 /** Throws if the text has a lookalike of ASCII punctuation, such as a curly quote: the likely cause of the parse failure. */

@@ -100,7 +100,7 @@ export interface JobTask {
   result?: boolean;
   /** Divides the input among many instances. A function is called for each batch of this many rows, or with `true` of 65,536 rows or 64 files. @default false */
   batches?: boolean | number;
-  /** One instance for each item of a list, each combination of lists by name, or each row of the task with this name. */
+  /** One instance for each item of a list, each combination of lists by name, or each row of the task with this name. JSON text, as in '[0.5, 1.0]', keeps its numbers as they are written. */
   forEach?: string | JobValue[] | Record<string, JobValue[]>;
   /** Tasks that must be done first, although this one does not read them. */
   needs?: string | string[];

@@ -7,7 +7,9 @@ import type { Problem } from '../../services/base/problems.ts';
 import { timetableOf } from '../../services/base/timetable.ts';
 import type { JobResult } from '../../services/fuxi/contract.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import { needsExactValues } from '../../services/fuxi/core/document/for-each.ts';
 import type { ParsedJob } from '../../services/fuxi/core/document/job.ts';
+import { withParsedValues } from '../../services/fuxi/core/document/written-values.ts';
 import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
 import { type JsonObject, withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { identityOf, SCHEDULE_MEMO, withScheduleFields } from '../../services/fuxi/core/schedule/run-identity.ts';
@@ -121,7 +123,10 @@ async function findEarlierDuplicate(document: JsonObject): Promise<string | unde
 /** If the parser throws, the document is invalid. Without this, Temporal would retry the workflow task forever. */
 function readDocument(document: unknown): ParsedJob {
   try {
-    return parseJob(document);
+    const parsed = parseJob(document);
+    const isAffected = parsed.ok && Object.values(parsed.job.tasks).some(needsExactValues);
+    // A run that an earlier release has started keeps its rounded numbers.
+    return isAffected && !has('exact-values') ? parseJob(withParsedValues(document, JSON.parse).document) : parsed;
   } catch (error) {
     return { ok: false, problems: [{ path: '', message: `can't be read: ${error instanceof Error ? error.message : String(error)}` }] };
   }

@@ -41,6 +41,7 @@ const PATCHES = {
   'backfill-is-checked': undefined,
   'backfill-is-planned': undefined,
   connections: undefined,
+  'exact-values': undefined,
   'exports-together': undefined,
   'loose-keys': undefined,
   'lost-batches-are-left': undefined,

@@ -91,11 +91,10 @@ export async function planValues(
   return values;
 }
 
-/** The types of the rows that `forEach` takes from an earlier task. Commands and modules get text, so they need none. Failures: InvalidJob. */
+/** The types of the rows that `forEach` takes from an earlier task. A command gets text, so it takes any type. Failures: InvalidJob. */
 export function planValueTypes({ name: task, program }: Task, { reading: { columns } }: FoundTable): Pick<PlannedTask, 'valueTypes'> {
-  if (!('sql' in program || 'function' in program)) return {};
   for (const { name, type } of columns) {
-    const unsupported = unsupportedValueType(parseType(type));
+    const unsupported = !('command' in program) && unsupportedValueType(parseType(type));
     if (unsupported)
       throw refuse('InvalidJob', `"forEach" of task ${task} can't pass the ${unsupported} in the column "${name}"; cast it to VARCHAR`);
   }

@@ -81,6 +81,8 @@ export async function examineTask(
   for (const source of treeSourcesOf(task))
     add(treeName(source), await outputFiles(services.pangu, runId, { ...tables[source]!, position: 0 }));
   for (const source of rejectersOf(task)) add(rejectedNameOf(source), await rejectedFiles(services.pangu, runId, tables[source]!));
+  // Earlier releases gave a command the DOUBLE 1.0 as `1`, so their outputs are not reused.
+  if ('command' in task.program && task.forEach && 'task' in task.forEach) versions["Feitian's format of numbers"] = '2';
   for (const needed of task.needs ?? []) versions[`the last run of ${needed}`] = ranIn[needed]!;
   return { found, sources, versions, programs, unversioned };
 }

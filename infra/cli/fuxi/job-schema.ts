@@ -10,6 +10,7 @@ const DOCUMENT_TYPES = new URL('../../../services/fuxi/job-document.d.ts', impor
 /** What the Zod schema does not say, by the end of a field's path. Defaults that depend on other fields are filled in after parsing. */
 const ADDITIONS: Readonly<Record<string, z.core.JSONSchema.JSONSchema>> = {
   'properties.instances': { anyOf: [{ const: 'auto' }, { type: 'integer', minimum: 1, maximum: INSTANCES_MAX }] },
+  'properties.parameters': { additionalProperties: { anyOf: [{ type: 'string' }, { type: 'number' }, { type: 'null' }] } },
   'resources.properties.memoryMiB': { default: 256, description: 'Default: 256, or 512 for a function.' },
   'backup.properties.enabled': { default: true, description: 'Default: true; false with `forEach`, one attempt, or no output.' },
 };

@@ -1,5 +1,6 @@
 import { messageOf } from '../../../services/base/errors.ts';
 import { parseDocument } from '../../../services/base/parse-document.ts';
+import { hasValues, withWrittenValues } from '../../../services/fuxi/core/document/written-values.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { inputName, readTextInput } from '../../terminal/read-input.ts';
 
@@ -16,7 +17,9 @@ export async function readDocument(file: string, advice = ''): Promise<ReadDocum
     throw new UsageError(`${error.message}${(error.cause as NodeJS.ErrnoException).code === 'ENOENT' ? advice : ''}`);
   });
   try {
-    return { name, document: await parseDocument(text) };
+    const document = await parseDocument(text);
+    if (!hasValues(document)) return { name, document };
+    return { name, document: withWrittenValues(document, await parseDocument(text, { keepsLiterals: true })) };
   } catch (error) {
     throw new UsageError(`${name}: ${messageOf(error)}`);
   }

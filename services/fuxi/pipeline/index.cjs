@@ -81,7 +81,8 @@ class Step extends Table {
     if (input !== undefined) step.input = sourceFor(step, input, 'input');
     for (const [port, value] of Object.entries(inputs)) step.inputs = { ...step.inputs, [port]: sourceFor(step, value, port) };
     if (step.input?.step && step.run.command && !step.run.stdin) refuse(`${step.name} reads no table; give it "stdin": "csv" or "json"`);
-    if (forEach instanceof Table || typeof forEach === 'string') step.forEach = sourceFor(step, forEach, 'forEach');
+    const isJsonText = typeof forEach === 'string' && /^\s*[[{]/.test(forEach);
+    if (forEach instanceof Table || (typeof forEach === 'string' && !isJsonText)) step.forEach = sourceFor(step, forEach, 'forEach');
     else if (forEach !== undefined) fields.forEach = forEach;
     if (name !== undefined) nameStep(step, name);
     Object.assign(step.fields, snapshotOf(fields));

@@ -75,7 +75,8 @@ export interface StepOptions
   inputs?: Record<string, Table | Files>;
   /** The step publishes the files that it writes to `out`, and gives no table. */
   output?: { files: string; overwrite?: boolean };
-  forEach?: Table | JobValue[] | Record<string, JobValue[]>;
+  /** JSON text keeps numbers that JavaScript lacks, as in '[0.5, 1.0]'. */
+  forEach?: Table | string | JobValue[] | Record<string, JobValue[]>;
 }
 
 export type SqlValue = string | number | bigint | boolean | null | Date | readonly SqlValue[];

@@ -6,6 +6,7 @@ import { trustVariables } from '../../base/trust.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { readExisting, type Secrets } from '../../secrets/client.ts';
 import { type BatchRequest, FuxiError, type InstanceValues } from '../contract.ts';
+import { withTypedLiterals } from '../core/columns/value-types.ts';
 import { valueText } from '../core/document/for-each.ts';
 import { eachVariableOf, fillCommand } from '../core/document/placeholders.ts';
 import type { SliceOrder } from '../files-contract.ts';
@@ -60,7 +61,9 @@ export class Assignments {
     store?: CheckpointStore,
   ): Promise<InstanceSettings> {
     try {
-      const values = await this.#valuesOf(request, instance);
+      const planned = await this.#valuesOf(request, instance);
+      const values =
+        planned && request.valueTypes && 'command' in request.program ? withTypedLiterals(planned, request.valueTypes) : planned;
       const gang = await joinGang(request, instance, this.#services, signal, async () => store?.find());
       const variables = {
         ...request.variables,

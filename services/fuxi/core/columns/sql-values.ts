@@ -1,4 +1,5 @@
 /** Substitutes an instance's values of `forEach` for the `$name` parameters of its query. */
+import { isLiteral, jsonNumber } from '../../../base/number-literals.ts';
 import { quoted } from '../../../base/sql-quote.ts';
 import { FuxiError, type InstanceValues, type JsonValue } from '../../contract.ts';
 import { type ColumnType, parseType, typeSql } from './column-type.ts';
@@ -67,6 +68,7 @@ function typedLiteral(value: JsonValue, type: ColumnType): string {
 }
 
 function literal(value: JsonValue): string {
+  if (isLiteral(value)) return jsonNumber(value);
   if (typeof value === 'string') return value.split('\0').map(quoted).join(' || chr(0) || ');
   if (typeof value !== 'object' || value === null) return String(value);
   if (Array.isArray(value)) return `[${value.map(literal).join(', ')}]`;

@@ -1,9 +1,9 @@
 /**
  * The rows of an earlier task reach `forEach` as JSON (read-values.ts), where dates and large numbers are text. The types of their columns travel
- * beside them, so that queries and functions get the values that the table had.
+ * beside them, so that programs get the values that the table had.
  */
-import type { JsonValue } from '../../contract.ts';
-import { type ColumnType, typeSql } from './column-type.ts';
+import type { InstanceValues, JsonValue } from '../../contract.ts';
+import { type ColumnType, parseType, typeSql } from './column-type.ts';
 
 /** The SQL types of the values of `forEach`, by name. */
 export type ValueTypes = Record<string, string>;
@@ -32,4 +32,23 @@ export function encodeValue(value: JsonValue, type: ColumnType): JsonValue {
   if (type.kind !== 'decimal' || type.scale === 0) return text;
   const [whole, fraction = ''] = text.split('.');
   return `${whole}.${fraction.padEnd(type.scale, '0')}`;
+}
+
+/** For a command, which gets text: each number becomes a literal that shows its type, such as `1.0` for a DOUBLE and `3.10` for a DECIMAL(3,2). */
+export const withTypedLiterals = (values: InstanceValues, types: ValueTypes): InstanceValues =>
+  mapFields(values, (name) => parseType(types[name]!));
+
+const mapFields = (fields: InstanceValues, typeOf: (name: string) => ColumnType): InstanceValues =>
+  Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, withLiterals(value, typeOf(name))]));
+
+function withLiterals(value: JsonValue, type: ColumnType): JsonValue {
+  if (value === null) return null;
+  if (Array.isArray(value)) return type.kind === 'list' ? value.map((item) => withLiterals(item, type.item)) : value;
+  if (type.kind === 'map') return mapFields(value as InstanceValues, () => type.value);
+  if (type.kind === 'struct') return mapFields(value as InstanceValues, (name) => type.fields.find((field) => field.name === name)!.type);
+  // Text has all its digits already.
+  if (typeof value !== 'number') return value;
+  if (type.kind === 'decimal') return { $number: encodeValue(value, type) };
+  const isWholeFloat = ['FLOAT', 'DOUBLE'].includes(typeSql(type)) && /^-?\d+$/.test(String(value));
+  return isWholeFloat ? { $number: `${value}.0` } : value;
 }

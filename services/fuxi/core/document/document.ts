@@ -17,9 +17,12 @@ import { fillDocument, variablesOf } from './placeholders.ts';
 import { withQueryFiles } from './query-files.ts';
 import { hasVaguePeriod, periodOfRows } from './row-changes.ts';
 import { groupAndName, isSeveralTimesADay, RUN_FIELDS, runFieldsSchema } from './run-fields.ts';
+import { withParsedValues } from './written-values.ts';
 
 export function parseJob(given: unknown): ParsedJob {
-  const { document, problems } = withQueryFiles(given);
+  const withQueries = withQueryFiles(given);
+  const { document, problems } = withParsedValues(withQueries.document);
+  problems.push(...withQueries.problems);
   if (problems.length > 0) return { ok: false, problems: limitProblems(problems) };
   const parsed = isDated(document) ? readDatedJob(document) : readJob(document);
   return parsed.ok ? parsed : { ok: false, problems: limitProblems(parsed.problems) };

@@ -1,6 +1,7 @@
 /** `forEach` runs one instance of a task for each item of a list, each combination of a grid, or each row of an earlier task. */
+import { hasLiteral, isLiteral, jsonNumber, stringifyWithLiterals } from '../../../base/number-literals.ts';
 import type { ReportProblem } from '../../../base/problems.ts';
-import type { InstanceValues, JsonValue } from '../../contract.ts';
+import type { InstanceValues, JsonValue, Program } from '../../contract.ts';
 
 /** A grid stays unexpanded in the job, because its combinations could exceed a payload. */
 export type ForEach = { list: InstanceValues[] } | { grid: Record<string, JsonValue[]> } | { task: string };
@@ -12,7 +13,12 @@ export const FOR_EACH_MAX = 50_000;
 const ITEM = 'item';
 const VALUE_NAME = /^[A-Za-z_]\w*$/;
 
-const isObject = (value: JsonValue): value is InstanceValues => typeof value === 'object' && value !== null && !Array.isArray(value);
+const isObject = (value: JsonValue): value is InstanceValues =>
+  typeof value === 'object' && value !== null && !Array.isArray(value) && !isLiteral(value);
+
+/** YAML also has values such as `.inf`, which JSON would turn into null. */
+export const isJson = (value: unknown): boolean =>
+  typeof value === 'object' ? Object.values(value ?? {}).every(isJson) : typeof value !== 'number' || Math.abs(value) <= Number.MAX_VALUE;
 
 export function parseForEach(given: string | JsonValue[] | Record<string, JsonValue[]>, at: string, refuse: ReportProblem): ForEach {
   if (typeof given === 'string') return { task: given };
@@ -49,10 +55,15 @@ export function valuesOf(forEach: Exclude<ForEach, { task: string }>): InstanceV
   );
 }
 
-/** A value as a command gets it: text as it is, and anything else as JSON. */
-export const valueText = (value: JsonValue): string => (typeof value === 'string' ? value : JSON.stringify(value));
+/** A value as a command gets it: text and numbers as they were written, and anything else as JSON. */
+export const valueText = (value: JsonValue): string =>
+  typeof value === 'string' ? value : isLiteral(value) ? value.$number : stringifyWithLiterals(value, jsonNumber);
 
 export const describeValues = (values: InstanceValues): string =>
   Object.entries(values)
-    .map(([name, value]) => `${name}=${JSON.stringify(value)}`)
+    .map(([name, value]) => `${name}=${stringifyWithLiterals(value)}`)
     .join(' ');
+
+/** Nodes before version 0.4 know no literals, give no values to a constructor, and give a command the DOUBLE 1.0 as `1`. */
+export const needsExactValues = ({ forEach, program }: { forEach?: ForEach; program: Program }): boolean =>
+  forEach !== undefined && ('function' in program || ('task' in forEach ? 'command' in program : hasLiteral(forEach)));

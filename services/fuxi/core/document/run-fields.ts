@@ -66,8 +66,8 @@ export const RUN_FIELDS = {
         .string()
         .regex(/^(?!(date|hour)$)[a-z][a-z0-9_]{0,63}$/, 'a parameter has lowercase letters, digits and "_", and is not "date" or "hour"'),
       z
-        // Strings only, because YAML turns 007 into 7, and 1.10 into 1.1.
-        .string('must be text; write numbers in quotes')
+        // A number in a file or a payload is text by now (written-values.ts).
+        .string('must be text; put it in quotes')
         .max(4_096)
         .regex(/^[^\0]*$/)
         .nullable(),

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { TABLE_FORMATS, tableOptionsSchema } from '../../../datasets/contract.ts';
 import { connectionName } from '../../connections-contract.ts';
 import { type JsonValue, secretReference } from '../../contract.ts';
+import { isJson } from './for-each.ts';
 import { timeSchema } from './run-fields.ts';
 
 export const mustBeOneOf = (names: readonly string[]): string => `must be "${names.slice(0, -1).join('", "')}" or "${names.at(-1)}"`;
@@ -104,9 +105,7 @@ export const checksSchema = z
 /** `key` is that of the task's output. */
 export type Checks = z.output<typeof checksSchema> & { key?: string[] | undefined };
 
-/** YAML also has values such as `.inf`, which JSON would turn into null. Zod's own JSON schema is lazy, and so can't run in a workflow. */
-const isJson = (value: unknown): boolean =>
-  typeof value === 'object' ? Object.values(value ?? {}).every(isJson) : typeof value !== 'number' || Math.abs(value) <= Number.MAX_VALUE;
+/** Zod's own JSON schema is lazy, and so can't run in a workflow. */
 const jsonSchema = z.custom<JsonValue>(isJson, 'must be a value of JSON');
 
 export const forEachSchema = z.union([z.string(), z.array(jsonSchema), z.record(z.string(), z.array(jsonSchema))], {

@@ -9,7 +9,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { Cursor } from './cursor.mjs';
-import { decoderOf } from './decode.mjs';
 import { textPatterns } from './encode.mjs';
 import { describe, Refusal, withSyntaxLocation } from './failures.mjs';
 import { awaitLateRows } from './late-rows.mjs';
@@ -18,6 +17,7 @@ import { hasPendingWork, startTracking, takeLateSettlement, trackCall } from './
 import { rowAsJson, TableReader } from './reader.mjs';
 import { Recorder, replay } from './recorder.mjs';
 import { afterExitListeners, finishWork, runBeforeExit, watchListeners } from './shutdown.mjs';
+import { ConstructorArgument, decodeValues, takesValues } from './values.mjs';
 import { TableWriter, typeNameOf } from './writer.mjs';
 
 const [REQUESTS, ANSWERS] = [3, 4];
@@ -46,8 +46,8 @@ async function answer(message) {
   send(message);
 }
 
-async function load({ programDirectory, file, name, hasDebugger }, inputs) {
-  const debugging = hasDebugger ? await import('./debugger.mjs') : undefined;
+async function load({ programDirectory, file, name, hasDebugger }) {
+  debugging = hasDebugger ? await import('./debugger.mjs') : undefined;
   debugging?.awaitDebugger();
   await useLoader(programDirectory, file);
   unfinished = watchListeners();
@@ -64,11 +64,20 @@ async function load({ programDirectory, file, name, hasDebugger }, inputs) {
       'ProgramNotFound',
     );
   }
-  if (!/^class\b/.test(Function.prototype.toString.call(found))) {
+  return found;
+}
+
+const isClass = (found) => /^class\b/.test(Function.prototype.toString.call(found));
+
+/** The function itself, or the method `run` of a new instance of the class. */
+function callableOf(found, request, inputs) {
+  const { name, file } = request;
+  if (!isClass(found)) {
     debugging?.stopAtNextCall(found);
     return found;
   }
-  const instance = Object.keys(inputs).length > 0 ? new found(inputs) : new found();
+  argument = Object.keys(inputs).length > 0 || takesValues(found, request) ? new ConstructorArgument(request, inputs) : undefined;
+  const instance = argument ? new found(argument.fields) : new found();
   if (typeof instance.run !== 'function') throw new Refusal(`the class ${name} of ${file} has no method run`, 'ProgramNotFound');
   debugging?.stopAtNextCall(instance.run);
   return instance.run.bind(instance);
@@ -112,6 +121,11 @@ async function collect(pending, writer, last) {
   if (Array.isArray(result) || result instanceof Set || isRow(result)) last[0] = result;
 }
 
+let debugging;
+/** The user's function or class. */
+let exported;
+/** What the constructor of the class got, if anything. */
+let argument;
 let call;
 let variables = {};
 let unfinished = () => [];
@@ -142,17 +156,19 @@ class Attempt {
   }
 
   async load() {
-    const { directory, input, name, tables, directories, values, valueColumns = [] } = this.#request;
+    const { directory, input, name, tables, directories } = this.#request;
     const inputs = { ...directories };
     for (const [table, columns] of Object.entries(tables))
       inputs[table] = await new TableReader(join(directory, `table-${table}`), { columns }, () => nextPiece(table)).firstBatch();
     this.#values = {
-      ...values,
-      ...Object.fromEntries(valueColumns.map(({ name, type }) => [name, decoderOf(type)(values[name])])),
+      ...decodeValues(this.#request),
       ...inputs,
       ...(this.#cursor && { cursor: this.#cursor.given }),
     };
-    call ??= await load(this.#request, inputs);
+    exported ??= await load(this.#request);
+    const isOutdated = argument ? !argument.update(this.#request) : isClass(exported) && takesValues(exported, this.#request);
+    if (isOutdated) call = undefined;
+    call ??= callableOf(exported, this.#request, inputs);
     if (call.length > (input ? 2 : 1))
       throw new Refusal(`${name} has ${call.length} parameters, but is called as ${name}(${input ? 'rows, ' : ''}values)`);
   }

@@ -1,5 +1,9 @@
-"""Converts the values of `forEach` that come from a task's row to Python's types. Each scalar arrives as text (see json-rows.ts)."""
+"""
+Converts the values of `forEach` to Python's types. Each scalar of a task's row arrives as text (see json-rows.ts). Values from the document may have
+literals (see number-literals.ts).
+"""
 import re
+from contextlib import suppress
 from datetime import date, datetime, time
 from decimal import Decimal
 from uuid import UUID
@@ -25,14 +29,30 @@ DECODERS = [
 
 
 def decode_values(values, columns):
-    decoded = dict(values)
-    for column in columns or []:
+    if not columns:
+        return _decode_literals(values)
+    decoded = {}
+    for column in columns:
         name = column['name']
         try:
             decoded[name] = _decode(values[name], column['type'])
         except ValueError:
             raise Refusal(f'Python has no value for {values[name]} in the column "{name}" of "forEach"; cast it to VARCHAR') from None
     return decoded
+
+
+def _decode_literals(value):
+    if isinstance(value, list):
+        return [_decode_literals(item) for item in value]
+    if not isinstance(value, dict):
+        return value
+    text = value.get('$number')
+    if len(value) == 1 and isinstance(text, str):
+        with suppress(ValueError):
+            return int(text, 0 if text.startswith(('0x', '0o')) else 10)
+        with suppress(ValueError):
+            return float(text)
+    return {name: _decode_literals(field) for name, field in value.items()}
 
 
 def _decode(value, column_type):
