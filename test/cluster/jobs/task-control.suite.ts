@@ -1,6 +1,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { RawValue } from '@temporalio/common';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { failureOf, outputLines, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { sh, shortJobs } from '../../helpers/short-jobs.ts';
@@ -47,6 +48,25 @@ export const taskControlSuite = (cluster: () => TestCluster) =>
       );
       expect(values!.list).toEqual([{ word: 'a b' }, { word: '2026-01-31' }]);
       expect(values!.rows!.map(({ both }) => both)).toEqual(["it's!-2", 'b!-2', "it's!-4", 'b!-4']);
+    });
+
+    it('forEach and parameters keep the numbers that a client in another language sends', async () => {
+      const print = { command: ['printf', 'text\\n<%s>\\n', '{x}/{version}'], stdout: 'csv' };
+      const tasks = {
+        listed: { run: print, forEach: { x: 'NUMBERS' }, result: true },
+        table: { run: { sql: 'select 2::double as x' } },
+        rows: { run: print, forEach: 'table', result: true },
+      };
+      const json = JSON.stringify({ name: 'numbers', parameters: { version: 'VERSION' }, tasks })
+        .replace('"NUMBERS"', '[1.0, 12345678901234567890]')
+        .replace('"VERSION"', '3.10');
+      const args = [RawValue.fromPayload({ metadata: { encoding: Buffer.from('json/plain') }, data: Buffer.from(json) })];
+      const { values } = await cluster().temporal.workflow.execute('fuxiJob', {
+        taskQueue: 'feitian',
+        workflowId: 'written-numbers',
+        args,
+      });
+      expect(values).toEqual({ listed: [{ text: '<1.0/3.10>' }, { text: '<12345678901234567890/3.10>' }], rows: [{ text: '<2.0/3.10>' }] });
     });
 
     it('atOnce limits the instances that run together, and needs orders tasks', async () => {

@@ -22,6 +22,13 @@ def parameters_of(function: Callable[..., object]) -> set[str]:
         return set()
 
 
+def takes_any_keyword(function: Callable[..., object]) -> bool:
+    try:
+        return any(each.kind == each.VAR_KEYWORD for each in inspect.signature(function, **OPTIONS).parameters.values())
+    except ValueError:
+        return False
+
+
 def check_signature(function: Callable[..., object], name: str, arguments: list[str], values: Mapping[str, object]) -> None:
     try:
         signature = inspect.signature(function, follow_wrapped=False, **OPTIONS)
