@@ -130,8 +130,10 @@ export interface JobTask {
   requirements?: JobRequirements;
   /** A tar archive in Pangu, unpacked into the directory where the program runs. */
   package?: string;
-  /** A tar in Pangu with the command's root file system, such as `docker save` writes. Needs nodes with a sandbox. */
+  /** The image of a command or function: a name with a tag, such as `python:3.12-slim`, or a tar in Pangu. Needs nodes with a sandbox. */
   image?: string;
+  /** The name of a secret with `user:password` for the image's registry. */
+  imageLogin?: string;
   /** `false`: the command can't reach any network. Needs nodes with a sandbox. @default true */
   network?: boolean;
   /** @default 'auto' */

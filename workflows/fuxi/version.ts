@@ -43,6 +43,7 @@ const PATCHES = {
   connections: undefined,
   'exact-values': undefined,
   'exports-together': undefined,
+  images: undefined,
   'loose-keys': undefined,
   'lost-batches-are-left': undefined,
   'sized-by-cluster': undefined,
