@@ -15,7 +15,7 @@ export const attemptTokenParts = ({ runId, task, instance, attempt }: AttemptId)
   String(attempt),
 ];
 
-/** An environment variable that all processes of a container have, since each container has its own TMPDIR. It is used to find and kill them. */
+/** Text in the environment of all processes of a container, by which they are found and killed. It matches FEITIAN_TMPDIR and a service's TMPDIR. */
 export const containerEnvEntry = (directory: string): string => `TMPDIR=${directory}/`;
 
 /** Identifies a batch on its node. Without `container` and `batch`, it stands for all batches of the workflow. */

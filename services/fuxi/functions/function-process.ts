@@ -121,7 +121,7 @@ export class FunctionProcess {
 
   /** Outside a sandbox: kills what the function has started. */
   killLeftovers(tmpDirectory: string): void {
-    killLeftoverProcesses(this.#child.pid!, Number.POSITIVE_INFINITY, `TMPDIR=${tmpDirectory}`);
+    killLeftoverProcesses(this.#child.pid!, Number.POSITIVE_INFINITY, `FEITIAN_TMPDIR=${tmpDirectory}`);
   }
 
   /** Outside a sandbox: kills the process itself. */

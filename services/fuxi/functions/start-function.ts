@@ -1,14 +1,16 @@
 /** Starts the process that calls a user's function, in the same sandbox and with the same environment as a command. */
-import { chmodSync, lchownSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, fchownSync, lchownSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { newId } from '../../base/ids.ts';
 import type { FunctionProgram } from '../contract.ts';
 import { type CommandProcess, spawnCommand } from '../runner/command-process.ts';
 import { programEnvironment } from '../runner/environment.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
 import { sandboxed, sandboxOptionsOf } from '../runner/sandbox.ts';
+import { openPipe } from '../sql-functions/message-pipes.ts';
 import { threadsFor } from './attempt-database.ts';
 
 /** Moves the runner's message pipes to descriptors 3 and 4. The function then has an empty stdin, and all that it prints goes to the log. */
@@ -36,7 +38,10 @@ export function startFunction({ language }: FunctionProgram, assignment: Attempt
   const options = { workDirectory, tmpDirectory, ...sandboxOptionsOf(assignment) };
   const start = sandbox ? sandboxed(command, sandbox, options) : { command, options: {}, env: {} };
   const env = { ...functionEnvironment(assignment, services), ...start.env };
-  return spawnCommand({ command: start.command, directory: workDirectory, env, hasInput: true }, start.options);
+  // Node would give the process a socket, which Linux can't open as /dev/stdout or /dev/stderr.
+  const errors = openPipe(join(services.scratchDirectory, newId('stderr')));
+  if (sandbox) fchownSync(errors.write, sandbox.uid, sandbox.uid);
+  return spawnCommand({ command: start.command, directory: workDirectory, env, hasInput: true }, start.options, errors);
 }
 
 /** The command reads requests from descriptor 3, and answers on 4. */

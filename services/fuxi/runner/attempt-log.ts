@@ -23,6 +23,8 @@ const APPEND = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | con
 
 export const endPartsDirectory = (logFile: string): string => `${logFile}.end`;
 
+const emptyTails = (): Record<'stderr' | 'stdout', Buffer> => ({ stderr: Buffer.alloc(0), stdout: Buffer.alloc(0) });
+
 export class AttemptLog {
   readonly mask: Mask;
   readonly #path: string;
@@ -32,16 +34,16 @@ export class AttemptLog {
   /** The parts in `.log.end`, oldest first. */
   #parts: string[] = [];
   #written = 0;
-  #tail: Buffer = Buffer.alloc(0);
+  #tails = emptyTails();
   readonly #takeChildOutput: () => Iterable<Uint8Array>;
   #polledAtMs = 0;
-  /** Each source has its own stream, so that output of the other can't divide a secret. */
-  readonly #masks: { own: MaskStream; children: MaskStream };
+  /** Each source has its own stream, so that output of another can't divide a secret. */
+  readonly #masks: Record<'own' | 'children' | 'stdout', MaskStream>;
 
   /** `takeChildOutput` returns what child processes have printed since the last call. `writeOthers` writes that, before own output. */
   constructor(path: string, takeChildOutput: () => Iterable<Uint8Array> = () => [], secrets: readonly string[] = []) {
     this.mask = createMask(secrets);
-    this.#masks = { own: this.mask.stream(), children: this.mask.stream() };
+    this.#masks = { own: this.mask.stream(), children: this.mask.stream(), stdout: this.mask.stream() };
     this.#path = path;
     this.#takeChildOutput = takeChildOutput;
   }
@@ -51,6 +53,11 @@ export class AttemptLog {
     this.#write(this.#masks.own.push(bytes));
   }
 
+  /** For the standard output of a command, if nothing else takes it. */
+  writeStdout(bytes: Uint8Array): void {
+    this.#write(this.#masks.stdout.push(bytes), 'stdout');
+  }
+
   writeOthers(): void {
     this.#polledAtMs = performance.now();
     for (const bytes of this.#takeChildOutput()) this.#write(this.#masks.children.push(bytes));
@@ -58,13 +65,15 @@ export class AttemptLog {
 
   /** Writes the last bytes, which were held back because they could have begun a secret. */
   #flush(): void {
-    for (const stream of Object.values(this.#masks)) this.#write(stream.end());
+    const { stdout, ...others } = this.#masks;
+    this.#write(stdout.end(), 'stdout');
+    for (const stream of Object.values(others)) this.#write(stream.end());
   }
 
-  #write(bytes: Uint8Array): void {
+  #write(bytes: Uint8Array, source: 'stderr' | 'stdout' = 'stderr'): void {
     if (bytes.length === 0) return;
-    const kept = bytes.length >= STDERR_TAIL_BYTES ? bytes : Buffer.concat([this.#tail, bytes]);
-    this.#tail = Buffer.from(kept.subarray(Math.max(0, kept.length - STDERR_TAIL_BYTES)));
+    const kept = bytes.length >= STDERR_TAIL_BYTES ? bytes : Buffer.concat([this.#tails[source], bytes]);
+    this.#tails[source] = Buffer.from(kept.subarray(Math.max(0, kept.length - STDERR_TAIL_BYTES)));
     for (let at = 0; at < bytes.length; ) {
       if (this.#bytesLeft === 0) this.#openNext();
       // A function's process may print when it ends, after its last attempt has closed the log.
@@ -92,14 +101,18 @@ export class AttemptLog {
 
   /** Call before another run of a command, so that its failure does not quote an earlier one. */
   clearTail(): void {
-    this.#tail = Buffer.alloc(0);
+    this.#tails = emptyTails();
+  }
+
+  get tail(): string {
+    return this.tailOf('stderr');
   }
 
   /** The last bytes as text, starting at the beginning of a line if possible. For a program that has ended. */
-  get tail(): string {
+  tailOf(source: 'stderr' | 'stdout'): string {
     this.#flush();
-    const text = this.#tail.toString('utf8');
-    if (this.#tail.length < STDERR_TAIL_BYTES) return text;
+    const text = this.#tails[source].toString('utf8');
+    if (this.#tails[source].length < STDERR_TAIL_BYTES) return text;
     const newline = text.indexOf('\n');
     return newline >= 0 && newline < text.length - 1 ? text.slice(newline + 1) : text;
   }

@@ -37,6 +37,15 @@ export function containerEnvironment({ sandbox, tmpDirectory }: Pick<RunnerServi
   };
 }
 
+/** FEITIAN_TMPDIR is the real path, which marks the container's processes (`containerEnvEntry`). */
+export const tmpVariables = ({
+  tmpDirectory,
+  shortTmpDirectory,
+}: Pick<RunnerServices, 'tmpDirectory' | 'shortTmpDirectory'>): Record<string, string> => ({
+  TMPDIR: shortTmpDirectory ?? tmpDirectory,
+  FEITIAN_TMPDIR: tmpDirectory,
+});
+
 const JOB_VARIABLE =
   /^(FEITIAN_(DATE|HOUR|(PARAMETER|EACH)_\w+)|CUDA_VISIBLE_DEVICES|(LOCAL_)?RANK|WORLD_SIZE|MASTER_(ADDR|PORT)|GLOO_SOCKET_IFNAME)$/;
 
@@ -51,7 +60,7 @@ export function programEnvironment(assignment: AttemptAssignment, services: Runn
     ...containerEnvironment(services),
     ...jobVariables(assignment),
     ...fileVariables(assignment, services),
-    TMPDIR: services.tmpDirectory,
+    ...tmpVariables(services),
     FEITIAN_JOB: assignment.job.workflowId,
     FEITIAN_TASK: assignment.task,
     FEITIAN_INSTANCE: String(assignment.instance),

@@ -4,10 +4,12 @@ import { FeitianError, messageOf } from '../../base/errors.ts';
 import { DatasetError } from '../../datasets/contract.ts';
 import { suggestionIn } from '../../datasets/core/type-mismatch.ts';
 import { type FailureFacts, type FuxiCode, FuxiError } from '../contract.ts';
+import { errorLineOf, exceptionLineOf } from '../core/node/error-line.ts';
 import { isAboutKeptFile } from '../core/reuse/kept-outputs.ts';
 
 /** Bytes of standard error that a failure message includes. */
 export const STDERR_TAIL_BYTES = 4096;
+const HEADLINE_LENGTH_MAX = 500;
 
 /** Operating-system errors that are caused by the host's disk or limits, not by the program. */
 const DISK_CODES = ['ENOSPC', 'EDQUOT', 'EROFS', 'EMFILE', 'ENFILE'];
@@ -43,12 +45,23 @@ function sourceLocationOf(error: unknown): string {
   return location ? ` (${location[1]}:${location[2]})` : '';
 }
 
-/** Builds a failure from `tail`, the end of a program's stderr. The message is `summary: last line`, then the whole tail if it is longer. */
-export function withStandardError(code: FuxiCode, summary: string, tail: string, details: Record<string, unknown> = {}): FuxiError {
-  const text = tail.trimEnd();
-  const lines = text.split('\n');
-  const last = lines.at(-1)!.slice(0, 500);
-  const message = text === '' ? summary : `${summary}: ${last}`;
-  const whole = lines.length > 1 || lines[0]!.length > 500 ? `${message}\nend of standard error:\n${text}` : message;
-  return new FuxiError(code, whole, { details: { ...details, stderr: text } });
+/**
+ * Builds a failure from `tail`, the end of a program's stderr. The message is `summary: error`, then the whole tail if it is longer.
+ * @param stdout the end of its logged standard output, which is quoted instead if only that has the error
+ */
+export function withStandardError(
+  code: FuxiCode,
+  summary: string,
+  tail: string,
+  details: Record<string, unknown> = {},
+  stdout = '',
+): FuxiError {
+  const [errors, output] = [tail.trimEnd(), stdout.trimEnd()];
+  const isInOutput = errors === '' || (!exceptionLineOf(errors) && exceptionLineOf(output));
+  const [text, source] = isInOutput ? [output, 'output'] : [errors, 'error'];
+  const line = errorLineOf(text).slice(0, HEADLINE_LENGTH_MAX);
+  const message = text === '' ? summary : `${summary}: ${line}`;
+  return new FuxiError(code, line === text ? message : `${message}\nend of standard ${source}:\n${text}`, {
+    details: { ...details, stderr: errors },
+  });
 }

@@ -4,16 +4,17 @@
  * signal and from a missing program.
  *
  * Each command gets new pipes. Perl creates them, and this process opens its ends through /proc. Without Perl or /proc, Node spawns the commands.
+ * Their streams are then sockets, which Linux can't open as /dev/stdin.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
-import { closeSync, constants, openSync, readFileSync } from 'node:fs';
+import { closeSync, constants, fchownSync, openSync, readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { constants as system } from 'node:os';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { getSystemErrorName } from 'node:util';
 import { sendSignal } from '../../base/process.ts';
-import { type CommandProcess, type CommandStart, type Exit, spawnCommand } from './command-process.ts';
+import { type CommandProcess, type CommandStart, type CommandUser, type Exit, spawnCommand } from './command-process.ts';
 import { ownPids } from './guard.ts';
 
 export class ForkServer {
@@ -28,13 +29,16 @@ export class ForkServer {
     this.#onLost = onLost;
   }
 
-  /** Starts a command. The previous command must have exited. */
-  async start(start: CommandStart): Promise<CommandProcess> {
+  /**
+   * Starts a command. The previous command must have exited.
+   * @param pipeOwner the user that the program will run as. Only a pipe's owner can open it as /dev/stdin.
+   */
+  async start(start: CommandStart, user: CommandUser = {}, pipeOwner?: number): Promise<CommandProcess> {
     const { command, directory, env, hasInput } = start;
-    const words = [Number(hasInput), directory, command.length, ...command, ...Object.entries(env).flat()].map(String);
+    const words = [Number(hasInput), user.uid ?? 0, directory, command.length, ...command, ...Object.entries(env).flat()].map(String);
     // The protocol can't carry NUL, so such a command goes to Node, which rejects it with a clear message.
-    const pipes = this.#isAvailable && !words.some((word) => word.includes('\0')) && (await this.#openPipes(hasInput));
-    if (!pipes) return spawnCommand(start);
+    const pipes = this.#isAvailable && !words.some((word) => word.includes('\0')) && (await this.#openPipes(hasInput, pipeOwner));
+    if (!pipes) return spawnCommand(start, user);
     this.#hasStarted = true;
     const request = words.join('\0');
     this.#perl!.stdin.write(`${Buffer.byteLength(request)}\n${request}`);
@@ -49,19 +53,25 @@ export class ForkServer {
     return { pid, stdin, stdout: stdout!, stderr: stderr!, exited, kill: () => isOver || !pid || sendSignal(pid, 'SIGKILL') };
   }
 
+  /** Ends the server. Node spawns all later commands. */
+  close(): void {
+    this.#isAvailable = false;
+    this.#perl?.stdin.destroy();
+  }
+
   /** @returns the runner's ends of stdout, stderr and stdin, or undefined if the fork server is unavailable */
-  async #openPipes(hasInput: boolean): Promise<number[] | undefined> {
+  async #openPipes(hasInput: boolean, owner: number | undefined): Promise<number[] | undefined> {
     const opened: number[] = [];
     try {
       const { pid } = (this.#perl ??= this.#spawn());
       const [feed, drain, listen] = await this.#readNumbers();
       for (const fd of hasInput ? [drain, listen, feed] : [drain, listen])
         opened.push(openSync(`/proc/${pid}/fd/${fd}`, (fd === feed ? constants.O_WRONLY : constants.O_RDONLY) | constants.O_NONBLOCK));
+      if (owner !== undefined) for (const fd of opened) fchownSync(fd, owner, owner);
       return opened;
     } catch {
       for (const fd of opened) closeSync(fd);
-      this.#isAvailable = false;
-      this.#perl?.stdin.destroy();
+      this.close();
       return undefined;
     }
   }

@@ -5,6 +5,7 @@ import { messageOf } from '../../base/errors.ts';
 import { insidePath } from '../../base/inside-path.ts';
 import { FuxiError, type TaskInput } from '../contract.ts';
 import type { MapProgram, ModuleProgram, ReduceProgram, SourceProgram } from '../sdk.d.ts';
+import { tmpVariables } from './environment.ts';
 import { importModule } from './import-module.cjs';
 import { callModule } from './module-work.ts';
 import { compilePlain } from './plain-module.ts';
@@ -52,14 +53,14 @@ export async function loadModule(
   const hash = module.lastIndexOf('#');
   if (hash <= 0) throw new FuxiError('ProgramNotFound', `${module} must name an export, as in wordcount.ts#map`);
   const name = module.slice(hash + 1);
-  const { directories: places, tmpDirectory, sandbox, history } = services;
+  const { directories: places, sandbox, history } = services;
   const source = await locate(module.slice(0, hash), services);
   const { file, loader, hasTsconfig } = source;
   const plain = sandbox || (hasTsconfig && loader.isTypeScript(file)) ? undefined : await compilePlain(file, places.fetched);
   history.takeModule(plain ? 'plain' : 'other');
   let exports: Record<string, unknown>;
   try {
-    exports = plain ? plain({ ...process.env, ...variables, TMPDIR: tmpDirectory }) : await importAny(source, variables, services);
+    exports = plain ? plain({ ...process.env, ...variables, ...tmpVariables(services) }) : await importAny(source, variables, services);
   } catch (error) {
     throw new FuxiError('ProgramFailed', `${module} could not be loaded: ${messageOf(error)}`, { cause: error });
   }
@@ -100,7 +101,7 @@ async function importAny(source: Source, variables: Record<string, string>, serv
   const url = pathToFileURL(await importablePath(source, services)).href;
   const exports = await callModule(() => importModule(url));
   // Set only after the import, because the TypeScript loader caches in the host's TMPDIR, which all containers share.
-  process.env.TMPDIR = services.tmpDirectory;
+  Object.assign(process.env, tmpVariables(services));
   return exports;
 }
 

@@ -41,6 +41,7 @@ import {
   type Reusable,
   type RunnerEnvironment,
   type RunnerMessage,
+  SHORT_TMP_VARIABLE,
   type Stopping,
 } from './messages.ts';
 import { readPrintedOutput } from './printed.ts';
@@ -223,6 +224,7 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
     workDirectory: process.cwd(),
     scratchDirectory: join(directory, 'scratch'),
     tmpDirectory: join(directory, 'tmp'),
+    shortTmpDirectory: process.env[SHORT_TMP_VARIABLE],
     ...(sandbox ? { sandbox } : {}),
     sharedDirectories,
     directories: { programs, fetched: join(directory, 'programs') },

@@ -16,7 +16,7 @@ export interface AttemptAssignment
   attempt: number;
   /** What was unpacked in the working directory: the task's package, or (`sent`) the files that were uploaded with the job. */
   unpacked?: 'package' | 'sent';
-  /** Set by the runner, when it has taken the tree out of `output`. */
+  /** Set by the runner, when it has taken the tree out of `output`, and the program writes it to `out`. */
   hasTree?: true;
   /** The image in which the command runs. */
   image?: ImageOfTask;
@@ -146,6 +146,9 @@ export function fromEnvironment(env: NodeJS.ProcessEnv): RunnerEnvironment {
     ...(sandbox === undefined ? {} : { sandbox: JSON.parse(sandbox) as RunnerSandbox }),
   };
 }
+
+/** The runner's variable with the short path of `tmp`, which is new for each runner. */
+export const SHORT_TMP_VARIABLE = 'FEITIAN_CONTAINER_TMP';
 
 export const PROGRESS_MS = 500;
 

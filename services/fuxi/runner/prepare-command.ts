@@ -44,7 +44,10 @@ export function prepareCommand(
       directory: workDirectory,
       env,
       input,
-      onOutput,
+      onOutput(bytes) {
+        if (assignment.output.kind === 'none') log.writeStdout(bytes);
+        return onOutput(bytes);
+      },
       log,
       forkServer,
       ...(sandbox ? { sandbox: { ...sandbox, tmpDirectory, ...sandboxOptionsOf(assignment) } } : {}),

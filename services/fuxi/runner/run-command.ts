@@ -34,7 +34,7 @@ export interface CommandOptions {
   log: AttemptLog;
   /** Set if the command runs in a sandbox. */
   sandbox?: RunnerSandbox & Omit<SandboxOptions, 'workDirectory'>;
-  /** The fork server, which starts commands faster than Node does. Not used inside a sandbox. */
+  /** The fork server, which starts commands faster than Node does. */
   forkServer?: ForkServer | undefined;
 }
 
@@ -43,7 +43,7 @@ export async function runCommand({ command, directory, env, input, onOutput, log
   const [file] = command;
   const startedAtMs = performance.now();
   const commandStart = { command: start.command, directory, env: { ...env, ...start.env }, hasInput: input !== undefined };
-  const child = forkServer && !sandbox ? await forkServer.start(commandStart) : spawnCommand(commandStart, start.options);
+  const child = forkServer ? await forkServer.start(commandStart, start.options, sandbox?.uid) : spawnCommand(commandStart, start.options);
   const exited = child.exited.catch(async (error) => Promise.reject(await whyNotStarted(start.command[0]!, directory, error)));
   child.stderr.on('data', (bytes: Buffer) => log.write(bytes));
   const stderrClosed = new Promise((resolve) => child.stderr.once('close', resolve));
@@ -77,13 +77,14 @@ export async function runCommand({ command, directory, env, input, onOutput, log
   if (notFoundReason) throw new FuxiError('ProgramNotFound', notFoundReason);
   const how = signal ? `killed by ${signal}` : `exit code ${exitCode}`;
   const details = signal ? { signal, hasNoErrorText: true } : { exitCode, hasNoErrorText: log.tail.trim() === '' };
-  throw withStandardError('ProgramFailed', how, log.tail, details);
+  throw withStandardError('ProgramFailed', how, log.tail, details, log.tailOf('stdout'));
 }
 
 /** Reads the command's output to its end. Gives up if a background process keeps it open after the command has exited. */
 async function drain(stdout: Readable, exited: Promise<Exit>, onOutput: CommandOptions['onOutput']): Promise<void> {
   let exit: Exit | undefined;
   let timer: NodeJS.Timeout | undefined;
+  let exitedAtMs = 0;
   let busy = false;
   let givenUp = false;
   const awaitMore = (): void => {
@@ -93,12 +94,14 @@ async function drain(stdout: Readable, exited: Promise<Exit>, onOutput: CommandO
         givenUp = true;
         stdout.destroy();
       },
-      exit.exitCode === 0 ? OUTPUT_OPEN_MS : 0, // the output of a failed command is not needed
+      // The last output of a failed command may be its error.
+      exit.exitCode === 0 ? OUTPUT_OPEN_MS : Math.max(0, exitedAtMs + STDERR_DRAIN_MS - performance.now()),
     );
   };
   exited.then(
     (how) => {
       exit = how;
+      exitedAtMs = performance.now();
       awaitMore();
     },
     () => {},

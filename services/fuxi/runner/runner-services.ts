@@ -33,6 +33,8 @@ export interface RunnerServices {
   scratchDirectory: string;
   /** `TMPDIR` for programs. */
   tmpDirectory: string;
+  /** Another path of that directory (tubo/short-tmp.ts). */
+  shortTmpDirectory?: string | undefined;
   directories: ProgramDirectories;
   /** Set if programs run in a sandbox. */
   sandbox?: RunnerSandbox;

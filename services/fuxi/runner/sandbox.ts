@@ -59,6 +59,8 @@ export function sandboxed(
 /** Permanently drops this process's privileges to the sandbox user, who gets the runner's own directories. */
 export function becomeUser({ uid, gpuGroups = [] }: RunnerSandbox, services: RunnerServices, hasGpu = false): void {
   if (process.getuid?.() === uid) return;
+  // The fork server would go on starting commands as root.
+  services.forkServer?.close();
   for (const directory of [
     services.scratchDirectory,
     services.directories.fetched,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import type { SqlFunction } from '../query-contract.ts';
 import { killLeftoverProcesses } from '../runner/end-leftovers.ts';
-import { containerEnvironment } from '../runner/environment.ts';
+import { containerEnvironment, tmpVariables } from '../runner/environment.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
 import { sandboxed } from '../runner/sandbox.ts';
 import { openPipe } from './message-pipes.ts';
@@ -28,9 +28,10 @@ export interface StartedProgram {
 /** Starts the subprocess that runs a user-defined SQL function, in the container's sandbox. @param directory where its FIFOs go */
 export function startProgram(
   { name, language }: SqlFunction,
-  { sandbox, tmpDirectory, workDirectory }: Pick<RunnerServices, 'sandbox' | 'tmpDirectory' | 'workDirectory'>,
+  services: Pick<RunnerServices, 'sandbox' | 'shortTmpDirectory' | 'tmpDirectory' | 'workDirectory'>,
   directory: string,
 ): StartedProgram {
+  const { sandbox, tmpDirectory, workDirectory } = services;
   const startedAtMs = performance.now();
   const requests = openPipe(join(directory, `${name}.requests`));
   const answers = openPipe(join(directory, `${name}.answers`));
@@ -41,7 +42,7 @@ export function startProgram(
     ...start.options,
     cwd: workDirectory,
     // The function is part of a query, whose result must not depend on the host.
-    env: { ...containerEnvironment({ sandbox, tmpDirectory }), TZ: 'UTC', LC_ALL: 'C.UTF-8', TMPDIR: tmpDirectory, ...start.env },
+    env: { ...containerEnvironment(services), TZ: 'UTC', LC_ALL: 'C.UTF-8', ...tmpVariables(services), ...start.env },
     stdio: ['ignore', 1, 2, requests.read, answers.write],
   });
   const exited = new Promise<string>((resolve) => {

@@ -29,7 +29,7 @@ import type { BatchRequest, UsedFiles } from '../contract.ts';
 import { makeReadableDirectory, TASK_SUBDIRECTORIES, type TaskSubdirectory, taskPath } from '../files/local-files.ts';
 import { isManifest, type Manifest } from '../project-contract.ts';
 import { attemptFailure } from '../runner/failures.ts';
-import type { ImageOfTask, RunnerSandbox } from '../runner/messages.ts';
+import { type ImageOfTask, type RunnerSandbox, SHORT_TMP_VARIABLE } from '../runner/messages.ts';
 import { jobAccount } from '../runner/sandbox.ts';
 import { logFile } from './attempt-table.ts';
 import { ContainerInstaller, type ContainerInstallerOptions } from './container-installer.ts';
@@ -40,6 +40,7 @@ import type { Packages } from './packages.ts';
 import { provideLibraries } from './provide-libraries.ts';
 import { RunnerProcess } from './runner-process.ts';
 import { assertCanIsolate, chownTree, makeOpenDirectory, prepareMounts } from './sandbox.ts';
+import { createShortTmp, type ShortTmp } from './short-tmp.ts';
 import type { MonitoredContainer } from './watch-use.ts';
 
 /** The next batch usually arrives within a few round trips to Temporal. A runner that is idle for longer is stopped. */
@@ -68,6 +69,7 @@ export class Container {
   #runner: RunnerProcess | undefined;
   /** The runner that `end` lets finish its task. */
   #endingRunner: RunnerProcess | undefined;
+  #shortTmp: ShortTmp | undefined;
   #group: ControlGroup | undefined;
   /** The request of the last batch, whose task's files are currently in the container. */
   #lastRequest: BatchRequest | undefined;
@@ -162,7 +164,9 @@ export class Container {
 
   /** The mounts are made once for the runner, so that they cost its attempts nothing, and its modules have them too. */
   async #start({ resources: { memoryMiB } }: BatchRequest): Promise<RunnerProcess> {
-    const { directory, env, sandbox } = this.#options;
+    const { directory, sandbox } = this.#options;
+    this.#shortTmp ??= createShortTmp(directory);
+    const env = { ...this.#options.env, ...(this.#shortTmp && { [SHORT_TMP_VARIABLE]: this.#shortTmp.path }) };
     const prefix = await prepareMounts(sandbox, { directory, home: join(directory, 'tmp'), memoryMiB });
     const runner = await RunnerProcess.start({ directory, env, memoryMiB, isSandboxed: sandbox !== undefined, prefix });
     const group = await this.#options.groups?.create(runner.pid);
@@ -351,6 +355,8 @@ export class Container {
     await this.#group?.remove();
     this.#group = undefined;
     this.#releaseLibraries();
+    this.#shortTmp?.remove();
+    this.#shortTmp = undefined;
     await this.isNeededUntil;
     await remove(this.directory);
   }

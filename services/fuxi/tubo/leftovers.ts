@@ -2,11 +2,13 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { killProcessGroup, type ProcessIdentity } from '../../base/process.ts';
+import { removeShortTmps } from './short-tmp.ts';
 
 /** @returns the number of process groups that were still running. */
 export async function removeLeftovers(containersDirectory: string): Promise<number> {
   const names = await readdir(containersDirectory).catch(() => []);
   const killed = await Promise.all(names.map((name) => killLeftover(join(containersDirectory, name, 'pid'))));
+  removeShortTmps(containersDirectory);
   await rm(containersDirectory, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
   return killed.filter(Boolean).length;
 }

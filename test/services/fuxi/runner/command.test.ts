@@ -141,7 +141,7 @@ describe('a command', () => {
     );
     const names = lines.filter((line) => line.includes('=')).map((line) => line.split('=')[0]!);
     const known =
-      /^(FEITIAN_(ATTEMPT|INSTANCE|JOB|NODE|TASK|PROGRAMS_DIR)|PATH|HOME|USER|LOGNAME|SHELL|TZ|LANG|LC_COLLATE|LC_CTYPE|TMPDIR|PWD|OLDPWD|SHLVL|_)$/;
+      /^(FEITIAN_(ATTEMPT|INSTANCE|JOB|NODE|TASK|PROGRAMS_DIR|TMPDIR)|PATH|HOME|USER|LOGNAME|SHELL|TZ|LANG|LC_COLLATE|LC_CTYPE|TMPDIR|PWD|OLDPWD|SHLVL|_)$/;
     expect(names.filter((name) => !known.test(name))).toEqual([]);
     expect(lines.at(-1)).toMatch(/\/containers\/[^/]+\/work$/);
   });
