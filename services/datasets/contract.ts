@@ -84,6 +84,17 @@ export interface TableReading extends Notes {
   isEmpty?: true;
   /** The schema was inferred from samples only. */
   sampled?: true;
+  originals?: OriginalTypes;
+}
+
+/** Where a Python function's table describes the types that its columns had in Arrow and pandas. */
+export interface OriginalTypes {
+  /** One file for each distinct description. */
+  files: { path: string; size: number }[];
+  /** The columns that have values in a file without a description. */
+  plain: string[];
+  /** Changes with the descriptions and `plain`, but not with the paths. */
+  hash: string;
 }
 
 export interface SqlView {

@@ -2,6 +2,7 @@
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { asWarnings } from '../../base/notes.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { type AttemptCursor, openCursor } from '../connections/attempt-cursor.ts';
 import { type FunctionProgram, FuxiError, type OneOutput, outputsOf } from '../contract.ts';
@@ -98,7 +99,9 @@ export async function callFunction(attempt: FunctionAttempt): Promise<ProgramOut
   rmSync(directory, { recursive: true });
   if (outputs.length > 0 && segments.length === 0) outcome.hasNoFiles = true;
   await cursor?.save(nextCursor, outcome);
-  return cursor ? { ...outcome, report: { isIncremental: request.cursor !== 'null', cursorMovedBy: cursor.movedBy } } : outcome;
+  if (cursor) outcome.report = { isIncremental: request.cursor !== 'null', cursorMovedBy: cursor.movedBy };
+  if (caller.warnings.length > 0) outcome.report = { ...outcome.report, ...asWarnings(caller.warnings) };
+  return outcome;
 }
 
 /** Decides all that the function gets. `job debug` uses it too. */

@@ -15,6 +15,7 @@ import { outputPartsOf } from '../runner/output-several.ts';
 import { deliverBytes, deliverResult, isParquet } from '../sql/deliver-result.ts';
 import { withDatabase } from './attempt-database.ts';
 import type { Segment } from './function-messages.ts';
+import { readDescription } from './original-types.ts';
 import { readMergedColumns } from './read-schema.ts';
 import { describeRows, writeTable } from './write-table.ts';
 
@@ -37,12 +38,17 @@ export async function deliverSegments(segments: readonly Segment[], { outputs, o
     await Promise.all(outputPartsOf(output).map((part) => deliverBytes(pathOf(first, directory), first.rows, part as FilesOutput)));
     return;
   }
+  const originals = first.columns ? undefined : await readDescription(await localTableFile(pathOf(segments.at(-1)!, directory)));
   await withDatabase(resources, directory, async (connection) => {
     const { query, columns } =
       segments.length === 1 && first.columns
         ? { query: linesQuery(first, directory), columns: first.columns }
         : await mergeSegments(connection, segments, directory);
-    await deliverResult(connection, query, outputs, join(directory, 'result'), output, { columns, rowBytes: rowBytesOf(segments) });
+    await deliverResult(connection, query, outputs, join(directory, 'result'), output, {
+      columns,
+      rowBytes: rowBytesOf(segments),
+      originals,
+    });
   });
 }
 

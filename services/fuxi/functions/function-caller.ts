@@ -25,6 +25,7 @@ interface Options {
 export class FunctionCaller implements Caller {
   /** The result, after `callOnce` or `finish`. */
   segments: Segment[] = [];
+  warnings: string[] = [];
   readonly #options: Options;
 
   constructor(options: Options) {
@@ -82,6 +83,7 @@ export class FunctionCaller implements Caller {
       log.write(Buffer.from(`feitian: the next instance gets a new process, because this one has ${unfinished.join(', ')}\n`));
     if (unfinished.length > 0 || isLast) await process.end({ ...request, unfinished }, log);
     this.segments = result.segments;
+    this.warnings = result.warnings ?? [];
     return result;
   }
 

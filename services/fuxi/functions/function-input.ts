@@ -14,6 +14,7 @@ import { withDatabase } from './attempt-database.ts';
 import type { InputColumn, LocalPiece } from './function-messages.ts';
 import { bytesRead, fetchPieces, type InputPiece, listPieces } from './input-pieces.ts';
 import { fillInputView, hasUnknownColumns } from './open-input-table.ts';
+import { provideOriginalTypes } from './original-types.ts';
 import type { PlannedInput } from './planned-input.ts';
 import { describeRows, writeTable } from './write-table.ts';
 
@@ -45,6 +46,7 @@ const isPlain = ({ type, isMixed, isWidened, isOfPath, isVirtual }: TableColumn)
 export async function prepareInput(context: InputContext): Promise<FunctionInput> {
   const { program, planned, counts, directory } = context;
   if (hasUnknownColumns(planned)) return NO_ROWS;
+  if (program.language === 'python') await provideOriginalTypes(planned, directory);
   const columns = planned.plan.table?.columns ?? [];
   if (program.language === 'python' && planned.isParquet && columns.length > 0 && columns.every(isPlain)) {
     const pieces = await listPieces(planned, directory);

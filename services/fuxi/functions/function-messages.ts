@@ -91,6 +91,8 @@ export interface CallResult {
   segments: Segment[];
   /** The rows of a task without output. */
   droppedRows: number;
+  /** Why the result may not be what the function's author expects. */
+  warnings?: string[];
   /** The next cursor as JSON. Absent if the function has ended its process instead of returning. */
   cursor?: string;
   /** What only the end of the process would complete, such as `the thread uploader`. */

@@ -6,7 +6,7 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { asWarnings } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
-import type { TableColumn, TableReading } from '../../datasets/contract.ts';
+import type { OriginalTypes, TableColumn, TableReading } from '../../datasets/contract.ts';
 import { columnStatistics } from '../../datasets/core/column-statistics.ts';
 import { PARQUET_MAGIC } from '../../datasets/core/parquet.ts';
 import { metadataValue, readFooter, schemaKey } from '../../datasets/core/parquet-footer.ts';
@@ -16,6 +16,7 @@ import { FuxiError } from '../contract.ts';
 import { leavesOf, parseType, typeSql } from '../core/columns/column-type.ts';
 import { jsonFormOf } from '../core/columns/json-documents.ts';
 import { COLUMNS_KEY, type DeclaredColumn, type MergedColumn, mergeColumns, type PartColumn } from '../core/columns/merge-columns.ts';
+import { OriginalTypesFinder } from './original-types.ts';
 import { describeRows } from './write-table.ts';
 
 const FILES_AT_ONCE = 16;
@@ -51,16 +52,22 @@ interface MergedFooters {
   nonZero: Set<string>;
   /** An example from each column of text such as `99,25`. */
   regional: Map<string, string>;
+  originals: OriginalTypes | undefined;
 }
 
-function readingOf({ columns, hasRows, nonZero, regional }: MergedFooters): TableReading {
+function readingOf({ columns, hasRows, nonZero, regional, originals }: MergedFooters): TableReading {
   const withZeros = (column: TableColumn): TableColumn =>
     column.hasOnlyNulls || nonZero.has(column.name) ? column : { ...column, hasOnlyZeros: true };
   const warnings = [...regional].map(
     ([name, example]) =>
       `${name} is text here, such as "${example}", and sorts as text; for numbers, cast it to a decimal in the query that reads the files`,
   );
-  return { columns: columns.map(tableColumn).map(withZeros), ...(!hasRows && { isEmpty: true }), ...asWarnings(warnings) };
+  return {
+    columns: columns.map(tableColumn).map(withZeros),
+    ...(!hasRows && { isEmpty: true }),
+    ...(originals && { originals }),
+    ...asWarnings(warnings),
+  };
 }
 
 /** Finds the columns of a file that declares none. */
@@ -69,6 +76,7 @@ type DescribeFooter = (footerBytes: Buffer) => Promise<DeclaredColumn[]>;
 async function mergeFooters(files: readonly TableFile[], describe: DescribeFooter): Promise<MergedFooters> {
   const groups = new Map<string, FileGroup>();
   const [nonZero, regional] = [new Set<string>(), new Map<string, string>()];
+  const originals = new OriginalTypesFinder();
   const addFile = async ([index, file]: [number, TableFile]): Promise<void> => {
     const footerBytes = await readFooterBytes(file);
     const footer = readFooter(footerBytes);
@@ -78,6 +86,7 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
     groups.set(key, group);
     group.firstIndex = Math.min(group.firstIndex, index);
     const statistics = columnStatistics(footer);
+    originals.add(index, file, footer, statistics.columns);
     group.hasRows ||= statistics.rows > 0;
     for (const column of await group.columns) {
       const {
@@ -109,6 +118,7 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
     hasRows: ordered.some((group) => group.hasRows),
     nonZero,
     regional,
+    originals: originals.result(),
   };
 }
 

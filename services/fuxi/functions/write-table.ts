@@ -6,7 +6,7 @@ import { castQuery } from '../../datasets/parquet/exact-parquet.ts';
 import { FuxiError } from '../contract.ts';
 import { castAdvice, refusedColumn } from '../core/columns/column-support.ts';
 import { DECIMAL_WIDTH_MAX, leavesOf, parseType, storedType, typeSql } from '../core/columns/column-type.ts';
-import { COLUMNS_KEY, type DeclaredColumn } from '../core/columns/merge-columns.ts';
+import { COLUMNS_KEY, type DeclaredColumn, ORIGINALS_KEY } from '../core/columns/merge-columns.ts';
 import { runQuery } from '../sql/run-query.ts';
 
 /** A quarter of DuckDB's default, because the writer and each reader hold a whole group in memory. */
@@ -19,6 +19,8 @@ const VECTOR_ROWS = 2_048;
 export interface TableShape {
   columns: readonly DeclaredColumn[];
   rowBytes?: number;
+  /** The description of a Python function's original types. */
+  originals?: string | undefined;
 }
 
 /** @param rows a table expression */
@@ -38,11 +40,12 @@ export async function declareColumns(connection: DuckDBConnection, rows: string)
 export async function writeTable(
   connection: DuckDBConnection,
   rows: string,
-  { columns, rowBytes = 0 }: TableShape,
+  { columns, rowBytes = 0, originals }: TableShape,
   path: string,
 ): Promise<number> {
   const casts = columns.map(({ name, type }) => ({ name, from: typeSql(type), to: typeSql(storedType(type)) }));
-  const metadata = `kv_metadata {${quoted(COLUMNS_KEY)}: encode(${quoted(JSON.stringify(columns))})}`;
+  const entries = Object.entries({ [COLUMNS_KEY]: JSON.stringify(columns), ...(originals && { [ORIGINALS_KEY]: originals }) });
+  const metadata = `kv_metadata {${entries.map(([key, text]) => `${quoted(key)}: encode(${quoted(text)})`).join(', ')}}`;
   const groupRows = Math.min(GROUP_ROWS_MAX, VECTOR_ROWS * Math.max(1, Math.floor(GROUP_BYTES / rowBytes / VECTOR_ROWS)));
   // DuckDB refuses a limit in bytes while it preserves the order of rows.
   const [[isOrdered] = []] = await runQuery(connection, "select current_setting('preserve_insertion_order')");

@@ -7,8 +7,11 @@ export type ColumnType =
   | { kind: 'null' }
   /** Only empty dictionaries or objects. They are stored as the text `{}`, which can be cast to any struct or map. */
   | { kind: 'empty' }
-  /** `hasIntegers`: a DOUBLE inside a list, struct or map, some of whose values were integers. */
-  | { kind: 'scalar'; name: string; hasIntegers?: true }
+  /**
+   * `hasIntegers`: a DOUBLE inside a list, struct or map, some of whose values were integers.
+   * `standsFor`: a VARCHAR in the place of this type, which would round the nanoseconds of its values.
+   */
+  | { kind: 'scalar'; name: string; hasIntegers?: true; standsFor?: string }
   | { kind: 'decimal'; width: number; scale: number }
   | { kind: 'enum'; values: string[] }
   | { kind: 'list'; item: ColumnType; size?: number }

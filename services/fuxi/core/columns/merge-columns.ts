@@ -26,6 +26,8 @@ export interface DeclaredColumn extends TypedColumn {
 
 /** The key of the Parquet metadata that lists the file's `DeclaredColumn`s, as JSON. */
 export const COLUMNS_KEY = 'feitian.columns';
+/** The key under which a Python function's file describes its original types (functions/original-types.ts). */
+export const ORIGINALS_KEY = 'feitian.originals';
 
 export interface PartColumn extends DeclaredColumn {
   hasOnlyNulls: boolean;
@@ -126,7 +128,8 @@ function widen(a: ColumnType, b: ColumnType, magnitude: number): ColumnType | un
     return key && value && { kind: 'map', key, value };
   }
   if (a.kind === 'struct' && b.kind === 'struct') return widenStruct(a.fields, b.fields, magnitude);
-  if (typeSql(a) === typeSql(b)) return a;
+  if (typeSql(a) === typeSql(b) || standsFor(a, b)) return a;
+  if (standsFor(b, a)) return b;
   const names = [a, b].map((type) => typeSql(storedType(type))).sort();
   if (names.every((name) => ['VARCHAR', 'JSON', 'UUID'].includes(name))) return TEXT;
   if (names.every((name) => name === 'TIMESTAMP')) return scalar('TIMESTAMP');
@@ -135,6 +138,8 @@ function widen(a: ColumnType, b: ColumnType, magnitude: number): ColumnType | un
   if (names.join() === 'TIME,TIME_NS') return scalar('TIME_NS');
   return widenNumber(a, b, magnitude);
 }
+
+const standsFor = (text: ColumnType, type: ColumnType): boolean => text.kind === 'scalar' && text.standsFor === typeSql(type);
 
 function widenInner(a: ColumnType, b: ColumnType, magnitude: number): ColumnType | undefined {
   const wider = widen(a, b, magnitude);

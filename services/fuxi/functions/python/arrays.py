@@ -2,21 +2,22 @@
 Converts the Arrow arrays that a function returns to their stored types. The `hint` is the column's type in earlier rows or in the input. It restores
 the types that Arrow lacks, such as an enum, if all values fit.
 """
-import datetime
 import json
 import re
 
 import pyarrow as pa
+import pyarrow.compute as pc
 from pyarrow import types
 
+from . import intervals
+from .arrow_types import LIST_TYPES
 from .columns import DECIMAL_WIDTH_MAX, HUGE_INTEGER, NATIVE, NULL, Unsupported
-from .columns import field_types, list_of, map_of, nulls, scalar, stored_type, struct_of, try_cast
+from .columns import exact_text, field_types, list_of, map_of, nulls, scalar, stored_type, struct_of, try_cast
 
 # The valid texts of the types that are stored as text, as regular expressions by type. The runner supplies them.
 TEXT_PATTERNS = {}
 NAMES = {arrow_type: name for name, arrow_type in NATIVE.items()}
 TIMESTAMP_UNITS = {'TIMESTAMP_S': 's', 'TIMESTAMP_MS': 'ms', 'TIMESTAMP': 'us', 'TIMESTAMP_NS': 'ns'}
-LIST_TYPES = (pa.ListType, pa.LargeListType, pa.FixedSizeListType, pa.ListViewType, pa.LargeListViewType)
 EQUIVALENTS = {
     pa.large_string(): pa.string(),
     pa.string_view(): pa.string(),
@@ -35,9 +36,11 @@ def from_array(array, hint):
     if types.is_null(arrow_type):
         return nulls(len(array), hint)
     if isinstance(arrow_type, pa.BaseExtensionType):
-        return _from_extension(array)
+        return _from_extension(array, hint)
     if types.is_dictionary(arrow_type):
         return from_array(array.dictionary_decode(), hint)
+    if types.is_run_end_encoded(arrow_type):
+        return from_array(pc.run_end_decode(array), hint)
     if types.is_map(arrow_type):
         entries = array.view(pa.list_(pa.struct([arrow_type.key_field, arrow_type.item_field])))
         keys, values = entries.flatten().flatten()
@@ -55,10 +58,16 @@ def from_array(array, hint):
     return _restore_hint(array, hint) or _from_scalars(array)
 
 
-def _from_extension(array):
-    name = {'arrow.uuid': 'UUID', 'arrow.json': 'JSON'}.get(array.type.extension_name)
+def _from_extension(array, hint):
+    extension = array.type.extension_name
+    if extension == 'arrow.bool8':
+        return from_array(array.storage.cast(pa.bool_()), hint)
+    if extension == 'pandas.period':  # Its storage is a number that means nothing in SQL.
+        starts = pa.array(array.type.to_pandas_dtype().__from_arrow__(array).to_timestamp())
+        return from_array(starts, scalar('TIMESTAMP'))
+    name = {'arrow.uuid': 'UUID', 'arrow.json': 'JSON'}.get(extension)
     if name is None:
-        raise Unsupported(f'the type {array.type}; cast it to a standard type of Arrow')
+        return from_array(array.storage, hint)
     stored = stored_type(scalar(name))
     return pa.ExtensionArray.from_storage(stored, array.storage.cast(stored.storage_type)), scalar(name)
 
@@ -111,21 +120,12 @@ def _from_scalars(array):
         return stored, column_type
     if types.is_timestamp(arrow_type):
         name = 'TIMESTAMP' if arrow_type.tz is None else 'TIMESTAMP WITH TIME ZONE'
-        return _in_microseconds(array, NATIVE[name]), scalar(name)
-    if types.is_duration(arrow_type):
-        spans = _in_microseconds(array, pa.duration('us')).to_pylist()
-        return pa.array([None if span is None else _interval_text(span) for span in spans], pa.string()), scalar('INTERVAL')
+        if (stored := try_cast(array, NATIVE[name])) is not None:
+            return stored, scalar(name)
+        if arrow_type.unit != 'ns':
+            raise Unsupported(f'the type {arrow_type}, with values beyond the range of microseconds; cast them to string')
+        return pc.binary_join_element_wise(array.cast(pa.timestamp('ns')).cast(pa.string()), '+00', ''), exact_text(name)
+    if types.is_duration(arrow_type) or types.is_interval(arrow_type):
+        texts, has_nanoseconds = intervals.to_texts(array)
+        return texts, exact_text('INTERVAL') if has_nanoseconds else scalar('INTERVAL')
     raise Unsupported(f'the type {arrow_type}, which SQL lacks; cast it, for example to string')
-
-
-def _in_microseconds(array, arrow_type):
-    stored = try_cast(array, arrow_type)
-    if stored is None:
-        raise Unsupported(f'the type {array.type}, with values that microseconds would change; round them, or cast them to string')
-    return stored
-
-
-def _interval_text(span):
-    sign, span = ('-' if span < datetime.timedelta() else ''), abs(span)
-    time = (datetime.datetime.min + datetime.timedelta(seconds=span.seconds, microseconds=span.microseconds)).time()
-    return f'{sign}{span.days} days {sign}{time.isoformat()}'

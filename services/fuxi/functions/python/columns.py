@@ -43,6 +43,16 @@ def scalar(name):
     return {'kind': 'scalar', 'name': name}
 
 
+def exact_text(name):
+    """Text in the place of a type of SQL that would round nanoseconds."""
+    return {**scalar('VARCHAR'), 'standsFor': name}
+
+
+def leaves_of(column_type):
+    inner = [column_type[key] for key in ('item', 'key', 'value') if key in column_type] or field_types(column_type).values()
+    return [leaf for each in inner for leaf in leaves_of(each)] or [column_type]
+
+
 def stored_type(column_type):
     kind, name = column_type['kind'], column_type.get('name')
     if kind == 'decimal':

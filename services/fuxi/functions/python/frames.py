@@ -3,12 +3,17 @@ import sys
 
 import pyarrow as pa
 
+from .pandas_metadata import with_dtypes
+
 # Tables are converted in slices of about this size, which keeps the offsets of strings and lists within 32 bits.
 SLICE_BYTES = 64 << 20
 
 
 def batches_of(value):
-    """Returns an iterable of batches, or None if the value is not a table. A batch lists pairs of a name and an Arrow array or a pandas Series."""
+    """
+    Returns an iterable of batches, or None if the value is not a table. A batch is a list of pairs of a name and an Arrow array or a pandas Series,
+    and a schema with what these don't show.
+    """
     pandas, polars = sys.modules.get('pandas'), sys.modules.get('polars')
     if pandas and isinstance(value, (pandas.DataFrame, pandas.Series)):
         return _from_pandas(value.to_frame() if isinstance(value, pandas.Series) else value, pandas)
@@ -17,7 +22,7 @@ def batches_of(value):
     if polars and isinstance(value, polars.DataFrame):
         value = value.to_arrow()
     if isinstance(value, pa.Table):
-        return _from_arrow(value.schema, value.to_batches())
+        return _from_arrow(value.schema, value.to_batches() or [_empty_batch(value)])
     if isinstance(value, pa.RecordBatch):
         return _from_arrow(value.schema, [value])
     return _from_arrow(value.schema, value) if isinstance(value, pa.RecordBatchReader) else None
@@ -27,23 +32,50 @@ def rows_within(limit_bytes, rows, size_bytes):
     return max(1, rows * limit_bytes // max(1, size_bytes))
 
 
+def is_dictionary_of_columns(row):
+    """Whether all values are arrays of one length. Ray and `pyarrow.table` take such a dictionary as a table."""
+    lengths = set()
+    for value in row.values():
+        if not (isinstance(value, (list, pa.Array, pa.ChunkedArray)) or getattr(value, 'shape', None)):
+            return False
+        lengths.add(len(value))
+    return len(lengths) == 1
+
+
+def _empty_batch(table):
+    """An empty chunk still has its categories."""
+    arrays = [column.chunk(0) if column.num_chunks else pa.nulls(0, column.type) for column in table.columns]
+    return pa.RecordBatch.from_arrays(arrays, schema=table.schema)
+
+
 def _from_arrow(schema, batches):
-    is_empty = True
+    batch = None
     for batch in batches:
         step = rows_within(SLICE_BYTES, batch.num_rows, batch.nbytes)
-        for start in range(0, batch.num_rows, step):
-            is_empty = False
-            yield list(zip(schema.names, batch.slice(start, step).columns))
-    if is_empty:
-        yield [(field.name, pa.nulls(0, field.type)) for field in schema]
+        for start in range(0, max(1, batch.num_rows), step):
+            yield list(zip(schema.names, batch.slice(start, step).columns)), schema
+    if batch is None:
+        yield [(field.name, pa.nulls(0, field.type)) for field in schema], schema
 
 
 def _from_pandas(frame, pandas):
     columns = [(_column_name(label), series) for label, series in frame.items()]
     columns = _index_columns(frame.index, dict(columns), pandas) + columns
     step = rows_within(SLICE_BYTES, len(frame), sum(series.nbytes for _, series in columns))
+    schema = pa.schema([], with_dtypes({}, {name: str(series.dtype) for name, series in columns if _needs_name(series.dtype, pandas)}))
     for start in range(0, max(1, len(frame)), step):
-        yield [(name, series.iloc[start : start + step]) for name, series in columns] if len(frame) > step else columns
+        yield [(name, series.iloc[start : start + step]) for name, series in columns] if len(frame) > step else columns, schema
+
+
+def _needs_name(dtype, pandas):
+    """Whether `to_pandas` restores the dtype only by its name. It would fail on a name that pandas can't parse, such as that of a nested ArrowDtype."""
+    if not hasattr(dtype, '__from_arrow__') or isinstance(dtype, pandas.DatetimeTZDtype) or str(dtype) == 'str':
+        return False
+    try:
+        pandas.api.types.pandas_dtype(str(dtype))
+    except (TypeError, ValueError, NotImplementedError):
+        return False
+    return True
 
 
 def _column_name(label):

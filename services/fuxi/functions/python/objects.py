@@ -15,6 +15,7 @@ from .arrays import from_array
 from .columns import DECIMAL_WIDTH_MAX, HUGE_INTEGER, INTEGERS, NULL, Unsupported
 from .columns import field_types, list_of, map_of, nulls, scalar, stored_type, struct_of, try_cast
 from .records import fields_of
+from .typed_values import Typed, numpy_type, time_unit, untyped
 
 # Subclasses come before their base classes.
 KINDS = (bool, int, float, str, bytes, Decimal, datetime, date, time, timedelta, UUID, list, dict)
@@ -25,7 +26,7 @@ DECIMAL_WIDTH_MIN = 18
 
 
 class Snapshots:
-    """Copies values, since a generator may change what it has yielded, and estimates their size. Copies have only the types in KINDS."""
+    """Copies values, since a generator may change what it has yielded, and estimates their size. Copies have only the types in KINDS, or are Typed."""
 
     def __init__(self):
         self.bytes = 0
@@ -44,13 +45,17 @@ class Snapshots:
         if isinstance(value, (bytearray, memoryview)):
             return self.copy(bytes(value))
         if isinstance(value, pa.Scalar):
-            return self.copy(value.as_py())
+            copy = self.copy(value.as_py())
+            return Typed(copy, value.type) if value.is_valid and pa.types.is_primitive(value.type) else copy
         numpy, pandas = sys.modules.get('numpy'), sys.modules.get('pandas')
         if pandas and (value is pandas.NA or value is pandas.NaT):
             return None
         if numpy and isinstance(value, (numpy.generic, numpy.ndarray)):
             if value.dtype.kind in 'mM':  # `tolist` would turn nanoseconds into plain integers.
                 return self.copy(list(value) if value.ndim else pa.array(numpy.array([value]))[0])
+            if value.dtype.kind in 'iu' or value.dtype.char in 'efd':
+                self.bytes += VALUE_BYTES * value.size
+                return Typed(value.tolist(), numpy_type(value.dtype, value.shape))
             if value.dtype.char not in 'gG':  # A long double has no equivalent.
                 return self.copy(value.tolist())
         if isinstance(value, KINDS):
@@ -62,9 +67,26 @@ class Snapshots:
         raise Unsupported(f'a value of the type {type(value).__name__}; convert it to a str, a number, a list or a dict')
 
 
+def without_missing(values, hint):
+    """pandas has NaN for a missing text or category. So NaN is null in a column that has no number, if other values or the hint show that."""
+    classes = set(map(type, values)) - {type(None)}
+    if float not in classes or any(type(value) is float and value == value for value in values):
+        return values
+    others = [None if type(value) is float else value for value in values]
+    present = _present(untyped(others))
+    is_numeric = any(type(value) is not bool and isinstance(value, (int, float)) for value in present) if present else not _is_text(hint)
+    return values if is_numeric else others
+
+
+def _is_text(column_type):
+    return column_type['kind'] == 'enum' or column_type['kind'] == 'scalar' and stored_type(column_type) == pa.string()
+
+
 def from_objects(values, hint):
     """Returns the stored array and its column type. The values are snapshots."""
     classes = set(map(type, values)) - {type(None)}
+    if Typed in classes:
+        return from_objects(untyped(values), hint)
     kinds = {next((kind for kind in KINDS if issubclass(each, kind)), each) for each in classes}
     if not kinds:
         return nulls(len(values), hint)
@@ -129,13 +151,8 @@ def _have_zones(values):
     return zoned.pop()
 
 
-def _unit(values, attribute):
-    """The subclasses of pandas have nanoseconds."""
-    return 'ns' if any(getattr(value, attribute, 0) for value in values) else 'us'
-
-
 def _from_datetimes(values, hint):
-    return from_array(pa.array(values, pa.timestamp(_unit(values, 'nanosecond'), 'UTC' if _have_zones(values) else None)), hint)
+    return from_array(pa.array(values, pa.timestamp(time_unit(values), 'UTC' if _have_zones(values) else None)), hint)
 
 
 def _from_times(values, hint):
@@ -150,6 +167,7 @@ def _from_uuids(values, _hint):
 
 def _from_inner(values, hint):
     """For the values inside lists and dictionaries, whose integers stay integers in JSON (see json-documents.ts)."""
+    values = untyped(without_missing(values, hint))
     array, column_type = from_objects(values, hint)
     if column_type.get('name') == 'DOUBLE' and ('hasIntegers' in hint or any(issubclass(each, int) for each in set(map(type, values)))):
         return array, {**column_type, 'hasIntegers': True}
@@ -162,8 +180,8 @@ def _lengths(values):
 
 def _from_lists(values, hint):
     items = [item for value in _present(values) for item in value]
-    if hint['kind'] == 'map' and all(type(item) is list and len(item) == 2 for item in items):
-        return _from_entries(values, items, hint)  # Arrow gives a map as a list of pairs.
+    if hint['kind'] == 'map' and all(type(item) is list and len(item) == 2 for item in untyped(items)):
+        return _from_entries(values, untyped(items), hint)  # Arrow gives a map as a list of pairs.
     return list_of(_lengths(values), _from_inner(items, hint.get('item', NULL)), hint)
 
 
@@ -198,7 +216,7 @@ CONVERTERS = {
     datetime: _from_datetimes,
     date: _as(pa.date32()),
     time: _from_times,
-    timedelta: lambda values, hint: from_array(pa.array(values, pa.duration(_unit(values, 'nanoseconds'))), hint),
+    timedelta: lambda values, hint: from_array(pa.array(values, pa.duration(time_unit(values))), hint),
     UUID: _from_uuids,
     list: _from_lists,
     dict: _from_dicts,

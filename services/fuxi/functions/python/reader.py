@@ -1,16 +1,18 @@
 """Reads a function's input. The runner fetches it in pieces: local Parquet files, each with the range of rows to read."""
 import collections
-import datetime
+import contextlib
+import functools
 import json
 import os
-import re
 
 import pyarrow as pa
 import pyarrow.parquet as pq
 
+from . import intervals
 from .columns import stored_type, try_cast
 from .failures import Refusal
 from .frames import rows_within
+from .originals import Originals
 from .writer import naming_column
 
 READ_ROWS_MAX = 65_536
@@ -18,14 +20,14 @@ READ_BYTES_MAX = 16 << 20
 FILE_BUFFER_BYTES = 1 << 20
 SAMPLE_ROWS = 64
 VALUE_TEXT_MAX = 10_000
-# Matches the intervals that a timedelta holds exactly: no months, less than 24 hours, and one sign.
-DURATION = re.compile(r'(?=(-?))(?:\1(\d{1,8}) days? ?)?(?:\1([01]\d|2[0-3]):(\d\d):(\d\d)(?:\.(\d+))?)?')
+# The runner writes the descriptions of the table's original types to this file, one on each line.
+ORIGINALS_FILE = 'originals'
 
 
 class TableReader:
     def __init__(self, directory, columns, next_piece):
         self._directory = directory
-        self._columns = columns
+        self.columns = columns
         self._next_piece = next_piece
         fields = []
         for column in columns:
@@ -106,7 +108,7 @@ class TableReader:
         """Gives a batch the table's columns and types. A file may lack columns, or have narrower types."""
         stored = {name.lower(): array for name, array in zip(batch.schema.names, batch.columns)}
         arrays = []
-        for column, field in zip(self._columns, self._schema):
+        for column, field in zip(self.columns, self._schema):
             array = stored.get(column.get('key', field.name).lower())
             if array is None or array.null_count == len(array):
                 arrays.append(pa.nulls(batch.num_rows, field.type))
@@ -116,11 +118,20 @@ class TableReader:
                 raise Refusal(f'the column "{field.name}" of {source} has the type {array.type}, and {field.type} would change its values; cast it in SQL')
         return pa.RecordBatch.from_arrays(arrays, schema=self._schema)
 
+    @functools.cached_property
+    def _originals(self):
+        """They are read late, because the function's module may register extension types."""
+        originals = Originals()
+        with contextlib.suppress(FileNotFoundError), open(os.path.join(self._directory, ORIGINALS_FILE), encoding='utf-8') as file:
+            for line in file:
+                originals.add_description(line)
+        return originals
+
     def _table(self, batches):
-        table = pa.Table.from_batches(batches, self._schema)
-        for index, column in enumerate(self._columns):
+        table = self._originals.restore(pa.Table.from_batches(batches, self._schema))
+        for index, column in enumerate(self.columns):
             convert = NATURAL_TYPES.get(column['type'].get('name'))
-            if convert and (natural := convert(table[index])) is not None:
+            if convert and table[index].type == self._schema[index].type and (natural := convert(table[index])) is not None:
                 table = table.set_column(index, column['name'], natural)
         return table
 
@@ -162,19 +173,10 @@ def _is_plain_text(chunk):
 
 
 def _durations(column):
-    spans = []
-    for text in column.to_pylist():
-        match = text and DURATION.fullmatch(text)
-        if text and not match:
-            return None
-        spans.append(match and _timedelta(*match.groups('')))
-    return pa.array(spans, pa.duration('us'))
-
-
-def _timedelta(sign, days, hours, minutes, seconds, fraction):
-    days, hours, minutes, seconds, micros = (int(part or 0) for part in (days, hours, minutes, seconds, fraction.ljust(6, '0')))
-    span = datetime.timedelta(days=days, hours=hours, minutes=minutes, seconds=seconds, microseconds=micros)
-    return -span if sign else span
+    try:
+        return intervals.from_texts(column, pa.duration('us'))
+    except (ValueError, OverflowError):
+        return None
 
 
 def _integers(column):

@@ -2,15 +2,19 @@
 from __future__ import annotations
 
 import pickle
+from collections.abc import Sequence
 from typing import Any, BinaryIO, Callable
 
 import pyarrow as pa
 
 from .failures import Refusal
-from .writer import Collector, TableWriter, naming_column
+from .writer import NO_SCHEMA, Collector, TableWriter, naming_column
 
 # The estimated size of the rows that are pickled together.
 ROWS_BYTES = 1 << 20
+
+Rows = list[tuple[dict[str, Any], int]]
+Columns = list[tuple[str, Any]]
 
 
 class Recorder(Collector):
@@ -20,8 +24,9 @@ class Recorder(Collector):
         super().__init__()
         self._writer = writer
         self._file = file
-        self._rows: list[tuple[dict[str, Any], int]] = []
+        self._rows: Rows = []
         self._bytes = 0
+        self._warnings: set[str] = set()
 
     def put_row(self, row: dict[str, Any], size: int) -> None:
         self._rows.append((row, size))
@@ -29,16 +34,20 @@ class Recorder(Collector):
         if self._bytes >= ROWS_BYTES:
             self.flush()
 
-    def put_columns(self, columns: list[tuple[str, Any]]) -> None:
-        self.flush([(name, _compact(name, values)) for name, values in columns])
+    def put_columns(self, columns: Columns, schema: pa.Schema) -> None:
+        self.flush([(name, _compact(name, values)) for name, values in columns], schema)
 
-    def flush(self, columns: list[tuple[str, Any]] | None = None) -> None:
+    def warn(self, message: str) -> None:
+        self._warnings.add(message)
+
+    def flush(self, columns: Columns | None = None, schema: pa.Schema = NO_SCHEMA) -> None:
         rows, self._rows, self._bytes = self._rows, [], 0
+        entry = (rows, columns, schema, sorted(self._warnings))
         if not self._file:
-            _write(self._writer, rows, columns)
+            _write(self._writer, *entry)
         elif rows or columns:
             try:
-                _Pickler(self._file, 5).dump((rows, columns))
+                _Pickler(self._file, 5).dump(entry)
                 self._file.flush()  # A process that the function forks would write the buffer again.
             except (pickle.PicklingError, AttributeError, TypeError) as error:
                 raise Refusal(f"a value of the result can't be saved ({error}); convert it to a built-in type") from None
@@ -55,11 +64,14 @@ def replay(file: BinaryIO, end: int, writer: TableWriter, load_function: Callabl
         _write(writer, *entry)
 
 
-def _write(writer: TableWriter, rows: list[tuple[dict[str, Any], int]], columns: list[tuple[str, Any]] | None) -> None:
+def _write(writer: TableWriter, rows: Rows, columns: Columns | None, schema: pa.Schema = NO_SCHEMA, warnings: Sequence[str] = ()) -> None:
+    """The records of version 0.3 have only rows and columns."""
+    for message in warnings:
+        writer.warn(message)
     for row, size in rows:
         writer.put_row(row, size)
     if columns:
-        writer.put_columns(columns)
+        writer.put_columns(columns, schema)
 
 
 def _compact(name: str, values: object) -> object:

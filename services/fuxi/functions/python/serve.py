@@ -58,8 +58,7 @@ class Channel:
         return self.receive()
 
 
-def load(directory, file, name, inputs, loop):
-    """A class is constructed, with the named inputs that its __init__ has parameters for. Returns the function, and the names that it needs no more."""
+def find(directory, file, name):
     try:
         module = import_file(directory, file)
     except SystemExit as error:
@@ -70,6 +69,11 @@ def load(directory, file, name, inputs, loop):
     if not callable(found):
         own = [key for key, value in vars(module).items() if callable(value) and getattr(value, '__module__', None) == module.__name__]
         raise Refusal(f'{file} has no function or class "{name}"' + (f"; it has {', '.join(own)}" if own else ''), 'ProgramNotFound')
+    return found
+
+
+def load(found, file, name, inputs, loop):
+    """A class is constructed, with the named inputs that its __init__ has parameters for. Returns the function, and the names that it needs no more."""
     if not inspect.isclass(found):
         return found, set()
     taken = {key: inputs[key] for key in parameters_of(found) & inputs.keys()}
@@ -89,6 +93,7 @@ class Discarder:
 
     def __init__(self):
         self.rows = 0
+        self.warnings = []
 
     def add_row(self, _row):
         self.rows += 1
@@ -119,7 +124,7 @@ class Server:
         self._loop = EventLoop()
         self._variables = {}
         # The state of one attempt.
-        self._request = self._reader = self._writer = self._values = self._cursor = None
+        self._request = self._reader = self._tables = self._writer = self._values = self._cursor = None
 
     def run(self, request):
         if 'step' in request:
@@ -142,20 +147,25 @@ class Server:
         self._request, self._values, self._writer = request, None, Discarder()
         self._cursor = Cursor(request['cursor']) if 'cursor' in request else None
         self._reader = source and TableReader(request['directory'], source['columns'], self._channel.next_piece)
+        self._tables = {
+            name: TableReader(os.path.join(request['directory'], f'table-{name}'), columns, functools.partial(self._channel.next_piece, name))
+            for name, columns in request['tables'].items()
+        }
         if request['hasOutput']:
+            readers = [reader for reader in (self._reader, *self._tables.values()) if reader]
             arrays.TEXT_PATTERNS.update(request['textPatterns'])
-            self._writer = TableWriter(request['directory'], source['columns'] if source else [], request['metadataKey'])
+            self._writer = TableWriter(request['directory'], source['columns'] if source else [], request['metadataKey'], readers)
 
     def _load(self, _step=None):
         if self._values is not None:
             return
         request = self._request
         inputs = {name: Path(path) for name, path in request['directories'].items()}
-        for name in request['tables'].keys() - self._taken:
-            directory = os.path.join(request['directory'], f'table-{name}')
-            inputs[name] = TableReader(directory, request['tables'][name], functools.partial(self._channel.next_piece, name)).whole()
+        # The module is imported first, because it may register the extension types of the tables.
+        found = find(self._directory, request['file'], request['name']) if self._function is None else None
+        inputs.update({name: reader.whole() for name, reader in self._tables.items() if name not in self._taken})
         if self._function is None:
-            self._function, self._taken = load(self._directory, request['file'], request['name'], inputs, self._loop)
+            self._function, self._taken = load(found, request['file'], request['name'], inputs, self._loop)
         self._values = decode_values(request['values'], request.get('valueColumns'))
         self._values.update({name: inputs[name] for name in sorted(inputs.keys() - self._taken)}, **({'out': None} if request['hasTree'] else {}))
         if self._cursor:
@@ -191,7 +201,7 @@ class Server:
         writer, self._reader, self._writer, self._values = self._writer, None, None, None
         segments, dropped = writer.close(), 0 if self._request['hasOutput'] else writer.rows
         cursor = self._cursor.answer(dropped > 0 or any(each['rows'] for each in segments)) if self._cursor else {}
-        return {'segments': segments, 'droppedRows': dropped, **cursor}
+        return {'segments': segments, 'droppedRows': dropped, 'warnings': writer.warnings, **cursor}
 
     def _between(self, start, end, keeps_from):
         batch = self._request['input']['batch']
@@ -257,7 +267,8 @@ def _add(result, writer):
         return
     if not _is_collection(result):
         raise Refusal(f'the function returned a value of the type {type(result).__name__}, instead of dictionaries or tables')
-    add_row = writer.add_row
+    # Only a dictionary in a list is certainly meant as one row.
+    add_row = writer.add_row if isinstance(result, list) else writer.add
     for item in result:
         if type(item) is dict:
             add_row(item)

@@ -3,6 +3,7 @@ Writes what a function returns to Parquet files, called segments. A new segment 
 them. So rows stream to disk, although the final columns are known only at the end.
 """
 import contextlib
+import functools
 import json
 import os
 from collections.abc import Mapping
@@ -11,10 +12,14 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from .arrays import from_array
-from .columns import NULL, Unsupported, nulls, shown_type, try_cast
+from .categories import Categories, dictionaries_in
+from .columns import NULL, Unsupported, leaves_of, nulls, shown_type, stored_type, try_cast
 from .failures import Refusal
-from .frames import batches_of, rows_within, series_values
-from .objects import SMALL_TYPES, VALUE_BYTES, Snapshots, from_objects
+from .frames import batches_of, is_dictionary_of_columns, rows_within, series_values
+from .objects import SMALL_TYPES, VALUE_BYTES, Snapshots, from_objects, without_missing
+from .originals import CATEGORIES_MIB_MAX, FOOTER_KEY, Original, Originals
+from .pandas_metadata import dtypes_of
+from .typed_values import type_of_values
 
 # The estimated size of the dictionaries that are converted together.
 ROWS_BYTES = 16 << 20
@@ -30,6 +35,8 @@ WRITER_OPTIONS = {
     'dictionary_pagesize_limit': 64 << 10,
     'store_schema': False,
 }
+NO_SCHEMA = pa.schema([])
+ONE_ROW = 'a dictionary of equally long arrays is one row; return pyarrow.table(dictionary) for a row of each item, or [dictionary] for one row'
 
 
 @contextlib.contextmanager
@@ -43,7 +50,7 @@ def naming_column(name):
 
 
 class Collector:
-    """Takes what a function returns, and passes it on as plain values and Arrow arrays, to `put_row` and `put_columns` of a subclass."""
+    """Takes what a function returns, and passes it on as plain values and Arrow arrays, to `put_row`, `put_columns` and `warn` of a subclass."""
 
     def __init__(self):
         self._snapshots = Snapshots()
@@ -65,15 +72,17 @@ class Collector:
 
     def add(self, value):
         """Adds a row or a table. Returns False for any other value."""
-        if isinstance(value, Mapping):
+        if type(value) is dict or isinstance(value, Mapping):
+            if is_dictionary_of_columns(value):
+                self.warn(ONE_ROW)
             self.add_row(value)
             return True
         batches = batches_of(value)
         if batches is None:
             return False
-        for columns in batches:
+        for columns, schema in batches:
             if columns:
-                self.put_columns([(name, self._plain(name, values)) for name, values in columns])
+                self.put_columns([(name, self._plain(name, values)) for name, values in columns], schema)
         return True
 
     def _plain(self, name, values):
@@ -83,8 +92,12 @@ class Collector:
 
 
 class TableWriter(Collector):
-    def __init__(self, directory, input_columns, metadata_key):
+    def __init__(self, directory, input_columns, metadata_key, readers=()):
+        """`readers` are those of all input tables."""
         super().__init__()
+        self.warnings = []
+        self._readers = readers
+        self._originals = Originals()
         self._directory = directory
         self._input_types = {column['name']: column['type'] for column in input_columns}
         self._metadata_key = metadata_key
@@ -108,15 +121,21 @@ class TableWriter(Collector):
         if self._rows_bytes >= ROWS_BYTES:
             self._flush_rows()
 
-    def put_columns(self, columns):
+    def put_columns(self, columns, schema=NO_SCHEMA):
         self._flush_rows()
-        self._add_batch(columns, len(columns[0][1]))
+        self._add_batch(columns, len(columns[0][1]), schema)
+
+    def warn(self, message):
+        if message not in self.warnings:
+            self.warnings.append(message)
 
     def close(self):
-        """Returns the segments, for the runner."""
+        """Returns the segments, for the runner. The last one describes the original types of all."""
         self._flush_rows()
         if self._empty_rows:
             raise Refusal('the function returned only empty dictionaries, but a table needs a column')
+        if self._segment and (description := self._originals.describe(self._segment.schema)):
+            self._segment.add_metadata(FOOTER_KEY, description)
         self._end_segment()
         return self._segments
 
@@ -126,9 +145,9 @@ class TableWriter(Collector):
             names = list(rows[0])
             if len(set().union(*rows)) > len(names):
                 names = list({name: None for row in rows for name in row})
-            self._add_batch([(name, [row.get(name) for row in rows]) for name in names], len(rows))
+            self._add_batch([(name, without_missing([row.get(name) for row in rows], self._hint(name))) for name in names], len(rows))
 
-    def _add_batch(self, columns, count):
+    def _add_batch(self, columns, count, schema=NO_SCHEMA):
         known = self._segment.types if self._segment else {}
         if not columns and not known:
             self._empty_rows += count
@@ -136,11 +155,18 @@ class TableWriter(Collector):
         _check_names([name for name, _ in columns])
         # A column keeps its position, and is null where a batch lacks it.
         typed = dict.fromkeys(known)
+        fields, dtypes = {field.name: field for field in schema}, dtypes_of(schema.metadata or {})
         for name, values in columns:
             with naming_column(name):
                 typed[name] = self._convert(name, values, known.get(name, NULL))
                 if (shown := shown_type(*typed[name])) != NULL:
                     self._shown_types[name] = shown
+                self._originals.add(_original(fields.get(name, pa.field(name, pa.null())), values, typed[name][0].type, shown, dtypes.get(name)))
+            if any('standsFor' in leaf for leaf in leaves_of(shown)):
+                self.warn(f'the column "{name}" is text outside Python, because SQL would round its nanoseconds; round it to microseconds')
+        self._originals.add_metadata(schema.metadata or {}, count > 0)
+        for name in self._originals.limit_categories():
+            self.warn(f'the next function gets the column "{name}" without its categories, because they exceed {CATEGORIES_MIB_MAX} MiB')
         typed = {name: column or nulls(count, known[name]) for name, column in typed.items()}
         _check_names(list(typed))
         types = {name: column_type for name, (_, column_type) in typed.items()}
@@ -153,9 +179,11 @@ class TableWriter(Collector):
             self._empty_rows = 0
         self._segment.add(batch)
 
+    def _hint(self, name):
+        return self._shown_types.get(name) or self._input_types.get(name, NULL)
+
     def _convert(self, name, values, segment_type):
-        earlier_type = self._shown_types.get(name, NULL)
-        hint = self._input_types.get(name, NULL) if earlier_type == NULL else earlier_type
+        earlier_type, hint = self._shown_types.get(name, NULL), self._hint(name)
         if isinstance(values, list):
             return from_objects(values, hint)
         if segment_type != NULL and values.null_count == len(values):
@@ -164,11 +192,36 @@ class TableWriter(Collector):
         if earlier_type.get('name') == 'DOUBLE' and pa.types.is_integer(values.type):
             if (floats := try_cast(values, pa.float64())) is not None:
                 return floats, earlier_type
-        return from_array(values, hint)
+        array, column_type = from_array(values, hint)
+        for given_type, input_type in self._narrowed.get(name, ()):
+            if array.type == given_type and (wider := try_cast(array, stored_type(input_type))) is not None:
+                return wider, input_type
+        return array, column_type
+
+    @functools.cached_property
+    def _narrowed(self):
+        """
+        The input columns that the function gets in a narrower type than they have in SQL, such as NumPy's float32 in rows, with both types. A column
+        that is passed on keeps its type in SQL.
+        """
+        narrowed = {}
+        for reader in self._readers:
+            for column, field in zip(reader.columns, reader.empty().schema):
+                given, _ = from_array(pa.nulls(0, field.type), column['type'])
+                if given.type != stored_type(column['type']) and column['type'].get('name') != 'VARCHAR':
+                    narrowed.setdefault(field.name, []).append((given.type, column['type']))
+        return narrowed
 
     def _end_segment(self):
         if self._segment:
             self._segments.append(self._segment.close())
+
+
+def _original(field, values, stored, shown, dtype):
+    has_values = any(leaf != NULL for leaf in leaves_of(shown))
+    if isinstance(values, list):
+        return Original(field.with_type(type_of_values(values, stored)), has_values)
+    return Original(field.with_type(values.type), has_values, dtype, {path: Categories(each) for path, each in dictionaries_in(values)})
 
 
 def _check_names(names):
@@ -185,14 +238,17 @@ class Segment:
     def __init__(self, directory, file, schema, types, metadata_key):
         self.types = types
         self._file = file
-        self._schema = schema
+        self.schema = schema
         self.path = os.path.join(directory, file)
         self._writer = pq.ParquetWriter(self.path, schema, **WRITER_OPTIONS)
-        self._writer.add_key_value_metadata({metadata_key: json.dumps([{'name': name, 'type': each} for name, each in types.items()])})
+        self.add_metadata(metadata_key, json.dumps([{'name': name, 'type': each} for name, each in types.items()]))
         self._waiting = []
         self._waiting_bytes = 0
         self._rows = 0
         self._bytes = 0
+
+    def add_metadata(self, key, text):
+        self._writer.add_key_value_metadata({key: text})
 
     def add(self, batch):
         if batch.num_rows == 0:
@@ -204,7 +260,7 @@ class Segment:
             self._flush()
         else:
             # The batch is copied, because it may share memory with a NumPy array that the function fills again.
-            self._waiting.append(pa.RecordBatch.from_arrays([pa.concat_arrays([array]) for array in batch.columns], schema=self._schema))
+            self._waiting.append(pa.RecordBatch.from_arrays([pa.concat_arrays([array]) for array in batch.columns], schema=self.schema))
 
     def close(self):
         self._flush()
@@ -213,7 +269,7 @@ class Segment:
 
     def _flush(self):
         if self._waiting:
-            table = pa.Table.from_batches(self._waiting, self._schema)
+            table = pa.Table.from_batches(self._waiting, self.schema)
             self._writer.write_table(table, row_group_size=rows_within(GROUP_BYTES_MAX, table.num_rows, self._waiting_bytes))
         self._bytes += self._waiting_bytes
         self._waiting, self._waiting_bytes = [], 0

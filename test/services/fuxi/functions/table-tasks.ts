@@ -17,7 +17,7 @@ import { lacks } from '../../../helpers/requirements.ts';
 export type FilesInput = TaskInput & { kind: 'files'; splits: object };
 export type Failed = AttemptResult & { ok: false };
 
-export interface TaskSpec extends Partial<Pick<AttemptAssignment, 'input' | 'sideInputs' | 'timeoutMs' | 'env'>> {
+export interface TaskSpec extends Partial<Pick<AttemptAssignment, 'input' | 'sideInputs' | 'timeoutMs' | 'env' | 'isDivided'>> {
   program: Program;
   files?: Record<string, string>;
   /** One instance for each. @default one instance for each part of the input */
@@ -104,6 +104,7 @@ export class TableTasks {
           isLast: instance === instances - 1,
           timeoutMs: spec.timeoutMs,
           env: spec.env,
+          ...(spec.isDivided && { isDivided: true }),
           ...(sideInputs ? { sideInputs } : {}),
           ...(spec.values ? { values: spec.values[instance]! } : {}),
         };
