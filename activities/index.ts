@@ -47,6 +47,7 @@ import { createSizeStage } from './fuxi/plan/size-stage.ts';
 import { createCompareLoads } from './fuxi/publish/compare-loads.ts';
 import { createFindEmptied } from './fuxi/publish/find-emptied.ts';
 import { createFindLoadNotes } from './fuxi/publish/find-load-notes.ts';
+import { createFindOutputWarnings } from './fuxi/publish/find-output-warnings.ts';
 import { createBeginMerge, createFinishLoad, createLoadTaskTable } from './fuxi/publish/load-task-table.ts';
 import { createMoveCursor } from './fuxi/publish/move-cursors.ts';
 import { createPrepareTable } from './fuxi/publish/prepare-table.ts';
@@ -122,6 +123,7 @@ export function createActivities(
     planFailureTasks: createPlanFailureTasks(services),
     readRows: withMaskedFailures(services, createReadRows(services), ({ secrets }) => secrets),
     findLoadNotes: withMaskedFailures(services, createFindLoadNotes(services), ({ table }) => table.secrets),
+    findOutputWarnings: createFindOutputWarnings(services),
     findEmptied: createFindEmptied(services),
     compareLoads: createCompareLoads(services),
     loadTaskTable: withMaskedFailures(services, createLoadTaskTable(services), ({ table }) => table.secrets),

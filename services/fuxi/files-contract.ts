@@ -59,6 +59,27 @@ export interface TreeEntry {
   name: string;
   size: number;
   version: string;
+  /** The file was at the output's `at` before the program ran, and is unchanged. Each instance may list it. */
+  isUnwritten?: true;
+}
+
+/** A path in the working directory, which is a directory if it ends with a slash. With a list, each file's name is its whole path. */
+export type At = string | string[];
+
+export const pathsOf = (at: At): string[] => [at].flat().map((path) => path.replace(/\/$/, ''));
+
+export const isWithin = (path: string, top: string): boolean => `${path}/`.startsWith(`${top}/`);
+
+export interface FixedInput {
+  at: At;
+  /** The last part of the path in `files`, which shows whether that names one file. */
+  sourceName?: string;
+}
+
+/** The `at` of a task's named inputs and of its output. Each attempt of such a task has a container of its own. */
+export interface FixedPaths {
+  inputs?: Record<string, FixedInput>;
+  output?: At;
 }
 
 export interface Extent {
@@ -139,6 +160,7 @@ export interface SliceOrder {
 /** The fields of a batch that this file defines. */
 export interface FileSettings {
   fileInputs?: PlannedFiles;
+  fixedPaths?: FixedPaths;
   /** Set if the instances are divided into units, and have journals. */
   isDivided?: true;
   narrowing?: Narrowing;

@@ -161,6 +161,8 @@ export interface JobInput {
   overlap?: string;
   /** A path, a pattern or an earlier task. As the `input`, these files are rows of `name`, `size` and `path`; among the `inputs`, a directory. */
   files?: string;
+  /** For `files` among the `inputs`: the file or directory of the project that they replace, such as `data/features`. A list takes these paths from them. */
+  at?: string | string[];
   /** Such as `/sales/*.csv` or `oss://bucket/sales`. */
   path?: string;
   table?: string;
@@ -182,6 +184,8 @@ export interface JobOutput {
   newColumns?: 'add' | 'fail';
   /** A directory in Pangu for the files that the program writes to `out`, or `FEITIAN_OUT`. */
   files?: string;
+  /** For `files`: the file or directory of the project that the program writes instead, such as `models`. The files of a list keep their paths. */
+  at?: string | string[];
   /** A directory in Pangu, or a prefix of objects. */
   path?: string;
   /** @default 'parquet' for a program that gives a table */

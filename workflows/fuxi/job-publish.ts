@@ -27,7 +27,7 @@ const { findEmptied, loadTaskTable, prepareCorrection, prepareTable, publishChan
     ...JOB_ACTIVITY_OPTIONS,
     startToCloseTimeout: '1 day',
   });
-const { publishJob } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
+const { findOutputWarnings, publishJob } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
 
 /** One of the concurrent merges into a table wins in each round. */
 const MERGE_ROUNDS_MAX = 30;
@@ -37,6 +37,11 @@ type ComparedLoads = Awaited<ReturnType<Activities['compareLoads']>>;
 export async function publish(run: JobRun, masters: TaskMasters): Promise<void> {
   // A small job publishes within milliseconds, so skip the search attribute update, which costs Temporal one more write.
   run.enter('publishing', { updatesSearchAttribute: !(has('fewer-reports') && run.hasInlineTaskMasters) });
+  const doubtful = doubtfulOutputs(run);
+  if (doubtful.length > 0 && has('output-warnings')) {
+    const request = { runId: workflowInfo().runId, outputs: doubtful };
+    run.state.addNotes(await findOutputWarnings.executeWithOptions({ summary: 'look for empty or stale outputs' }, [request]));
+  }
   if (hasConnectionFields(run.parsedJob) || run.job.trial) await mergeAndCommit(run, masters);
   else if (preparesTables(run)) await checkAndCommit(run, masters, ...(await prepareTables(run, masters)));
   else if (!run.planned!.finished?.isPublished) {
@@ -46,6 +51,17 @@ export async function publish(run: JobRun, masters: TaskMasters): Promise<void> 
     else if (run.state.publications().length > 0) await checkAndCommit(run, masters, []);
   }
   if (!run.job.trial) run.state.markPublished(Date.now());
+}
+
+/** A table without rows is a usual result. No files, or no text from a command, more often mean that the program has written elsewhere. */
+function doubtfulOutputs(run: JobRun): Parameters<Activities['findOutputWarnings']>[0]['outputs'] {
+  if (run.planned!.finished?.isPublished) return [];
+  const { tasks } = run.state.progress();
+  return run.state.publications().flatMap((output) => {
+    const [{ program, fixedPaths }, { recordsOut, bytesOut }] = [run.job.tasks[output.task]!, tasks[output.task]!];
+    const isEmpty = output.isTree ? recordsOut === 0 : 'command' in program && !program.stdout && bytesOut === 0;
+    return (isEmpty ? output.overwrite : fixedPaths?.output) ? { ...output, isEmpty, at: fixedPaths?.output } : [];
+  });
 }
 
 /** Writes the files of each SQL table, unless it has these rows already. The first activity also returns the containers, and the last indexes the outputs. */

@@ -46,6 +46,7 @@ const PATCHES = {
   images: undefined,
   'loose-keys': undefined,
   'lost-batches-are-left': undefined,
+  'output-warnings': undefined,
   'sized-by-cluster': undefined,
   'tasks-on-files': undefined,
   trials: undefined,

@@ -32,17 +32,26 @@ export class TreeStock {
   }
 }
 
+/** The manifests of all instances, ordered by name. An unwritten file counts once, and only if no instance has written that name. */
+export async function treeEntries(pangu: PanguClient, runId: string, table: Omit<TaskTable, 'position'>): Promise<TreeEntry[]> {
+  const manifests: TreeEntry[][] = [];
+  const read = async ({ path }: FileStat): Promise<void> => void manifests.push(await readStored<TreeEntry[]>(pangu, path));
+  await inParallel(await outputFiles(pangu, runId, { ...table, position: 0 }), LOCATE_CONCURRENCY, read);
+  const entries = manifests.flat();
+  const written = entries.filter(({ isUnwritten }) => !isUnwritten);
+  const unwritten = new Map(entries.filter(({ isUnwritten }) => isUnwritten).map((entry) => [entry.name, entry]));
+  for (const { name } of written) unwritten.delete(name);
+  return [...written, ...unwritten.values()].sort((a, b) => comparePaths(a.name, b.name));
+}
+
 /** The tree of a finished task, ordered by name. Failures: InvalidJob, StorageFailed, KeptOutputLost. */
 export async function treeFiles(pangu: PanguClient, runId: string, table: Omit<TaskTable, 'position'>): Promise<NamedFile[]> {
   const { task, reused, treePlaces } = table;
   const earlier = [...treePlaces!.directories, ...(reused ? (await readStored<KeptFiles>(pangu, reused)).directories : [])];
-  const manifests: TreeEntry[][] = [];
-  const read = async ({ path }: FileStat): Promise<void> => void manifests.push(await readStored<TreeEntry[]>(pangu, path));
-  const [stock] = await Promise.all([
+  const [stock, entries] = await Promise.all([
     TreeStock.list(pangu, { ...treePlaces!, directories: [...earlier, taskDirectory(runId, task), savedDirectory(runId, task)] }),
-    outputFiles(pangu, runId, { ...table, position: 0 }).then((files) => inParallel(files, LOCATE_CONCURRENCY, read)),
+    treeEntries(pangu, runId, table),
   ]);
-  const entries = manifests.flat().sort((a, b) => comparePaths(a.name, b.name));
   const problem = filesProblem(entries);
   if (problem) throw refuse('InvalidJob', `the output of ${task} ${problem}`);
   const files = stock.take(entries);

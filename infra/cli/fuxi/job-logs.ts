@@ -28,7 +28,7 @@ export function registerLogs(job: Command): void {
   verb(
     job,
     'logs <id>',
-    'what attempts wrote to standard error',
+    'what attempts have printed',
     'feitian job logs wordcount-1a2b3c --task map --instance 3',
     'feitian job logs wordcount-1a2b3c --follow',
   )

@@ -33,7 +33,7 @@ export async function renderLogs(viewer: Viewer, run: Run, query: Query): Promis
   const isSearch = search !== undefined && instance === undefined && logs.length > 0;
   const isListed = instance === undefined ? attempts.length > 0 : chosen !== undefined;
   const nothing = isListed
-    ? 'Nothing was logged. A log has what a command writes to standard error, and what a function prints.'
+    ? 'Nothing was logged. A log has what a program prints, except for the output of its task.'
     : await whyNotListed(viewer, run, task);
   return [
     inRow(heading(task ? `Logs of ${task}` : 'Logs'), task && link(run.url({ search }, 'logs'), 'Show all tasks')),

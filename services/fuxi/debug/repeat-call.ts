@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import type { PanguFile } from '../../pangu/contract.ts';
 import { type OneOutput, outputsOf } from '../contract.ts';
 import type { FailedCall } from '../debug-contract.ts';
+import { prepareFixedPaths } from '../files/fixed-inputs.ts';
+import { FixedOutput } from '../files/fixed-output.ts';
 import { downloadFiles, fetchAllRows, fetchRows, rowOfFile, taskPath } from '../files/local-files.ts';
 import type { NamedFile, UnitRange } from '../files-contract.ts';
 import { prepareCall } from '../functions/call-function.ts';
@@ -13,9 +15,8 @@ import { FunctionCaller } from '../functions/function-caller.ts';
 import { FunctionProcess } from '../functions/function-process.ts';
 import { planTableInput } from '../functions/planned-input.ts';
 import type { RunningFunction } from '../functions/prepare-function.ts';
-import { withInput, withoutTree } from '../runner/attempt.ts';
+import { assignmentForProgram, withInput } from '../runner/attempt.ts';
 import { AttemptLog } from '../runner/attempt-log.ts';
-import type { AttemptAssignment } from '../runner/messages.ts';
 import { FilesOutput } from '../runner/output-files.ts';
 import { NoOutput } from '../runner/output-none.ts';
 import { combineOutputs } from '../runner/output-several.ts';
@@ -35,9 +36,12 @@ export async function repeatCall(call: FailedCall, services: RunnerServices, opt
   const [{ instance, attempt, values }, { program }, { location, env }] = [call, call.request, options];
   const directory = mkdtempSync(join(services.tmpDirectory, '.feitian-'));
   const logFile = join(directory, 'log');
-  const assignment = withoutTree({ ...call.request, image: undefined, instance, attempt, values, env, logFile });
+  const assignment = assignmentForProgram({ ...call.request, image: undefined, instance, attempt, values, env, logFile });
   const [log, counts] = [new AttemptLog(logFile), { bytesIn: 0, recordsIn: 0 }];
-  await provideFiles(assignment, services);
+  const { fixedPaths = {} } = assignment;
+  await provideFiles(call.request, services);
+  await prepareFixedPaths(fixedPaths, services);
+  const fixedOutput = new FixedOutput(fixedPaths, services.workDirectory);
   const planned = await planTableInput(assignment.input, instance, services);
   const { request, inputs, fileRows, bounds } = await withInput(assignment, services, (open) =>
     prepareCall({ program, assignment, services, running: { location }, variables: {}, planned, open, counts }, directory),
@@ -66,6 +70,7 @@ export async function repeatCall(call: FailedCall, services: RunnerServices, opt
 
   try {
     const { droppedRows } = await (bounds ? callBatches(rangesOf(call, bounds)) : caller.callOnce(newOut()));
+    fixedOutput.files();
     const [{ segments }, outputs] = [caller, outputsOf<OneOutput>(assignment.output)];
     const output = combineOutputs(outputs.map(({ kind }) => (kind === 'files' ? new FilesOutput(NULL_FILE) : new NoOutput())));
     if (segments.length > 0) await deliverSegments(segments, { outputs, output, resources: assignment.resources, directory });
@@ -88,7 +93,7 @@ function rangesOf({ rows, slice }: FailedCall, bounds: number[]): UnitRange[] {
   return rows ? [rows] : units.slice(slice?.from, slice?.to);
 }
 
-async function provideFiles({ fileInputs, sideInputs = {} }: AttemptAssignment, services: RunnerServices): Promise<void> {
+async function provideFiles({ fileInputs, sideInputs = {} }: FailedCall['request'], services: RunnerServices): Promise<void> {
   for (const kind of ['out', 'checkpoint'] as const) mkdirSync(taskPath(services, kind), { recursive: true });
   await storeSideInputs(sideInputs, services);
   for (const [port, list] of Object.entries(fileInputs?.named ?? {})) {

@@ -1,4 +1,4 @@
-/** Uploads the files that a program writes to `out`, as attachments of its task. */
+/** Uploads the files that a program writes to `out` or to its `at`, as attachments of its task. */
 
 import { createHash } from 'node:crypto';
 import { closeSync, existsSync, fstatSync, lchownSync, lstatSync, openSync, readdirSync, readSync, unlinkSync } from 'node:fs';
@@ -28,6 +28,10 @@ export interface OutDirectory {
   seen: string;
 }
 
+export interface OutputFile extends Pick<TreeEntry, 'name' | 'isUnwritten'> {
+  path: string;
+}
+
 export class TreeOutput {
   readonly #assignment: AttemptAssignment;
   readonly #services: RunnerServices;
@@ -51,10 +55,14 @@ export class TreeOutput {
 
   /** Moves the files to Pangu. The directories stay, so that `assertEmpty` finds what is written later. Errors: InvalidJob. */
   async upload({ local }: OutDirectory): Promise<TreeEntry[]> {
-    const entries = [...filesBelow(local)].map((name) => ({ name, size: lstatSync(join(local, name)).size, version: '' }));
+    return this.uploadFiles([...filesBelow(local)].map((name) => ({ name, path: join(local, name) })));
+  }
+
+  async uploadFiles(files: readonly OutputFile[]): Promise<TreeEntry[]> {
+    const entries = files.map(({ path, ...file }) => ({ ...file, size: lstatSync(path).size, version: '' }));
     assertValidTree(entries);
-    await inParallelUntilFailure(entries, UPLOADS_AT_ONCE, async (entry) => {
-      const path = join(local, entry.name);
+    await inParallelUntilFailure([...entries.entries()], UPLOADS_AT_ONCE, async ([i, entry]) => {
+      const { path } = files[i]!;
       const move = (directory: string) => this.#move(join(directory, basename(path)));
       const moved = await (this.#services.sandbox ? withPinned(dirname(path), 'directory', move) : move(dirname(path)));
       if (moved?.size !== entry.size) throw lateWrite(entry.name);
@@ -110,7 +118,7 @@ const lateWrite = (name: string): FuxiError =>
     `${name} of the output was written after its call had returned; close each file, and wait for threads and processes`,
   );
 
-function* filesBelow(directory: string, prefix = ''): Generator<string> {
+export function* filesBelow(directory: string, prefix = ''): Generator<string> {
   for (const entry of readdirSync(join(directory, prefix), { withFileTypes: true })) {
     const name = `${prefix}${entry.name}`;
     if (name.includes('\ufffd') && !existsSync(join(directory, name)))

@@ -22,6 +22,10 @@ class Files {
   constructor(source) {
     this.source = source;
   }
+
+  at(path) {
+    return new Files({ ...this.source, at: snapshotOf(path ?? refuse(".at() needs a path such as 'data/features'")) });
+  }
 }
 
 class Table {

@@ -44,6 +44,8 @@ declare const FILES: unique symbol;
 /** A reference to files that a program opens by itself. */
 export interface Files {
   readonly [FILES]: true;
+  /** Among a step's `inputs`: puts the files at this path of the project. */
+  at(path: string | string[]): Files;
 }
 
 /** A reference to rows in the cluster. */
@@ -73,8 +75,8 @@ export interface StepOptions
   name?: string;
   input?: Table | Files;
   inputs?: Record<string, Table | Files>;
-  /** The step publishes the files that it writes to `out`, and gives no table. */
-  output?: { files: string; overwrite?: boolean };
+  /** The step publishes the files that it writes to `out` or to the path `at`, and gives no table. */
+  output?: { files: string; at?: string | string[]; overwrite?: boolean };
   /** JSON text keeps numbers that JavaScript lacks, as in '[0.5, 1.0]'. */
   forEach?: Table | string | JobValue[] | Record<string, JobValue[]>;
 }

@@ -137,7 +137,7 @@ function tasksOf(step) {
   const { name, job, run, query, input, inputs, forEach, fields, givesTable } = step;
   const inputOf = ({ step: from, isRejected, ...source }) => {
     if (from?.job !== job) return from && !source.files ? tablePathOf(from) : source;
-    return source.files ? { files: from.name } : `${from.name}${isRejected ? '.rejected' : ''}`;
+    return source.files ? { ...source, files: from.name } : `${from.name}${isRejected ? '.rejected' : ''}`;
   };
   const textOf = (part) => (typeof part === 'string' ? part : part.job === job ? quotedName(part.name) : quoted(tablePathOf(part)));
   const task = {

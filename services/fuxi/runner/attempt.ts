@@ -16,8 +16,10 @@ import {
   type TaskOutput,
   type WrittenTable,
 } from '../contract.ts';
+import { prepareFixedPaths } from '../files/fixed-inputs.ts';
+import { FixedOutput } from '../files/fixed-output.ts';
 import { removeAttemptFiles } from '../files/local-files.ts';
-import { writeManifest } from '../files/tree-output.ts';
+import { TreeOutput, writeManifest } from '../files/tree-output.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { fetchShuffleInput } from './input-shuffle.ts';
 import { keepTable } from './last-table.ts';
@@ -55,7 +57,7 @@ export async function runAttempt(
   if ('operator' in program && program.operator === 'query')
     return (await import('../sql/run-stage.ts')).runStage(program, assignment, services, counts, log);
   const [first] = outputsOf<OneOutput>(assignment.output);
-  const forProgram = withoutTree(assignment);
+  const forProgram = assignmentForProgram(assignment);
   const { tree, ...outcome } = await runProgram(program, forProgram, services, counts, log);
   if (forProgram.hasTree || assignment.fileInputs || assignment.sideInputs) await removeAttemptFiles(services);
   return tree
@@ -63,8 +65,21 @@ export async function runAttempt(
     : outcome;
 }
 
+/** Leaves out the inputs and the output with `at`, which a program finds without an argument. Its process ends with such an attempt. */
+export function assignmentForProgram(assignment: AttemptAssignment): AttemptAssignment {
+  const { fixedPaths, fileInputs } = assignment;
+  if (!fixedPaths) return withoutTree(assignment);
+  const named = Object.entries(fileInputs?.named ?? {}).filter(([port]) => !Object.hasOwn(fixedPaths.inputs ?? {}, port));
+  return {
+    ...withoutTree(assignment),
+    ...(fileInputs && { fileInputs: { ...fileInputs, named: Object.fromEntries(named) } }),
+    ...(fixedPaths.output && { hasTree: undefined }),
+    isLast: true,
+  };
+}
+
 /** Takes the tree out of the outputs, so that only those for rows are left. */
-export function withoutTree(assignment: AttemptAssignment): AttemptAssignment {
+function withoutTree(assignment: AttemptAssignment): AttemptAssignment {
   const [first, ...others] = outputsOf<OneOutput>(assignment.output);
   const output: TaskOutput = others.length > 0 ? { kind: 'several', outputs: others } : { kind: 'none' };
   return first?.kind === 'files' && first.isTree ? { ...assignment, output, hasTree: true } : assignment;
@@ -77,11 +92,15 @@ async function runProgram(
   counts: InputCounts,
   log: AttemptLog,
 ): Promise<Omit<AttemptCounts, 'ms'> & ProgramOutcome> {
+  const { fixedPaths } = assignment;
+  if (fixedPaths) await prepareFixedPaths(fixedPaths, services);
+  const fixedOutput = fixedPaths?.output && new FixedOutput(fixedPaths, services.workDirectory);
   const prepared = await prepare(program, assignment, services, log);
   return withInput(assignment, services, async (input) => {
     const output = await openOutput(assignment, services, prepared.combine);
     try {
       const outcome: ProgramOutcome = (await prepared.run(input, output, counts)) ?? {};
+      if (fixedOutput) outcome.tree = await new TreeOutput(assignment, services).uploadFiles(fixedOutput.files());
       // An attempt has all its output files or none, and a tree has a manifest.
       if (outcome.tree) delete outcome.hasNoFiles;
       if (!outcome.hasNoFiles && !outcome.isSlice)

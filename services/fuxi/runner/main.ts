@@ -108,7 +108,8 @@ async function run(assignment: AttemptAssignment): Promise<void> {
     const { instance, attempt } = assignment;
     const result = { instance, attempt, ok: true, ms: elapsedMs(), ...outcome } as const;
     // A function's process lives on, and may still need the files that it has created.
-    const isTidy = services.function !== undefined || given.restore('attempt', [services.tmpDirectory, ...ownSharedMemory]);
+    const isTidy =
+      !assignment.fixedPaths && (services.function !== undefined || given.restore('attempt', [services.tmpDirectory, ...ownSharedMemory]));
     message = { kind: 'result', result, isTidy, isSpent: history.isSpent };
     assertNoLateEmit();
   } catch (error) {

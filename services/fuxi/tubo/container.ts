@@ -13,6 +13,7 @@
  * because the program may have left bad state in memory or on disk. Other tasks with the same memory limit can reuse it:
  * - A runner that has only started commands or functions, or run built-in operators has no user code in its memory, and serves any user.
  * - Plain modules (JavaScript without imports) share a runner only with tasks of the same user. Other modules share none.
+ * - An attempt with `at` shares no runner, since its inputs and its output change the working directory.
  * - Inside a sandbox, a runner serves only one job, and a module shares none. After a function, it serves only functions with the same files: a process
  *   of the sandbox user is still alive then, so Tubo must not write into its directories.
  */
@@ -101,6 +102,7 @@ export class Container {
     if (!this.#runner?.alive || !this.#lastRequest) return false;
     if (this.#isPrepared(request)) return true;
     const { job, program, resources } = request;
+    if (request.fixedPaths) return false;
     if (this.#runner.isSpent || this.#lastRequest.resources.memoryMiB !== resources.memoryMiB) return false;
     const hasModule = this.#history.hadModule || 'module' in program;
     if (this.#hasUserProcess && !('function' in program && hasSameFiles(this.#lastRequest, request))) return false;

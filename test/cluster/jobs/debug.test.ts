@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, readdir, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { WebSocket } from 'undici';
@@ -267,4 +267,24 @@ it("a member is refused an input that is made from data beyond the member's righ
   expect(await repeat('payroll', 'score')).toMatchObject(refusal(/PermissionDenied.*payroll\/all.csv/));
   await feitian(['key', 'grant', 'ann', '--team', 'sales', 'pangu://local/payroll:read'], asAdmin);
   expect(await repeat('payroll', 'score')).toMatchObject(sameFailureAs(failed));
+});
+
+it('a function with fixed paths gets its input there, and leaves the files of the project alone', async () => {
+  const source = `from pathlib import Path
+from shop import fail
+def fit():
+    here = Path(__file__).resolve().parent
+    (here / 'model.txt').write_text('new')
+    fail((here / 'rows.txt').read_text())`;
+  const own = { 'fixed.py': source, 'rows.txt': 'mine', 'model.txt': 'mine' };
+  for (const [name, content] of Object.entries(own)) await writeFile(join(project, name), content);
+  await put(`${D}/rows.txt`, 'given');
+  const fit = python('fit', {
+    run: { python: 'fixed.py#fit' },
+    inputs: { rows: { files: `${D}/rows.txt`, at: 'rows.txt' } },
+    output: { files: `${D}/fixed`, at: 'model.txt' },
+  });
+  const failed = await submit('fixed', { tasks: { fit } });
+  expect(await repeat('fixed', 'fit')).toMatchObject(sameFailureAs(failed));
+  for (const [name, content] of Object.entries(own)) expect(await readFile(join(project, name), 'utf8')).toBe(content);
 });

@@ -1,11 +1,12 @@
-/** Finds the local code of a task, and fills the working directory with links to it. */
+/** Finds the local code of a task, and fills the working directory with links to it, or with a copy. */
 
-import { existsSync, mkdirSync, readdirSync, realpathSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, realpathSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { insidePath } from '../../../../services/base/inside-path.ts';
 import { type RunningFunction, splitReference } from '../../../../services/fuxi/functions/prepare-function.ts';
 import { UsageError } from '../../../terminal/action.ts';
 import { readDocument } from '../../shared/read-document.ts';
+import { listProject } from '../project/list-project.ts';
 import type { DebuggedTask } from './find-call.ts';
 
 interface CodeFields {
@@ -14,12 +15,16 @@ interface CodeFields {
   tasks?: Record<string, { package?: string } | undefined>;
 }
 
-/** @param reference such as `model.py#fit` @param given the directory that the user has named */
+/**
+ * @param reference such as `model.py#fit` @param given the directory that the user has named
+ * @param isCopy for a task with `at`, whose inputs and output would otherwise replace the user's files
+ */
 export async function provideCode(
   { task, source, document }: DebuggedTask,
   reference: string,
   given: string | undefined,
   workDirectory: string,
+  { isCopy }: { isCopy: boolean },
 ): Promise<RunningFunction['location']> {
   const { path: file, name } = splitReference(reference);
   if (file.includes('://') || insidePath(file) === undefined)
@@ -41,9 +46,17 @@ export async function provideCode(
   if (!directory && Object.hasOwn(document.files ?? {}, file))
     throw new UsageError(`${file} is among the "files" of a document that was not submitted from ${root}; save it there as a file`);
   if (!directory) throw new UsageError(`there is no ${file} in ${root}; go to the job's project, or name it with --project`);
-  linkEntries(directory, workDirectory);
+  if (isCopy) copyProject(directory, workDirectory);
+  else linkEntries(directory, workDirectory);
   // An editor's breakpoints need the project's real paths.
-  return { programDirectory: realpathSync(Object.keys(files).length > 0 ? workDirectory : directory), file, name };
+  return { programDirectory: realpathSync(isCopy || Object.keys(files).length > 0 ? workDirectory : directory), file, name };
+}
+
+function copyProject(from: string, to: string): void {
+  for (const { path } of listProject(from, new Set()).files)
+    cpSync(realpathSync(join(from, path)), join(to, path), { force: false, preserveTimestamps: true });
+  // Node also looks in the parent directory, which no `at` can name.
+  symlinkSync(join(from, 'node_modules'), join(to, '../node_modules'));
 }
 
 function linkEntries(from: string, to: string): void {

@@ -8,6 +8,7 @@ import { remoteServices } from '../../../../services/fuxi/debug/remote-services.
 import { repeatCall } from '../../../../services/fuxi/debug/repeat-call.ts';
 import type { FailedCall } from '../../../../services/fuxi/debug-contract.ts';
 import type { FunctionProcess } from '../../../../services/fuxi/functions/function-process.ts';
+import { createShortTmp, type ShortTmp } from '../../../../services/fuxi/tubo/short-tmp.ts';
 import { withClusterConnection } from '../../../connect/cluster.ts';
 import { withTemporal } from '../../../connect/temporal.ts';
 import { say } from '../../../terminal/action.ts';
@@ -33,9 +34,13 @@ export async function debugCall(id: string, task: string, options: SessionOption
   const debugged = await withTemporal(options.dir, (client) => findTask(client, id, task, options.instance));
   return withClusterConnection(options.dir, async (connection) => {
     const call = await findCall(connection, debugged);
-    const { program, container } = call.request;
+    const { program, container, fixedPaths } = call.request;
     const directory = realpathSync(mkdtempSync(join(tmpdir(), 'feitian-debug-')));
-    const remove = (): void => rmSync(directory, { recursive: true, force: true });
+    let shortTmp: ShortTmp | undefined;
+    const remove = (): void => {
+      shortTmp?.remove();
+      rmSync(directory, { recursive: true, force: true });
+    };
     let running: FunctionProcess | undefined;
     const interrupt = (signal: NodeJS.Signals): void => {
       // The terminal sends Ctrl-C to pdb too, which then shows its prompt.
@@ -47,7 +52,9 @@ export async function debugCall(id: string, task: string, options: SessionOption
     for (const signal of SIGNALS) process.on(signal, interrupt);
     try {
       const services = remoteServices(failedCallsOf(connection, container.node), call, directory);
-      const location = await provideCode(debugged, program.function, options.project, services.workDirectory);
+      shortTmp = createShortTmp(directory);
+      services.shortTmpDirectory = shortTmp?.path;
+      const location = await provideCode(debugged, program.function, options.project, services.workDirectory, { isCopy: !!fixedPaths });
       for (const line of describeCall(call, location.programDirectory)) say(sanitizeText(`feitian: ${line}`));
       const rows = await repeatCall(call, services, {
         location,

@@ -3,7 +3,7 @@
 import type { ReportProblem } from '../../../base/problems.ts';
 import { isOssPath } from '../../../datasets/core/object-path.ts';
 import { isOutsidePath } from '../../../datasets/core/outside-path.ts';
-import { LOCAL_FILES_MAX } from '../../files-contract.ts';
+import { type At, LOCAL_FILES_MAX } from '../../files-contract.ts';
 import { addOutput, fileOutput } from './connect-pipes.ts';
 import type { TaskSpec } from './document-schema.ts';
 import { isDivided, readsTables, type Task } from './job.ts';
@@ -14,7 +14,13 @@ import { hasOwnProcess } from './task-options.ts';
 const BATCH_FILES_DEFAULT = 64;
 const ONLY_PROGRAMS = 'are for functions and commands, which open them; to read or write a table, use "path"';
 
-export function addFileInput(task: Task, port: string, { files, ...others }: { files: string }, at: string, refuse: ReportProblem): void {
+export function addFileInput(
+  task: Task,
+  port: string,
+  { files, at: _, ...others }: { files: string; at?: At },
+  at: string,
+  refuse: ReportProblem,
+): void {
   if (!hasOwnProcess(task.program)) return refuse(`${at}.files`, ONLY_PROGRAMS);
   for (const field of Object.keys(others)) refuse(`${at}.${field}`, 'is not for "files", which the program gets as they are');
   if (port === 'input' && !readsTables(task.program))
@@ -24,7 +30,7 @@ export function addFileInput(task: Task, port: string, { files, ...others }: { f
 
 export function addTree(
   task: Task,
-  { files, overwrite, ...others }: { files: string; overwrite?: boolean },
+  { files, at: _, overwrite, ...others }: { files: string; at?: At; overwrite?: boolean },
   at: string,
   refuse: ReportProblem,
 ): void {

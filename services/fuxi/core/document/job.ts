@@ -12,6 +12,7 @@ import {
   type Shuffle,
   type TableOptions,
 } from '../../contract.ts';
+import type { FixedPaths } from '../../files-contract.ts';
 import type { ColumnCondition, TableDestination } from '../../tables-contract.ts';
 import { imageFileOf, isInRegistry } from '../images/reference.ts';
 import { isStepTable } from '../job-master/pipelines.ts';
@@ -111,6 +112,7 @@ export interface Task {
   tables?: Record<string, TableSource>;
   /** The files that its program gets on the local disk, by name. Those of `input` are its rows. */
   fileInputs?: Record<string, FilesSource>;
+  fixedPaths?: FixedPaths;
   /** The most files of `input` in one call. */
   batchFiles?: number;
   /** Column types that are not inferred, by the name of a table of CSV or JSON files. */

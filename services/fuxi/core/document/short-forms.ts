@@ -6,6 +6,7 @@
 import type { ReportProblem } from '../../../base/problems.ts';
 import type { TableFormat } from '../../../datasets/contract.ts';
 import { mentionsDate, NO_DATE } from '../schedule/job-dates.ts';
+import { setFixedPaths } from './at-field.ts';
 import { checksNameOf, checksOfSpec, checksTaskOf } from './checks.ts';
 import { addFiles, addOutput, fileOutput } from './connect-pipes.ts';
 import { addExport, connectInput, waitForExports } from './connection-fields.ts';
@@ -35,6 +36,7 @@ export function expandShortForms(document: UsableDocument, tasks: Record<string,
         );
     }
     setFileBatches(task, spec, at, refuse);
+    setFixedPaths(task, spec, at, refuse);
     const changes = rowChangesOf(document, spec.output, `${at}.output`, refuse);
     if (typeof spec.output === 'object' && spec.output.connection)
       addExport({ document, tasks, task, at: `${at}.output`, refuse }, spec.output, changes);

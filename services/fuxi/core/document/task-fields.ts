@@ -19,6 +19,9 @@ const sqlTableSchema = z
 const columnsSchema = z.array(z.string().min(1)).min(1);
 const querySchema = z.string().regex(/\S/, 'must be a query');
 const partitionSchema = z.record(z.string().min(1), z.union([z.string(), z.int()], { error: 'must be text or a whole number' }));
+const atSchema = z.union([z.string().min(1), z.array(z.string().min(1)).min(1)], {
+  error: 'must be a path in the project, or a list of paths',
+});
 
 const hasOneOf =
   (...names: string[]) =>
@@ -29,8 +32,9 @@ const ONE_LOCATION = 'must have either a "path" or a "table", or "files"';
 
 /** The path or table of a connection follows the rules of its server. */
 function checkLocation(fields: Record<string, unknown>, context: z.RefinementCtx): void {
-  if (fields.connection !== undefined) return;
   const refuse = (field: string, message: string): void => context.addIssue({ code: 'custom', path: [field], message });
+  if (fields.at !== undefined && fields.files === undefined) refuse('at', 'needs "files", since a table has no path of its own');
+  if (fields.connection !== undefined) return;
   for (const [field, schema] of Object.entries({ path: pathSchema, table: sqlTableSchema }))
     for (const { message } of schema.optional().safeParse(fields[field]).error?.issues ?? []) refuse(field, message);
   for (const field of ['query', 'since', 'overlap']) if (field in fields) refuse(field, 'needs a "connection"');
@@ -44,6 +48,7 @@ export const inputSchema = z.union(
         connection: connectionName.optional(),
         path: z.string().min(1).optional(),
         files: z.string().min(1).optional(),
+        at: atSchema.optional(),
         table: z.string().min(1).optional(),
         query: querySchema.optional(),
         since: z.string().min(1).optional(),
@@ -78,6 +83,7 @@ export const outputSchema = z.union(
         connection: connectionName.optional(),
         path: z.string().min(1).optional(),
         files: pathSchema.optional(),
+        at: atSchema.optional(),
         format: tableFormatSchema.optional(),
         overwrite: z.boolean().optional(),
         parts: z.boolean().optional(),

@@ -28,7 +28,7 @@ export function groupWarnings(warnings: readonly string[], tasks: readonly strin
   return [...tasksByCause].map(([cause, names]) => (names.length > 0 ? `${briefly(names)}: ${cause}` : cause));
 }
 
-const briefly = (names: readonly string[]): string =>
+export const briefly = (names: readonly string[]): string =>
   names.slice(0, NAMED_MAX).join(', ') + (names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '');
 
 export function jobNotesOf({ notes = [], warnings = [] }: Notes, tasks: readonly string[]): JobNotes {

@@ -19,6 +19,7 @@ export function needsFileNodes(task: Task): boolean {
 export function fileSettingsOf(task: Task, { fileInputs, inputFiles }: PlannedTask): FileSettings {
   return {
     ...(fileInputs && { fileInputs }),
+    ...(task.fixedPaths && { fixedPaths: task.fixedPaths }),
     ...(task.graceMs && { graceMs: task.graceMs }),
     ...(isDivided(task) && { isDivided: true }),
     ...(mayReject(task) && { narrowing: narrowingOf(task, inputFiles) }),

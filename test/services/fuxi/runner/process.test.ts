@@ -1,4 +1,4 @@
-/** The standard streams and the TMPDIR of programs. */
+/** The standard streams, the TMPDIR and the fixed paths of programs. */
 
 import { existsSync, lstatSync, mkdirSync } from 'node:fs';
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
@@ -27,6 +27,7 @@ export async function probe() {
   fs.writeFileSync('/dev/stderr', JSON.stringify(facts) + fs.readFileSync('/dev/stdin'));
   fs.writeFileSync('/dev/stdout', ' ');
 }
+export const copy = () => fs.renameSync('data/in', 'out/copy');
 export const source = { run: probe };
 if (process.argv[2] === 'now') probe();
 `;
@@ -69,6 +70,23 @@ for (const useSandbox of [false, true])
       const input = { kind: 'files', splits, format: { kind: 'lines' } } as const;
       expect((await run(sh('cat /dev/stdin /dev/stdin > /dev/stdout'), { input })).log).toBe('a\nb\n');
     });
+
+    test.each<Program>([sh('cat >> data/in; cp data/in out/copy'), { function: 'probe.mjs#copy', language: 'typescript' }])(
+      '%j may write at its fixed paths',
+      async (program) => {
+        const job = await node.job();
+        const directory = await job.directory('t');
+        await node.pangu.writeFile(`${directory}/in`, 'abc');
+        await node.pangu.writeFile(`${directory}/list`, JSON.stringify([{ name: 'in', size: 3, path: `${directory}/in`, content: 'abc' }]));
+        const request = {
+          ...job.request({ task: 't', program, package: '/probe.tgz', output: { kind: 'files', directory, isTree: true } }),
+          fileInputs: { named: { given: `${directory}/list` } },
+          fixedPaths: { inputs: { given: { at: 'data/in' } }, output: 'out/' },
+        };
+        const result = await node.tubo.runBatch(request, { signal: new AbortController().signal, heartbeat() {} });
+        expect(okay(result)).toMatchObject([{ recordsOut: 1, bytesOut: 3 }]);
+      },
+    );
 
     test.each<Program>([
       { command: [process.execPath, 'probe.mjs', 'now'] },

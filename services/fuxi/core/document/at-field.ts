@@ -1,0 +1,41 @@
+/** Parses `at`, the paths in the working directory at which a program expects an input or leaves its output. */
+
+import type { ReportProblem } from '../../../base/problems.ts';
+import { type At, isWithin, pathsOf } from '../../files-contract.ts';
+import { mentionsDate, NO_DATE } from '../schedule/job-dates.ts';
+import type { TaskSpec } from './document-schema.ts';
+import type { Task } from './job.ts';
+
+/** Call when the task has its inputs. */
+export function setFixedPaths(task: Task, { input, inputs = {}, output, batches }: TaskSpec, field: string, refuse: ReportProblem): void {
+  if (typeof input === 'object' && input.at) refuse(`${field}.input.at`, 'is for the "files" among "inputs", which a program gets whole');
+  const taken = Object.keys(task.sideInputs ?? {});
+  for (const [port, given] of Object.entries(inputs)) {
+    if (typeof given === 'string' || !given.at) continue;
+    const at = parseAt(given.at, taken, (message) => refuse(`${field}.inputs.${port}.at`, message));
+    const sourceName = /\/([^/]+)$/.exec(given.files ?? '')?.[1];
+    task.fixedPaths = { inputs: { ...task.fixedPaths?.inputs, [port]: { at, ...(sourceName && { sourceName }) } } };
+  }
+  if (typeof output !== 'object' || !output.at) return;
+  const refuseOutput = (message: string): void => refuse(`${field}.output.at`, message);
+  if (batches || (task.input.kind === 'files' && task.input.format.kind === 'file'))
+    refuseOutput('is not for "batches" or the format "file", whose calls would overwrite each other; write to "out" or FEITIAN_OUT');
+  task.fixedPaths = { ...task.fixedPaths, output: parseAt(output.at, [], refuseOutput) };
+}
+
+/** @param taken the paths that it must not overlap, to which its own are added */
+function parseAt(given: At, taken: string[], refuse: (message: string) => void): At {
+  const at = typeof given === 'string' ? withoutDot(given) : given.map(withoutDot);
+  for (const path of pathsOf(at)) {
+    const other = taken.find((each) => isWithin(path, each) || isWithin(each, path));
+    if (mentionsDate(path)) refuse(NO_DATE);
+    else if (/(^|\/)\.{0,2}(\/|$)|^~|[\\\0]/.test(path))
+      refuse('must be a path inside the project, without "." and "..", such as data/features');
+    else if (/[*?{]/.test(path)) refuse('must name files or directories, without wildcards or values of "forEach"');
+    else if (other) refuse(`has ${path}, which overlaps with ${other}`);
+    taken.push(path);
+  }
+  return at;
+}
+
+const withoutDot = (path: string): string => path.replace(/^\.\//, '');
