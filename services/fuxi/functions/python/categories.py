@@ -65,7 +65,7 @@ def positions(values: pa.Array, categories: pa.Array) -> pa.Array:
     values, categories = storage_of(values), storage_of(categories)
     try:
         return pc.index_in(values, value_set=categories)
-    except pa.ArrowNotImplementedError:  # Arrow can't hash structs, such as the intervals of `pandas.cut`.
+    except pa.ArrowNotImplementedError:  # Arrow can't hash nested types.
         found = {repr(value): index for index, value in reversed(list(enumerate(categories.to_pylist())))}
         return pa.array([found.get(repr(value)) for value in values.to_pylist()], pa.int32())
 

@@ -36,9 +36,10 @@ def is_dictionary_of_columns(row):
     """Whether all values are arrays of one length. Ray and `pyarrow.table` take such a dictionary as a table."""
     lengths = set()
     for value in row.values():
-        if not (isinstance(value, (list, pa.Array, pa.ChunkedArray)) or getattr(value, 'shape', None)):
+        shape = (len(value),) if isinstance(value, (list, pa.Array, pa.ChunkedArray)) else getattr(value, 'shape', None)
+        if not shape or not hasattr(value, '__len__'):
             return False
-        lengths.add(len(value))
+        lengths.add(shape[0])
     return len(lengths) == 1
 
 
@@ -48,10 +49,17 @@ def _empty_batch(table):
     return pa.RecordBatch.from_arrays(arrays, schema=table.schema)
 
 
+def _size_of(batch):
+    try:
+        return batch.nbytes
+    except pa.ArrowTypeError:  # Older versions can't measure a slice of views.
+        return batch.get_total_buffer_size()
+
+
 def _from_arrow(schema, batches):
     batch = None
     for batch in batches:
-        step = rows_within(SLICE_BYTES, batch.num_rows, batch.nbytes)
+        step = rows_within(SLICE_BYTES, batch.num_rows, _size_of(batch))
         for start in range(0, max(1, batch.num_rows), step):
             yield list(zip(schema.names, batch.slice(start, step).columns)), schema
     if batch is None:

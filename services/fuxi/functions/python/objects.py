@@ -12,7 +12,7 @@ from uuid import UUID
 import pyarrow as pa
 
 from .arrays import from_array
-from .columns import DECIMAL_WIDTH_MAX, HUGE_INTEGER, INTEGERS, NULL, Unsupported
+from .columns import DECIMAL_WIDTH_MAX, HUGE_INTEGER, INTEGERS, NULL, STORED, Unsupported
 from .columns import field_types, list_of, map_of, nulls, scalar, stored_type, struct_of, try_cast
 from .records import fields_of
 from .typed_values import Typed, numpy_type, time_unit, untyped
@@ -79,7 +79,7 @@ def without_missing(values, hint):
 
 
 def _is_text(column_type):
-    return column_type['kind'] == 'enum' or column_type['kind'] == 'scalar' and stored_type(column_type) == pa.string()
+    return column_type['kind'] == 'enum' or column_type['kind'] == 'scalar' and column_type['name'] not in STORED.keys() - {'VARCHAR'}
 
 
 def from_objects(values, hint):

@@ -125,8 +125,7 @@ def _restore_column(column: pa.ChunkedArray, original: Original) -> pa.ChunkedAr
 def _describe(column: Original) -> dict[str, Any]:
     joined = [(path, *each.joined()) for path, each in column.categories.items()]
     categories = [(path, _encode(pa.table({'values': values})), has_order) for path, values, has_order in joined]
-    # Arrow's format confuses a dictionary of an extension type with the reverse, so the categories alone carry their type.
-    arrow = _encode(pa.Table.from_batches([], pa.schema([_with_category_type(column.arrow, pa.string())])))
+    arrow = _encode(pa.Table.from_batches([], pa.schema([column.arrow])))
     return {'arrow': arrow, 'hasValues': column.has_values, 'dtype': column.dtype, 'categories': categories}
 
 
@@ -136,15 +135,7 @@ def _parse(name: str, column: dict[str, Any]) -> Original:
         categories = {tuple(path): Categories(_only_array(_decode(text)), has_order) for path, text, has_order in column['categories']}
     except (pa.ArrowInvalid, pa.ArrowNotImplementedError, TypeError):  # This task's pyarrow does not know the type.
         return _plain(name)
-    if () in categories:
-        arrow = _with_category_type(arrow, categories[()].joined()[0].type)
     return Original(arrow, column['hasValues'], column['dtype'], categories)
-
-
-def _with_category_type(column: pa.Field, value_type: pa.DataType) -> pa.Field:
-    if not pa.types.is_dictionary(column.type):
-        return column
-    return column.with_type(pa.dictionary(column.type.index_type, value_type, column.type.ordered))
 
 
 def _only_array(table: pa.Table) -> pa.Array:

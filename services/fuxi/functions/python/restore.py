@@ -55,6 +55,10 @@ def _restore_scalars(array: pa.Array, target: pa.DataType) -> pa.Array:
 
 
 def _as_lists(array: pa.Array, target: pa.DataType) -> pa.Array:
+    if types.is_fixed_size_list(target) and array.null_count > 0:
+        # A cast fills null lists with empty texts and zeros, which may be no values of the original type.
+        lists, filler = array.cast(target), pa.nulls(target.list_size, target.value_type)
+        return _with_values(lists, target, pa.concat_arrays([row.values if row.is_valid else filler for row in array]))
     if not isinstance(target, (pa.ListViewType, pa.LargeListViewType)):
         return array.cast(target)
     kind, width = (pa.ListViewArray, pa.int32()) if types.is_list_view(target) else (pa.LargeListViewArray, pa.int64())

@@ -13,7 +13,7 @@ import pyarrow.parquet as pq
 
 from .arrays import from_array
 from .categories import Categories, dictionaries_in
-from .columns import NULL, Unsupported, leaves_of, nulls, shown_type, stored_type, try_cast
+from .columns import NULL, Unsupported, leaves_of, nulls, scalar, shown_type, stored_type, try_cast
 from .failures import Refusal
 from .frames import batches_of, is_dictionary_of_columns, rows_within, series_values
 from .objects import SMALL_TYPES, VALUE_BYTES, Snapshots, from_objects, without_missing
@@ -145,7 +145,8 @@ class TableWriter(Collector):
             names = list(rows[0])
             if len(set().union(*rows)) > len(names):
                 names = list({name: None for row in rows for name in row})
-            self._add_batch([(name, without_missing([row.get(name) for row in rows], self._hint(name))) for name in names], len(rows))
+            hints = {column['name']: column['type'] for reader in reversed(self._readers) for column in reader.columns} | self._shown_types
+            self._add_batch([(name, without_missing([row.get(name) for row in rows], hints.get(name, NULL))) for name in names], len(rows))
 
     def _add_batch(self, columns, count, schema=NO_SCHEMA):
         known = self._segment.types if self._segment else {}
@@ -179,11 +180,9 @@ class TableWriter(Collector):
             self._empty_rows = 0
         self._segment.add(batch)
 
-    def _hint(self, name):
-        return self._shown_types.get(name) or self._input_types.get(name, NULL)
-
     def _convert(self, name, values, segment_type):
-        earlier_type, hint = self._shown_types.get(name, NULL), self._hint(name)
+        earlier_type = self._shown_types.get(name, NULL)
+        hint = self._input_types.get(name, NULL) if earlier_type == NULL else earlier_type
         if isinstance(values, list):
             return from_objects(values, hint)
         if segment_type != NULL and values.null_count == len(values):
@@ -207,8 +206,10 @@ class TableWriter(Collector):
         narrowed = {}
         for reader in self._readers:
             for column, field in zip(reader.columns, reader.empty().schema):
-                given, _ = from_array(pa.nulls(0, field.type), column['type'])
-                if given.type != stored_type(column['type']) and column['type'].get('name') != 'VARCHAR':
+                given, given_type = from_array(pa.nulls(0, field.type), column['type'])
+                changed = [a for a, b in zip(leaves_of(column['type']), leaves_of(given_type)) if a != b]
+                # Text stands for nanoseconds, which the function may have rounded.
+                if changed and scalar('VARCHAR') not in changed:
                     narrowed.setdefault(field.name, []).append((given.type, column['type']))
         return narrowed
 
@@ -221,6 +222,9 @@ def _original(field, values, stored, shown, dtype):
     has_values = any(leaf != NULL for leaf in leaves_of(shown))
     if isinstance(values, list):
         return Original(field.with_type(type_of_values(values, stored)), has_values)
+    # `to_pandas` fails on categories of an extension type, such as the intervals of `pandas.cut`.
+    if pa.types.is_dictionary(values.type) and isinstance(values.type.value_type, pa.BaseExtensionType):
+        return Original(field.with_type(values.type.value_type), has_values)
     return Original(field.with_type(values.type), has_values, dtype, {path: Categories(each) for path, each in dictionaries_in(values)})
 
 

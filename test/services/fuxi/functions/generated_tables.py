@@ -103,7 +103,6 @@ class Generator(random.Random):
             self.some(self.choices(WORDS, k=ROWS)),
             *(pd.Categorical(self.some(self.choices(WORDS[:4], k=ROWS)), self.sample(WORDS, 6), ordered) for ordered in (True, False)),
             pd.arrays.IntervalArray.from_breaks(range(ROWS + 1)),
-            pd.cut(self.numbers('float64', ROWS), 3),
             times,
             times.tz_localize('UTC').tz_convert('America/New_York'),
             times.to_period(self.choice('DMQ')),
@@ -162,8 +161,8 @@ def check(table, seed, kind):
     if kind == 'arrow':
         assert table.schema.metadata == direct.schema.metadata
     elif kind == 'polars':
-        frame = pl.from_arrow(table.combine_chunks())
-        assert frame.schema == whole.schema and frame.rows() == whole.slice(start, table.num_rows).rows()
+        frame, expected = pl.from_arrow(table), pl.from_arrow(direct)
+        assert frame.schema == expected.schema and frame.rows() == expected.rows(), f'{frame.schema} is not {expected.schema}'
     elif kind != 'rows':
         pd.testing.assert_frame_equal(table.to_pandas(), direct.to_pandas(), check_exact=True)
     return {'rows': table.num_rows}

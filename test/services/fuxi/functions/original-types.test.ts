@@ -66,6 +66,7 @@ describe.skipIf(lacksPythonTables())('original types', () => {
     const row = { tensor: [1, 2, 3, 4], half: 0.5, size: 'S', month: '2026-02-01 00:00:00', bin: { left: 0, right: 2 } };
     expect(JSON.parse(String(run.published))).toEqual(row);
     expect(await tasks.rows(input)).toEqual([row]);
+    expect(await printed(input, 'table.to_pandas().bin[0]')).toEqual(['(0, 2]']);
     expect(await tasks.rows(await tasks.tableOf({ ...typescript('export const fit = (rows) => rows;'), input }))).toEqual([row]);
   });
 

@@ -104,7 +104,7 @@ export class TableTasks {
           isLast: instance === instances - 1,
           timeoutMs: spec.timeoutMs,
           env: spec.env,
-          ...(spec.isDivided && { isDivided: true }),
+          ...(spec.isDivided && { isDivided: true, saved: { directory: `/${task}/saved`, runStartMs: 0, mayExist: false } }),
           ...(sideInputs ? { sideInputs } : {}),
           ...(spec.values ? { values: spec.values[instance]! } : {}),
         };
