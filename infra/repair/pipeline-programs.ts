@@ -1,5 +1,6 @@
 /** Tells whether a run of a pipeline is current although another version is deployed, because only files have changed that none of its steps has read. */
-import { FILES } from '../../activities/fuxi/reuse/program-hashes.ts';
+import { FILES, hadOtherTimes } from '../../activities/fuxi/reuse/program-hashes.ts';
+import { isSameCheckout, stampIn } from '../../services/fuxi/core/reuse/file-order.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { CheckedRecord } from '../../services/lineage/contract.ts';
 import { childrenOf, type Execution } from './pipeline-steps.ts';
@@ -15,6 +16,8 @@ export async function hasSamePrograms(
   const [before, now] = [run.document, deployed].map(({ pipeline = {} }) => pipeline as JsonObject) as [JsonObject, JsonObject];
   if (now.codeVersion === undefined || before.codeVersion !== now.codeVersion || before.workflow !== now.workflow) return false;
   if (run.document.programs === undefined) return false;
+  const stamp = stampIn(deployed.programs as string | undefined);
+  if (stamp && isSameCheckout(stampIn(run.document.programs as string), stamp)) return true;
   const files = await sources.programFiles(deployed.programs as string | undefined);
   const [workflow] = (await childrenOf(sources.client, run)) ?? [];
   const jobs = workflow && (await childrenOf(sources.client, workflow));
@@ -26,7 +29,8 @@ export async function hasSamePrograms(
   return jobs
     .flatMap(({ input }) => Object.keys((input as { tasks?: object } | undefined)?.tasks ?? { unknown: true }))
     .every((step) => {
-      const fingerprint = recorded.get(step)?.[FILES];
-      return recorded.has(step) && (fingerprint === undefined || files.changedSince(fingerprint).length === 0);
+      const hashes = recorded.get(step);
+      if (hashes?.[FILES] === undefined) return hashes !== undefined;
+      return files.changedSince(hashes[FILES]).length === 0 && !hadOtherTimes(hashes, files, stamp);
     });
 }

@@ -14,8 +14,10 @@ export const PROJECTS_NODE_LABEL = { 'feitian.projects': 'on' } as const;
 export const PROJECT_FILES_MAX = 10_000;
 export const PROJECT_BYTES_MAX = 512 * 2 ** 20;
 
+const pathSchema = z.string().regex(/^(?!(.*\/)?\.\.?(\/|$))[^/\0]+(\/[^/\0]+)*$/s);
+
 const projectFileSchema = z.object({
-  path: z.string().regex(/^(?!(.*\/)?\.\.?(\/|$))[^/\0]+(\/[^/\0]+)*$/s),
+  path: pathSchema,
   sha256: z.string().regex(/^[0-9a-f]{64}$/),
   bytes: z.int().min(0),
   isExecutable: z.literal(true).optional(),
@@ -23,11 +25,15 @@ const projectFileSchema = z.object({
   mentionsHour: z.literal(true).optional(),
   /** Its size may matter to a program that never opens it. */
   isData: z.literal(true).optional(),
+  /** A program that has read the file may compare modification times. */
+  comparesTimes: z.literal(true).optional(),
 });
 
 export const manifestSchema = z.object({
   format: z.literal(1),
   files: z.array(projectFileSchema),
+  /** The files and directories in groups with equal modification times, the oldest first (core/reuse/file-order.ts). */
+  order: z.array(z.array(pathSchema)).optional(),
   /**
    * Set if the document has no `project`. Such a job also gets the node's program directories, and only the libraries of these languages, since its
    * directory may belong to a larger project. `needsInterpreter`: its commands get the project's Python, although they import none of its libraries.

@@ -20,7 +20,7 @@ import { hashOf } from '../hash.ts';
 import { tryResolveTask } from '../inputs/resolve-task.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { fileHashOf } from '../reuse/program-files.ts';
-import { type TaskPrograms, withoutFiles } from '../reuse/program-hashes.ts';
+import { alwaysComparesTimes, type TaskPrograms, withoutFiles } from '../reuse/program-hashes.ts';
 import { joinFiles, NO_FILES } from '../reuse/read-program-files.ts';
 import type { FuxiServices } from '../services.ts';
 
@@ -33,6 +33,8 @@ export interface PlannedCode {
   files: [path: string, hash: string][];
   /** The tasks that can read them. */
   readers: string[];
+  /** The positions of files such as a Makefile. A task that reads one depends on all files. */
+  buildFiles?: number[];
 }
 
 type Services = Pick<FuxiServices, 'sqlTables'>;
@@ -67,12 +69,14 @@ export async function planCode(services: Services, job: Job, source: Task, byTas
   const programs: Fingerprints = Object.assign({}, ...tasks.map((task) => hashesOf(task, byTask[task.name]!)));
   // A program may have listed a directory, or looked for a file that was missing.
   programs['the list of source and data files'] = hashOf(all.flatMap(({ path, isData }) => (isData || SOURCE_FILE.test(path) ? path : [])));
+  const isBuild = readers.some((name) => alwaysComparesTimes(byTask[name]!.hashes));
   return {
     tasks,
     programs,
     definitions: await definitionsOf(services, tasks),
     files: all.map((file) => [file.path, fileHashOf(file)]),
     readers,
+    buildFiles: all.flatMap(({ comparesTimes }, position) => (comparesTimes || isBuild ? position : [])),
   };
 }
 
@@ -97,14 +101,15 @@ export function changedCode(stored: CursorCode, { programs, definitions, files }
 
 /** @param earlier that of the runs which this one goes on from. Their rows may have needed other files. */
 export function codeToStore(
-  { programs, definitions, files, readers }: PlannedCode,
+  { programs, definitions, files, readers, buildFiles = [] }: PlannedCode,
   origins: Record<string, Pick<TaskOrigin, 'used'>>,
   earlier: CursorCode | undefined,
 ): CursorCode {
   const used = joinUsedFiles(readers.map((name) => origins[name]?.used));
   const positions = new Set(used?.count === files.length ? numbersIn(used.ranges) : files.keys());
+  const needsAll = buildFiles.some((position) => positions.has(position));
   return {
     programs: { ...programs, ...definitions },
-    files: Object.fromEntries(files.filter(([path], i) => positions.has(i) || Object.hasOwn(earlier?.files ?? {}, path))),
+    files: Object.fromEntries(files.filter(([path], i) => needsAll || positions.has(i) || Object.hasOwn(earlier?.files ?? {}, path))),
   };
 }

@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import type { UsedFiles } from '../../../services/fuxi/contract.ts';
 import { numbersIn } from '../../../services/fuxi/core/plan/instance-ranges.ts';
+import { BUILD_RECORD } from '../../../services/fuxi/core/reuse/file-order.ts';
 import { comparePaths, SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
 import type { ProjectFile } from '../../../services/fuxi/project-contract.ts';
 import { hashOf } from '../hash.ts';
@@ -33,7 +34,9 @@ export class ProgramFiles {
 
   /** A later file replaces an earlier one with the same path. */
   constructor(files: readonly ProjectFile[]) {
-    this.all = [...new Map(files.map((file) => [file.path, file])).values()].sort((a, b) => comparePaths(a.path, b.path));
+    this.all = [...new Map(files.map((file) => [file.path, file])).values()]
+      .filter(({ path }) => !BUILD_RECORD.test(path))
+      .sort((a, b) => comparePaths(a.path, b.path));
     this.#names = hashOf(this.all.map(({ path }) => path));
   }
 
@@ -73,9 +76,17 @@ export class ProgramFiles {
 
   /** Without any source file, the program is one of the node, of which nothing is known. */
   mayReadHour(earlier: string | undefined): boolean {
-    const used = this.usedBy(earlier);
-    const files = used ? this.#filesIn(used.ranges) : this.all;
+    const files = this.#readBy(earlier);
     return files.some(({ mentionsHour }) => mentionsHour) || !files.some(({ path }) => SOURCE_FILE.test(path));
+  }
+
+  mayCompareTimes(earlier: string | undefined): boolean {
+    return this.#readBy(earlier).some(({ comparesTimes }) => comparesTimes);
+  }
+
+  #readBy(earlier: string | undefined): readonly ProjectFile[] {
+    const used = this.usedBy(earlier);
+    return used ? this.#filesIn(used.ranges) : this.all;
   }
 
   #filesIn(ranges: Ranges): ProjectFile[] {

@@ -6,6 +6,7 @@ import type { Program, UsedFiles } from '../../../services/fuxi/contract.ts';
 import { type Job, needsFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import { commandComparesTimes, isSameCheckout, stampIn } from '../../../services/fuxi/core/reuse/file-order.ts';
 import { changedNames } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { definitionOf, HOUR } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
@@ -16,6 +17,9 @@ import { inlineFiles, joinFiles, NO_FILES, readProgramFiles, versionOf } from '.
 
 /** The name of the fingerprint of a task's files. */
 export const FILES = 'its files';
+/** The name of the stamp of a task's files (file-order.ts), if it may compare times. It begins with `ALWAYS` if that holds whatever the task reads. */
+const TIMES = 'the modification times of its files';
+const ALWAYS = 'always ';
 /** The names of hashes that stand for files which are not listed. */
 const BUNDLES = ['its package', 'its image', 'its module', 'its programs'];
 
@@ -48,16 +52,28 @@ async function hashesOf(pangu: PanguClient, task: Task, files: ProgramFiles, arc
     if (path !== undefined) hashes[BUNDLES[i]!] = await versionOf(pangu, path);
   const readsHour = Object.keys(hashes).length > 0 || 'command' in program || files.all.length === 0;
   for (const [name, part] of Object.entries(definitionOf(task, readsHour))) hashes[name] = hashOf(part);
+  const stamp = needsFiles(task) ? stampIn(task.package ?? task.programs) : undefined;
+  const isAlways = (task.package ?? archive) !== undefined || ('command' in program && commandComparesTimes(program.command));
+  if (stamp && (isAlways || files.mayCompareTimes(undefined))) hashes[TIMES] = (isAlways ? ALWAYS : '') + stamp;
   return files.all.length > 0 ? { ...hashes, [FILES]: files.fingerprint() } : hashes;
 }
 
 /** The hashes that are compared as they are. Whether the others matter depends on what the task has read. */
-export const withoutFiles = ({ [FILES]: _files, [HOUR]: _hour, ...others }: Fingerprints): Fingerprints => others;
+export const withoutFiles = ({ [FILES]: _files, [HOUR]: _hour, [TIMES]: _times, ...others }: Fingerprints): Fingerprints => others;
 
-/** The files that an earlier run of the task has read, and its hour, as far as they have changed. */
+export const alwaysComparesTimes = (hashes: Fingerprints): boolean => hashes[TIMES]?.startsWith(ALWAYS) === true;
+
+/** Whether an earlier run of a task may have compared times, and had another checkout than that of this stamp. */
+export const hadOtherTimes = (earlier: Fingerprints, files: ProgramFiles, stamp: string | undefined, isAlways = false): boolean =>
+  !isSameCheckout(stampIn(earlier[TIMES]), stamp) && (isAlways || alwaysComparesTimes(earlier) || files.mayCompareTimes(earlier[FILES]));
+
+/** The files that an earlier run of the task has read, their times, and its hour, as far as they have changed. */
 export function changedFiles(earlier: Fingerprints, { hashes, files }: TaskPrograms): string[] {
   const [before, now] = [earlier[FILES], hashes[FILES]];
   const changed = before === now ? [] : before === undefined || now === undefined ? [FILES] : files.changedSince(before);
+  // An edit says more than the time that it has changed.
+  const isEdited = changed.length > 0 || BUNDLES.some((name) => earlier[name] !== hashes[name]);
+  if (!isEdited && hadOtherTimes(earlier, files, stampIn(hashes[TIMES]), alwaysComparesTimes(hashes))) changed.push(TIMES);
   return earlier[HOUR] !== hashes[HOUR] && files.mayReadHour(before) ? [...changed, HOUR] : changed;
 }
 

@@ -5,6 +5,7 @@ import { Parser } from 'tar';
 import { hasCode, tryOr } from '../../../services/base/errors.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import { withoutOrder } from '../../../services/fuxi/core/reuse/file-order.ts';
 import { SEARCHED_BYTES_MAX, traitsOf } from '../../../services/fuxi/core/reuse/used-files.ts';
 import { isManifest, manifestSchema, type ProjectFile } from '../../../services/fuxi/project-contract.ts';
 import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
@@ -43,7 +44,7 @@ const fileOf = (path: string, content: Buffer, isExecutable: boolean): ProjectFi
 
 /** Identifies a file's content. An upload of `job submit` is identified by its name, a content hash, because it is rewritten periodically. */
 export async function versionOf(pangu: PanguClient, path: string): Promise<string> {
-  if (path.includes(`${SENT_PROGRAMS_DIRECTORY}/`)) return hashOf(posix.basename(path));
+  if (path.includes(`${SENT_PROGRAMS_DIRECTORY}/`)) return hashOf(withoutOrder(posix.basename(path)));
   const file = await findFile(pangu, path);
   return hashOf([path, file?.version ?? [file?.id, file?.size, file?.modifiedAtMs]]);
 }

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../services/base/errors.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import { mapQueries } from '../../../services/fuxi/core/document/query-files.ts';
+import { withoutOrder } from '../../../services/fuxi/core/reuse/file-order.ts';
 import { isManifest } from '../../../services/fuxi/project-contract.ts';
 import { teamDirectory } from '../../security/teams.ts';
 import { readDocument } from '../shared/read-document.ts';
@@ -47,7 +48,7 @@ export async function comparePrograms({ document, source }: PreparedJob, cluster
     });
   // Releases before 0.3 have added `true`.
   const isSame = (packed: PackedPrograms): boolean =>
-    isDeepStrictEqual(asJson({ ...(packed.document as JsonObject), ...(isAdded && { requirements }) }), document);
+    isDeepStrictEqual(asJson({ ...(packed.document as JsonObject), ...(isAdded && { requirements }) }), asJson(document));
   try {
     const packed = await pack();
     if (isSame(packed) || (!isManifest(programs as string | undefined) && isSame(await pack({ asReleased: true }))))
@@ -63,7 +64,8 @@ export async function comparePrograms({ document, source }: PreparedJob, cluster
 const teamDirectoryOf = (document: JsonObject): string | undefined =>
   new RegExp(`(${teamDirectory('[^/"]+')})${SENT_PROGRAMS_DIRECTORY}/`).exec(JSON.stringify(document))?.[1];
 
-const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
+/** Other modification times alone are no change of the programs. */
+const asJson = (value: unknown): unknown => JSON.parse(withoutOrder(JSON.stringify(value)));
 
 /** @returns the document in the file, or undefined if the file is missing or cannot be parsed */
 const readCurrentDocument = (file: string, cluster: string): Promise<JsonObject | undefined> =>

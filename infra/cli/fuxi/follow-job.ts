@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
@@ -5,13 +6,16 @@ import type { JobProgress, JobResult } from '../../../services/fuxi/contract.ts'
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { requireJob } from '../../operations/existing-job.ts';
-import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { describeFailure, explainFailure, type JobFailure } from '../../temporal/failure.ts';
 import { lastProgress, queryProgress } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { print, printJson, SilentFailure, withNpxPrefix } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { readDocument } from '../shared/read-document.ts';
 import type { WaitStrategy } from '../shared/start-workflow.ts';
 import { describeStatus, type JobStatus, warningLine } from './job-view.ts';
+import type { JobDocument } from './packing.ts';
+import type { JobSource } from './send-job.ts';
 import { QUIET_DISPLAY, watchJob } from './watch-job.ts';
 
 /** Poll interval for a job that is awaited without a progress display. The poll only reports what keeps the job waiting. */
@@ -56,6 +60,12 @@ async function cancelReasons(handle: WorkflowHandle): Promise<string[]> {
   return (events ?? []).flatMap((event) => event.workflowExecutionCancelRequestedEventAttributes?.cause || []);
 }
 
+async function filesLeftBehind(failure: JobFailure, source: JobSource | undefined): Promise<string[]> {
+  if (source?.file === undefined || !statSync(source.file).isFile()) return [];
+  const { explainLeftBehind } = await import('./project/left-behind.ts');
+  return explainLeftBehind(describeFailure(failure), (await readDocument(source.file)).document as JobDocument, source.directory);
+}
+
 /** The status of a job, with its progress (if a worker answers the query) and, if it has ended without success, the reason. */
 export async function jobStatus(
   client: Client,
@@ -63,7 +73,7 @@ export async function jobStatus(
   id: string,
   getProgress = queryProgress<JobProgress>,
 ): Promise<JobStatus> {
-  const { runId, status, startTime, closeTime } = await requireJob(client, id);
+  const { runId, status, startTime, closeTime, memo } = await requireJob(client, id);
   const handle = client.workflow.getHandle(id, runId);
   const closed = hasEnded(status.name);
   const [progress, failure, result] = await Promise.all([
@@ -72,6 +82,8 @@ export async function jobStatus(
     status.name === 'COMPLETED' ? (handle.result() as Promise<JobResult>) : undefined,
   ]);
   if (cluster.secure && status.name === 'CANCELLED') failure?.because.push(...(await cancelReasons(handle)));
+  // The document may be gone, or on another machine.
+  failure?.because.push(...(await filesLeftBehind(failure, memo?.source as JobSource | undefined).catch(() => [])));
   return {
     id,
     runId,

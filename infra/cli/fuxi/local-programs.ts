@@ -18,7 +18,7 @@ import { pipeline } from 'node:stream/promises';
 import { digestOf } from '../../../services/base/digest.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import { newId } from '../../../services/base/ids.ts';
-import { type Archive, makeArchive } from '../../../services/dayu/package/make-archive.ts';
+import type { Archive } from '../../../services/dayu/package/make-archive.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
 import type { ProjectFile } from '../../../services/fuxi/project-contract.ts';
@@ -28,6 +28,7 @@ import {
   addArchive,
   addNotes,
   type Context,
+  commandOf,
   inlineFilesOf,
   isLocal,
   type JobDocument,
@@ -39,6 +40,7 @@ import {
 } from './packing.ts';
 import { choosePackageEntries } from './project/choose-files.ts';
 import { findProject } from './project/find-project.ts';
+import { packArchive } from './project/pack-archive.ts';
 import type { PackedProject } from './project/pack-project.ts';
 import { readQueryFiles } from './project/query-files.ts';
 import { isRecentUpload, sendProject } from './project/send-project.ts';
@@ -64,7 +66,7 @@ export async function packPrograms(given: unknown, directory: string, cluster: s
 async function packTask(context: Context, name: string, task: JsonObject): Promise<JsonObject> {
   const { package: archive, image } = task;
   const sent = { ...task };
-  if (isLocal(archive)) sent.package = addArchive(context, await packLocal(context, archive, name), [archive]);
+  if (isLocal(archive)) sent.package = addArchive(context, await packLocal(context, archive, name, task), [archive]);
   if (isLocal(image)) {
     const file = resolve(context.project.directory, image);
     const digest = await digestOf(createReadStream(file)).catch((error) => refuseLocal(`tasks.${name}.image`, file, error));
@@ -124,13 +126,13 @@ export async function sendArchives(
   }
 }
 
-async function packLocal(context: Context, name: string, task: string): Promise<Archive> {
+async function packLocal(context: Context, name: string, task: string, fields: JsonObject): Promise<Archive> {
   const path = resolve(context.project.directory, name);
   const found = await stat(path).catch((error) => refuseLocal(`tasks.${task}.package`, path, error));
   if (found.isDirectory()) {
-    const { entries, warnings } = await choosePackageEntries(path);
+    const { entries, warnings } = await choosePackageEntries(path, fields);
     addNotes(context, warnings);
-    return makeArchive(path, entries);
+    return packArchive(path, entries, commandOf(fields));
   }
   const archive = await readFile(path);
   return { archive, digest: createHash('sha256').update(archive).digest('hex') };

@@ -70,3 +70,6 @@ export function addNotes({ packed }: Context, notes: readonly string[]): void {
 }
 
 export const isLocal = (path: unknown): path is string => typeof path === 'string' && !path.includes('://');
+
+/** The words of a task's command, if it has one. */
+export const commandOf = (task: unknown): unknown[] => (isObject(task) && isObject(task.run) ? [task.run.command ?? []].flat() : []);

@@ -3,6 +3,7 @@
 import { basename, dirname, resolve } from 'node:path';
 import type { Client } from '@temporalio/client';
 import { formatBytes } from '../../../services/base/units.ts';
+import { withoutOrder } from '../../../services/fuxi/core/reuse/file-order.ts';
 import type { ProjectFile } from '../../../services/fuxi/project-contract.ts';
 import { readClusterFile, withPangu } from '../../connect/cluster.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
@@ -37,7 +38,7 @@ export const APPLY_AGAIN = 'to change that, use `feitian job apply` or `feitian 
 
 /** Warns if the job's schedule still has the old programs or tasks. Updating it is easy to forget after fixing a job by hand. */
 export async function warnOfOldSchedule(client: Client, document: JsonObject): Promise<void> {
-  const workOf = ({ tasks, pipes, programs }: JsonObject): string => JSON.stringify([tasks, pipes, programs]);
+  const workOf = ({ tasks, pipes, programs }: JsonObject): string => withoutOrder(JSON.stringify([tasks, pipes, programs]));
   const schedule = await findVisibleSchedule(client, document.name as string);
   if (!schedule || workOf(schedule.document) === workOf(document)) return;
   process.stderr.write(withNpxPrefix(`feitian: the schedule of ${schedule.name} still has other programs or tasks; ${APPLY_AGAIN}\n`));

@@ -1,16 +1,16 @@
 /** Packs the files that the tasks without a `package` share: the document's project, or else the files that they name. */
 
 import { relative, resolve } from 'node:path';
-import { makeArchive } from '../../../services/dayu/package/make-archive.ts';
 import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
 import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { findLibraries } from './library-files.ts';
 import { statFile } from './matching-files.ts';
 import { findNamedFiles, type ProgramTexts } from './named-files.ts';
-import { addArchive, addNotes, type Context, inlineFilesOf, isLocal, type JobDocument, type JsonObject } from './packing.ts';
+import { addArchive, addNotes, type Context, commandOf, inlineFilesOf, isLocal, type JobDocument, type JsonObject } from './packing.ts';
 import { chooseProjectFiles, sentPrivateWarning } from './project/choose-files.ts';
 import { adviceForMissing, assertInside, type Project } from './project/find-project.ts';
+import { packArchive } from './project/pack-archive.ts';
 import { packProject } from './project/pack-project.ts';
 
 const SCRIPT = /^[\w.-][\w./-]*\.(?:py|sh|bash|js|mjs|cjs|ts|rb|pl|awk|php|lua|R)$/;
@@ -49,7 +49,9 @@ async function packWholeProject(context: Context, document: JobDocument, { texts
   });
   addNotes(context, warnings);
   if (!files) return undefined;
-  packed.project = await packProject(directory, files, kind === 'implied' ? implied : undefined, uploads);
+  // Another order would be another version of a pipeline.
+  const hasCommand = context.options.source !== 'pipeline' && Object.values(document.tasks).flatMap(commandOf).length > 0;
+  packed.project = await packProject(directory, files, kind === 'implied' ? implied : undefined, { uploads, hasCommand });
   return { ...fields, programs: packed.project.path };
 }
 
@@ -67,7 +69,7 @@ async function packNamedFiles(context: Context, document: JobDocument, texts: Pr
   addNotes(context, sentPrivateWarning(project.directory, names));
   return {
     ...libraries.fields,
-    ...(files.length > 0 && { programs: addArchive(context, await makeArchive(project.directory, files), names) }),
+    ...(files.length > 0 && { programs: addArchive(context, await packArchive(project.directory, files, texts.commands), names) }),
   };
 }
 

@@ -1,6 +1,6 @@
 /**
- * Makes a reproducible `.tgz`: the same content gives the same bytes on any host. Entries are sorted by name and have no timestamps or owners, modes
- * say only whether a file is executable, and the gzip header names no operating system.
+ * Makes a reproducible `.tgz`: the same content gives the same bytes on any host. Entries are sorted by name and have no owners, and no times
+ * but those given. Modes say only whether a file is executable, and the gzip header names no operating system.
  */
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -34,12 +34,13 @@ export async function makeArchive(directory: string, entries: readonly FoundEntr
 }
 
 async function* tarBlocks(directory: string, entries: readonly FoundEntry[], replaced: ReplacedFiles): AsyncGenerator<Buffer> {
-  for (const { path, kind, target, executable } of entries) {
+  for (const { path, kind, target, executable, mtime } of entries) {
     const content = kind === 'file' ? (replaced[path] ?? (await readFile(join(directory, path)))) : Buffer.alloc(0);
     const fields = {
       path: kind === 'directory' ? `${path}/` : path,
       mode: kind === 'file' && !executable ? 0o644 : 0o755,
       size: content.length,
+      ...(mtime && { mtime }),
       type: kind === 'file' ? ('File' as const) : kind === 'directory' ? ('Directory' as const) : ('SymbolicLink' as const),
       ...(target === undefined ? {} : { linkpath: target }),
     };

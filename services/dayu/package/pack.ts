@@ -7,7 +7,7 @@ import { ArchiveCheck, PACKAGE_BYTES_MAX } from '../core/archive.ts';
 import { makeArchive } from './make-archive.ts';
 import { packingError } from './packing-error.ts';
 import { readDescriptor } from './read-descriptor.ts';
-import { type FoundEntry, walk } from './walk.ts';
+import { type EntryFilter, type FoundEntry, walk } from './walk.ts';
 
 export interface Packed {
   archive: Buffer;
@@ -39,10 +39,10 @@ export async function packDescriptor(descriptor: object): Promise<Omit<Packed, '
 }
 
 /** Lists and checks the entries that a package of this directory would have. Errors: BadPackage. */
-export async function findEntries(directory: string): Promise<FoundEntry[]> {
+export async function findEntries(directory: string, isWanted?: EntryFilter): Promise<FoundEntry[]> {
   const check = new ArchiveCheck();
   const entries: FoundEntry[] = [];
-  for await (const entry of walk(directory)) {
+  for await (const entry of walk(directory, isWanted)) {
     const problem = check.add(entry);
     if (problem) throw packingError('BadPackage', directory, [problem]);
     entries.push(entry);

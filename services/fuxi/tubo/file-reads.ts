@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { tryOr } from '../../base/errors.ts';
 import type { Program, UsedFiles } from '../contract.ts';
 import { rangesOf } from '../core/plan/instance-ranges.ts';
+import { BUILD_FILE, BUILD_RECORD } from '../core/reuse/file-order.ts';
 import { comparePaths, DOCUMENTATION, joinUsedFiles, SOURCE_FILE } from '../core/reuse/used-files.ts';
 
 /** What a file system's access times show. With `reads`, it can also clone a file without a trace, as `cp` does on XFS, Btrfs and APFS. */
@@ -51,7 +52,9 @@ export class FileReads {
   constructor(directory: string, accessTimes: AccessTimes) {
     this.#directory = directory;
     this.#accessTimes = accessTimes;
-    this.#paths = filesBelow(directory, '').sort(comparePaths);
+    this.#paths = filesBelow(directory, '')
+      .filter((path) => !BUILD_RECORD.test(path))
+      .sort(comparePaths);
     for (const path of this.#paths) markUnread(join(directory, path), lstatSync(join(directory, path)));
   }
 
@@ -72,7 +75,7 @@ export class FileReads {
       this.#accessTimes === 'reads and copies' ||
       'sql' in program ||
       DOCUMENTATION.test(path) ||
-      (SOURCE_FILE.test(path) && !('command' in program));
+      ((SOURCE_FILE.test(path) || BUILD_FILE.test(path)) && !('command' in program));
     const used = this.#paths.flatMap((path, position) =>
       this.#shared.has(position) || !isObserved(path) || this.#wasRead(position) ? position : [],
     );

@@ -5,16 +5,17 @@
 
 import { createHash } from 'node:crypto';
 import { constants, createReadStream, createWriteStream } from 'node:fs';
-import { chmod, copyFile, mkdir, readFile, rename, rm, stat, utimes } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { chmod, copyFile, mkdir, readFile, realpath, rename, rm, stat, utimes } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { extract } from 'tar';
+import { extract, type ReadEntry } from 'tar';
 import { digestOf } from '../../base/digest.ts';
 import { hasCode, messageOf } from '../../base/errors.ts';
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { assertScratchSpace } from '../../base/measure-disk.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { FuxiError } from '../contract.ts';
+import { stampIn, timeOfRank } from '../core/reuse/file-order.ts';
 import { contentPath, type Manifest, manifestSchema, type ProjectFile } from '../project-contract.ts';
 import { storageFailure } from '../runner/failures.ts';
 import { IMAGE_LAYOUT, openImage, type UnpackedImage, unpackImage } from './unpack-image.ts';
@@ -45,12 +46,17 @@ export class Packages {
       }
       return refusal === undefined;
     };
+    // A directory's time changes while it is filled.
+    const directories: TimedPath[] = [];
+    const onReadEntry = ({ type, path, mtime }: ReadEntry): void => {
+      if (type === 'Directory' && mtime) directories.push({ path, mtime });
+    };
     // `strict`: treat absolute paths, paths with ".." and damaged archives as errors instead of warnings.
-    const extracted = extract({ file, cwd: into, filter, strict: true, preserveOwner: false });
+    const extracted = extract({ file, cwd: into, filter, onReadEntry, strict: true, preserveOwner: false });
     await mapUnpackErrors(
       'package',
       path,
-      extracted.then(() => refusal && Promise.reject(refusal)),
+      extracted.then(() => (refusal ? Promise.reject(refusal) : setTimes(into, directories))),
     );
   }
 
@@ -69,6 +75,11 @@ export class Packages {
         if (file.isExecutable) await chmod(join(into, file.path), 0o755);
       };
       await inParallelUntilFailure(manifest.files, FILES_AT_ONCE, copyOne);
+      const stamp = stampIn(path) ?? '0';
+      await setTimes(
+        into,
+        (manifest.order ?? []).flatMap((group, rank) => group.map((path) => ({ path, mtime: timeOfRank(stamp, rank) }))),
+      );
       return manifest;
     };
     return mapUnpackErrors('project', path, copy());
@@ -164,6 +175,20 @@ export class Packages {
       );
     return this.#fetching.get(name)!;
   }
+}
+
+interface TimedPath {
+  path: string;
+  mtime: Date;
+}
+
+/** Follows no link, because an archive can replace a directory with one. */
+async function setTimes(directory: string, paths: readonly TimedPath[]): Promise<void> {
+  const root = await realpath(directory);
+  await inParallelUntilFailure(paths, FILES_AT_ONCE, async ({ path, mtime }) => {
+    const file = resolve(root, path);
+    if (file.startsWith(`${root}/`) && (await realpath(file).catch(() => undefined)) === file) await utimes(file, mtime, mtime);
+  });
 }
 
 const shortHash = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 32);

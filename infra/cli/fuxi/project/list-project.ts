@@ -5,7 +5,7 @@ import { tryOr } from '../../../../services/base/errors.ts';
 import { insidePath } from '../../../../services/base/inside-path.ts';
 import { formatBytes, formatCount } from '../../../../services/base/units.ts';
 import { PROJECT_BYTES_MAX, PROJECT_FILES_MAX } from '../../../../services/fuxi/project-contract.ts';
-import { IGNORE_FILE, IgnoredFiles, type Reason } from './ignored-files.ts';
+import { directoriesOf, IGNORE_FILE, IgnoredFiles, type Reason } from './ignored-files.ts';
 
 export interface ListedFile {
   path: string;
@@ -15,10 +15,13 @@ export interface ListedFile {
 /** `linked`: it is reached by a link, and would be left out under its real name. */
 type LeftOut = Reason | 'unreadable' | 'linked';
 
-export interface ProjectListing {
-  files: ListedFile[];
+export interface LeftOutPaths {
   /** The files and directories that are not sent. Those below such a directory are not listed. */
   leftOut: Map<string, LeftOut>;
+}
+
+export interface ProjectListing extends LeftOutPaths {
+  files: ListedFile[];
   /** The links that lead out of the project, and are followed. */
   linksOut: string[];
   /** Why the project can't be sent whole, and what to do. `files` may then be incomplete. */
@@ -30,8 +33,7 @@ const LARGEST_SHOWN = 5;
 const LISTED_MAX = 3 * PROJECT_FILES_MAX;
 
 /** @param others paths that the job gets in another way */
-export function listProject(root: string, others: ReadonlySet<string>): ProjectListing {
-  const ignored = new IgnoredFiles(root);
+export function listProject(root: string, others: ReadonlySet<string>, ignored = new IgnoredFiles(root)): ProjectListing {
   const listing: ProjectListing = { files: [], leftOut: new Map(), linksOut: [] };
   const { files, leftOut, linksOut } = listing;
   // The command's own log would differ in each run.
@@ -72,11 +74,11 @@ const idOf = ({ dev, ino }: Stats): string => `${dev} ${ino}`;
 const isReadable = (path: string, stats: Stats): boolean =>
   tryOr(() => accessSync(path, constants.R_OK | (stats.isDirectory() ? constants.X_OK : 0)) === undefined, false);
 
-/** Why a file is not sent: its own reason, or that of a directory above it. */
-export const whyLeftOut = ({ leftOut }: ProjectListing, path: string): LeftOut | undefined =>
-  path
-    .split('/')
-    .reduce<ReturnType<typeof whyLeftOut>>((found, _, i, names) => found ?? leftOut.get(names.slice(0, i + 1).join('/')), undefined);
+/** What keeps a file from being sent: its own path, or that of a directory above it. */
+export const leftOutAs = ({ leftOut }: LeftOutPaths, path: string): string =>
+  directoriesOf(path).find((directory) => leftOut.has(directory)) ?? path;
+
+export const whyLeftOut = (listing: LeftOutPaths, path: string): LeftOut | undefined => listing.leftOut.get(leftOutAs(listing, path));
 
 const ADVICE = `Name what the job doesn't need in ${IGNORE_FILE}, and put data into Pangu (feitian fs put) as a task's "input"`;
 

@@ -2,10 +2,12 @@
 import { createReadStream, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { digestOf } from '../../../../services/base/digest.ts';
+import { BUILD_RECORD } from '../../../../services/fuxi/core/reuse/file-order.ts';
 import { comparePaths, SEARCHED_BYTES_MAX, traitsOf } from '../../../../services/fuxi/core/reuse/used-files.ts';
 import { MANIFEST_ENDING, type Manifest, type ProjectFile } from '../../../../services/fuxi/project-contract.ts';
 import type { ListedFile } from './list-project.ts';
 import { type ProjectCache, readProjectCache } from './project-cache.ts';
+import { readOrder } from './read-order.ts';
 
 export interface PackedProject {
   directory: string;
@@ -18,12 +20,18 @@ export interface PackedProject {
 /** A file that has just changed could change again within one tick of a file system's clock, which is 2 s at most. */
 const SETTLED_MS = 2_000;
 
-/** @param uploads the directory in Pangu that it goes to */
+interface ProjectUse {
+  /** The directory in Pangu that it goes to. */
+  uploads: string;
+  /** A command can be any build tool, so it always gets the file order. */
+  hasCommand: boolean;
+}
+
 export async function packProject(
   directory: string,
   listed: readonly ListedFile[],
   implied: Manifest['implied'],
-  uploads: string,
+  { uploads, hasCommand }: ProjectUse,
 ): Promise<PackedProject> {
   const known = await readProjectCache(directory);
   const hashes: ProjectCache['hashes'] = {};
@@ -47,6 +55,16 @@ export async function packProject(
     });
   }
   const manifest: Manifest = { format: 1, files, ...(implied && { implied }) };
-  const path = `${uploads}/${await digestOf([Buffer.from(JSON.stringify(manifest))])}${MANIFEST_ENDING}`;
-  return { directory, manifest, path, cache: { ...known, hashes } };
+  const digest = await digestOfContents(manifest);
+  const isOrdered = hasCommand || files.some(({ path, comparesTimes }) => comparesTimes || BUILD_RECORD.test(path));
+  const paths = files.map(({ path }) => path);
+  const ordered = isOrdered ? await readOrder(directory, paths, digest) : undefined;
+  if (ordered) manifest.order = ordered.order;
+  return { directory, manifest, path: `${uploads}/${ordered?.stamp ?? digest}${MANIFEST_ENDING}`, cache: { ...known, hashes } };
+}
+
+/** It lacks all that concerns the file order. So it is also the name that version 0.3 gave to the same files. */
+function digestOfContents(manifest: Manifest): Promise<string> {
+  const files = manifest.files.filter(({ path }) => !BUILD_RECORD.test(path)).map(({ comparesTimes: _, ...file }) => file);
+  return digestOf([Buffer.from(JSON.stringify({ ...manifest, files }))]);
 }

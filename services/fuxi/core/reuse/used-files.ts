@@ -4,6 +4,7 @@
  */
 import type { UsedFiles } from '../../contract.ts';
 import type { ProjectFile } from '../../project-contract.ts';
+import { BUILD_FILE, TIME_QUERY } from './file-order.ts';
 
 /** More ranges are merged, so that a report has about 1 KiB at most. That only adds files. */
 const RANGES_MAX = 100;
@@ -39,13 +40,16 @@ function mergeRanges(sorted: UsedFiles['ranges'], gapMax: number): UsedFiles['ra
 /** A larger file is not searched by `traitsOf`. */
 export const SEARCHED_BYTES_MAX = 256 * 1024;
 
+export const isJobDocument = (path: string, text = ''): boolean => /\.(json|ya?ml)$/.test(path) && /\btasks["']?\s*:/.test(text);
+
 /**
  * What can't be observed is taken from a file's name and text. A program whose files never say "hour" is taken not to read FEITIAN_HOUR, and none is
  * taken to depend on the size of source code, documentation, a query or a job document that it never opens.
  */
-export function traitsOf(path: string, text: string | undefined): Pick<ProjectFile, 'mentionsHour' | 'isData'> {
-  const isJobDocument = /\.(json|ya?ml)$/.test(path) && /\btasks["']?\s*:/.test(text ?? '');
-  const isData = !(SOURCE_FILE.test(path) || DOCUMENTATION.test(path) || path.endsWith('.sql') || isJobDocument);
+export function traitsOf(path: string, text: string | undefined): Pick<ProjectFile, 'mentionsHour' | 'isData' | 'comparesTimes'> {
+  const isData = !(SOURCE_FILE.test(path) || DOCUMENTATION.test(path) || path.endsWith('.sql') || isJobDocument(path, text));
   const mentionsHour = text === undefined ? SOURCE_FILE.test(path) : /hour/i.test(text);
-  return { ...(mentionsHour && { mentionsHour }), ...(isData && { isData }) };
+  const isScript = SOURCE_FILE.test(path) || text?.startsWith('#!') === true;
+  const comparesTimes = BUILD_FILE.test(path) || (isScript && TIME_QUERY.test(text ?? ''));
+  return { ...(mentionsHour && { mentionsHour }), ...(isData && { isData }), ...(comparesTimes && { comparesTimes }) };
 }

@@ -1,0 +1,45 @@
+/**
+ * Make and Snakemake compare the modification times of files that they never open. So an upload can have a *file order*: which of its files are older
+ * than which. Nodes give their copies made-up times in that order, so that nothing else of the real times reaches a result.
+ *
+ * The name of such an upload has a *stamp* in place of its digest: `<digest of the contents>_<hash of the order>`, and then `_clone` for a fresh
+ * clone. No node can observe `stat`. So a task that may compare times depends on the whole stamp, and any other task ignores it.
+ */
+
+const STAMP = /([0-9a-f]{64})_[0-9a-f]{16}(_clone)?/;
+const ORDER_HASH_LENGTH = 16;
+
+export const makeStamp = (digest: string, orderHash: string, isFreshClone: boolean): string =>
+  `${digest}_${orderHash.slice(0, ORDER_HASH_LENGTH)}${isFreshClone ? '_clone' : ''}`;
+
+export const stampIn = (text: string | undefined): string | undefined => STAMP.exec(text ?? '')?.[0];
+
+/** Replaces each stamp by the digest of its contents. */
+export const withoutOrder = (text: string): string => text.replace(new RegExp(STAMP, 'g'), '$1');
+
+/** Whether a result for the `earlier` stamp serves the `present` one. The times of a fresh clone are accidental, so only its contents count. */
+export const isSameCheckout = (earlier = '', present = ''): boolean =>
+  present.endsWith('_clone') ? withoutOrder(earlier) === withoutOrder(present) : earlier === present;
+
+const YEAR_1990_SECONDS = 631_152_000;
+/** The resolution of a zip archive. */
+const STEP_SECONDS = 2;
+
+/**
+ * The time of a copy. It is before 1999, so that a task's inputs are newer. It varies with the contents, because some caches take a file with the same
+ * path, size and time to be unchanged.
+ */
+export const timeOfRank = (stamp: string, rank: number): Date =>
+  new Date((YEAR_1990_SECONDS + Number.parseInt(stamp.slice(0, 7), 16) + rank * STEP_SECONDS) * 1_000);
+
+export const BUILD_FILE = /(^|\/)((gnu)?make|snake|rake)file(\.\w+)?$|\.(mk|mak|make|smk|snakefile|ninja)$/i;
+
+/** How scripts ask for a modification time. */
+export const TIME_QUERY = /\b(st_|get)?mtime(Ms|Ns|_ns)?\b|\s-(nt|ot|newer)\s|\bls\s+-[a-zA-Z1]*t|\bstat\s.*%[Yym]/;
+
+/** A build tool can have its rules built in, or in a file of any name. */
+export const commandComparesTimes = (words: readonly unknown[]): boolean =>
+  [TIME_QUERY, /(?<![\w.-])(g?make|snakemake|ninja|rake)(?![\w./-])/].some((pattern) => pattern.test(words.join(' ')));
+
+/** Snakemake's records of how it has made each output. A clone lacks them, so they count as a part of the order, and not as files. */
+export const BUILD_RECORD = /(^|\/)\.snakemake\/(metadata|incomplete)\//;
