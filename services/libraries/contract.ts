@@ -67,6 +67,8 @@ export interface Installer {
   run(installation: Installation, onOutput: (bytes: Buffer) => void): Promise<string | undefined>;
   /** Writes to the log that the user reads. */
   print(output: Buffer | string): void;
+  /** Tells the job's progress whether the container waits for its libraries. */
+  report(isInstalling: boolean): void;
 }
 
 /** Installed libraries on this node. They are kept until `release`. */
@@ -75,5 +77,10 @@ export interface ProvidedLibraries {
   env: Record<string, string>;
   /** The directory to link as `node_modules`, if there are Node.js libraries. */
   nodeModules?: string;
+  /**
+   * Set after a new install, and resolves when Pangu has it. Programs may run before, but their results must wait: if this node died, another
+   * could install other versions.
+   */
+  stored?: Promise<unknown>;
   release(): void;
 }

@@ -5,24 +5,31 @@
  */
 
 import { lstatSync, rmSync } from 'node:fs';
-import { chmod, mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { succeeds, tryOr } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
+import { runProgram } from '../base/run-program.ts';
+import { HOUR_MS } from '../base/units.ts';
+import type { Tree } from './tree-process.ts';
 
 const MANIFEST = 'manifest.json';
-/** Synchronous checks are several times as fast. This many take a few milliseconds. */
-const CHECKS_PER_TURN = 500;
+/** Synchronous checks are several times as fast. They give way to other work after this time. */
+const TURN_MS = 5;
 
-interface Manifest {
+export interface Manifest {
   version: string;
-  files: [path: string, fingerprint: string][];
+  files: Tree['files'];
+  /** Set until the bytecode has been added. */
+  lacksBytecode?: boolean;
 }
 
 /** A directory of the cache, which is not removed before `release`. */
 export interface CacheEntry {
   directory: string;
+  /** Set once the entry is complete. */
+  manifest?: Manifest;
   release(): void;
 }
 
@@ -44,7 +51,8 @@ export class LocalCache {
     for (const name of await this.#names()) {
       if (!name.startsWith(`${key}.`)) continue;
       const entry = this.#use(name);
-      if (await isUsable(entry.directory, version)) return entry;
+      entry.manifest = await checkedManifest(entry.directory, version);
+      if (entry.manifest) return entry;
       entry.release();
     }
     return undefined;
@@ -62,22 +70,22 @@ export class LocalCache {
     return entry;
   }
 
-  /** Makes the files read-only and the entry complete. Directories stay writable for their owner, so that `rm -r` works. */
-  async seal({ directory }: CacheEntry, version: string): Promise<void> {
-    const files: Manifest['files'] = [];
-    const directories = ['.'];
-    for (const each of directories) {
-      const sealing = (await readdir(join(directory, each))).map(async (name) => {
-        const path = join(each, name);
-        const found = lstatSync(join(directory, path));
-        if (found.isDirectory()) directories.push(path);
-        else files.push([path, fingerprintOf(join(directory, path))]);
-        if (!found.isSymbolicLink()) await chmod(join(directory, path), found.isDirectory() ? 0o755 : found.mode & 0o100 ? 0o555 : 0o444);
-      });
-      await Promise.all(sealing);
-    }
-    await chmod(directory, 0o755);
-    await writeFile(join(directory, MANIFEST), JSON.stringify({ version, files } satisfies Manifest));
+  /** Another use of an entry, with its own `release`. */
+  share({ directory }: CacheEntry): CacheEntry {
+    return this.#use(basename(directory));
+  }
+
+  /** Lets programs enter an entry whose files are sealed. */
+  open({ directory }: CacheEntry): Promise<void> {
+    return chmod(directory, 0o755);
+  }
+
+  /** Lets `find` return the entry. */
+  async complete(entry: CacheEntry, manifest: Manifest): Promise<void> {
+    const file = join(entry.directory, MANIFEST);
+    await writeFile(`${file}.new`, JSON.stringify(manifest));
+    await rename(`${file}.new`, file);
+    entry.manifest = manifest;
   }
 
   async discard(entry: CacheEntry): Promise<void> {
@@ -110,17 +118,18 @@ export class LocalCache {
 }
 
 /** Checks an entry against its manifest, and marks it as used. A damaged entry loses its manifest, so the next sweep removes it. */
-async function isUsable(directory: string, version: string): Promise<boolean> {
+async function checkedManifest(directory: string, version: string): Promise<Manifest | undefined> {
   const text = await readFile(join(directory, MANIFEST), 'utf8').catch(() => '');
   const manifest = tryOr((): Manifest => JSON.parse(text), undefined);
-  if (manifest?.version !== version) return false;
-  for (const [index, [path, fingerprint]] of manifest.files.entries()) {
-    if (index % CHECKS_PER_TURN === 0) await nextTurn();
+  if (manifest?.version !== version) return undefined;
+  let turnAtMs = 0;
+  for (const [path, fingerprint] of manifest.files) {
+    if (performance.now() - turnAtMs > TURN_MS) turnAtMs = await nextTurn().then(() => performance.now());
     if (tryOr(() => fingerprintOf(join(directory, path)), undefined) === fingerprint) continue;
     await rm(join(directory, MANIFEST), { force: true });
-    return false;
+    return undefined;
   }
-  return succeeds(markUsed(directory));
+  return (await succeeds(markUsed(directory))) ? manifest : undefined;
 }
 
 function fingerprintOf(path: string): string {
@@ -130,5 +139,8 @@ function fingerprintOf(path: string): string {
 
 const markUsed = (directory: string): Promise<void> => utimes(join(directory, MANIFEST), new Date(), new Date());
 
-/** Retries, because a killed installer or a cancelled download may still create files. */
-const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true, maxRetries: 5, retryDelay: 50 });
+/** Node's `rm` would queue all files in the thread pool at once. It tries twice, because a killed installer may still create files. */
+async function remove(path: string): Promise<void> {
+  const run = (): Promise<unknown> => runProgram('rm', ['-rf', '--', path], { timeoutMs: HOUR_MS });
+  await run().catch(run);
+}

@@ -38,7 +38,7 @@ export async function installKey(install: Install, project: string, scope: reado
   const copied = [];
   for (const path of copiedFiles(install)) copied.push([path, await digestOf(createReadStream(join(project, path)))]);
   const digest = createHash('sha256').update(
-    JSON.stringify([FORMAT, scope, install.build, install.texts, copied, ...(install.layout ?? [])]),
+    JSON.stringify([FORMAT, scope, install.build.concat(install.compile ?? []), install.texts, copied, ...(install.layout ?? [])]),
   );
   return `${install.language}-${digest.digest('hex').slice(0, 40)}`;
 }
@@ -89,6 +89,7 @@ export async function stageInstall(
       XDG_CACHE_HOME: tmpDirectory,
       PIP_NO_CACHE_DIR: '1',
       UV_CACHE_DIR: join(tmpDirectory, 'uv'),
+      UV_LINK_MODE: 'hardlink',
       npm_config_cache: join(tmpDirectory, 'npm'),
       POETRY_VIRTUALENVS_CREATE: 'false',
       YARN_IGNORE_PATH: '1',

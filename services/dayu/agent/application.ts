@@ -2,11 +2,13 @@
  * One application in a node's agent. A request first writes the desired deployment (release and configuration) to disk, then waits until `#converge`
  * has made the node match it. So the node reaches the last saved deployment even if the agent dies or the request is cancelled.
  */
+
 import { mkdir } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../base/log.ts';
 import { killProcessGroup } from '../../base/process.ts';
 import { removeUntrusted } from '../../base/untrusted-files.ts';
+import { orAborted } from '../../base/within.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { DayuControl, DeployOptions, Instance, LogMark, ObserveOptions } from '../agent-contract.ts';
@@ -344,14 +346,4 @@ export class Application {
 /** Kills what is left of the process group of an instance that has ended. */
 async function killRemainingGroup({ pid, startTime }: InstanceRecord): Promise<void> {
   if (pid !== undefined && startTime !== undefined) await killProcessGroup(pid, startTime);
-}
-
-/** Rejects when the signal aborts. `work` itself continues, but its result is ignored. */
-function orAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    signal.addEventListener('abort', abort, { once: true });
-    if (signal.aborted) abort();
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-  });
 }

@@ -118,6 +118,7 @@ export class AttemptRun {
         directory: container.taskPath('checkpoint'),
         uid: container.uid,
         isGang: (this.#request.gang?.size ?? 1) > 1,
+        notBefore: container.librariesStored,
         say: (line) => addToLog(logFile, Buffer.from(`feitian: ${createMask(masked).text(line)}\n`), container.uid).catch(() => {}),
         refuse: (error) => {
           if (!this.stop(error)) this.#stopped ??= error;

@@ -8,8 +8,10 @@
 
 import { backoffMs } from '../../base/backoff.ts';
 import { systemClock } from '../../base/clock.ts';
+import { succeeds } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
+import { orAborted, within } from '../../base/within.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import {
   type AttemptResult,
@@ -30,7 +32,7 @@ import type { NodeHealth } from '../core/node/node-health.ts';
 import { joinUsedFiles } from '../core/reuse/used-files.ts';
 import type { CallStore } from '../debug/call-store.ts';
 import type { Rest } from '../files-contract.ts';
-import { attemptFailure } from '../runner/failures.ts';
+import { attemptFailure, storageFailure } from '../runner/failures.ts';
 import type { Assignments } from './assignments.ts';
 import type { AttemptIdentities, RunningIdentity } from './attempt-identity.ts';
 import { AttemptRun } from './attempt-run.ts';
@@ -39,6 +41,9 @@ import type { Container } from './container.ts';
 import type { NamedInputs } from './named-inputs.ts';
 import type { AttemptMetrics } from './report-metrics.ts';
 import type { RunnerProcess } from './runner-process.ts';
+
+/** A shorter wait for libraries is not worth two signals. */
+const QUIET_WAIT_MS = 1_000;
 
 const HEARTBEAT_MS = 1_000;
 export interface BatchServices {
@@ -160,6 +165,10 @@ class Batch {
       while (!result) {
         this.#signal.throwIfAborted();
         const runner = await this.#container.runner(this.#request, (isInstalling) => this.#report({ isInstalling }));
+        const stored = this.#container.librariesStored;
+        stored?.catch((error) => run.stop(storageFailure(error, 'store the libraries')));
+        // The runner itself saves the results of such a task's calls.
+        if (stored && this.#request.isDivided) await this.#awaitStored(stored);
         row.pid = runner.pid;
         if (this.#signal.aborted) await runner.kill();
         this.#runner = runner;
@@ -188,6 +197,7 @@ class Batch {
           },
         );
         if (result?.ok && this.#container.uid === undefined) namedInputs.assertUnchanged(inputs, runner);
+        if (result?.ok && stored) await this.#awaitStored(stored);
         if (!result) await this.#container.end();
       }
       result = await this.#services.failedCalls.record(this.#request, result, { ...settings, ...run.order });
@@ -207,6 +217,19 @@ class Batch {
       this.#services.log.info({ workflowId: this.#request.taskWorkflowId, instance, attempt, code: result.code }, `attempt.${state}`);
     await this.#cleanUp(result);
     return result;
+  }
+
+  /** No result may count before all nodes can get the libraries that have made it. */
+  async #awaitStored(stored: Promise<unknown>): Promise<void> {
+    if (await succeeds(within(QUIET_WAIT_MS, stored))) return;
+    this.#report({ isInstalling: true });
+    try {
+      await orAborted(stored, this.#signal);
+    } catch (error) {
+      throw storageFailure(error, 'store the libraries');
+    } finally {
+      this.#report({ isInstalling: false });
+    }
   }
 
   #whyAborted(): { code: FuxiCode; message: string } {

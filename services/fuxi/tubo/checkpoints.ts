@@ -32,6 +32,8 @@ export interface CheckpointOptions {
   directory: string;
   uid: number | undefined;
   isGang: boolean;
+  /** No checkpoint is committed before this resolves. */
+  notBefore?: Promise<unknown> | undefined;
   say(line: string): Promise<void>;
   /** Ends the attempt, because its checkpoints can never be saved. */
   refuse(error: FuxiError): void;
@@ -159,6 +161,7 @@ export class Checkpoints {
       state.push({ name, stored });
     }
     if (JSON.stringify(state) === this.#committed) return;
+    await this.#options.notBefore;
     await store.commit(state);
     this.#committed = JSON.stringify(state);
     for (const known of this.#known.values()) delete known.stored;

@@ -34,7 +34,7 @@ export interface ContainerInstallerOptions {
   memoryMiB: number;
   logFile: string;
   signal: AbortSignal;
-  /** Called when an installer starts and ends. */
+  /** Called when the wait for an install or its archive starts and ends. */
   onInstall?: ((isInstalling: boolean) => void) | undefined;
 }
 
@@ -46,6 +46,7 @@ export class ContainerInstaller implements Installer {
   readonly #options: ContainerInstallerOptions;
   readonly #log: AttemptLog;
   #hasPrinted = false;
+  #isInstalling = false;
 
   constructor(options: ContainerInstallerOptions) {
     this.#options = options;
@@ -62,8 +63,18 @@ export class ContainerInstaller implements Installer {
     }, undefined);
   }
 
+  report(isInstalling: boolean): void {
+    if (isInstalling !== this.#isInstalling) this.#options.onInstall?.(isInstalling);
+    this.#isInstalling = isInstalling;
+  }
+
+  /** An installer with another user of the sandbox, which the end of the container does not stop. */
+  asUser(uid: number, signal: AbortSignal): ContainerInstaller {
+    return new ContainerInstaller({ ...this.#options, sandbox: { ...this.#options.sandbox!, uid }, signal });
+  }
+
   async run(installation: Installation, onOutput: (bytes: Buffer) => void): Promise<string | undefined> {
-    const { sandbox, signal, onInstall } = this.#options;
+    const { sandbox, signal } = this.#options;
     const { script, directory, workDirectory, home, writable, env } = installation;
     const memoryMiB = Math.max(this.#options.memoryMiB, INSTALL_MIB);
     if (sandbox) for (const each of writable) await chownTree(sandbox.uid, each);
@@ -90,12 +101,10 @@ export class ContainerInstaller implements Installer {
     this.limited = { directory, pid: child.pid, uid: this.uid, memoryMiB, stopFor };
     const timer = setTimeout(stopFor, INSTALL_MINUTES_MAX * 60_000, `still running after ${INSTALL_MINUTES_MAX} minutes`);
     signal.addEventListener('abort', kill);
-    onInstall?.(true);
     try {
       const [exitCode, exitSignal] = await once(child, 'exit');
       return stopReason ?? (exitCode === 0 ? undefined : exitSignal ? `killed by ${exitSignal}` : `exit code ${exitCode}`);
     } finally {
-      onInstall?.(false);
       this.limited = undefined;
       clearTimeout(timer);
       signal.removeEventListener('abort', kill);

@@ -274,6 +274,11 @@ export class Container {
     return this.#libraries?.env ?? {};
   }
 
+  /** Set if the libraries have just been installed: see `ProvidedLibraries.stored`. */
+  get librariesStored(): Promise<unknown> | undefined {
+    return this.#libraries?.stored;
+  }
+
   taskPath(kind: TaskSubdirectory): string {
     return taskPath({ workDirectory: join(this.directory, 'work') }, kind);
   }

@@ -20,6 +20,8 @@ export interface Sandbox {
   readonly hasNamespaces: boolean;
   /** No container gets the first id, with which Tubo connects to the buckets of connections. */
   readonly users: IdRange;
+  /** No container gets the last id either, with which Tubo compiles libraries. */
+  readonly backgroundUid: number;
   /** Allocates the sandbox of a new container. `taken`: the uids of the other containers. */
   next(taken: ReadonlySet<number>): RunnerSandbox;
   /** Call when no container is left. */
@@ -60,13 +62,14 @@ export async function openSandbox(
   return {
     hasNamespaces,
     users: { first: users.first, count: UIDS_PER_NODE },
+    backgroundUid: users.first + UIDS_PER_NODE - 1,
     next(taken) {
       for (let tried = 0; tried < UIDS_PER_NODE; tried++) {
-        last = (last % (UIDS_PER_NODE - 1)) + 1;
+        last = (last % (UIDS_PER_NODE - 2)) + 1;
         const uid = users.first + last;
         if (!taken.has(uid)) return { uid, hasNamespaces, hasOwnShm, gpuGroups };
       }
-      throw new FuxiError('NodeLost', `this node can sandbox ${UIDS_PER_NODE - 1} containers at a time, and is at that limit`);
+      throw new FuxiError('NodeLost', `this node can sandbox ${UIDS_PER_NODE - 2} containers at a time, and is at that limit`);
     },
     close: () => users.release(),
   };

@@ -45,6 +45,7 @@ import { Assignments } from './assignments.ts';
 import { AttemptIdentities } from './attempt-identity.ts';
 import { attemptIndexIn } from './attempt-index.ts';
 import { AttemptTable, escapeFileName } from './attempt-table.ts';
+import { BackgroundInstaller } from './background-installer.ts';
 import type { BatchControl, BatchServices } from './batch.ts';
 import { Container } from './container.ts';
 import { Containers } from './containers.ts';
@@ -157,7 +158,6 @@ export async function startTubo(
       registration: 'own', // Tubo registers itself in Nuwa below, unless the node is leaving
       async begin({ address }) {
         const packages = new Packages(directories.packages, pangu);
-        const libraries = new Libraries({ directory: join(dataDir, 'libraries'), pangu, nuwa, log, env: process.env });
         const own = config.identity;
         // A job's module runs inside the runner, which therefore should not have a key that servers use.
         const { clientCertificateFile: clientFile } = config;
@@ -187,6 +187,8 @@ export async function startTubo(
               gpuGroups: gpus.length > 0 ? await openGpus(log) : [],
             })
           : undefined;
+        const background = sandbox && new BackgroundInstaller(sandbox.backgroundUid);
+        const libraries = new Libraries({ directory: join(dataDir, 'libraries'), pangu, nuwa, log, env: process.env, background });
         const firewall = sandbox && (await openUserFirewall({ directory: dataDir, users: sandbox.users, closed: ports.closed ?? [], log }));
         dialer = sandbox && new UserDialer(sandbox.users.first);
         const groups = sandbox && (await openControlGroups());
@@ -233,8 +235,9 @@ export async function startTubo(
         );
         const inUse = (): Set<string> => new Set([...table.running().map(({ runId }) => escapeFileName(runId)), ...containers.images()]);
         const stopTidying = startRetentionSweeps(directories, inUse, (error) => log.warn({ error }, 'retention.failed'), libraries);
-        const watches = [watchDisk(directories.containers, () => containers.limited(), log)];
-        if (sandbox) watches.push(enforceLimits(() => containers.limited(), log));
+        const limited = () => [...containers.limited(), ...(background?.limited() ?? [])];
+        const watches = [watchDisk(directories.containers, limited, log)];
+        if (sandbox) watches.push(enforceLimits(limited, log));
 
         // Register last, because FuxiMaster grants containers on this node from then on.
         const {
@@ -295,6 +298,7 @@ export async function startTubo(
         addCleanup(async () => {
           await unregister().catch((error) => log.warn({ error }, 'unregister.failed'));
           await containers.stop('its Tubo is stopping');
+          await libraries.close();
           dialer?.close();
           dialer = undefined;
           await firewall?.remove();

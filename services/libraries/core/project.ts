@@ -34,6 +34,8 @@ export interface Install extends InstallSteps {
   /** Files that the installer gets empty. Of their names, only `layout` decides whether the install is repeated. */
   placeholders?: string[];
   layout?: string[];
+  /** The step that compiles the result to bytecode. No task waits for it. */
+  compile?: string;
   /** The start of the error message, before the installer's reason. */
   failure?: string;
   /** The task can run without this install, so a failure is not repeated for every task. */

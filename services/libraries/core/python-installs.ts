@@ -41,8 +41,8 @@ export function dependenciesInstall(found: Dependencies | undefined, listed: rea
             ),
           ]
         : []),
-      COMPILE,
     ],
+    compile: COMPILE,
     notes,
   };
 }
@@ -57,7 +57,11 @@ export function arrowInstall(pins: readonly string[], installed: readonly string
   if (installed.includes('pyarrow')) return undefined;
   // Recent versions can't be imported beside NumPy 1, but don't declare that.
   const recent = installed.some((name) => name.startsWith('numpy-1.')) ? 'pyarrow>=14,<22' : 'pyarrow>=14';
-  return { ...NO_FILES, build: [installCommand(shellWords(pins.length > 0 ? ['pyarrow', ...pins] : [recent]), JOB_OPTIONS), COMPILE] };
+  return {
+    ...NO_FILES,
+    build: [installCommand(shellWords(pins.length > 0 ? ['pyarrow', ...pins] : [recent]), JOB_OPTIONS)],
+    compile: COMPILE,
+  };
 }
 
 /** An interpreter that uv downloads. `own` is the release of the node's Python. */

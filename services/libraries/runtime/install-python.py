@@ -2,20 +2,19 @@
 
     install TARGET ARGUMENT...   installs into a plain directory; the arguments are those of `pip install`
     dependencies [ITSELF]        prints the dependencies in pyproject.toml, or else the requirement ITSELF
-    compile TARGET               adds bytecode
+    compile TARGET               adds the bytecode of the modules in $FEITIAN_SOURCES, or else in TARGET
 
 It prefers uv, and downloads it if the node has none. That takes pip, which is downloaded first if the node has none either. uv does not read
 pip's settings, so they are translated for it. Downloaded tools stay in $TMPDIR for the next step. With FEITIAN_RETRY_WITH_PIP set,
 pip repeats an install that uv has refused."""
 
-import compileall
 import configparser
+import contextlib
 import functools
 import glob
 import hashlib
 import html
 import importlib.util
-import multiprocessing
 import os
 import py_compile
 import re
@@ -251,10 +250,15 @@ def print_dependencies(itself='.'):
 def compile_modules(target):
     """The bytecode does not depend on file times, which an archive may change. Files that don't compile, such as templates, are skipped."""
     mode = py_compile.PycInvalidationMode.UNCHECKED_HASH
-    # Since Python 3.12 the workers would come from a fork server, whose socket can't have a path as long as that of $TMPDIR.
-    multiprocessing.set_start_method('spawn')
-    workers = min(4, os.cpu_count() or 1)
-    compileall.compile_dir(target, rx=re.compile('/tests/'), quiet=2, force=True, workers=workers, invalidation_mode=mode)
+    sources = os.environ.get('FEITIAN_SOURCES', target)
+    if sources != target:  # Tasks are running already.
+        os.nice(10)
+    for directory, below, names in os.walk(sources):
+        below[:] = [name for name in below if name not in ('test', 'tests')]
+        for source in (os.path.join(directory, name) for name in names if name.endswith('.py')):
+            compiled = importlib.util.cache_from_source(os.path.join(target, os.path.relpath(source, sources)))
+            with contextlib.suppress(py_compile.PyCompileError, FileNotFoundError):
+                py_compile.compile(source, compiled, doraise=True, invalidation_mode=mode)
 
 
 if __name__ == '__main__':

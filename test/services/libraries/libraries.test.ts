@@ -9,7 +9,9 @@ import { cleanLibraries } from '../../../infra/worker/background/clean-libraries
 import { silentLogger } from '../../../services/base/log.ts';
 import { processStartTime } from '../../../services/base/process.ts';
 import type { FuxiError } from '../../../services/fuxi/contract.ts';
+import { ArchiveStore } from '../../../services/libraries/archive-store.ts';
 import { LIBRARIES_DIRECTORY } from '../../../services/libraries/contract.ts';
+import type { Tree } from '../../../services/libraries/tree-process.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
 import { lacks } from '../../helpers/requirements.ts';
@@ -71,6 +73,15 @@ const nodeProject = (script: string): Files => ({
   'tiny.tgz': tgzOf({ 'package/package.json': '{ "name": "tiny", "version": "1.0.0" }', 'package/index.js': 'module.exports = 1' }),
 });
 
+/** A node whose uploads wait for `proceed` before they get their name. It fails them with an error. */
+function slowNode(nodeEnv = env): { node: TestNode; proceed(error?: Error): void } {
+  let proceed!: (error?: Error) => void;
+  const gate = new Promise<Error | undefined>((resolve) => (proceed = resolve));
+  const rename = (from: string, to: string) => gate.then((error) => (error ? Promise.reject(error) : cluster.pangu.rename(from, to)));
+  const pangu = new Proxy(cluster.pangu, { get: (real, name) => (name === 'rename' ? rename : Reflect.get(real, name).bind(real)) });
+  return { node: createTestNode(root, { pangu, nuwa: cluster.cluster.nuwa, env: nodeEnv }), proceed };
+}
+
 describe.skipIf(lacks('pip with a registry', hasRegistry))('libraries', { timeout: 60_000 }, () => {
   test('are installed once for many containers and nodes, and again for another quota group', async () => {
     const nodes = [newNode(), newNode(), newNode()];
@@ -83,15 +94,53 @@ describe.skipIf(lacks('pip with a registry', hasRegistry))('libraries', { timeou
     expect((await nodes[0]!.prepare({ ...task, quotaGroup: 'another' })).log).toContain('+ tiny==1.0');
   });
 
-  test("are read-only, have bytecode, and are all that Python sees after the standard library, without the node's settings", async () => {
+  test("are read-only, get bytecode at their first import, and are all that Python sees after the standard library, without the node's settings", async () => {
     const task = await newNode().prepare({ requirements: ['other'] });
     expect(Object.keys(task.env).sort()).toEqual(['PATH', 'PYTHONPATH']);
-    const script = 'import colorsys, importlib.util, os; print(importlib.util.find_spec("pip"), os.environ["PTH"])';
+    const script = 'import colorsys, importlib.util, os, other; print(importlib.util.find_spec("pip"), os.environ["PTH"])';
     expect(await task.sh(`python -c '${script}'`)).toBe('None read');
     expect(await task.sh('head -n 1 $(command -v other)')).toBe('#!/usr/bin/env python3');
     const library = join(task.env.PYTHONPATH!, 'other');
     expect(statSync(join(library, '__init__.py')).mode & 0o777).toBe(0o444);
     expect(readdirSync(join(library, '__pycache__'))).toHaveLength(1);
+  });
+
+  test('are used before their upload has ended, while another node waits for the same versions', async () => {
+    const older = await serveIndex(wheel('tiny', '0.5'));
+    const { node, proceed } = slowNode({ ...env, PIP_INDEX_URL: older.url });
+    const asked = { requirements: ['tiny'], quotaGroup: 'early', isEager: true as const };
+    const [first, second] = [await node.prepare(asked).finally(older.stop), await node.prepare(asked)];
+    const elsewhere = newNode().prepare(asked);
+    expect([await first.sh('tiny'), await second.sh('tiny'), second.log]).toEqual(['0.5', '0.5', '']);
+    expect(await Promise.race([first.stored, second.stored, elsewhere, 'waiting'])).toBe('waiting');
+    proceed();
+    expect(await (await elsewhere).sh('tiny')).toBe('0.5');
+    await Promise.all([second.stored, node.libraries.idle()]);
+  });
+
+  test('whose upload has failed count for no result, and are not used again', async () => {
+    const older = await serveIndex(wheel('tiny', '0.5'));
+    const { node, proceed } = slowNode({ ...env, PIP_INDEX_URL: older.url });
+    const asked = { requirements: ['tiny'], quotaGroup: 'lost' };
+    const first = await node.prepare({ ...asked, isEager: true }).finally(older.stop);
+    proceed(new Error('outage'));
+    await expect(first.stored).rejects.toThrow('outage');
+    for (const each of [newNode(), node]) expect(await (await each.prepare(asked)).sh('tiny')).toBe('2.0');
+  });
+
+  test('that a program changes during their upload are not stored, and the next attempt starts after the upload', async () => {
+    const asked = { requirements: ['tiny'], quotaGroup: 'changed', isEager: true as const };
+    const first = await newNode().prepare({ ...asked, isEager: undefined });
+    await cluster.pangu.rm(archiveOf(first));
+    const tree: Tree = { directories: [], files: [['tiny/__init__.py', 'as it was before']] };
+    const source = { directory: first.env.PYTHONPATH!, tree };
+    const uploading = new ArchiveStore(cluster.pangu).upload(keyOf(first), source, undefined, new AbortController().signal);
+    await expect(uploading).rejects.toThrow('a program has changed');
+    const node = newNode();
+    const next = await node.prepare(asked);
+    rmSync(join(next.env.PYTHONPATH!, 'tiny/__init__.py'));
+    await Promise.all([next.stored, node.libraries.idle()]);
+    expect(await (await newNode().prepare(asked)).sh('tiny')).toBe('2.0');
   });
 
   test('come from requirements.txt as Windows saves it, with its includes and local wheels, and from the list', async () => {

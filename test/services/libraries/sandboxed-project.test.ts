@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLogger } from '../../../services/base/log.ts';
 import type { BatchRequest } from '../../../services/fuxi/contract.ts';
+import { BackgroundInstaller } from '../../../services/fuxi/tubo/background-installer.ts';
 import { ContainerInstaller } from '../../../services/fuxi/tubo/container-installer.ts';
 import { provideLibraries } from '../../../services/fuxi/tubo/provide-libraries.ts';
 import { openSandbox } from '../../../services/fuxi/tubo/sandbox.ts';
@@ -13,7 +14,7 @@ import { lacks, lacksRoot } from '../../helpers/requirements.ts';
 import { downloadInstallers, serveIndex, wheel, writeFiles } from './tiny-packages.ts';
 
 test.skipIf(lacksRoot())(
-  'in a sandbox, uv installs a package from an index whose login is in .netrc',
+  'in a sandbox, uv installs a package from an index whose login is in .netrc, which is compiled in the background',
   { timeout: 300_000 },
   async ({ skip }) => {
     // Inside a sandbox, programs have a /tmp of their own.
@@ -44,6 +45,7 @@ tool.uv.index = [{ url = "${index.url.replace('node:s3cret@', '')}", default = t
       nuwa: cluster.cluster.nuwa,
       log: silentLogger,
       env,
+      background: new BackgroundInstaller(sandbox.backgroundUid),
     });
     const [user, { signal }] = [sandbox.next(new Set()), new AbortController()];
     const installer = new ContainerInstaller({ env, sandbox: user, memoryMiB: 256, logFile, signal });
@@ -53,5 +55,10 @@ tool.uv.index = [{ url = "${index.url.replace('node:s3cret@', '')}", default = t
     expect(readFileSync(logFile, 'utf8')).not.toContain('feitian:');
     const printed = execSync('secret; shop', { uid: user.uid, gid: user.uid, cwd: '/', env: provided!.env, encoding: 'utf8' });
     expect(printed).toBe(`1.0\n${directory}/work/src/shop/__init__.py\n`);
+
+    await libraries.idle();
+    const asUser = { uid: user.uid, gid: user.uid, cwd: '/', env: provided!.env, encoding: 'utf8' } as const;
+    expect(execSync("python3 -v -c 'import secret' 2>&1", asUser)).toMatch(/code object from .*secret\/__pycache__/);
+    expect(execSync('find "$PYTHONPATH" -writable -o ! -user root', asUser)).toBe('');
   },
 );

@@ -16,12 +16,15 @@ export interface TestTask extends LibraryRequest {
   given?: Files;
   quotaGroup?: string;
   signal?: AbortSignal;
+  /** Return when a program could start, and not when the work in the background has ended. */
+  isEager?: true;
 }
 
 export interface Prepared {
   /** The working directory. */
   cwd: string;
   log: string;
+  stored: Promise<unknown> | undefined;
   env: Record<string, string>;
   /** Runs a shell command as a program of the task, and returns its output. */
   sh(command: string): Promise<string>;
@@ -39,7 +42,7 @@ export function createTestNode(parent: string, services: Pick<LibrariesOptions, 
   chmodSync(root, 0o755);
   const cacheDirectory = join(root, 'libraries');
   const libraries = new Libraries({ ...services, directory: cacheDirectory, log: silentLogger });
-  async function prepare({ given, quotaGroup, signal = new AbortController().signal, ...asked }: TestTask): Promise<Prepared> {
+  async function prepare({ given, quotaGroup, isEager, signal = new AbortController().signal, ...asked }: TestTask): Promise<Prepared> {
     const directory = mkdtempSync(join(root, 'container-'));
     const [cwd, logFile] = [join(directory, 'work'), join(directory, 'log')];
     mkdirSync(cwd);
@@ -54,9 +57,11 @@ export function createTestNode(parent: string, services: Pick<LibrariesOptions, 
     });
     const request = { job: { quotaGroup }, libraries: { ...asked, ...(given ? { files: true } : {}) } } as unknown as BatchRequest;
     const provided = await provideLibraries(request, { directory, libraries, installer, signal }).finally(() => installer.close());
+    if (!isEager) await libraries.idle();
     const env = provided?.env ?? {};
     return {
       cwd,
+      stored: provided?.stored,
       log: existsSync(logFile) ? readFileSync(logFile, 'utf8') : '',
       env,
       sh: async (command) => (await promisify(execFile)('sh', ['-c', command], { cwd, env: { ...installer.env, ...env } })).stdout.trim(),
