@@ -109,7 +109,9 @@ async function run(assignment: AttemptAssignment): Promise<void> {
     const result = { instance, attempt, ok: true, ms: elapsedMs(), ...outcome } as const;
     // A function's process lives on, and may still need the files that it has created.
     const isTidy =
-      !assignment.fixedPaths && (services.function !== undefined || given.restore('attempt', [services.tmpDirectory, ...ownSharedMemory]));
+      !assignment.fixedPaths &&
+      (services.function !== undefined ||
+        given.restore('command' in assignment.program ? 'command' : 'attempt', [services.tmpDirectory, ...ownSharedMemory]));
     message = { kind: 'result', result, isTidy, isSpent: history.isSpent };
     assertNoLateEmit();
   } catch (error) {
