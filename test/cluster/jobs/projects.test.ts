@@ -1,11 +1,13 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, utimesSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { newId } from '../../../services/base/ids.ts';
 import { probeAccessTimes } from '../../../services/fuxi/tubo/file-reads.ts';
 import { openCluster, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { commitAll, git } from '../../helpers/git.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
+import { lacks } from '../../helpers/requirements.ts';
 import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
 import { lacksPythonTables } from '../../services/fuxi/functions/table-tasks.ts';
 import { type Files, writeFiles } from '../../services/libraries/tiny-packages.ts';
@@ -62,6 +64,44 @@ describe.skipIf(lacksPythonTables())('a generated project', () =>
     },
   ),
 );
+
+describe.skipIf(lacks('make'))('a checkout', { timeout: 600_000 }, () => {
+  const documentOf = (name: string, script: string, more: object = {}) =>
+    JSON.stringify({
+      name,
+      project: '.',
+      tasks: { build: { run: { command: ['sh', '-ec', script], stdout: 'json' }, cache: true, result: true, ...more } },
+    });
+
+  it('is built as Make builds it, is skipped as a fresh clone, and is built again after a touch', async () => {
+    const files = { '.gitignore': 'out', Makefile: 'out/n: data\n\tcp data $@\n', data: '{"n":2}', 'out/n': '{"n":1}' };
+    const directory = commitAll(projectWith({ ...files, 'job.json': documentOf('made', 'make -s; cat out/n') }));
+    utimesSync(join(directory, 'data'), 1, 1);
+    async function build(checkout: string) {
+      const { values, tasks } = await submit(join(checkout, 'job.json'));
+      return [values!.build![0]!.n, tasks.build!.skipped ?? 0];
+    }
+    expect(await build(directory)).toEqual([1, 0]);
+    const clone = projectWith({});
+    git(clone, 'clone', directory, '.');
+    expect(await build(clone)).toEqual([1, 1]);
+    utimesSync(join(clone, 'data'), new Date(), new Date());
+    expect(await build(clone)).toEqual([2, 0]);
+  });
+
+  it('can be changed by each instance, without a trace for the next', async () => {
+    const script = 'cat out/a; echo "$FEITIAN_EACH_N" > out/a; touch out/b; rm out/c; mkdir out/d';
+    const document = documentOf('changed', script, { forEach: { n: [1, 2, 3] }, atOnce: 1 });
+    const directory = projectWith({ 'out/a': '{"a":0}', 'out/b': '', 'out/c': '', 'job.json': document });
+    expect((await submit(join(directory, 'job.json'))).values!.build).toMatchObject([{ a: 0 }, { a: 0 }, { a: 0 }]);
+  });
+
+  it('explains the failure for a file that stayed behind', async () => {
+    const document = documentOf('behind', 'cat data/a.csv', { retry: { maxAttempts: 1 } });
+    const directory = projectWith({ '.gitignore': 'data', 'data/a.csv': '', 'job.json': document });
+    await expect(submit(join(directory, 'job.json'))).rejects.toThrow('data/a.csv is not sent, because Git ignores it');
+  });
+});
 
 describe.runIf(seesAllReads)('a task depends on the files that it has read', { timeout: 300_000 }, () => {
   it('in any of its instances, also in those that were skipped since, and a query only on its own', async () => {
