@@ -42,12 +42,12 @@ def from_array(array, hint):
     if types.is_run_end_encoded(arrow_type):
         return from_array(pc.run_end_decode(array), hint)
     if types.is_map(arrow_type):
-        entries = array.view(pa.list_(pa.struct([arrow_type.key_field, arrow_type.item_field])))
-        keys, values = entries.flatten().flatten()
+        entries = pa.Array.from_buffers(pa.list_(array.values.type), len(array), array.buffers()[:2], offset=array.offset, children=[array.values])
+        keys, values = _items(entries).flatten()
         lengths = entries.value_lengths().to_pylist()
         return map_of(lengths, from_array(keys, hint.get('key', NULL)), from_array(values, hint.get('value', NULL)))
     if isinstance(arrow_type, LIST_TYPES):
-        return list_of(array.value_lengths().to_pylist(), from_array(array.flatten(), hint.get('item', NULL)), hint)
+        return list_of(array.value_lengths().to_pylist(), from_array(_items(array), hint.get('item', NULL)), hint)
     if types.is_struct(arrow_type) and arrow_type.num_fields > 0:
         names, hints = [field.name for field in arrow_type], field_types(hint)
         return struct_of(names, [from_array(field, hints.get(name, NULL)) for name, field in zip(names, array.flatten())], array.is_null(), hint)
@@ -56,6 +56,11 @@ def from_array(array, hint):
     elif arrow_type in EQUIVALENTS:
         array = array.cast(EQUIVALENTS[arrow_type])
     return _restore_hint(array, hint) or _from_scalars(array)
+
+
+def _items(lists):
+    """Without items, `flatten` fails for extension types."""
+    return lists.flatten() if pc.sum(lists.value_lengths()).as_py() else lists.values[:0]
 
 
 def _from_extension(array, hint):
