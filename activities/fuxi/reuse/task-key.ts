@@ -15,7 +15,7 @@ import { rejectersOf, tableSourcesOf, treeSourcesOf } from '../../../services/fu
 import type { Fingerprints, PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { changedNames } from '../../../services/fuxi/core/reuse/skipping.ts';
-import { EACH_VALUES } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import { EACH_VALUES, formatFingerprint, isPythonFunction } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { isManifest } from '../../../services/fuxi/project-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
@@ -51,6 +51,7 @@ const isData = (task: Task, name: string): boolean => !programFiles(task).includ
 
 const versionsOf = (task: Task, programs: Fingerprints, inputs: Fingerprints): Fingerprints => ({
   ...programs,
+  ...formatFingerprint(task),
   ...Object.fromEntries(Object.entries(inputs).filter(([name]) => isData(task, name))),
 });
 
@@ -128,7 +129,8 @@ export async function instanceKeys(
 
   const { files, instances, table } = await readSplits(pangu, planned.splits);
   // The columns are inferred from all files, so one file can change how the others are read.
-  const shared = hashOf([hashSharedInputs(mainNames, sideNames), planned.table, table?.columns, table?.encoding]);
+  const originals = table?.originals && isPythonFunction(task.program) ? [table.originals.hash] : [];
+  const shared = hashOf([hashSharedInputs(mainNames, sideNames), planned.table, table?.columns, table?.encoding, ...originals]);
   // The path of an earlier task's file differs from run to run, and no program sees it.
   const identities = new Map<string, unknown>([
     ...[...found.files, ...(found.tables.input?.files ?? [])].map(({ path, contentVersion }) => [path, [path, contentVersion]] as const),

@@ -62,3 +62,9 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
 /** Counts as an input of each task whose rows pass through DuckDB. Raise it when a correction changes results, so that no older output is reused. */
 export const engineFingerprint = ({ program }: Task): Fingerprints =>
   readsTables(program) || writesTable(program) ? { "Feitian's SQL engine": '2' } : {};
+
+export const isPythonFunction = (program: Task['program']): boolean => 'function' in program && program.language === 'python';
+
+/** Outdates kept outputs, but no cursor, trial or retry. A Python function's table of version 0.3 lacks its original types. */
+export const formatFingerprint = ({ program }: Task): Fingerprints =>
+  isPythonFunction(program) ? { "Feitian's format of Python tables": '2' } : {};
