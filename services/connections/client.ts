@@ -4,6 +4,7 @@ import type { KuafuClient } from '../kuafu/contract.ts';
 import { type OutsideObjects, outsideObjectsService } from './objects-contract.ts';
 
 export { serveOutsideObjects } from './objects-server.ts';
+export { HttpClient, type HttpOptions, readBody } from './s3/http-client.ts';
 
 /** Without a `node`, calls go to all nodes in turn, and pass over those of earlier versions. */
 export const outsideObjectsClient = (kuafu: KuafuClient, cluster: string, node = ''): OutsideObjects =>

@@ -57,12 +57,23 @@ export interface Installation {
   env: Record<string, string>;
 }
 
+/** The image in which a container's installers and programs run. */
+export interface InstallerImage {
+  /** The same on all nodes. */
+  id: string;
+  /** Where an installer finds the node's files. */
+  nodeRoot: string;
+  /** Like `Installer.run`, for a script that needs no files. */
+  probe(script: string, onOutput: (bytes: Buffer) => void): Promise<string | undefined>;
+}
+
 /** The container on whose behalf libraries are installed. */
 export interface Installer {
   /** The user of its programs, if they are sandboxed. */
   uid: number | undefined;
   /** The variables of its programs. */
   env: Record<string, string>;
+  image?: InstallerImage | undefined;
   /** Runs the script, and resolves when none of its processes is left. @returns how it failed, such as `exit code 1`; undefined for success */
   run(installation: Installation, onOutput: (bytes: Buffer) => void): Promise<string | undefined>;
   /** Writes to the log that the user reads. */

@@ -105,10 +105,10 @@ export class Libraries {
       for (const plan of plans) {
         if (plan.language === 'python') {
           const python = await providePython(plan, { ...options, platforms: this.#platforms, env: this.#options.env, resultOf });
-          if (python.packages.length > 0) provided.env.PYTHONPATH = python.packages.join(delimiter);
+          if (python.packages.length > 0) provided.env.PYTHONPATH = python.packages.concat(installer.env.PYTHONPATH || []).join(delimiter);
           scripts.push(...[python.environment, ...python.packages].map((each) => join(each, 'bin')));
         } else {
-          const platform = await this.#platforms.ofNode('node', { env: environmentOf('node', installer), uid: installer.uid });
+          const platform = await this.#platforms.ofNode('node', { ...installer, env: environmentOf('node', installer) });
           provided.nodeModules = join(await resultOf(plan, platform), 'node_modules');
           scripts.push(join(provided.nodeModules, '.bin'));
         }

@@ -15,6 +15,7 @@ import { createVirtualEnvironment } from './virtual-environment.ts';
 const EDITABLES_FILE = 'editables.json';
 const EDITABLES_BYTES_MAX = 16 * 2 ** 20;
 const editablesSchema = z.record(z.string(), z.string());
+const ARROW_MAJOR_MIN = 14;
 
 interface Options {
   project: string;
@@ -32,23 +33,37 @@ export async function providePython(plan: PythonPlan, options: Options): Promise
   const { project, environments, resultOf } = options;
   const platform = await choosePython(plan.wanted, options);
   const dependencies = plan.dependencies && (await resultOf(plan.dependencies, platform));
-  const arrow = plan.arrowPins && arrowInstall(plan.arrowPins, dependencies ? await readdir(dependencies) : []);
+  const isInImage = options.installer.image !== undefined;
+  const installed = dependencies ? await readdir(dependencies) : [];
+  const arrow = plan.arrowPins && arrowInstall(plan.arrowPins, isInImage ? withImagePackages(installed, platform) : installed);
   const packages = [dependencies, arrow && (await resultOf(arrow, platform))].filter((each) => each !== undefined);
   const editables = {
     ...(dependencies ? await readEditables(dependencies) : {}),
     ...(plan.project ? await projectEditable(plan.project, platform, options) : {}),
   };
-  const { keepsNodePackages } = plan;
+  const own = isInImage ? { keepsNodePackages: true, prefix: platform.prefix } : { keepsNodePackages: plan.keepsNodePackages };
   return {
-    environment: await createVirtualEnvironment(environments, { platform, packages, editables, project, keepsNodePackages }),
+    environment: await createVirtualEnvironment(environments, { platform, packages, editables, project, ...own }),
     packages,
   };
+}
+
+/** Adds the image's NumPy, and its pyarrow if that is recent enough. Neither counts beside another NumPy, with which that pyarrow may not work. */
+function withImagePackages(installed: string[], { arrowPackages = [] }: Platform): string[] {
+  if (installed.includes('numpy')) return installed;
+  const major = Number(arrowPackages.map((name) => /^pyarrow-(\d+)/.exec(name)?.[1]).find(Boolean));
+  return [...installed, ...arrowPackages, ...(major >= ARROW_MAJOR_MIN ? ['pyarrow'] : [])];
 }
 
 /** Prefers the node's `python3`, then its other interpreters, and then a download. */
 async function choosePython(wanted: WantedPython | undefined, { installer, platforms, env, resultOf }: Options): Promise<Platform> {
   const own = await platforms.ofNode('python', installer);
   if (!wanted || fits(wanted, own)) return own;
+  if (installer.image)
+    throw new LibraryError(
+      'InstallFailed',
+      `the project requires ${wanted.description}, but its image has ${own.release}; use another image, or "requirements": false if it has the libraries`,
+    );
   for (const { executable, minor } of installedPythons(env)) {
     const other = (minor === undefined || allowsMinor(wanted, minor)) && (await platforms.ofPython(executable, installer));
     if (other && fits(wanted, other)) return other;

@@ -48,6 +48,7 @@ async function prepare(
     directory,
     env,
     isSandboxed: installer.uid !== undefined,
+    nodeRoot: installer.image?.nodeRoot,
     python: platform.isDefault ? undefined : platform.executable,
   });
   await chmod(directory, 0o711);
@@ -55,6 +56,6 @@ async function prepare(
 }
 
 /** Modules run in the Node.js of this process, so native libraries are built for that one. */
-export function environmentOf(language: Language, { env }: Installer): Record<string, string> {
-  return language === 'node' ? { ...env, PATH: [dirname(process.execPath), env.PATH].filter(Boolean).join(delimiter) } : env;
+export function environmentOf(language: Language, { env, image }: Installer): Record<string, string> {
+  return language === 'node' && !image ? { ...env, PATH: [dirname(process.execPath), env.PATH].filter(Boolean).join(delimiter) } : env;
 }

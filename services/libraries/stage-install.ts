@@ -50,13 +50,15 @@ interface StageOptions {
   directory: string;
   env: NodeJS.ProcessEnv;
   isSandboxed: boolean;
+  /** Where an installer in an image finds the node's files. */
+  nodeRoot?: string | undefined;
   /** The interpreter that the steps get as `python3`. @default the node's */
   python?: string | undefined;
 }
 
 export async function stageInstall(
   install: Install,
-  { project, directory, env, isSandboxed, python }: StageOptions,
+  { project, directory, env, isSandboxed, nodeRoot, python }: StageOptions,
 ): Promise<Installation> {
   const writable = ['project', 'python', PROJECT_TOOLS, 'tmp', 'home'].map((name) => join(directory, name));
   const [workDirectory, , , tmpDirectory, home] = writable as [string, string, string, string, string];
@@ -83,7 +85,7 @@ export async function stageInstall(
     home,
     writable,
     env: {
-      ...(await installerSettings(env, isSandboxed ? home : undefined)),
+      ...(await installerSettings(env, isSandboxed ? home : undefined, nodeRoot)),
       TMPDIR: tmpDirectory,
       // Downloads are removed with the directory, because the result is cached as a whole.
       XDG_CACHE_HOME: tmpDirectory,

@@ -27,11 +27,13 @@ export interface Environment {
   /** The working directory. */
   project: string;
   keepsNodePackages: boolean;
+  /** Replaces `sys.prefix`, below which the packages of an image look for their data. */
+  prefix?: string | undefined;
 }
 
 /** Replaces what is in `parent`. The root is named by the contents, so a process that was started in another environment is not taken for this one. */
 export async function createVirtualEnvironment(parent: string, environment: Environment): Promise<string> {
-  const { platform, packages, editables, project, keepsNodePackages } = environment;
+  const { platform, packages, editables, project, keepsNodePackages, prefix } = environment;
   const { executable, release, sites } = platform;
   const root = join(parent, (await digestOf([Buffer.from(JSON.stringify(environment))])).slice(0, 12));
   const interpreters = ['python', 'python3', `python${release.replace(/\.\d+$/, '')}`].map((name) => `bin/${name}`);
@@ -39,7 +41,10 @@ export async function createVirtualEnvironment(parent: string, environment: Envi
     ['pyvenv.cfg', `home = ${dirname(executable)}\ninclude-system-site-packages = false\n`],
     // Python may read a .pth file twice, but it imports a module once.
     [`${sites!.relative}/libraries.pth`, `import ${PATH_MODULE}\n`],
-    [`${sites!.relative}/${PATH_MODULE}.py`, pathModule([...packages, join(root, 'editables'), ...(keepsNodePackages ? sites!.own : [])])],
+    [
+      `${sites!.relative}/${PATH_MODULE}.py`,
+      pathModule([...packages, join(root, 'editables'), ...(keepsNodePackages ? sites!.own : [])], prefix),
+    ],
   ]);
   for (const [name, text] of Object.entries(editables)) {
     const path = insidePath(name);
@@ -61,5 +66,5 @@ export async function createVirtualEnvironment(parent: string, environment: Envi
   return root;
 }
 
-const pathModule = (directories: readonly string[]): string =>
-  `${runtimeText('search-path.py')}\nadd_libraries(${JSON.stringify(directories)})\n`;
+const pathModule = (directories: readonly string[], prefix: string | undefined): string =>
+  `${runtimeText('search-path.py')}\nadd_libraries(${JSON.stringify(directories)})\n${prefix ? `sys.prefix = ${JSON.stringify(prefix)}\n` : ''}`;

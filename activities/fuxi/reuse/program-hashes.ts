@@ -4,6 +4,7 @@
  */
 import type { Program, UsedFiles } from '../../../services/fuxi/contract.ts';
 import { type Job, needsFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { imageFileOf } from '../../../services/fuxi/core/images/reference.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import { commandComparesTimes, isSameCheckout, stampIn } from '../../../services/fuxi/core/reuse/file-order.ts';
@@ -48,9 +49,9 @@ async function hashesOf(pangu: PanguClient, task: Task, files: ProgramFiles, arc
   const { program, image } = task;
   const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
   const hashes: Fingerprints = {};
-  for (const [i, path] of [task.package, image, module, archive].entries())
+  for (const [i, path] of [task.package, imageFileOf(image), module, archive].entries())
     if (path !== undefined) hashes[BUNDLES[i]!] = await versionOf(pangu, path);
-  const readsHour = Object.keys(hashes).length > 0 || 'command' in program || files.all.length === 0;
+  const readsHour = Object.keys(hashes).length > 0 || image !== undefined || 'command' in program || files.all.length === 0;
   for (const [name, part] of Object.entries(definitionOf(task, readsHour))) hashes[name] = hashOf(part);
   const stamp = needsFiles(task) ? stampIn(task.package ?? task.programs) : undefined;
   const isAlways = (task.package ?? archive) !== undefined || ('command' in program && commandComparesTimes(program.command));

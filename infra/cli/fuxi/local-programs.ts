@@ -2,7 +2,7 @@
  * Packs and uploads the programs of a job document, because nodes can only read what is in Pangu. `feitian job submit` sends:
  *
  *   - a `package` that is not a Pangu path: a local directory, or a `.tgz` file
- *   - an `image` that is not a Pangu path: a tar file
+ *   - an `image` that is not a Pangu path: a tar file. If there is none, a registry's name is left as it is
  *   - for tasks without a `package`, the document's project (project/)
  *   - without a project, the files that these tasks name (`map.py` in `["python3", "map.py"]`), those that these import or mention, and the
  *     requirement files that they need
@@ -21,9 +21,11 @@ import { newId } from '../../../services/base/ids.ts';
 import type { Archive } from '../../../services/dayu/package/make-archive.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
+import { isInRegistry } from '../../../services/fuxi/core/images/reference.ts';
 import type { ProjectFile } from '../../../services/fuxi/project-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { UsageError } from '../../terminal/action.ts';
+import { statFile } from './matching-files.ts';
 import {
   addArchive,
   addNotes,
@@ -69,6 +71,10 @@ async function packTask(context: Context, name: string, task: JsonObject): Promi
   if (isLocal(archive)) sent.package = addArchive(context, await packLocal(context, archive, name, task), [archive]);
   if (isLocal(image)) {
     const file = resolve(context.project.directory, image);
+    if (!statFile(file)) {
+      if (isInRegistry(image)) return sent;
+      throw new UsageError(`tasks.${name}.image: there is no file ${file}; a name in a registry needs a tag, as in python:3.12-slim`);
+    }
     const digest = await digestOf(createReadStream(file)).catch((error) => refuseLocal(`tasks.${name}.image`, file, error));
     sent.image = `${context.uploads}/${digest}.tar`;
     context.packed.images.push({ path: sent.image as string, file });

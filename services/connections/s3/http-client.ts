@@ -45,21 +45,28 @@ export class HttpClient {
     this.#options = options;
   }
 
-  send({ protocol, hostname, port }: URL, { body, ...fields }: HttpRequest): Promise<HttpResponse> {
+  async send(url: URL, request: HttpRequest): Promise<HttpResponse> {
+    const response = await this.open(url, request, request.body ? SILENCE_MS.write : SILENCE_MS.read);
+    return { status: response.statusCode!, headers: response.headers, body: await readBody(response) };
+  }
+
+  /** Resolves when the headers have come. The caller must read or destroy the response. @param timeout the longest silence, in ms */
+  open({ protocol, hostname, port }: URL, { body, ...fields }: HttpRequest, timeout: number): Promise<IncomingMessage> {
     const [agent, defaultPort] = protocol === 'https:' ? [this.#secure, 443] : [this.#plain, 80];
-    const timeout = body ? SILENCE_MS.write : SILENCE_MS.read;
     return new Promise((resolve, reject) => {
       const sent = request({ ...fields, agent, host: hostname.replace(/^\[|\]$/g, ''), port: port || defaultPort, timeout });
+      let response: IncomingMessage | undefined;
+      const fail = (error: Error): void => (response ? void response.destroy(error) : reject(error));
       sent.on('timeout', () => sent.destroy(new Error(`no answer within ${timeout / 1_000} s`)));
-      sent.on('response', (response) => readResponse(response).then(resolve, reject));
+      sent.on('response', (answer) => resolve((response = answer)));
       sent.on('upgrade', (_, socket) => {
         socket.destroy();
         reject(new Error('it switches to another protocol'));
       });
       // A request that still waits for its socket reports an abort only afterwards.
-      const listening = fields.signal && addAbortListener(fields.signal, () => reject(new Error('no answer in time')));
+      const listening = fields.signal && addAbortListener(fields.signal, () => fail(new Error('no answer in time')));
       sent.on('close', () => listening?.[Symbol.dispose]());
-      sent.on('error', reject).end(body);
+      sent.on('error', fail).end(body);
     });
   }
 
@@ -99,7 +106,7 @@ async function dialDirectly(host: string, port: number, timeoutMs: number): Prom
   return socket;
 }
 
-async function readResponse(response: IncomingMessage): Promise<HttpResponse> {
+export async function readBody(response: AsyncIterable<Buffer>): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response) {
@@ -107,5 +114,5 @@ async function readResponse(response: IncomingMessage): Promise<HttpResponse> {
     bytes += chunk.length;
     if (bytes > BODY_BYTES_MAX) throw new Error('its answer is too long');
   }
-  return { status: response.statusCode!, headers: response.headers, body: Buffer.concat(chunks) };
+  return Buffer.concat(chunks);
 }

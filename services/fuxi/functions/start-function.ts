@@ -6,6 +6,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { newId } from '../../base/ids.ts';
 import type { FunctionProgram } from '../contract.ts';
 import { type CommandProcess, spawnCommand } from '../runner/command-process.ts';
+import { SHARED_IN_IMAGE } from '../runner/enter-image.ts';
 import { programEnvironment } from '../runner/environment.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
@@ -83,7 +84,10 @@ function pythonCommand(server: string, services: RunnerServices, mayFork: boolea
 }
 
 function nodeCommand(server: string, { image, resources }: AttemptAssignment): string[] {
-  const loaders = ['tsx/cjs/api', 'tsx/esm'].map((name) => pathToFileURL(createRequire(import.meta.url).resolve(name)).href);
+  const { resolve } = createRequire(import.meta.url);
+  const seen = (file: string): string =>
+    image ? join(SHARED_IN_IMAGE, 'node_modules/tsx', relative(dirname(resolve('tsx/package.json')), file)) : file;
+  const loaders = ['tsx/cjs/api', 'tsx/esm'].map((name) => pathToFileURL(seen(resolve(name))).href);
   const heap = `--max-old-space-size=${Math.floor(resources.memoryMiB * HEAP_SHARE)}`;
   return [image ? 'node' : process.execPath, heap, join(server, 'serve.mjs'), ...loaders];
 }

@@ -18,7 +18,7 @@ export interface AttemptAssignment
   unpacked?: 'package' | 'sent';
   /** Set by the runner, when it has taken the tree out of `output`, and the program writes it to `out`. */
   hasTree?: true;
-  /** The image in which the command runs. */
+  /** The image in which the program runs. */
   image?: ImageOfTask;
   /** Set if the command can't reach any network. */
   network?: false;
@@ -79,12 +79,17 @@ export type RunnerMessage =
 
 /** An image that was unpacked on this node. */
 export interface ImageOfTask {
+  /** Names the image's content, and is the same on all nodes. */
+  id: string;
   /** The directory of its root file system. */
   root: string;
   /** The image's environment variables, such as `PATH=/usr/bin`. */
   environment: string[];
   /** Has the image's /etc/passwd and /etc/group with the container's user. */
   accountsDirectory: string;
+  /** Files and directories of the node, with their paths in the image. */
+  mounts: { from: string; to: string }[];
+  isForInstaller?: true;
 }
 
 /** Sandbox settings. Programs run as `uid`. `hasNamespaces`: commands also have their own /tmp and see only their own processes. */

@@ -4,15 +4,19 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { tryOr } from '../../base/errors.ts';
 import { sendSignal } from '../../base/process.ts';
-import type { Installation, Installer } from '../../libraries/contract.ts';
+import { wrapVariables } from '../../base/wrapped-variables.ts';
+import type { Installation, Installer, InstallerImage } from '../../libraries/contract.ts';
 import { killUser } from '../../sandbox/client.ts';
 import { accountVariables } from '../../sandbox/contract.ts';
+import { makeReadableDirectory } from '../files/local-files.ts';
 import { AttemptLog } from '../runner/attempt-log.ts';
+import { LIBRARIES_IN_IMAGE, NODE_IN_IMAGE, variablesOfImage } from '../runner/enter-image.ts';
 import { passedEnvironment } from '../runner/environment.ts';
-import type { RunnerSandbox } from '../runner/messages.ts';
+import type { ImageOfTask, RunnerSandbox } from '../runner/messages.ts';
 import { jobAccount, sandboxed } from '../runner/sandbox.ts';
 import { openOwnFile } from './printed-pipe.ts';
 import { chownTree, prepareMounts } from './sandbox.ts';
@@ -38,14 +42,24 @@ export interface ContainerInstallerOptions {
   onInstall?: ((isInstalling: boolean) => void) | undefined;
 }
 
+/** An installer can outlast its container, so it uses nothing of that directory. `prepareMounts` writes its accounts. */
+const installersImage = (image: ImageOfTask, { directory }: Installation): ImageOfTask => ({
+  ...image,
+  accountsDirectory: directory,
+  mounts: image.mounts.filter(({ to }) => to === LIBRARIES_IN_IMAGE),
+  isForInstaller: true,
+});
+
 export class ContainerInstaller implements Installer {
   readonly uid: number | undefined;
-  readonly env: Record<string, string>;
+  env: Record<string, string>;
+  image: InstallerImage | undefined;
   /** Set while an installer runs, for the monitors of memory and disk. */
   limited: MonitoredContainer | undefined;
   readonly #options: ContainerInstallerOptions;
   readonly #log: AttemptLog;
   #hasPrinted = false;
+  #image: ImageOfTask | undefined;
   #isInstalling = false;
 
   constructor(options: ContainerInstallerOptions) {
@@ -53,6 +67,19 @@ export class ContainerInstaller implements Installer {
     this.uid = options.sandbox?.uid;
     this.env = passedEnvironment(options.env);
     this.#log = new AttemptLog(options.logFile);
+  }
+
+  /** Runs all later installers in this image. */
+  useImage(image: ImageOfTask): void {
+    const probe: InstallerImage['probe'] = async (script, onOutput) => {
+      const directory = join(image.accountsDirectory, 'probe');
+      const home = join(directory, 'tmp');
+      makeReadableDirectory(home);
+      return this.#run({ script, directory, workDirectory: home, tmpDirectory: home, home, writable: [home], env: {} }, onOutput, image);
+    };
+    this.env = { ...this.env, ...variablesOfImage(image) };
+    this.image = { id: image.id, nodeRoot: NODE_IN_IMAGE, probe };
+    this.#image = image;
   }
 
   /** A full disk must not stop Tubo. The installer then fails by itself. */
@@ -70,22 +97,30 @@ export class ContainerInstaller implements Installer {
 
   /** An installer with another user of the sandbox, which the end of the container does not stop. */
   asUser(uid: number, signal: AbortSignal): ContainerInstaller {
-    return new ContainerInstaller({ ...this.#options, sandbox: { ...this.#options.sandbox!, uid }, signal });
+    const other = new ContainerInstaller({ ...this.#options, sandbox: { ...this.#options.sandbox!, uid }, signal });
+    if (this.#image) other.useImage(this.#image);
+    return other;
   }
 
-  async run(installation: Installation, onOutput: (bytes: Buffer) => void): Promise<string | undefined> {
+  run(installation: Installation, onOutput: (bytes: Buffer) => void): Promise<string | undefined> {
+    return this.#run(installation, onOutput, this.#image && installersImage(this.#image, installation));
+  }
+
+  async #run(installation: Installation, onOutput: (bytes: Buffer) => void, image: ImageOfTask | undefined): Promise<string | undefined> {
     const { sandbox, signal } = this.#options;
     const { script, directory, workDirectory, home, writable, env } = installation;
     const memoryMiB = Math.max(this.#options.memoryMiB, INSTALL_MIB);
     if (sandbox) for (const each of writable) await chownTree(sandbox.uid, each);
     const mounts = await prepareMounts(sandbox, { directory, home, memoryMiB });
     signal.throwIfAborted();
-    const shell = ['/bin/sh', '-c', script];
-    const start = sandbox ? sandboxed(shell, sandbox, installation) : { command: shell, options: {}, env: {} };
+    const shell = [image ? 'sh' : '/bin/sh', '-c', script];
+    const start = sandbox ? sandboxed(shell, sandbox, { ...installation, image }) : { command: shell, options: {}, env: {} };
+    const variables = { ...env, ...(sandbox && accountVariables(jobAccount(sandbox, home))), ...start.env };
     const child = spawn('/bin/sh', ['-c', GUARDED, 'sh', ...mounts, ...start.command], {
       ...start.options,
       cwd: workDirectory,
-      env: { ...env, ...(sandbox && accountVariables(jobAccount(sandbox, home))), ...start.env },
+      // The image's variables must not act on the programs that enter it as root.
+      env: image ? { ...passedEnvironment(this.#options.env), ...wrapVariables(variables) } : variables,
       stdio: ['ignore', 'pipe', 'ignore', 'pipe'],
       detached: true,
     });

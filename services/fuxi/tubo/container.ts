@@ -7,7 +7,7 @@
  *                     node_modules   a link to the task's Node.js libraries, also in work/
  *                     printed    a pipe: standard output and standard error of the runner (see runner/printed.ts)
  *                     scratch/   spills        tmp/   TMPDIR, and HOME in a sandbox        programs/   modules fetched from Pangu
- *                     passwd, group, image/   the account of the sandbox user, on the node and in an image
+ *                     passwd, group   the account of the sandbox user        image/   see container-image.ts
  *
  * A runner takes a third of a second of CPU time to start, so it is kept for the next batch. It is replaced if it dies, or if an attempt failed,
  * because the program may have left bad state in memory or on disk. Other tasks with the same memory limit can reuse it:
@@ -24,15 +24,15 @@ import { hasCode } from '../../base/errors.ts';
 import { killProcessesWithEnv } from '../../base/process.ts';
 import type { Libraries } from '../../libraries/client.ts';
 import type { ProvidedLibraries } from '../../libraries/contract.ts';
-import { killUser, writeAccounts } from '../../sandbox/client.ts';
+import { killUser } from '../../sandbox/client.ts';
 import { containerEnvEntry } from '../attempt-contract.ts';
 import type { BatchRequest, UsedFiles } from '../contract.ts';
 import { makeReadableDirectory, TASK_SUBDIRECTORIES, type TaskSubdirectory, taskPath } from '../files/local-files.ts';
 import { isManifest, type Manifest } from '../project-contract.ts';
 import { attemptFailure } from '../runner/failures.ts';
 import { type ImageOfTask, type RunnerSandbox, SHORT_TMP_VARIABLE } from '../runner/messages.ts';
-import { jobAccount } from '../runner/sandbox.ts';
 import { logFile } from './attempt-table.ts';
+import { type NodeImages, prepareImage } from './container-image.ts';
 import { ContainerInstaller, type ContainerInstallerOptions } from './container-installer.ts';
 import type { ControlGroup, ControlGroups } from './control-groups.ts';
 import { copyPrograms } from './copy-programs.ts';
@@ -53,6 +53,8 @@ export interface ContainerOptions {
   directory: string;
   env: Record<string, string>;
   packages: Packages;
+  /** Required with a sandbox. */
+  images?: NodeImages;
   /** The node's libraries, and the directory of the attempts' logs, which get the output of installers. */
   libraries: { cache: Libraries; logsDirectory: string };
   programs: readonly string[];
@@ -81,7 +83,7 @@ export class Container {
   #image: ImageOfTask | undefined;
   #libraries: ProvidedLibraries | undefined;
   #installer: ContainerInstaller | undefined;
-  /** The other attempts of a batch don't repeat an install that has failed. */
+  /** The other attempts of a batch don't repeat an install or a pull that has failed. */
   #failedInstall: { request: BatchRequest; error: unknown } | undefined;
   /** Aborts the current call of `runner`, which may wait long for libraries. */
   #preparing: AbortController | undefined;
@@ -144,7 +146,7 @@ export class Container {
       if (!hasFiles) {
         await this.#closeToOthers();
         await this.#prepareFiles(request);
-        await this.#prepareLibraries(withImpliedLibraries(request, this.#manifest), { signal, onInstall });
+        await this.#prepareEnvironment(withImpliedLibraries(request, this.#manifest), { signal, onInstall });
         this.#reads?.shareReads();
         await this.#giveToUser();
       }
@@ -159,7 +161,7 @@ export class Container {
       this.#lastRequest = request;
       return this.#runner;
     } catch (error) {
-      if (hasCode(error, 'InstallFailed')) this.#failedInstall = { request, error };
+      if (hasCode(error, 'InstallFailed', 'ConnectionFailed')) this.#failedInstall = { request, error };
       throw attemptFailure(error);
     }
   }
@@ -196,31 +198,29 @@ export class Container {
     const hasSentFiles = request.package === undefined && (request.programs ?? request.files) !== undefined;
     this.#reads = hasSentFiles ? new FileReads(work, accessTimes) : undefined;
     if (needsProgramDirectories(request) && !this.hasOnlyProject) await copyPrograms(programs, work);
-    this.#image = request.image === undefined ? undefined : await this.#prepareImage(request.image);
   }
 
-  async #prepareImage(path: string): Promise<ImageOfTask> {
-    const image = await this.#options.packages.image(path);
-    const accountsDirectory = join(this.directory, 'image');
-    await mkdir(accountsDirectory, { recursive: true });
-    await writeAccounts(accountsDirectory, jobAccount(this.#options.sandbox!, '/tmp'), join(image.root, 'etc'));
-    return { ...image, accountsDirectory };
-  }
-
-  async #prepareLibraries(
+  /** Provides the task's image and libraries. Their progress goes to the log of the batch's first attempt. */
+  async #prepareEnvironment(
     request: BatchRequest,
     { signal, onInstall }: Pick<ContainerInstallerOptions, 'signal' | 'onInstall'>,
   ): Promise<void> {
     this.#releaseLibraries();
-    if (request.libraries === undefined) return;
-    const { directory, env, sandbox, libraries } = this.#options;
+    this.#image = undefined;
+    if (request.libraries === undefined && request.image === undefined) return;
+    const { directory, env, sandbox, libraries, packages, images } = this.#options;
     const { job, task, attempts, resources } = request;
     const log = logFile(libraries.logsDirectory, { runId: job.runId, task, ...attempts[0]! });
     await this.prepareLog(log);
     const installer = new ContainerInstaller({ env, sandbox, memoryMiB: resources.memoryMiB, logFile: log, signal, onInstall });
     this.#installer = installer;
     try {
-      this.#libraries = await provideLibraries(request, { directory, libraries: libraries.cache, installer, signal });
+      if (request.image !== undefined) {
+        this.#image = await prepareImage(request, { ...images!, directory, sandbox: sandbox!, packages, signal, installer });
+        installer.useImage(this.#image);
+      }
+      if (request.libraries)
+        this.#libraries = await provideLibraries(request, { directory, libraries: libraries.cache, installer, signal });
     } finally {
       this.#installer = undefined;
       await installer.close();
@@ -261,7 +261,7 @@ export class Container {
     return this.#lastRequest && this.#reads?.usedBy(this.#lastRequest.program);
   }
 
-  /** The image in which the task's commands run; undefined for the node's own root file system. */
+  /** The image in which the task's programs run; undefined for the node's own root file system. */
   get image(): ImageOfTask | undefined {
     return this.#image;
   }
@@ -374,8 +374,8 @@ export class Container {
   }
 }
 
-const needsProgramDirectories = ({ package: archive, programs, files, program }: BatchRequest): boolean =>
-  archive === undefined && ('command' in program || (programs ?? files) !== undefined);
+const needsProgramDirectories = ({ package: archive, programs, files, image, program }: BatchRequest): boolean =>
+  archive === undefined && ('command' in program || (programs ?? files ?? image) !== undefined);
 
 /** Leaves out the requirement files of the languages whose libraries the job's programs don't need. */
 function withImpliedLibraries(request: BatchRequest, manifest: Manifest | undefined): BatchRequest {

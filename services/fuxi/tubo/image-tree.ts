@@ -6,9 +6,12 @@
 import { createReadStream } from 'node:fs';
 import { chmod, lchown, link, lstat, mkdir, open, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, posix } from 'node:path';
+import { Readable } from 'node:stream';
 import { Parser, type ReadEntry } from 'tar';
 import { assertScratchSpace } from '../../base/measure-disk.ts';
+import { decompress } from '../../datasets/files/decompress.ts';
 import { modeInImage, whiteoutOf } from '../core/node/image-layer.ts';
+import { makeReadableDirectory } from '../files/local-files.ts';
 
 /** Machine learning images have around 100,000 files and 10 GiB. Much larger ones are a mistake, or meant to fill the disk. */
 export const IMAGE_LIMITS = { entries: 1_000_000, bytes: 32 * 2 ** 30 };
@@ -16,6 +19,9 @@ export const IMAGE_LIMITS = { entries: 1_000_000, bytes: 32 * 2 ** 30 };
 const [SMALL_BYTES, SMALL_FILES] = [2 ** 20, 16];
 /** Maximum number of symlinks followed in one path, as in Linux. */
 const LINKS_MAX = 40;
+const ZSTD_MAGIC = 0xfd2fb528;
+/** The result of each read is held in memory, and can be 32,000 times as long. */
+const ZSTD_READ_BYTES = 8 * 1024;
 
 export interface TreeOptions {
   /** Preserves owners and all mode bits, as a full system needs. Requires root. @default false: every user can read everything */
@@ -42,12 +48,11 @@ export class ImageTree {
     this.#keepsOwners = keepsOwners;
   }
 
-  /** Extracts one layer: a tar file, which may be compressed with gzip. */
+  /** Extracts one layer: a tar file, which may be compressed with gzip or zstd. */
   async add(file: string): Promise<void> {
     this.#layerPaths = new Set();
     this.#lastDirectory = undefined;
-    await refuseZstd(file);
-    const stream = createReadStream(file);
+    const stream = await openTar(file);
     let written = Promise.resolve();
     await new Promise<void>((resolve, reject) => {
       const fail = (error: unknown): void => {
@@ -63,7 +68,12 @@ export class ImageTree {
       parser.on('ignoredEntry', ({ type, path }: ReadEntry) => {
         if (type === 'SparseFile') fail(new Error(`${path} is stored as a sparse file; make the tar without --sparse`));
       });
-      parser.on('error', fail);
+      // The parser refuses an archive that has only its end marker, but builders write such a layer for a step that changes no file.
+      let hasEndMarker = false;
+      parser.on('eof', () => {
+        hasEndMarker = true;
+      });
+      parser.on('error', (error) => (hasEndMarker && error.code === 'TAR_BAD_ARCHIVE' ? resolve() : fail(error)));
       parser.on('end', resolve);
       stream.on('error', fail);
       stream.pipe(parser as unknown as NodeJS.WritableStream);
@@ -112,6 +122,11 @@ export class ImageTree {
     await writeFile(path, '', { flag: 'wx' });
   }
 
+  /** Creates a symlink, replacing what has its name. */
+  async makeLink(name: string, target: string): Promise<void> {
+    await symlink(target, await this.#clearPath(name));
+  }
+
   async #write(entry: ReadEntry): Promise<void> {
     const { type, size, linkpath = '' } = entry;
     const name = posix.join('/', entry.path);
@@ -121,12 +136,15 @@ export class ImageTree {
     if (this.#entries > this.#limits.entries) throw new Error(`it has more than ${this.#limits.entries} files`);
     if (this.#bytes > this.#limits.bytes) throw new Error(`its files have more than ${this.#limits.bytes} bytes`);
     assertScratchSpace(this.#root, size);
+    const isDirectory = type === 'Directory' || type === 'GNUDumpDir';
+    // A link in place of the root would lead all later entries out of the image.
+    if (name === '/' && !isDirectory) throw new Error('its root is no directory');
     const isFile = type === 'File' || type === 'OldFile' || type === 'ContiguousFile';
     if (isFile && !whiteout) return this.#writeFile(await this.#prepareEntryPath(name), entry);
     await this.#finishWrites();
     if (whiteout)
       await this.#applyWhiteout(dirname(await this.#prepareEntryPath(name)), whiteout.kind === 'one' ? whiteout.name : undefined);
-    else if (type === 'Directory' || type === 'GNUDumpDir') {
+    else if (isDirectory) {
       if (name !== '/') {
         await this.makeDirectory(name, this.#modeOf(entry));
         await this.#setOwner(await this.#prepareEntryPath(name), entry);
@@ -156,8 +174,8 @@ export class ImageTree {
     // Set the owner first, because chown clears the setuid bit.
     await this.#setOwner(path, entry);
     await handle.chmod(this.#modeOf(entry));
-    // Keep the mtime, because Python uses a .pyc file only if its source's mtime is unchanged.
-    if (entry.mtime) await handle.utimes(entry.mtime, entry.mtime);
+    // Keep the mtime, because Python uses a .pyc file only if its source's mtime is unchanged. A future one would keep the image cached.
+    if (entry.mtime && entry.mtime.getTime() < Date.now()) await handle.utimes(entry.mtime, entry.mtime);
   }
 
   #modeOf({ mode = 0o755 }: ReadEntry): number {
@@ -179,7 +197,7 @@ export class ImageTree {
     const named = dirname(name);
     if (this.#lastDirectory?.named !== named) {
       const path = await this.resolve(named);
-      await mkdir(path, { recursive: true });
+      makeReadableDirectory(path);
       for (let above = path; above !== this.#root; above = dirname(above)) this.#layerPaths.add(above);
       this.#lastDirectory = { named, path };
     }
@@ -207,9 +225,10 @@ export class ImageTree {
 
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
 
-async function refuseZstd(file: string): Promise<void> {
+/** The parser of tar decompresses gzip itself, but zstd only on newer versions of Node. */
+async function openTar(file: string): Promise<Readable> {
   const handle = await open(file);
   const { buffer } = await handle.read(Buffer.alloc(4), 0, 4, 0).finally(() => handle.close());
-  if (buffer.readUInt32LE() === 0xfd2fb528)
-    throw new Error('it is compressed with zstd; use the tar that "docker export" writes for a container of the image');
+  if (buffer.readUInt32LE() !== ZSTD_MAGIC) return createReadStream(file);
+  return Readable.from(decompress(createReadStream(file, { highWaterMark: ZSTD_READ_BYTES }), 'zstd'), { objectMode: false });
 }

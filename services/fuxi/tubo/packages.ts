@@ -1,6 +1,7 @@
 /**
  * Tubo's cache of the packages (archives of program files), projects and images that jobs name in Pangu. Each is fetched once per node, and an image
  * is unpacked only once. The local name is a hash of the file's path, modification time and size, so a replaced file counts as a new one.
+ * It also has the images and layers that the node has pulled from registries.
  */
 
 import { createHash } from 'node:crypto';
@@ -18,7 +19,7 @@ import { FuxiError } from '../contract.ts';
 import { stampIn, timeOfRank } from '../core/reuse/file-order.ts';
 import { contentPath, type Manifest, manifestSchema, type ProjectFile } from '../project-contract.ts';
 import { storageFailure } from '../runner/failures.ts';
-import { IMAGE_LAYOUT, openImage, type UnpackedImage, unpackImage } from './unpack-image.ts';
+import { IMAGE_LAYOUT, type ImageContent, openImage, type UnpackedImage, unpackImage } from './unpack-image.ts';
 
 type Kind = 'package' | 'project' | 'image';
 
@@ -27,9 +28,12 @@ const FILES_AT_ONCE = 16;
 export class Packages {
   readonly #directory: string;
   readonly #pangu: PanguClient;
+  readonly #linked: readonly string[];
   readonly #fetching = new Map<string, Promise<string>>();
 
-  constructor(directory: string, pangu: PanguClient) {
+  /** @param linked the node's directories whose paths must be valid in images */
+  constructor(directory: string, pangu: PanguClient, linked: readonly string[] = []) {
+    this.#linked = linked;
     this.#directory = directory;
     this.#pangu = pangu;
   }
@@ -108,10 +112,38 @@ export class Packages {
 
   /** Returns the unpacked image, which is shared read-only by the programs of all jobs. */
   async image(path: string): Promise<UnpackedImage> {
-    return openImage(await this.#local('image', path));
+    const { name, download } = await this.#find('image', path);
+    return this.#image(name, async (directory) => {
+      const archive = `${directory}.tar`;
+      try {
+        await download(archive);
+        await mapUnpackErrors('image', path, unpackImage(archive, directory, this.#linked));
+      } finally {
+        await rm(archive, { force: true });
+      }
+    });
   }
 
-  async #local(kind: Kind, path: string): Promise<string> {
+  /** @param pull is called if the node lacks the image */
+  pulledImage(key: string, pull: (unpack: (content: ImageContent) => Promise<void>) => Promise<void>): Promise<UnpackedImage> {
+    return this.#image(shortHash(key), (directory) => pull((content) => unpackImage(content, directory, this.#linked)));
+  }
+
+  layer(key: string, download: (file: string) => Promise<void>): Promise<string> {
+    return this.#cached(`${shortHash(key)}.layer`, undefined, download);
+  }
+
+  async #image(id: string, unpack: (directory: string) => Promise<void>): Promise<UnpackedImage> {
+    const name = `${shortHash([id, IMAGE_LAYOUT, ...this.#linked].join('\n'))}.image`;
+    return { id, ...(await openImage(await this.#cached(name, undefined, unpack))) };
+  }
+
+  async #local(kind: 'package' | 'project', path: string): Promise<string> {
+    const { name, bytes, download } = await this.#find(kind, path);
+    return this.#cached(`${name}.${kind === 'package' ? 'tgz' : 'json'}`, bytes, download);
+  }
+
+  async #find(kind: Kind, path: string): Promise<{ name: string; bytes: number; download(file: string): Promise<void> }> {
     let found: Awaited<ReturnType<PanguClient['stat']>>;
     try {
       found = await this.#pangu.stat(path);
@@ -125,17 +157,7 @@ export class Packages {
       this.#download(path, file).catch((error) => {
         throw fetchFailure(error, kind, path);
       });
-    if (kind !== 'image') return this.#cached(`${name}.${kind === 'package' ? 'tgz' : 'json'}`, found.size, download);
-    return this.#cached(`${shortHash(`${name}\n${IMAGE_LAYOUT}`)}.image`, undefined, async (directory) => {
-      const archive = `${directory}.tar`;
-      try {
-        await download(archive);
-        await mkdir(directory);
-        await mapUnpackErrors(kind, path, unpackImage(archive, directory));
-      } finally {
-        await rm(archive, { force: true });
-      }
-    });
+    return { name, bytes: found.size, download };
   }
 
   #download(path: string, file: string): Promise<void> {

@@ -26,8 +26,6 @@ export async function provideLibraries(request: BatchRequest, options: Options):
     const hasNodeModules = existsSync(join(project, 'node_modules'));
     const plans = planInstalls(openProject(project, { isConfined: true }), request.libraries ?? {}, { hasNodeModules });
     if (plans.length === 0) return undefined;
-    if (request.image !== undefined)
-      throw new FuxiError('InstallFailed', 'libraries can\'t be installed for a task with an "image"; install them in the image');
     const environments = join(directory, 'venv');
     provided = await libraries.provide(plans, { project, environments, quotaGroup: request.job.quotaGroup ?? '', installer, signal });
     // The second link serves the modules that the runner keeps beside the working directory.

@@ -18,7 +18,7 @@ import { areUsed, possibleUsers } from './free-users.ts';
 export interface Sandbox {
   /** Whether commands can run in an image, and without network. */
   readonly hasNamespaces: boolean;
-  /** No container gets the first id, with which Tubo connects to the buckets of connections. */
+  /** No container gets the first id, with which Tubo connects to registries and to the buckets of connections. */
   readonly users: IdRange;
   /** No container gets the last id either, with which Tubo compiles libraries. */
   readonly backgroundUid: number;
@@ -92,11 +92,14 @@ export async function prepareMounts(
 export function assertCanIsolate({ image, network }: BatchRequest, sandbox: RunnerSandbox | undefined): void {
   const wanted = image !== undefined ? '"image"' : network === false ? '"network": false' : undefined;
   if (wanted === undefined || sandbox?.hasNamespaces) return;
-  const missing = sandbox
-    ? 'the sandbox of this node has no namespaces: they need the program "unshare", and a data directory outside /tmp'
-    : 'this node has none: start its Tubo as root with --sandbox';
-  throw new FuxiError('ProgramFailed', `${wanted} of a task needs a node with a sandbox, and ${missing}`);
+  throw new FuxiError('ProgramFailed', `${wanted} of a task needs a node with a sandbox, and ${missingIsolation(sandbox)}`);
 }
+
+/** Says what a node without namespaces needs. */
+export const missingIsolation = (sandbox: object | undefined): string =>
+  sandbox
+    ? 'the sandbox of this node has no namespaces: they need the program "unshare", and a data directory outside /tmp'
+    : 'this node has none: start "feitian up" or its Tubo with --sandbox, as root on Linux';
 
 /** Creates a world-writable directory with the sticky bit, like /tmp. */
 export async function makeOpenDirectory(path: string): Promise<void> {

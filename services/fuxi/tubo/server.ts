@@ -3,10 +3,12 @@
  * and their logs. infra/roles/tubo.ts connects it to Temporal.
  */
 
+import { readFileSync } from 'node:fs';
 import { chmod, mkdir } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { tryOr } from '../../base/errors.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import { outsideObjectsClient, serveOutsideObjects } from '../../connections/client.ts';
 import { connectObjects } from '../../datasets/client.ts';
@@ -36,6 +38,8 @@ import { attributesOf, attributesOfServices, type ServicesUsage } from '../core/
 import { CallStore } from '../debug/call-store.ts';
 import { serveFailedCalls } from '../debug/server.ts';
 import { FILES_NODE_LABEL } from '../files-contract.ts';
+import { RegistryImages } from '../images/registry-images.ts';
+import { ImageError, imagesService } from '../images-contract.ts';
 import { NODE_LABEL_0_4 } from '../labels-contract.ts';
 import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
 import { STAGES_NODE_LABEL } from '../query-contract.ts';
@@ -63,7 +67,7 @@ import { createTail } from './ops/tail.ts';
 import { Packages } from './packages.ts';
 import { reportAttempts } from './report-metrics.ts';
 import { startRetentionSweeps } from './retention.ts';
-import { openSandbox } from './sandbox.ts';
+import { missingIsolation, openSandbox, type Sandbox } from './sandbox.ts';
 import { watchDisk } from './watch-disk.ts';
 import { watchHealth } from './watch-health.ts';
 import { enforceLimits } from './watch-use.ts';
@@ -148,16 +152,29 @@ export async function startTubo(
       dialer?.dial(...target) ?? Promise.reject(new Error('the node has no sandbox at present'));
     const outsideObjects = serveOutsideObjects(cluster, { secrets, caFile: config.caFile, ...(config.useSandbox && { dial }) });
     const storage = { pangu, objects: async () => connectObjects(kuafu, cluster, outsideObjectsClient(kuafu, cluster, node.id)) };
+    const librariesDirectory = join(dataDir, 'libraries');
+    const packages = new Packages(directories.packages, pangu, [librariesDirectory, directories.containers]);
+    const ca = (): string =>
+      [config.caFile, process.env.NODE_EXTRA_CA_CERTS].map((file) => tryOr(() => readFileSync(file!), '')).join('\n');
+    const registries = new RegistryImages({ secrets, packages, dial, ca });
+    addCleanup(() => registries.close());
+    let sandbox: Sandbox | undefined;
+    const images = implement(imagesService, {
+      async resolve(wanted) {
+        if (!sandbox?.hasNamespaces) throw new ImageError('NoSandbox', `it needs a node with a sandbox, and ${missingIsolation(sandbox)}`);
+        return { digest: await registries.resolve(wanted) };
+      },
+    });
     const failedCalls = new CallStore(directories.attempts, pangu, log);
     return {
       implementations: [
         implement(tuboService, handlers),
         outsideObjects,
+        images,
         serveFailedCalls(failedCalls, storage, config.sharedDirectories ?? []),
       ],
       registration: 'own', // Tubo registers itself in Nuwa below, unless the node is leaving
       async begin({ address }) {
-        const packages = new Packages(directories.packages, pangu);
         const own = config.identity;
         // A job's module runs inside the runner, which therefore should not have a key that servers use.
         const { clientCertificateFile: clientFile } = config;
@@ -180,7 +197,7 @@ export async function startTubo(
         const programs = (process.env.FEITIAN_PROGRAMS ?? EXAMPLES).split(':').filter(Boolean);
         const gpus = deviceIds(config.resources?.virtual?.[GPU] ?? 0, process.env.CUDA_VISIBLE_DEVICES);
         const passed = { ...passedEnvironment(process.env), ...withoutDevices(gpus, process.env.CUDA_VISIBLE_DEVICES) };
-        const sandbox = config.useSandbox
+        sandbox = config.useSandbox
           ? await openSandbox(dataDir, {
               paths: process.env.FEITIAN_BUILD ? [process.env.FEITIAN_BUILD] : [],
               sharedDirectories: [...programs, ...(config.sharedDirectories ?? [])],
@@ -188,7 +205,7 @@ export async function startTubo(
             })
           : undefined;
         const background = sandbox && new BackgroundInstaller(sandbox.backgroundUid);
-        const libraries = new Libraries({ directory: join(dataDir, 'libraries'), pangu, nuwa, log, env: process.env, background });
+        const libraries = new Libraries({ directory: librariesDirectory, pangu, nuwa, log, env: process.env, background });
         const firewall = sandbox && (await openUserFirewall({ directory: dataDir, users: sandbox.users, closed: ports.closed ?? [], log }));
         dialer = sandbox && new UserDialer(sandbox.users.first);
         const groups = sandbox && (await openControlGroups());
@@ -222,6 +239,7 @@ export async function startTubo(
               directory,
               env,
               packages,
+              images: { registries, librariesDirectory },
               libraries: { cache: libraries, logsDirectory: directories.logs },
               programs,
               accessTimes,

@@ -1,5 +1,6 @@
 """Prints the Platform (see platform.ts) of this interpreter as JSON."""
 
+import glob
 import json
 import os
 import platform
@@ -17,5 +18,7 @@ print(json.dumps({
     'release': '%d.%d.%d' % sys.version_info[:3],
     'implementation': sys.implementation.name,
     'isFreeThreaded': is_free_threaded,
+    'prefix': sys.prefix,
+    'arrowPackages': [os.path.basename(path) for each in own for name in ('numpy', 'pyarrow') for path in glob.glob(f'{each}/{name}-*')],
     'sites': {'own': own, 'relative': 'lib/%s/site-packages' % library},
 }))

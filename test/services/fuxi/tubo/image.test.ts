@@ -101,7 +101,8 @@ describe.skipIf(lacksRoot())('in an image', () => {
 test('without a sandbox, an image and a task without the network are refused with the reason', async () => {
   const node = await startNodeUnderTest();
   const job = await node.job();
-  const missing = 'of a task needs a node with a sandbox, and this node has none: start its Tubo as root with --sandbox';
+  const missing =
+    'of a task needs a node with a sandbox, and this node has none: start "feitian up" or its Tubo with --sandbox, as root on Linux';
   expect(failureOf(await job.run({ task: 'a', program: sh('true'), image: IMAGE })).message).toBe(`"image" ${missing}`);
   expect(failureOf(await job.run({ task: 'b', program: sh('true'), network: false, taskRunId: 'b' })).message).toBe(
     `"network": false ${missing}`,

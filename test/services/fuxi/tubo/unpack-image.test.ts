@@ -142,7 +142,6 @@ test('a hard link cannot take a file from outside', async () => {
 });
 
 test.each([
-  ['compressed with zstd', Buffer.from('28b52ffd00000000', 'hex'), 'it is compressed with zstd; use the tar that "docker export" writes'],
   ['no tar', Buffer.from('this is no archive'), 'TAR_BAD_ARCHIVE'],
   [
     'of two images',
@@ -155,7 +154,8 @@ test.each([
     'it has 2 images; save one',
   ],
   ['for others', archiveOf(json('oci-layout', {}), json('index.json', { manifests: [] })), 'it has no image for Linux on'],
-  ['with a zstd layer', dockerImage([Buffer.from('28b52ffd00000000', 'hex')]), 'it is compressed with zstd'],
+  ['with a cut zstd layer', dockerImage([Buffer.from('28b52ffd00000000', 'hex')]), 'unexpected EOF'],
+  ['with a link as its root', archiveOf({ path: '.', type: 'SymbolicLink', linkpath: 'elsewhere' }), 'its root is no directory'],
 ])('an archive %s is refused', async (_, archive, message) => {
   await expect(unpack(archive)).rejects.toThrow(message);
 });
