@@ -137,7 +137,7 @@ function fingerprint(sources, programs, root = ROOT) {
     for (const entry of readdirSync(folder, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1))) {
       const path = join(folder, entry.name);
       if (entry.isDirectory()) walk(path);
-      else if (/\.m?ts$/.test(entry.name)) {
+      else if (/\.(m?ts|mjs)$/.test(entry.name)) {
         const { size, mtimeMs } = statSync(path);
         hash.update(`${path} ${size} ${mtimeMs}\n`);
       }
@@ -241,7 +241,7 @@ const ownSources = (referTo) => ({
   name: 'own-sources',
   setup({ esbuild, initialOptions, onLoad }) {
     const programs = new Set(Object.values(initialOptions.entryPoints));
-    onLoad({ filter: /\.ts$/ }, async ({ path }) => {
+    onLoad({ filter: /\.ts$|\/fuxi\/functions\/javascript\// }, async ({ path }) => {
       const text = readFileSync(path, 'utf8');
       const source = programs.has(path) ? `import 'data:text/javascript,__prelude()'; ${withoutTopLevelAwait(text)}` : text;
       if (!source.includes('import.meta.url')) return { loader: 'ts', contents: source };

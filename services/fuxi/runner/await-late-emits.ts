@@ -4,9 +4,8 @@
  * `emit`. The second condition avoids waiting for modules that only keep a connection pool or a timer between attempts.
  */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { FuxiError } from '../contract.ts';
+import { collectGarbage } from '../functions/javascript/observe.mjs';
 import { assertNoLateEmit, revokeEmit } from './emit.ts';
 import { longestTimerMs, pendingWork } from './module-work.ts';
 
@@ -16,8 +15,6 @@ const TIMER_MS_MAX = 15 * 60_000;
 /** Each check runs a full garbage collection, so the pauses double. */
 const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 1_000;
-
-let collectGarbage: (() => void) | undefined;
 
 /**
  * Call when the module's last function has returned. Revokes `emit`, and keeps only a weak reference (`lease`), which stays alive as long as any code
@@ -33,7 +30,9 @@ export async function awaitLateEmits(waitMsMax = WAIT_MS_MAX): Promise<void> {
     // Read the clock before the garbage collection, which could delay overdue timers past the deadline.
     const isLate = performance.now() > deadlineMs;
     const pending = pendingWork();
-    if (pending.length === 0 || !isReachable(lease)) return;
+    if (pending.length === 0) return;
+    await nextTurn(); // A weak reference that was just read keeps its resource alive until then.
+    if (!isReachable(lease)) return assertNoLateEmit();
     if (isLate)
       throw new FuxiError(
         'ProgramFailed',
@@ -44,10 +43,6 @@ export async function awaitLateEmits(waitMsMax = WAIT_MS_MAX): Promise<void> {
 }
 
 function isReachable(reference: WeakRef<object>): boolean {
-  if (!collectGarbage) {
-    setFlagsFromString('--expose-gc');
-    collectGarbage = runInNewContext('gc') as () => void;
-  }
   collectGarbage();
   return reference.deref() !== undefined;
 }

@@ -3,32 +3,68 @@
  * can't free the result. The second condition spares a function that only keeps a pool, or the timeout of a `Promise.race`.
  */
 import { createHash } from 'node:crypto';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Refusal } from './failures.mjs';
-import { awaitWork, giveUpWork, hasPendingWork } from './pending-work.mjs';
+import { collectGarbage } from './observe.mjs';
+import { awaitWork, giveUpWork, hasWork, isProjectWaiting, workOnRows } from './pending-work.mjs';
 import { reportGivenUp } from './shutdown.mjs';
 
 const ADVICE = 'await all of it, for example with Promise.all(items.map(…)) instead of items.forEach(async …)';
+const WARNING = `the function returned while its own work was pending; if rows are missing, ${ADVICE}`;
 
-let collectGarbage;
+const changedRows = () =>
+  new Refusal(`the function returned while its own work was pending, which then changed its rows; ${ADVICE}`, 'ProgramFailed');
 
-/**
- * @param held an array whose only item is the result. It is emptied, so the caller must have no other reference to the result.
- */
-export async function awaitLateRows(held, waitMsMax) {
-  if (!hasPendingWork()) return;
-  const watch = new Watch(held);
-  const isNeedless = () => watch.assertUnchanged() || !watch.isReachable();
-  const { left, isCertain } = await awaitWork({ waitMsMax, timersMsMax: waitMsMax, isNeedless });
-  watch.assertUnchanged();
-  if (isCertain)
-    throw new Refusal(
-      `the function has returned, but ${waitMsMax / 1_000} s later ${left.join(', ')} is pending; ${ADVICE}`,
-      'ProgramFailed',
-    );
-  if (left.length > 0) giveUpWork();
-  reportGivenUp(left);
+/** Watches the rows of one call. The caller must keep no other reference to them. */
+export class LateRows {
+  /** The array or row that the function has given last. */
+  last;
+  /** Weak references to the arrays that were given while work was pending, and their lengths then. */
+  #arrays = new Set();
+  #lengths = new WeakMap();
+
+  /** A generator may reuse an array, but rows are lost if the array grows after it was last yielded. */
+  async note(array) {
+    const isKnown = this.#lengths.has(array);
+    if (!isKnown && !isProjectWaiting()) return;
+    this.#lengths.set(array, array.length);
+    if (isKnown) return;
+    this.#arrays.add(new WeakRef(array));
+    await nextTurn(); // A new weak reference keeps its array in memory until then.
+  }
+
+  /** @returns warnings */
+  async wait(waitMsMax) {
+    if (this.#hasGrown()) throw changedRows();
+    if (!hasWork(workOnRows)) return [];
+    // The result may be a copy of the rows that this work changes.
+    const isDoubtful = isProjectWaiting();
+    const watch = this.#watch();
+    const { left, isCertain } = await awaitWork(workOnRows, { waitMsMax, collect: () => watch.assertUnchanged() || !watch.isReachable() });
+    watch.assertUnchanged();
+    if (isCertain)
+      throw new Refusal(
+        `the function has returned, but ${waitMsMax / 1_000} s later ${left.join(', ')} is pending; ${ADVICE}`,
+        'ProgramFailed',
+      );
+    if (left.length > 0) giveUpWork(left);
+    reportGivenUp(left);
+    return isDoubtful || left.length > 0 ? [WARNING] : [];
+  }
+
+  #hasGrown() {
+    return this.#earlier().some((array) => array.length > this.#lengths.get(array));
+  }
+
+  #earlier() {
+    return [...this.#arrays].map((reference) => reference.deref()).filter(Boolean);
+  }
+
+  #watch() {
+    const results = [this.last, ...this.#earlier()].filter(Boolean);
+    this.last = undefined;
+    return new Watch(results);
+  }
 }
 
 class Watch {
@@ -37,8 +73,8 @@ class Watch {
   #references;
   #hashes;
 
-  constructor(held) {
-    const parts = new Set(held.splice(0));
+  constructor(results) {
+    const parts = new Set(results);
     for (const part of parts) for (const value of valuesOf(part)) if (isWatched(value)) parts.add(value);
     this.#parts = [...parts];
     this.#references = this.#parts.map((part) => new WeakRef(part));
@@ -46,16 +82,11 @@ class Watch {
   }
 
   assertUnchanged() {
-    if (this.#parts.some((part, i) => part && hashOf(part) !== this.#hashes[i]))
-      throw new Refusal(`the function returned while its own work was pending, which then changed its rows; ${ADVICE}`, 'ProgramFailed');
+    if (this.#parts.some((part, i) => part && hashOf(part) !== this.#hashes[i])) throw changedRows();
   }
 
   /** The parts are held between the collections, so that no change is lost with them. */
   isReachable() {
-    if (!collectGarbage) {
-      setFlagsFromString('--expose-gc');
-      collectGarbage = runInNewContext('gc');
-    }
     this.#parts = undefined;
     collectGarbage();
     this.#parts = this.#references.map((reference) => reference.deref());

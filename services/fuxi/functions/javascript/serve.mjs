@@ -11,9 +11,9 @@ import { promisify } from 'node:util';
 import { Cursor } from './cursor.mjs';
 import { textPatterns } from './encode.mjs';
 import { describe, Refusal, withSyntaxLocation } from './failures.mjs';
-import { awaitLateRows } from './late-rows.mjs';
+import { LateRows } from './late-rows.mjs';
 import { findTsconfig, hasTypeScript, isTypeScript, registerLoader } from './loader.mjs';
-import { hasPendingWork, startTracking, takeLateSettlement, trackCall } from './pending-work.mjs';
+import { hasUnfinishedWork, startTracking, trackCall } from './pending-work.mjs';
 import { rowAsJson, TableReader } from './reader.mjs';
 import { Recorder, replay } from './recorder.mjs';
 import { afterExitListeners, finishWork, runBeforeExit, watchListeners } from './shutdown.mjs';
@@ -22,8 +22,6 @@ import { TableWriter, typeNameOf } from './writer.mjs';
 
 const [REQUESTS, ANSWERS] = [3, 4];
 const NEWLINE = 0x0a;
-/** The result has not changed, but it may be a copy of rows that have. */
-const LATE_PROMISE_WARNING = 'feitian: the function returned before its promises had settled; if rows are missing, await them\n';
 
 /** The runner sends one line, and then waits for an answer. */
 async function receive() {
@@ -102,23 +100,23 @@ const isRow = (value) =>
   typeNameOf(value) === 'Object' &&
   !(Symbol.iterator in value || Symbol.asyncIterator in value || typeof value.then === 'function' || typeof value.toJSON === 'function');
 
-/** @param last gets the array or row that the function has given last */
-async function collect(pending, writer, last) {
+async function collect(pending, writer, late) {
   const result = await pending;
   if (result === undefined || result === null) return;
   if (isRow(result)) writer.add(result);
-  else if (typeof result === 'object' && Symbol.asyncIterator in result) for await (const item of result) await collect(item, writer, last);
+  else if (typeof result === 'object' && Symbol.asyncIterator in result) for await (const item of result) await collect(item, writer, late);
   else if (typeof result === 'object' && Symbol.iterator in result) {
     for (const item of result)
-      if (isRow(item)) writer.add((last[0] = item));
-      else await collect(item, writer, last);
+      if (isRow(item)) writer.add((late.last = item));
+      else await collect(item, writer, late);
   } else if (!writer.drops) {
     const row = result.toJSON?.();
     if (!isRow(row))
       throw new Refusal(`the function returned a value of the type ${typeNameOf(result)}, instead of objects or arrays of them`);
     writer.add(row);
   }
-  if (Array.isArray(result) || result instanceof Set || isRow(result)) last[0] = result;
+  if (Array.isArray(result) || result instanceof Set || isRow(result)) late.last = result;
+  if (Array.isArray(result) && !writer.drops) await late.note(result);
 }
 
 let debugging;
@@ -140,6 +138,7 @@ class Attempt {
   #values;
   #cursor;
   #droppedRows = 0;
+  #warnings = new Set();
 
   constructor(request) {
     const { directory, input, hasOutput } = request;
@@ -185,15 +184,15 @@ class Attempt {
       return { kind: 'done', segments: this.#writer.close(), droppedRows: this.#droppedRows, unfinished: ['called process.exit'] };
     };
     for await (const takeRows of files ? [() => files.splice(0)] : (this.#reader?.batches(range) ?? [undefined])) {
-      const last = [];
+      const late = new LateRows();
       await trackCall(async () =>
         collect(
           rowsOf(await afterMicrotasks(takeRows ? call(takeRows(), this.#values) : call(this.#values))),
           recorder || this.#writer,
-          last,
+          late,
         ),
       );
-      if (hasOutput) await awaitLateRows(last, waitMsMax);
+      if (hasOutput) for (const warning of await late.wait(waitMsMax)) this.#warnings.add(warning);
     }
     if (out && hasSteps) await finishWork({ waitMsMax, hasOutput: true });
     return { ...(recorder ? recorder.flush() : { offset: 0, length: 0 }), droppedRows: this.#droppedRows };
@@ -207,17 +206,16 @@ class Attempt {
     return { text: rowAsJson((await this.#reader.firstBatch({ from: row, to: row + 1, keepsFrom: row }))[0]) };
   }
 
-  probe() {
-    return { unfinished: hasPendingWork() ? ['pending work'] : unfinished() };
+  async probe() {
+    return { unfinished: (await hasUnfinishedWork()) ? ['pending work'] : unfinished() };
   }
 
   async finish() {
     await this.#reader?.close();
     await finishWork(this.#request);
-    if (takeLateSettlement() && this.#request.hasOutput) process.stderr.write(LATE_PROMISE_WARNING);
     const segments = this.#writer.close();
     const cursor = this.#cursor?.next(this.#droppedRows > 0 || segments.some(({ rows }) => rows > 0));
-    return { segments, droppedRows: this.#droppedRows, unfinished: unfinished(), cursor };
+    return { segments, droppedRows: this.#droppedRows, unfinished: unfinished(), cursor, warnings: [...this.#warnings] };
   }
 }
 

@@ -1,6 +1,6 @@
 /** The end of a function's process. An attempt is not done while its work depends on that end, so such a process serves no further attempt. */
 import { Refusal } from './failures.mjs';
-import { awaitWork, emitBeforeExit, giveUpWork, trackCall } from './pending-work.mjs';
+import { awaitWork, emitBeforeExit, giveUpWork, trackCall, unfinishedWork } from './pending-work.mjs';
 
 const EVENTS = ['beforeExit', 'exit'];
 /** In a task with output, a later timer is rather the leftover of a timeout than work, and would delay every attempt. */
@@ -34,7 +34,7 @@ export function reportGivenUp(left) {
 
 /** Waits for what Node would finish before it exits, such as the writes of a stream. */
 export async function finishWork({ waitMsMax, hasOutput }) {
-  const { left, isCertain } = await awaitWork({ waitMsMax, timersMsMax: hasOutput ? TIMERS_MS_MAX : waitMsMax });
+  const { left, isCertain } = await awaitWork(unfinishedWork, { waitMsMax, timersMsMax: hasOutput ? TIMERS_MS_MAX : waitMsMax });
   giveUpWork();
   if (isCertain)
     throw new Refusal(`the function has returned, but ${waitMsMax / 1_000} s later ${left.join(', ')} is pending`, 'ProgramFailed');

@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import importlib
 import inspect
+import time
 import warnings
 from typing import Any, Coroutine, Mapping
 
@@ -64,6 +65,19 @@ class EventLoop:
 
     def tasks(self) -> set[Any]:
         return set(self._asyncio.all_tasks(self._loop)) if self._loop else set()
+
+    def callbacks(self) -> list[object]:
+        """Those of `call_soon` and `call_later`, for which asyncio has no public list."""
+        return [each for name in ('_ready', '_scheduled') for each in list(getattr(self._loop, name, ())) if not each.cancelled()]
+
+    def is_open(self) -> bool:
+        return self._loop is not None
+
+    def sleep(self, seconds: float) -> None:
+        if self._loop:
+            self.run(self._asyncio.sleep(seconds))
+        else:
+            time.sleep(seconds)
 
     def close(self) -> None:
         if not self._loop:

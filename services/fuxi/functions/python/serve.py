@@ -18,6 +18,7 @@ from .cursor import Cursor
 from .failures import Refusal, describe
 from .forks import TASK_ENDED, fork_for_each_task
 from .imports import import_file
+from .late_rows import LateRows
 from .loop import EventLoop
 from .records import as_row
 from .shutdown import Shutdown
@@ -122,6 +123,7 @@ class Server:
         self._function = None
         self._taken = set()
         self._loop = EventLoop()
+        self._late = LateRows(self._loop, directory)
         self._variables = {}
         # The state of one attempt.
         self._request = self._reader = self._tables = self._writer = self._values = self._cursor = None
@@ -251,29 +253,42 @@ class Server:
         if inspect.isawaitable(result) or isinstance(result, AsyncIterable):
             self._loop.run(self._collect_async(result, writer))
         else:
-            _add(result, writer)
+            _add(result, writer, self._watch(result))
+        if self._request['hasOutput'] and os.getpid() == self._pid:
+            for message in self._late.wait(self._request['waitMsMax'] / 1000):
+                writer.warn(message)
+
+    def _watch(self, result):
+        """Returns what takes note of each list that is written."""
+        if not self._request['hasOutput']:
+            return lambda _rows: None
+        self._late.watch(result)
+        return self._late.note
 
     async def _collect_async(self, result, writer):
         if inspect.isawaitable(result):
             result = await result
+        note = self._watch(result)
         if not isinstance(result, AsyncIterable):
-            return _add(result, writer)
+            return _add(result, writer, note)
         async for item in result:
-            _add(item, writer)
+            _add(item, writer, note)
 
 
-def _add(result, writer):
+def _add(result, writer, note):
     if result is None or writer.add(as_row(result)):
         return
     if not _is_collection(result):
         raise Refusal(f'the function returned a value of the type {type(result).__name__}, instead of dictionaries or tables')
+    if type(result) is list:
+        note(result)
     # Only a dictionary in a list is certainly meant as one row.
     add_row = writer.add_row if isinstance(result, list) else writer.add
     for item in result:
         if type(item) is dict:
             add_row(item)
         else:
-            _add(item, writer)
+            _add(item, writer, note)
 
 
 def warm_up():

@@ -103,7 +103,7 @@ class Shutdown:
         self._run(release)
         files = {name: _file_of(module) for name, module in self._new_modules().items()}
         own = [name for name, file in files.items() if is_user_file(file, self._directory)]
-        if has_work or any(file and not _is_standard(file) and name not in own for name, file in files.items()):
+        if has_work or any(file and not is_standard(file) and name not in own for name, file in files.items()):
             sys.exit(exit_code)
         # To finalize the libraries of the fork server takes longer than a whole small task, and they hold nothing of it.
         for name in own:
@@ -159,7 +159,7 @@ def _file_of(module: object) -> str:
     return file if isinstance(file, str) else ''
 
 
-def _is_standard(file: str) -> bool:
+def is_standard(file: str) -> bool:
     return file.startswith(STANDARD_LIBRARY) and '-packages/' not in file
 
 

@@ -18,6 +18,7 @@ export interface Outcome {
   /** The number of rows of the last attempt, or the headline of the first failure. */
   result: number | string;
   log: string;
+  warnings?: string[];
 }
 
 /** Calls `fit` of the first file, once in each attempt, and then ends the process. */
@@ -32,7 +33,7 @@ export async function callFit(
   }
   const file = Object.keys(files)[0]!;
   const command = ['-c', 'exec "$@" 3<&0 4>&1 </dev/null >&2', 'sh', ...(file.endsWith('.py') ? PYTHON : NODE)];
-  const child = spawn('sh', command, { cwd: directory, env: { PATH: process.env.PATH, TMPDIR: directory } });
+  const child = spawn('sh', command, { cwd: directory, detached: true, env: { PATH: process.env.PATH, TMPDIR: directory } });
   const [closed, outcome] = [once(child, 'close'), { result: 'no answer', log: '' } as Outcome];
   child.stderr.on('data', (text) => (outcome.log += text));
   const send = (message: object): boolean => child.stdin.write(`${JSON.stringify(message)}\n`);
@@ -43,10 +44,11 @@ export async function callFit(
     const answer: CallResult | CallFailure = JSON.parse(line);
     if (answer.kind === 'failed') {
       outcome.result = answer.headline;
-      child.kill('SIGKILL');
+      process.kill(-child.pid!, 'SIGKILL');
       break;
     }
     outcome.result = answer.segments.reduce((sum, { rows }) => sum + rows, answer.droppedRows);
+    if (answer.warnings?.length) outcome.warnings = answer.warnings;
     send(--attempts > 0 ? request : { kind: 'end' });
   }
   await closed;

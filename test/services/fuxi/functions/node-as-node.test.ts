@@ -53,14 +53,15 @@ describe('a function that returns while its work is pending', () => {
   });
 });
 
-test('the log warns of a promise that settles after the function has returned a copy of its rows', async () => {
+test('the attempt warns of a promise that settles after the function has returned a copy of its rows', async () => {
   const source = 'export function fit() { const rows = [{ n: 0 }]; sleep(100).then(() => rows.push({ n: 1 })); return [...rows]; }';
-  expect((await tasks.run(javascript(source))).logs[0]).toMatch(/^feitian: the function returned before its promises had settled/);
+  expect((await tasks.run(javascript(source))).results[0]!.report?.warnings).toEqual([expect.stringContaining('if rows are missing')]);
 });
 
-test('the log does not warn of the promises with which the loader fills its cache', async () => {
+test('nothing warns of the promises with which the loader fills its cache', async () => {
   const files = { 'package.json': '{ "type": "commonjs" }', 'f.ts': `export const fit = () => [{ n: ${Date.now()} }];` };
-  expect((await tasks.run({ program: { function: 'f.ts#fit', language: 'typescript' }, files })).logs[0]).toBe('');
+  const { logs, results } = await tasks.run({ program: { function: 'f.ts#fit', language: 'typescript' }, files });
+  expect([logs[0], results[0]!.report?.warnings]).toEqual(['', undefined]);
 });
 
 describe('the process of a function', () => {

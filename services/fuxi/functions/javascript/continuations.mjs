@@ -1,0 +1,64 @@
+/**
+ * Tracks the code of a call that still waits for a promise, with `await` or `then`. V8 creates a child of that promise for each such *continuation*.
+ * Those of the project are forgotten work. Those of a library may wait for ever, such as the loop that reads a pooled connection.
+ */
+import { promiseHooks } from 'node:v8';
+import { callersOf, isInProject } from './observe.mjs';
+
+/** A stack trace takes microseconds, and a generator awaits several times for each row. Further continuations of one turn count as a library's. */
+const TRACES_PER_TURN = 2_000;
+
+/** `{ call, isOfProject }` by child promise. Most settle within their turn, and so never need a weak reference. */
+const recent = new Map();
+/** The same by weak reference, because a promise that nothing can settle is garbage. */
+const older = new Map();
+const references = new WeakMap();
+const collected = new FinalizationRegistry((reference) => older.delete(reference));
+let traces = 0;
+let currentCall;
+
+/** @param callOf gives the call that the running code belongs to, if any. Its `waiting` counts the project's continuations */
+export function trackContinuations(callOf) {
+  currentCall = callOf;
+  promiseHooks.createHook({ init, settled: forget });
+}
+
+export function continuations() {
+  weaken();
+  for (const reference of older.keys()) if (!reference.deref()) older.delete(reference);
+  return [...older.values()];
+}
+
+function init(promise, parent) {
+  const call = parent && currentCall();
+  if (!call) return;
+  if (traces === 0) setImmediate(weaken).unref();
+  const sites = traces++ < TRACES_PER_TURN ? callersOf(init, 4) : [];
+  // The innermost sites are Node's dispatcher of hooks, and the built-in methods of Promise.
+  const site = sites.find((each) =>
+    each.getFileName() ? !each.getFileName().endsWith('/promise_hooks') : each.getFunctionName() !== 'then',
+  );
+  // The loser of a race, usually a timeout, is abandoned on purpose.
+  if (site && !site.getFileName() && ['race', 'any'].includes(site.getFunctionName())) return forget(parent);
+  const isOfProject = isInProject(site);
+  if (isOfProject) call.waiting++;
+  recent.set(promise, { call, isOfProject });
+}
+
+function forget(promise) {
+  const [map, key] = recent.has(promise) ? [recent, promise] : [older, references.get(promise)];
+  const entry = map.get(key);
+  if (entry?.isOfProject) entry.call.waiting--;
+  map.delete(key);
+}
+
+function weaken() {
+  for (const [promise, entry] of recent) {
+    const reference = new WeakRef(promise);
+    references.set(promise, reference);
+    collected.register(promise, reference);
+    older.set(reference, entry);
+  }
+  recent.clear();
+  traces = 0;
+}

@@ -1,0 +1,110 @@
+import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
+import { type AddressInfo, createServer } from 'node:net';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { callFit, type Outcome } from './function-server.ts';
+
+/** Both answer after as many milliseconds as the request says. */
+const api = createHttpServer(({ url }, response) => {
+  response.flushHeaders();
+  setTimeout(() => response.end('7'), Number(url!.slice(1))).unref();
+});
+const echo = createServer((socket) => socket.on('error', () => {}).on('data', (ms) => setTimeout(() => socket.write('7'), +ms).unref()));
+beforeAll(() => Promise.all([api, echo].map((server) => once(server.listen(0, '127.0.0.1'), 'listening'))));
+afterAll(() => void [api, echo].map((server) => server.close()));
+
+function call(body: string, options?: Parameters<typeof callFit>[1], file = 'model.mjs'): Promise<Outcome> {
+  const source = `import cp from 'node:child_process'; import crypto from 'node:crypto'; import http from 'node:http'; import net from 'node:net';
+    import { setTimeout as sleep } from 'node:timers/promises'; import { Worker } from 'node:worker_threads'; import zlib from 'node:zlib';
+    import * as library from './node_modules/library.mjs';
+    const API = 'http://127.0.0.1:${(api.address() as AddressInfo).port}/';
+    const connect = () => net.connect(${(echo.address() as AddressInfo).port}, '127.0.0.1');
+    const answer = (port, send) => 'const p = ' + port + '; p.on("message", (ms) => setTimeout(() => p.' + send + '(7), ms))';
+    let peer;
+    export async function fit() { const rows = [{ n: 1 }]; ${body}; return rows; }`;
+  const library = 'export async function listen(socket) { for await (const _ of socket); }';
+  return callFit({ [file]: source, 'node_modules/library.mjs': library }, options);
+}
+
+/** Each calls `done` after about `ms`, and keeps its peer for the next time. */
+const WORK = Object.entries({
+  'a timer': 'setTimeout(done, ms)',
+  'an interval': 'setInterval(done, ms / 2)',
+  'a chain of immediates': 'const end = Date.now() + ms, step = () => (Date.now() > end ? done() : setImmediate(step)); step()',
+  fetch: 'fetch(API + ms).then((response) => response.json()).then(done)',
+  'http.get': "http.get(API + ms, (response) => response.resume().on('end', done))",
+  'a socket': "(peer ??= connect()).once('data', done).write(String(ms))",
+  'crypto.subtle': `crypto.subtle.importKey('raw', Buffer.from('a'), 'PBKDF2', false, ['deriveBits'])
+    .then((key) => crypto.subtle.deriveBits({ name: 'PBKDF2', hash: 'SHA-256', salt: Buffer.from('a'), iterations: 500 * ms }, key, 8)).then(done)`,
+  'crypto.pbkdf2': "crypto.pbkdf2('a', 'a', 500 * ms, 8, 'sha256', done)",
+  zlib: 'zlib.gzip(crypto.randomBytes(4_000 * ms), done)',
+  'a worker': `(peer ??= new Worker(answer('require("worker_threads").parentPort', 'postMessage'), { eval: true })).once('message', done).postMessage(ms)`,
+  'a new child process': "cp.exec('sleep ' + ms / 1_000, done)",
+  'a kept child process': `(peer ??= cp.spawn(process.execPath, ['-e', answer('process', 'send')], { stdio: ['ignore', 'ignore', 'ignore', 'ipc'] }))
+    .once('message', done).send(ms)`,
+});
+const CHANGED = /^the function returned while its own work was pending, which then changed its rows/;
+const WARNED = { result: 1, warnings: [expect.stringContaining('if rows are missing')] };
+/** The log names all work that has used up a grace period. */
+const CLEAN = { result: 1, log: '' };
+/** With it, the event loop is never empty. */
+const INTERVAL = 'setInterval(() => {}, 60_000)';
+
+describe.concurrent.each(WORK)('a call with %s', (_, work) => {
+  const first = `const start = (ms, done) => { ${work} }, ask = (ms) => new Promise((done) => start(ms, done)); ${INTERVAL}; await ask(1)`;
+
+  test.each([
+    ['a promise', '[1].forEach(async () => rows.push({ n: await ask(1_500) }))'],
+    ['a callback', 'start(1_500, () => rows.push({ n: 2 }))'],
+  ])('fails if %s adds a row later', async (_, late) => {
+    expect((await call(`${first}; ${late}`)).result).toMatch(CHANGED);
+  });
+
+  test('succeeds if it has awaited that, although it keeps its rows', async () => {
+    expect(await call(`${first}; globalThis.kept = rows`, { attempts: 2 })).toEqual(CLEAN);
+  });
+});
+
+describe.concurrent('a call', () => {
+  test('in TypeScript fails if a fetch adds a row after the grace period of promises', async () => {
+    const body = '[1].forEach(async () => rows.push({ n: await (await fetch(API + 12_000)).json() }))';
+    expect((await call(body, {}, 'model.mts')).result).toMatch(CHANGED);
+  });
+
+  test.each(['sleep(600_000)', 'fetch(API + 600_000).then((response) => response.json())'])(
+    'fails at the time limit with %s',
+    async (slow) => {
+      expect((await call(`${slow}.then(() => rows.push({ n: 2 }))`, { waitMsMax: 500 })).result).toMatch(
+        /0.5 s later .*a promise is pending/,
+      );
+    },
+  );
+
+  test.each(['', 'await late;'])('fails if an array grows that it has yielded before another: "%s"', async (wait) => {
+    const body = `return (async function* () { const late = sleep(500).then(() => rows.push({ n: 2 })); yield rows; ${wait} yield [{ n: 3 }]; })()`;
+    expect((await call(body)).result).toMatch(CHANGED);
+  });
+
+  test('may reuse a yielded array while it fetches the next page', async () => {
+    const body =
+      'return (async function* () { const next = sleep(50).then(() => ({ n: 2 })); yield rows; rows.push(await next); yield rows; })()';
+    expect(await call(body)).toEqual({ ...CLEAN, result: 3 });
+  });
+
+  test.each([
+    ['has returned a copy of its rows', 'sleep(500).then(() => rows.push({ n: 2 })); return [...rows]'],
+    ['keeps its rows, and has a peer that never answers', "connect().write('600000'); globalThis.kept = rows"],
+    ['keeps its rows, and the timeout of a race', 'await Promise.race([1, sleep(600_000).then(() => rows.pop())])'],
+    ['keeps its rows, and a library reads a socket for ever', 'library.listen(connect()); globalThis.kept = rows'],
+  ])('gets a warning if it %s', async (_, body) => {
+    expect(await call(body, { waitMsMax: 3_000 })).toMatchObject(WARNED);
+  });
+
+  test.each([
+    ['a cleared timer', 'clearTimeout((globalThis.timer = setTimeout(() => rows.pop(), 100_000)))'],
+    ['an idle stream of zlib', "await new Promise((done) => (globalThis.gzip = zlib.createGzip()).write('a', done))"],
+    ['synchronous crypto', "crypto.sign(null, zlib.gzipSync('a'), crypto.generateKeyPairSync('ed25519').privateKey)"],
+  ])('does not wait for %s', async (_, body) => {
+    expect(await call(`${INTERVAL}; globalThis.kept = rows; ${body}`)).toEqual(CLEAN);
+  });
+});
