@@ -14,6 +14,7 @@ import sys
 from collections.abc import AsyncIterable, Iterable, Mapping
 from pathlib import Path
 
+from .callee import Callee
 from .cursor import Cursor
 from .failures import Refusal, describe
 from .forks import TASK_ENDED, fork_for_each_task
@@ -22,7 +23,7 @@ from .late_rows import LateRows
 from .loop import EventLoop
 from .records import as_row
 from .shutdown import Shutdown
-from .signatures import check_signature, parameters_of
+from .signatures import check_signature
 from .values import decode_values
 
 try:
@@ -70,19 +71,7 @@ def find(directory, file, name):
     if not callable(found):
         own = [key for key, value in vars(module).items() if callable(value) and getattr(value, '__module__', None) == module.__name__]
         raise Refusal(f'{file} has no function or class "{name}"' + (f"; it has {', '.join(own)}" if own else ''), 'ProgramNotFound')
-    return found
-
-
-def load(found, file, name, inputs, loop):
-    """A class is constructed, with the named inputs that its __init__ has parameters for. Returns the function, and the names that it needs no more."""
-    if not inspect.isclass(found):
-        return found, set()
-    taken = {key: inputs[key] for key in parameters_of(found) & inputs.keys()}
-    check_signature(found, name, [], taken)
-    instance = loop.construct(found, taken)
-    if not callable(instance):
-        raise Refusal(f'the class {name} of {file} has no method __call__', 'ProgramNotFound')
-    return instance, taken.keys() - parameters_of(instance)
+    return Callee(found, file, name)
 
 
 def is_success(error):
@@ -120,8 +109,7 @@ class Server:
         self._channel = channel
         self._directory = directory
         self._pid = os.getpid()
-        self._function = None
-        self._taken = set()
+        self._callee = None
         self._loop = EventLoop()
         self._late = LateRows(self._loop, directory)
         self._variables = {}
@@ -164,15 +152,16 @@ class Server:
         request = self._request
         inputs = {name: Path(path) for name, path in request['directories'].items()}
         # The module is imported first, because it may register the extension types of the tables.
-        found = find(self._directory, request['file'], request['name']) if self._function is None else None
-        inputs.update({name: reader.whole() for name, reader in self._tables.items() if name not in self._taken})
-        if self._function is None:
-            self._function, self._taken = load(found, request['file'], request['name'], inputs, self._loop)
-        self._values = decode_values(request['values'], request.get('valueColumns'))
-        self._values.update({name: inputs[name] for name in sorted(inputs.keys() - self._taken)}, **({'out': None} if request['hasTree'] else {}))
+        self._callee = self._callee or find(self._directory, request['file'], request['name'])
+        values = decode_values(request['values'], request.get('valueColumns'))
+        self._callee.drop_if_outdated(values)
+        inputs.update({name: reader.whole() for name, reader in self._tables.items() if name not in self._callee.taken})
+        self._values = self._callee.arguments_of_call(inputs, values, self._loop)
+        if request['hasTree']:
+            self._values['out'] = None
         if self._cursor:
             self._values['cursor'] = self._cursor.given
-        check_signature(self._function, request['name'], ['table'] if self._reader else [], self._values)
+        check_signature(self._callee.function, request['name'], ['table'] if self._reader else [], self._values)
         if self._debugger:
             self._debugger.stop_at_next_call(self._directory)
 
@@ -214,7 +203,7 @@ class Server:
             os.environ['FEITIAN_OUT'], self._values['out'] = out, Path(out)
         for arguments in calls:
             try:
-                self._collect(self._function(*arguments, **self._values), writer)
+                self._collect(self._callee.function(*arguments, **self._values), writer)
             except SystemExit as error:
                 # It ends only this call, so that no batch is left out.
                 if not is_success(error) or os.getpid() != self._pid:
@@ -230,7 +219,7 @@ class Server:
         self._loop.close()
 
     def release(self):
-        self._function = self._values = None
+        self._callee = self._values = None
 
     def _calls(self, source):
         if not source:
