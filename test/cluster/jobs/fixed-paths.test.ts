@@ -37,6 +37,7 @@ def train():
     },
     train: {
       run: { python: 'src/train.py#train' },
+      requirements: false,
       inputs: { features: { files: 'featurize', at: 'data/features' } },
       output: { files: '/model', at: 'model.pkl' },
     },
