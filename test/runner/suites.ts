@@ -9,7 +9,7 @@ export const HOST_SUITES = ['hosts', 'host-faults', 'host-backup', 'host-upgrade
 
 export const SUITES = [
   ...(['quick', 'jobs', 'schedules', 'scale', 'sql', 'storage', 'coordination', 'services', 'databases', 'database-faults'] as const),
-  ...(['connections', 'guests', 'security', 'teams', 'backup', 'operations', 'install'] as const),
+  ...(['connections', 'guests', 'security', 'teams', 'backup', 'operations', 'install', 'versions'] as const),
   ...HOST_SUITES,
 ] as const;
 export type Suite = (typeof SUITES)[number];
@@ -21,7 +21,7 @@ export const isSuite = (name: string): name is Suite => (SUITES as readonly stri
  * `activities`, `infra` and `infra/cli`. The folder's own slow tests belong to the first suite.
  */
 const SUITES_BY_FOLDERS: Record<string, readonly Suite[]> = {
-  'fuxi temporal operations': ['jobs', 'schedules', 'scale', 'sql', 'connections', 'teams', 'install'],
+  'fuxi temporal operations': ['jobs', 'schedules', 'scale', 'sql', 'connections', 'teams', 'install', 'versions'],
   connections: ['connections', 'jobs', 'security'],
   'libraries examples': ['jobs', 'services', 'install'],
   pages: ['jobs', 'schedules', 'services', 'security', 'teams', 'install'],

@@ -74,7 +74,7 @@ class PendingWork:
                 awaited = awaited.cr_await
             # The server's own task writes the result.
             if frames and frames[0].f_globals.get('__package__') != __package__ and not any(map(_waits_for_item, frames)):
-                yield Work('a task of asyncio', [*frames, getattr(task, '_callbacks', None)], _endless(frames))
+                yield Work('a task of asyncio', [*frames, getattr(task, '_callbacks', None)], _endless([each.f_code for each in frames]))
         for callback in self._loop.callbacks():
             yield Work('a timer of asyncio', [callback])
 
@@ -93,7 +93,10 @@ def _threads() -> Iterator[Work]:
             if _name_of(pools[0]) == ('multiprocessing.pool', '_handle_results'):
                 yield from (Work('a call of a pool', [vars(each)]) for each in list(pools[0].f_locals['cache'].values()))
         elif frames and not any(map(_waits_for_item, frames)):
-            yield Work(f'the thread {thread.name}', [*frames, vars(thread), thread.run], _endless(frames) if thread.daemon else None)
+            # A new thread may not have entered its target yet.
+            target = getattr(vars(thread).get('_target') or thread.run, '__code__', None)
+            codes = [each.f_code for each in frames if _name_of(each)[0] != 'threading'] or ([target] if target else [])
+            yield Work(f'the thread {thread.name}', [*frames, vars(thread), thread.run], _endless(codes) if thread.daemon else None)
 
 
 def _name_of(frame: FrameType) -> tuple[str, str]:
@@ -104,9 +107,8 @@ def _waits_for_item(frame: FrameType) -> bool:
     return _name_of(frame) in (('queue', 'get'), ('asyncio.queues', 'get')) and frame.f_locals['self'].empty()
 
 
-def _endless(frames: list[FrameType]) -> CodeType | None:
+def _endless(codes: list[CodeType]) -> CodeType | None:
     """The main function is the outermost one, apart from the standard library's wrappers."""
-    codes = [each.f_code for each in frames if _name_of(each)[0] != 'threading']
     main = next((code for code in codes if not is_standard(code.co_filename)), codes[0] if codes else None)
     return main if main and _has_while(main) else None
 

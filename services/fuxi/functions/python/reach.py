@@ -54,7 +54,7 @@ class Reach:
             return [value.__self__]
         if issubclass(kind, TRANSPARENT):
             return gc.get_referents(value)
-        with contextlib.suppress(AttributeError, TypeError):
+        with contextlib.suppress(Exception):  # It has no `__dict__`, or a proxy's property fails.
             self._namespaces[id(value)] = object.__getattribute__(value, '__dict__')
         return [*kind.__mro__, *(gc.get_referents(value) if '__slots__' in vars(kind) else [])]
 

@@ -72,14 +72,13 @@ describe.skipIf(lacksPythonTables())('a Python call', () => {
     const source = `class fit:
     beats, pool = 0, ThreadPoolExecutor(2)
     def beat(self):
-        while True: ${read}; self.has_begun.set(); time.sleep(0.05)
+        while True: ${read}; time.sleep(0.05)
     async def ping(self):
         while True: ${read}; await asyncio.sleep(0.05)
     async def __call__(self):
-        self.rows, self.has_begun = list(self.pool.map(lambda n: {'n': n}, [1, 2])), threading.Event()
+        self.rows = list(self.pool.map(lambda n: {'n': n}, [1, 2]))
         self.task = asyncio.create_task(self.ping())
         threading.Thread(target=self.beat, daemon=True).start()
-        self.has_begun.wait()
         return self.rows`;
     expect(await call(source, { waitMsMax: 1_000 })).toEqual({ result: 2, log: '', warnings });
   });
