@@ -10,7 +10,7 @@ import pyarrow.compute as pc
 from pyarrow import types
 
 from . import intervals
-from .arrow_types import LIST_TYPES
+from .unify import LIST_TYPES
 from .columns import DECIMAL_WIDTH_MAX, HUGE_INTEGER, NATIVE, NULL, Unsupported
 from .columns import exact_text, field_types, list_of, map_of, nulls, scalar, stored_type, struct_of, try_cast
 

@@ -3,7 +3,7 @@ import sys
 
 import pyarrow as pa
 
-from .pandas_metadata import with_dtypes
+from .metadata import with_dtypes
 
 # Tables are converted in slices of about this size, which keeps the offsets of strings and lists within 32 bits.
 SLICE_BYTES = 64 << 20

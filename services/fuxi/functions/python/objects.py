@@ -15,7 +15,7 @@ from .arrays import from_array
 from .columns import DECIMAL_WIDTH_MAX, HUGE_INTEGER, INTEGERS, NULL, STORED, Unsupported
 from .columns import field_types, list_of, map_of, nulls, scalar, stored_type, struct_of, try_cast
 from .records import fields_of
-from .typed_values import Typed, numpy_type, time_unit, untyped
+from .typed import Typed, numpy_type, time_unit, untyped
 
 # Subclasses come before their base classes.
 KINDS = (bool, int, float, str, bytes, Decimal, datetime, date, time, timedelta, UUID, list, dict)

@@ -14,10 +14,10 @@ from typing import Any
 
 import pyarrow as pa
 
-from . import pandas_metadata
-from .arrow_types import AS_STORED, common_type, is_as_stored
+from . import metadata as pandas_metadata
+from .unify import AS_STORED, common_type, is_as_stored
 from .categories import Categories, Path
-from .pandas_metadata import Metadata
+from .metadata import Metadata
 from .restore import restore
 
 FOOTER_KEY = 'feitian.originals'

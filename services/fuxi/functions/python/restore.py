@@ -7,7 +7,7 @@ import pyarrow as pa
 from pyarrow import types
 
 from . import intervals
-from .arrow_types import LIST_TYPES, is_marker, with_items
+from .unify import LIST_TYPES, is_marker, with_items
 from .categories import Categories, Path, positions, storage_of
 
 

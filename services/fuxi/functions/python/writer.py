@@ -18,8 +18,8 @@ from .failures import Refusal
 from .frames import batches_of, is_dictionary_of_columns, rows_within, series_values
 from .objects import SMALL_TYPES, VALUE_BYTES, Snapshots, from_objects, without_missing
 from .originals import CATEGORIES_MIB_MAX, FOOTER_KEY, Original, Originals
-from .pandas_metadata import dtypes_of
-from .typed_values import type_of_values
+from .metadata import dtypes_of
+from .typed import type_of_values
 
 # The estimated size of the dictionaries that are converted together.
 ROWS_BYTES = 16 << 20

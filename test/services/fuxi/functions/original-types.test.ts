@@ -11,7 +11,7 @@ beforeAll(async () => {
 afterAll(() => tasks.stop());
 
 const ROWS = 12;
-const GENERATED = readFileSync(new URL('./generated_tables.py', import.meta.url), 'utf8');
+const GENERATED = readFileSync(new URL('./generated-tables.py', import.meta.url), 'utf8');
 const generated = (name: string, batchRows?: number) => python(`${GENERATED}\nfit = ${name}`, batchRows);
 const withLibraries = (source: string, batchRows?: number) =>
   python(`import numpy as np, pandas as pd, pyarrow as pa\n${source}`, batchRows);

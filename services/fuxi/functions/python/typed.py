@@ -7,7 +7,7 @@ from typing import Any
 
 import pyarrow as pa
 
-from .arrow_types import AS_STORED, UNKNOWN, common_type
+from .unify import AS_STORED, UNKNOWN, common_type
 
 
 class Typed:
