@@ -6,6 +6,7 @@ import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
 import { isManifest, PROJECTS_NODE_LABEL } from '../../project-contract.ts';
 import { type Job, needsFiles, publishedOutput, type Task, tablePositionOf } from '../document/job.ts';
 import { stampIn } from '../reuse/file-order.ts';
+import { isPythonFunction } from '../reuse/task-definition.ts';
 import type { PlannedTask } from './planned-job.ts';
 
 /** The fields of a batch that a Tubo of version 0.1 would ignore. */
@@ -53,7 +54,8 @@ const withoutKeys = (record: Record<string, string>, keys: object = {}): Record<
 export function taskToRun({ forEach: _, programs, ...given }: Task, settings: TaskSettings): Task {
   const labels = isManifest(programs) && { labels: { ...given.labels, ...PROJECTS_NODE_LABEL } };
   const task: Task = programs !== undefined && needsFiles(given) ? { ...given, programs, ...labels } : given;
-  if (stampIn(task.package ?? task.programs)) task.labels = { ...task.labels, ...NODE_LABEL_0_4 };
+  // An older node would drop the original types of a Python function's tables.
+  if (stampIn(task.package ?? task.programs) || isPythonFunction(task.program)) task.labels = { ...task.labels, ...NODE_LABEL_0_4 };
   const { program, tables } = task;
   const usesTables = tables !== undefined || 'function' in program || 'stdout' in program || tablePositionOf(task) >= 0;
   return usesTables || Object.keys(settings).length > 0 ? { ...task, labels: { ...task.labels, ...CURRENT_NODE_LABEL } } : task;
