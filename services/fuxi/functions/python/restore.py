@@ -30,6 +30,8 @@ def restore(array: pa.Array, target: pa.DataType, categories: Mapping[Path, Cate
         items = restore(array.items, target.item_type, categories, (*path, target.item_field.name))
         fields = [target.key_field.with_type(keys.type), target.item_field.with_type(items.type)]
         return _with_values(array, pa.map_(*fields, target.keys_sorted), pa.StructArray.from_arrays([keys, items], fields=fields))
+    if type(target) in LIST_TYPES and not types.is_list(array.type) and array.null_count == len(array):
+        array = pa.nulls(len(array), pa.list_(array.type))  # An empty matrix has not shown its depth.
     if type(target) in LIST_TYPES and types.is_list(array.type):
         lists = _as_lists(array, with_items(target, array.type.value_type))
         items = restore(lists.values, target.value_type, categories, path)

@@ -15,6 +15,7 @@ from .arrays import from_array
 from .categories import Categories, dictionaries_in
 from .columns import NULL, Unsupported, leaves_of, nulls, scalar, shown_type, stored_type, try_cast
 from .failures import Refusal
+from .footer import mark_times_as_local
 from .frames import batches_of, is_dictionary_of_columns, rows_within, series_values
 from .objects import SMALL_TYPES, VALUE_BYTES, Snapshots, from_objects, without_missing
 from .originals import CATEGORIES_MIB_MAX, FOOTER_KEY, Original, Originals
@@ -269,6 +270,8 @@ class Segment:
     def close(self):
         self._flush()
         self._writer.close()
+        if any(scalar('TIME_NS') in leaves_of(each) for each in self.types.values()):
+            mark_times_as_local(self.path)
         return {'file': self._file, 'rows': self._rows, 'bytes': self._bytes}
 
     def _flush(self):

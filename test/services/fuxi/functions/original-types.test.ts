@@ -98,6 +98,7 @@ describe.skipIf(lacksPythonTables())('original types', () => {
     ["{'x': np.float32(1)}", "{'x': 0.1, 'y': np.int8(1)}", "table['x'].type, table['y'].type", 'double int8'],
     ["{'x': np.float32(1)}", "pa.table({'x': pa.nulls(1, 'float64')})", "table['x'].type", 'float'],
     ["{'x': np.ones((1, 2), 'int8')}", "{'x': np.ones((2, 1), 'int8')}", "table['x'].type", 'list<item: list<item: int8>>'],
+    ["{'x': np.ones((0, 4), 'int8')}", "{'x': None}", "table['x'].type", 'list<item: fixed_size_list<item: int8>[4]>'],
     ["pd.DataFrame({'x': [1]}, dtype='Int64')", "{'x': 0.5}", 'table.to_pandas().x.dtype', 'float64'],
   ])('all instances get one type from %s and %s', async (first, second, expression, expected) => {
     expect(await printed(byFile(await tasks.tableOf(returning(first, second))), expression)).toEqual([expected, expected]);
