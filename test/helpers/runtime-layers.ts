@@ -24,10 +24,11 @@ export const shellLayer = (): Buffer =>
   layerOf(`for name in sh env cat grep mkdir rm; do cp -L "$(command -v $name)" $p/bin; done
 mkdir usr; ln -s ${IMAGE_PREFIX}/bin bin; ln -s ${IMAGE_PREFIX}/bin usr/bin`);
 
-/** Debian's Python, with the wheel of pip where `ensurepip` has it elsewhere. */
+/** Debian's Python, with the wheel of pip where `ensurepip` has it elsewhere, and the libraries that wheels expect of a system. */
 export const pythonLayer = (): Buffer =>
   layerOf(`name=$(basename "$(realpath /usr/bin/python3)"); cp -L /usr/bin/python3 $p/bin
 tar c -C /usr/lib --exclude='config-*' --exclude=test --exclude=lib2to3 $name | tar x -C $p/lib
+for each in rt.so.1 pthread.so.0 dl.so.2 util.so.1 gcc_s.so.1 stdc++.so.6; do cp -L --parents /lib/$(uname -m)-linux-gnu/lib$each .; done
 mkdir -p $p/lib/$name/ensurepip/_bundled; cp /usr/share/python-wheels/pip-*.whl $p/lib/$name/ensurepip/_bundled`);
 
 export const nodeLayer = (): Buffer =>

@@ -193,6 +193,13 @@ describe('programs beside a job document', () => {
     await expect(pack({ map: { run: { command: ['wc'] }, package: 'missing' } })).rejects.toThrow(/^tasks\.map\.package: .*missing/);
   });
 
+  test("a registry's name is left as it is, unless a file has that name", async () => {
+    const tasks = { map: { run: { command: ['wc'] }, image: 'tools:1' } };
+    expect(await pack(tasks)).toMatchObject({ images: [], document: { tasks } });
+    await write({ 'tools:1': 'an image' });
+    expect((await pack(tasks)).images).toHaveLength(1);
+  });
+
   test('an image can be a local file, which is sent from the disk', async () => {
     await write({ 'python.tar': 'an image' });
     const { images, document } = await pack({ map: { run: { command: ['wc'] }, image: 'python.tar' } });

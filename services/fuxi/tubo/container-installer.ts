@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { tryOr } from '../../base/errors.ts';
 import { sendSignal } from '../../base/process.ts';
+import { shellWord } from '../../base/shell-words.ts';
 import { wrapVariables } from '../../base/wrapped-variables.ts';
 import type { Installation, Installer, InstallerImage } from '../../libraries/contract.ts';
 import { killUser } from '../../sandbox/client.ts';
@@ -71,10 +72,12 @@ export class ContainerInstaller implements Installer {
 
   /** Runs all later installers in this image. */
   useImage(image: ImageOfTask): void {
-    const probe: InstallerImage['probe'] = async (script, onOutput) => {
+    const probe: InstallerImage['probe'] = async (command, onOutput) => {
       const directory = join(image.accountsDirectory, 'probe');
       const home = join(directory, 'tmp');
       makeReadableDirectory(home);
+      // The image may have packages in its own home. That text must stay out of the account, which programs of root read.
+      const script = `export HOME=${shellWord(variablesOfImage(image).HOME!)}\n${command}`;
       return this.#run({ script, directory, workDirectory: home, tmpDirectory: home, home, writable: [home], env: {} }, onOutput, image);
     };
     this.env = { ...this.env, ...variablesOfImage(image) };

@@ -84,7 +84,7 @@ function callableOf(found, request, inputs) {
 async function useLoader(directory, file) {
   if (!isTypeScript(file) && !findTsconfig(directory, file) && !hasTypeScript(directory)) return;
   const commonJs = await import(process.argv[2]).catch((error) => {
-    // An image lacks the loader, but a recent Node strips types itself.
+    // A sandbox may hide the loader, but a recent Node strips types itself.
     if (isTypeScript(file) && !process.features.typescript)
       throw new Refusal(`the TypeScript loader can't be read here: ${error.message}`, 'ProgramNotFound');
   });

@@ -160,6 +160,11 @@ test.each([
   await expect(unpack(archive)).rejects.toThrow(message);
 });
 
+test('a layer may be empty', async () => {
+  await unpack(dockerImage([archiveOf(), gzipSync(archiveOf()), archiveOf({ path: 'a', content: 'a' })]));
+  expect(await readFile(join(directory, 'image/root/a'), 'utf8')).toBe('a');
+});
+
 test('an image that is too large is refused', async () => {
   await writeFile(join(directory, 'layer.tar'), archiveOf({ path: 'a', content: 'abc' }, { path: 'b', content: 'abc' }));
   const add = (limits: { entries: number; bytes: number }) =>
