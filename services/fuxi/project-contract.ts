@@ -32,6 +32,8 @@ const projectFileSchema = z.object({
 export const manifestSchema = z.object({
   format: z.literal(1),
   files: z.array(projectFileSchema),
+  /** If the project is a workspace, the directory of the member that has the document. */
+  member: z.string().optional(),
   /** The files and directories in groups with equal modification times, the oldest first (core/reuse/file-order.ts). */
   order: z.array(z.array(pathSchema)).optional(),
   /**

@@ -8,6 +8,8 @@ export interface LibraryRequest {
   requirements?: string[];
   /** Use the requirement files at the top of the task's working directory, if there are any. */
   files?: true;
+  /** The directory of the workspace's member that has the document. */
+  member?: string | undefined;
   /** Install only the libraries of this language. @default all */
   language?: Language;
   /** Add a recent pyarrow, unless the requirements bring one. */
@@ -86,7 +88,7 @@ export interface Installer {
 export interface ProvidedLibraries {
   /** The variables that programs need. */
   env: Record<string, string>;
-  /** The directory to link as `node_modules`, if there are Node.js libraries. */
+  /** The top `node_modules`, if there are Node.js libraries. */
   nodeModules?: string;
   /**
    * Set after a new install, and resolves when Pangu has it. Programs may run before, but their results must wait: if this node died, another

@@ -19,6 +19,7 @@ import { type Installation, type Installer, LibraryError, type ProvidedLibraries
 import type { Install, InstallPlan } from './core/project.ts';
 import { type CacheEntry, LocalCache } from './local-cache.ts';
 import { type Platform, Platforms } from './platform.ts';
+import { provideNode } from './provide-node.ts';
 import { providePython } from './provide-python.ts';
 import { environmentOf, prepareCompilation, runInstall } from './run-install.ts';
 import { installKey, RESULT_DIRECTORY } from './stage-install.ts';
@@ -109,8 +110,10 @@ export class Libraries {
           scripts.push(...[python.environment, ...python.packages].map((each) => join(each, 'bin')));
         } else {
           const platform = await this.#platforms.ofNode('node', { ...installer, env: environmentOf('node', installer) });
-          provided.nodeModules = join(await resultOf(plan, platform), 'node_modules');
-          scripts.push(join(provided.nodeModules, '.bin'));
+          const node = await provideNode(plan, await resultOf(plan, platform), options);
+          provided.nodeModules = node.nodeModules;
+          Object.assign(provided.env, node.env);
+          scripts.push(...node.scripts);
         }
       }
     } catch (error) {

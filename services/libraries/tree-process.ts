@@ -15,6 +15,7 @@ export interface Tree {
 interface Operations {
   adopt(options: { stage: string; name: string }): Tree & { skipped: string[] };
   addBytecode(options: { stage: string; name: string; directory: string }): Tree['files'];
+  linkWorkspace(options: { installed: string; project: string; rewritten: string[]; names: string[]; scripts: string[] }): undefined;
   pack(options: { directory: string; tree: Tree }): undefined;
   unpack(options: { directory: string; name: string }): Tree;
 }

@@ -37,6 +37,7 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   files: () => import('./files.ts'),
   functions: () => import('./functions.ts'),
   gate: () => import('./gate.ts'),
+  installs: () => import('./installs.ts'),
   job: () => import('./job.ts'),
   jobs: () => import('./jobs.ts'),
   kuafu: () => import('./kuafu.ts'),

@@ -4,6 +4,7 @@ import { join, posix } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { findLibraryFiles } from '../../infra/cli/fuxi/library-files.ts';
+import { packPrograms } from '../../infra/cli/fuxi/local-programs.ts';
 import { openProject, planInstalls } from '../../services/libraries/client.ts';
 import { type Files, writeFiles } from '../services/libraries/tiny-packages.ts';
 
@@ -96,7 +97,7 @@ test.each<[Files, string]>([
   [{ 'requirements.txt': '-r ../base.txt' }, "requirements.txt names ../base.txt, which is outside the job's directory"],
   [{ 'requirements.txt': Buffer.from('six\n# Größe', 'latin1') }, 'requirements.txt: line 2 is not UTF-8'],
   [{ 'package.json': '{' }, 'package.json is not JSON'],
-  [{ 'package.json': '{ "dependencies": { "a": "workspace:*" } }' }, 'workspaces'],
+  [{ 'package.json': '{ "dependencies": { "a": "workspace:*" } }' }, 'members of a workspace'],
   [{ 'pyproject.toml': `${PROJECT}[tool.uv.sources]\n` }, 'run "uv lock"'],
   [{ 'pyproject.toml': PROJECT, 'pdm.lock': '' }, 'export it as requirements.txt'],
 ])('job submit refuses %j', (files, message) => {
@@ -108,4 +109,57 @@ test('job submit follows a link out of the directory, and a node does not', () =
   symlinkSync(join(directoryWith({ 'shared.txt': 'six' }), 'shared.txt'), join(directory, 'requirements.txt'));
   expect(findLibraryFiles(directory).languages).toEqual(['python']);
   expect(planInstalls(openProject(directory, { isConfined: true }), { files: true })).toEqual([]);
+});
+
+test.each([
+  [['packages/*'], ['packages/a', 'packages/b']],
+  [
+    ['./packages/**', '!**/test/**'],
+    ['packages/a', 'packages/a/deep', 'packages/b'],
+  ],
+  [{ packages: ['tool/', 'packages/{b,c}'] }, ['packages/b', 'tool']],
+  [['*'], ['tool']],
+])('the workspaces %j have the members %j', (workspaces, members) => {
+  const all = ['packages/a', 'packages/a/deep', 'packages/a/node_modules/x', 'packages/b', 'packages/b/test/fixture', 'tool'];
+  const files = {
+    'package.json': JSON.stringify({ workspaces }),
+    ...Object.fromEntries(all.map((each) => [`${each}/package.json`, '{}'])),
+  };
+  expect(sent(files).map(posix.dirname).sort()).toEqual(['.', ...members]);
+});
+
+const tasks = { main: { run: { command: ['true'] } } };
+
+test.each<[string, Files]>([
+  [
+    'npm',
+    {
+      'package.json': '{ "workspaces": ["*"] }',
+      'app/package.json': '{ "name": "app", "dependencies": { "my-core": "^1" } }',
+      'core/package.json': '{ "name": "my-core", "dependencies": { "ms": "2" } }',
+    },
+  ],
+  [
+    'uv',
+    {
+      'pyproject.toml': 'tool.uv.workspace.members = ["*"]',
+      'app/pyproject.toml': 'project = { name = "app", dependencies = ["My_Core>=1"] }',
+      'core/pyproject.toml': 'project = { name = "my-core", dependencies = ["six"] }',
+    },
+  ],
+])('a document in a member of a workspace of %s is told to name the root, and then gets its member', async (_, files) => {
+  const directory = directoryWith(files);
+  const pack = (member: string, more = {}) => packPrograms({ tasks, requirements: true, ...more }, join(directory, member), 'local');
+  await expect(pack('app')).rejects.toThrow(/app needs my-core of the workspace .* set "project": "\.\."/);
+  expect((await pack('core')).notes).toEqual([expect.stringContaining('without the lock file')]);
+  const { notes, project } = await pack('app', { project: '..' });
+  expect([notes, project!.manifest.member]).toEqual([undefined, 'app']);
+});
+
+test('job submit warns of an environment.yml, unless the document wants no libraries', async () => {
+  const directory = directoryWith({ 'environment.yml': 'dependencies: [samtools]' });
+  const notesOf = async (more: object) => (await packPrograms({ tasks, ...more }, directory, 'local')).notes;
+  for (const more of [{}, { project: '.' }])
+    expect(await notesOf(more)).toEqual([expect.stringContaining('environment.yml are not installed')]);
+  expect(await notesOf({ requirements: false })).toBeUndefined();
 });

@@ -9,6 +9,7 @@ import { planInstalls } from '../../../services/libraries/core/plan-installs.ts'
 import { openProject } from '../../../services/libraries/project-reader.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { importsNpmPackage, importsPythonPackage } from './imported-packages.ts';
+import { checkMembership, documentMember, unusedEnvironments } from './library-problems.ts';
 import type { Project } from './project/find-project.ts';
 
 export interface LibraryFiles {
@@ -26,13 +27,14 @@ export interface LibraryFiles {
 export async function findLibraries(
   document: { requirements?: unknown; tasks?: unknown },
   programs: readonly FoundEntry[],
-  { directory, kind }: Project,
-): Promise<LibraryFiles & { needsInterpreter?: true; fields: { requirements?: 'auto' } }> {
+  project: Project,
+): Promise<LibraryFiles & { needsInterpreter?: true; fields: { requirements?: 'auto' }; warnings: string[]; member?: string }> {
+  const { directory, kind } = project;
   const tasks = Object.values(document.tasks as Record<string, TaskLike | null>).filter(
     (task) => task?.run && !task.package && !(task.image && task.run.command && !task.requirements),
   );
   const isRequested = document.requirements === true || tasks.some((task) => task!.requirements === true);
-  if (document.requirements === false && !isRequested) return { files: [], languages: [], fields: {} };
+  if (document.requirements === false && !isRequested) return { files: [], languages: [], fields: {}, warnings: [] };
   const sourcesOf = (extension: RegExp): Promise<string[]> =>
     Promise.all(programs.filter(({ path }) => extension.test(path)).map(({ path }) => readFile(join(directory, path), 'utf8')));
   const commands = tasks.map((task) => [task!.run!.command].flat().join('\n'));
@@ -50,12 +52,17 @@ export async function findLibraries(
     ...(isRequested || (needsPython && !Array.isArray(document.requirements)) ? (['python'] as const) : []),
     ...(isRequested || needsNode ? (['node'] as const) : []),
   ];
-  const files = languages.flatMap((language) => findLibraryFiles(directory, language).files);
+  const warnings = [
+    ...languages.flatMap((language) => checkMembership(project, language)),
+    ...(has('python') || has('command') ? unusedEnvironments(project) : []),
+  ];
+  const member = documentMember(project);
+  const files = languages.flatMap((language) => findLibraryFiles(directory, language, member).files);
   const mayAdd = hasOtherPrograms && document.requirements === undefined;
   const runsPython = pythonLines.length > 0 || programs.some(({ path }) => path.endsWith('.py'));
   const needsInterpreter = mayAdd && kind === 'implied' && !needsPython && runsPython && choosesPython(directory);
   const fields = needsInterpreter || (mayAdd && files.length > 0) ? ({ requirements: 'auto' } as const) : {};
-  return { files, languages, fields, ...(needsInterpreter && { needsInterpreter }) };
+  return { files, languages, fields, warnings, member, ...(needsInterpreter && { needsInterpreter }) };
 }
 
 /** Whether the project names a version of Python, or is a package itself. */
@@ -71,9 +78,9 @@ interface TaskLike {
 }
 
 /** @throws UsageError if the files can't be installed on a node */
-export function findLibraryFiles(directory: string, language?: Language): LibraryFiles {
+export function findLibraryFiles(directory: string, language?: Language, member?: string): LibraryFiles {
   try {
-    const plans = planInstalls(openProject(directory, { isConfined: false }), { files: true, ...(language ? { language } : {}) });
+    const plans = planInstalls(openProject(directory, { isConfined: false }), { files: true, member, ...(language ? { language } : {}) });
     const paths = [...new Set(plans.flatMap(({ files }) => files))].sort();
     return { files: paths.map((path) => entryOf(directory, path)), languages: plans.map(({ language }) => language) };
   } catch (error) {

@@ -39,7 +39,8 @@ async function packWholeProject(context: Context, document: JobDocument, { texts
   const { packed, project, uploads } = context;
   const { directory, kind } = project;
   const found = kind === 'implied' ? (await findNamedFiles(texts, directory, {})).files.filter(isProgram) : [];
-  const { files: libraryFiles, fields, ...implied } = await findLibraries(document, found, project);
+  const { files: libraryFiles, fields, member, warnings: problems, ...implied } = await findLibraries(document, found, project);
+  addNotes(context, problems);
   const archives = Object.values(document.tasks).flatMap((task) => (isObject(task) ? [task.package, task.image].filter(isLocal) : []));
   const archiveFiles = archives.map((path) => resolve(directory, path)).filter(statFile);
   const { files, warnings } = chooseProjectFiles(project, {
@@ -51,7 +52,10 @@ async function packWholeProject(context: Context, document: JobDocument, { texts
   if (!files) return undefined;
   // Another order would be another version of a pipeline.
   const hasCommand = context.options.source !== 'pipeline' && Object.values(document.tasks).flatMap(commandOf).length > 0;
-  packed.project = await packProject(directory, files, kind === 'implied' ? implied : undefined, { uploads, hasCommand });
+  packed.project = await packProject(directory, files, kind === 'implied' ? { implied } : member ? { member } : {}, {
+    uploads,
+    hasCommand,
+  });
   return { ...fields, programs: packed.project.path };
 }
 
@@ -66,7 +70,7 @@ async function packNamedFiles(context: Context, document: JobDocument, texts: Pr
   const files = [...programs, ...libraries.files.filter(({ path }) => !programs.some((file) => file.path === path))];
   const names = files.map(({ path }) => path);
   Object.assign(packed, { warnings, tooLarge: found.filter((file) => !isProgram(file)).map(({ path }) => path) });
-  addNotes(context, sentPrivateWarning(project.directory, names));
+  addNotes(context, [...libraries.warnings, ...sentPrivateWarning(project.directory, names)]);
   return {
     ...libraries.fields,
     ...(files.length > 0 && { programs: addArchive(context, await packArchive(project.directory, files, texts.commands), names) }),

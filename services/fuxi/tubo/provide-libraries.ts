@@ -11,6 +11,8 @@ import { storageFailure } from '../runner/failures.ts';
 interface Options {
   /** The container's directory, with the task's files in `work`. */
   directory: string;
+  /** As in the project's manifest. */
+  member?: string | undefined;
   libraries: Libraries;
   installer: Installer;
   signal: AbortSignal;
@@ -24,12 +26,16 @@ export async function provideLibraries(request: BatchRequest, options: Options):
   try {
     // A package that brings its own node_modules needs no install.
     const hasNodeModules = existsSync(join(project, 'node_modules'));
-    const plans = planInstalls(openProject(project, { isConfined: true }), request.libraries ?? {}, { hasNodeModules });
+    const plans = planInstalls(
+      openProject(project, { isConfined: true }),
+      { ...request.libraries, member: options.member },
+      { hasNodeModules },
+    );
     if (plans.length === 0) return undefined;
     const environments = join(directory, 'venv');
     provided = await libraries.provide(plans, { project, environments, quotaGroup: request.job.quotaGroup ?? '', installer, signal });
-    // The second link serves the modules that the runner keeps beside the working directory.
-    if (provided.nodeModules) for (const parent of [project, directory]) await symlink(provided.nodeModules, join(parent, 'node_modules'));
+    // This link serves the modules that the runner keeps beside the working directory.
+    if (provided.nodeModules) await symlink(provided.nodeModules, join(directory, 'node_modules'));
     return provided;
   } catch (error) {
     provided?.release();

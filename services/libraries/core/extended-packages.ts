@@ -6,9 +6,9 @@ import type { ProjectReader } from './project.ts';
 const STRING_OR_COMMENT = /("(?:\\.|[^"\\])*")|\/\/.*|\/\*[\s\S]*?\*\//g;
 const EXTENDS = /"extends"\s*:\s*("[^"]*"|\[[^\]]*\])/;
 
-export function extendedPackages(project: ProjectReader): string[] {
+export function extendedPackages(project: ProjectReader, config: string): string[] {
   const packages: string[] = [];
-  const files = new Set(['tsconfig.json']);
+  const files = new Set([config]);
   for (const file of files) {
     const text = project.kindOf(file) === 'file' ? tryOr(() => project.read(file), '') : '';
     const value = EXTENDS.exec(text.replace(STRING_OR_COMMENT, '$1'))?.[1] ?? '';

@@ -11,6 +11,8 @@ export interface NodeOptions {
   directory: string;
   /** Set if dependencies were removed from package.json, or moved in it. Only npm then accepts the frozen lock file. */
   isTrimmed?: boolean;
+  /** The tool of a project that names none and has no lock file. @default npm */
+  fallback?: Tool['name'];
 }
 
 interface Tool {
@@ -31,10 +33,10 @@ export const NODE_LOCK_FILES = LOCK_FILES.flatMap(([, files]) => files);
 export function nodePackages(
   source: ProjectSource,
   document: Record<string, unknown>,
-  { directory, isTrimmed }: NodeOptions,
+  { directory, isTrimmed, fallback = 'npm' }: NodeOptions,
 ): InstallSteps {
   const locks = LOCK_FILES.flatMap(([name, files]) => files.filter((file) => source.paths.includes(file)).map((file) => ({ name, file })));
-  const tool = namedTool(document) ?? lockedTool(source, locks[0]?.name ?? 'npm');
+  const tool = namedTool(document) ?? lockedTool(source, locks[0]?.name ?? fallback);
   const isLocked = locks.some(({ name }) => name === tool.name) && (!isTrimmed || tool.name === 'npm');
   const unused = locks.filter(({ name }) => name !== tool.name).map(({ file }) => file);
   const hasBuild = typeof objectOf(document.scripts).build === 'string';

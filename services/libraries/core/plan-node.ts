@@ -1,53 +1,135 @@
-/** Plans the install of a job's Node.js libraries: the dependencies in its package.json, without Feitian, of which programs import only types. */
-import { messageOf } from '../../base/errors.ts';
+/**
+ * Plans the install of a job's Node.js libraries: the dependencies in its package.json and in those of its workspace, without Feitian, of which
+ * programs import only types. The installer gets no sources of the members unless it needs them, so an edit of one installs nothing.
+ */
+import { tryOr } from '../../base/errors.ts';
+import { shellWords } from '../../base/shell-words.ts';
 import { LibraryError } from '../contract.ts';
 import { extendedPackages } from './extended-packages.ts';
 import { filesAt, JOB_OPTIONS, localPath, textsOf } from './local-paths.ts';
+import { type Json, PNPM_SETTINGS, pathIn, RUNTIME_LISTS, readJson, readPackageJson, readPnpmSettings } from './node-manifests.ts';
 import { NODE_LOCK_FILES, nodePackages } from './node-packages.ts';
+import { npmSetting, toolFiles } from './node-tool-files.ts';
 import { objectOf } from './object-of.ts';
 import type { NodePlan, ProjectReader } from './project.ts';
-
-type Json = Record<string, unknown>;
+import { wordsIn } from './pyproject.ts';
+import { memberAround, nodeMembers } from './workspace.ts';
 
 const FEITIAN = 'feitian';
-const RUNTIME_LISTS = ['dependencies', 'optionalDependencies'];
 const LISTS = [...RUNTIME_LISTS, 'devDependencies', 'peerDependencies'];
-const SETTINGS_FILES = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml'];
+const SETTINGS_FILES = ['.npmrc', '.yarnrc', '.yarnrc.yml', PNPM_SETTINGS];
 /** Other scripts, such as `prepare` and `build`, need the project's sources and development tools. */
 const KEPT_SCRIPTS = ['preinstall', 'install', 'postinstall'];
+const STUBS = '.feitian-stubs';
+
+/** The project, or a member of its workspace. */
+interface Package {
+  directory: string;
+  /** Its package.json as the installer gets it. */
+  document: Json;
+  /** The version specifiers of its dependencies. */
+  versions: string[];
+  isTrimmed: boolean;
+  hasPrepare: boolean;
+}
 
 /** Undefined if there is nothing to install. */
-export function planNode(project: ProjectReader): NodePlan | undefined {
-  if (project.kindOf('package.json') !== 'file') return undefined;
-  const original = parseJson('package.json', project.read('package.json'));
-  const configs = extendedDevDependencies(project, original);
-  const document = withoutFeitian(asDependencies(original, configs));
-  const versions = RUNTIME_LISTS.flatMap((list) => Object.values(objectOf(document[list]))).map(String);
-  if (original.name === FEITIAN || versions.length === 0) return undefined;
-  if (original.workspaces !== undefined || versions.some((version) => version.startsWith('workspace:')))
-    throw new LibraryError('InstallFailed', 'package.json uses workspaces, which jobs don\'t support; name local packages as "file:PATH"');
+export function planNode(project: ProjectReader, member?: string): NodePlan | undefined {
+  const root = readPackage(project, '.');
+  const directories = nodeMembers(project);
+  if (root.document.name === FEITIAN || root.versions.length + directories.length === 0) return undefined;
+  if (directories.length === 0 && root.versions.some((version) => version.startsWith('workspace:')))
+    throw new LibraryError(
+      'InstallFailed',
+      'package.json needs members of a workspace; make the root of that workspace the job\'s "project"',
+    );
+  const members = directories.map((directory) => readPackage(project, directory));
+  const plan = planPackages(project, root, members);
+  if (members.length === 0) return plan;
 
-  const present = [...NODE_LOCK_FILES, ...SETTINGS_FILES].filter((path) => project.kindOf(path) === 'file');
-  const scripts = Object.entries(objectOf(document.scripts)).filter(([name]) => KEPT_SCRIPTS.includes(name));
-  document.scripts = Object.fromEntries(scripts);
+  const scripts = [root, ...members].flatMap((each) => scriptsOf(project, each));
+  const sources = needsSources(project, root, members) ? directories.flatMap((each) => filesAt(project, each)) : [];
+  const files = new Set([...plan.files, ...sources]);
+  // The tools link only scripts that exist, and pnpm reads their first line. The stubs are removed, so that no library can import one.
+  const stubs = scripts.filter((path) => !files.has(path));
+  const firstLines = stubs.map((path) => [path, /^#!.*\r?\n/.exec(tryOr(() => project.read(path), ''))?.[0] ?? '']);
+  const removed = [...stubs, ...directories.map((each) => `${each}/package.json`), STUBS];
+  const unprepared = members.filter(({ hasPrepare }) => hasPrepare).map(({ directory }) => directory);
+  return {
+    language: 'node',
+    files: [...new Set([...files, ...stubs])].sort(),
+    texts: { ...plan.texts, ...Object.fromEntries(firstLines), [STUBS]: JSON.stringify(removed) },
+    build: [
+      ...plan.build,
+      shellWords(['node', '-e', `JSON.parse(fs.readFileSync("${STUBS}")).map((path) => fs.rmSync(path, { force: true }))`]),
+    ],
+    notes: [...plan.notes, ...unprepared.map((each) => `the script "prepare" of ${each} is not run; send the files that it builds`)],
+    workspace: { names: members.map(({ document }) => String(document.name)), scripts, current: memberAround(directories, member) },
+  };
+}
+
+/** The install from manifests, lock files and settings, and the local files that these name. */
+function planPackages(project: ProjectReader, root: Package, members: readonly Package[]): NodePlan {
+  const all = [root, ...members];
+  const isFile = (path: string): boolean => project.kindOf(path) === 'file';
+  const present = all
+    .flatMap(({ directory }) => [...NODE_LOCK_FILES, ...SETTINGS_FILES].map((name) => pathIn(directory, name)))
+    .filter(isFile);
   const texts = textsOf(
     project,
-    present.filter((path) => path !== 'bun.lockb'),
+    present.filter((path) => !path.endsWith('bun.lockb')),
   );
-  texts['package.json'] = JSON.stringify(document);
+  const local = toolFiles(project, root.document);
+  for (const { directory, document, versions } of all) {
+    const manifest = pathIn(directory, 'package.json');
+    if (isFile(manifest)) texts[manifest] = JSON.stringify(document);
+    for (const version of versions.filter((each) => /^(?:file:|link:|\.)/.test(each)))
+      local.push(...filesAt(project, localPath(version, directory, manifest)));
+  }
   for (const lock of present.filter((path) => path.endsWith('.json')))
-    texts[lock] = JSON.stringify(lockWithoutFeitian(parseJson(lock, texts[lock]!)));
+    texts[lock] = JSON.stringify(lockWithoutFeitian(readJson(project, lock), all));
+  const files = [...new Set([...Object.keys(texts), ...present, ...local])].sort();
+  const isPnpm = isFile(PNPM_SETTINGS) || isFile('.pnpmfile.cjs') || 'patchedDependencies' in objectOf(root.document.pnpm);
+  const options = { ...JOB_OPTIONS, isTrimmed: all.some(({ isTrimmed }) => isTrimmed), fallback: isPnpm ? 'pnpm' : 'npm' } as const;
+  return { language: 'node', files, texts, ...nodePackages({ paths: files, texts }, root.document, options) };
+}
 
-  const local = versions.filter((version) => /^(?:file:|link:|\.)/.test(version)).map((each) => localPath(each, '.', 'package.json'));
-  const files = [...new Set(['package.json', ...present, ...[...local, 'patches'].flatMap((path) => filesAt(project, path))])].sort();
-  const isTrimmed = configs.length > 0 || LISTS.some((list) => FEITIAN in objectOf(original[list]));
-  return { language: 'node', files, texts, ...nodePackages({ paths: files, texts }, document, { ...JOB_OPTIONS, isTrimmed }) };
+function readPackage(project: ProjectReader, directory: string): Package {
+  const original = readPackageJson(project, directory);
+  const configs = extendedDevDependencies(project, directory, original);
+  const document = withoutFeitian(asDependencies(original, configs));
+  document.scripts = Object.fromEntries(Object.entries(objectOf(original.scripts)).filter(([name]) => KEPT_SCRIPTS.includes(name)));
+  return {
+    directory,
+    document,
+    versions: RUNTIME_LISTS.flatMap((list) => Object.values(objectOf(document[list]))).map(String),
+    isTrimmed: configs.length > 0 || LISTS.some((list) => FEITIAN in objectOf(original[list])),
+    hasPrepare: 'prepare' in objectOf(original.scripts),
+  };
+}
+
+/** The files that a package offers as commands. */
+function scriptsOf(project: ProjectReader, { directory, document: { bin, directories } }: Package): string[] {
+  const named = typeof bin === 'string' ? [bin] : bin ? Object.values(bin) : [objectOf(directories).bin];
+  const paths = named.map((each) => (typeof each === 'string' ? tryOr(() => localPath(each, directory, ''), undefined) : undefined));
+  return paths.flatMap((path) => filesAt(project, path));
+}
+
+/** Whether the install runs code of a member, or lets pnpm copy one. */
+function needsSources(project: ProjectReader, root: Package, members: readonly Package[]): boolean {
+  const isBuilt = ({ directory, document }: Package): boolean =>
+    Object.keys(objectOf(document.scripts)).length > 0 || project.kindOf(`${directory}/binding.gyp`) !== undefined;
+  return (
+    members.some(isBuilt) ||
+    [root, ...members].some(({ document }) => wordsIn(document.dependenciesMeta).includes('injected')) ||
+    String(readPnpmSettings(project).injectWorkspacePackages ?? npmSetting(project, 'inject-workspace-packages')) === 'true'
+  );
 }
 
 /** Without a package that tsconfig.json extends, TypeScript would run with other settings than its author's. */
-function extendedDevDependencies(project: ProjectReader, { devDependencies }: Json): string[] {
+function extendedDevDependencies(project: ProjectReader, directory: string, { devDependencies }: Json): string[] {
   const names = Object.keys(objectOf(devDependencies));
-  const extended = names.length > 0 ? extendedPackages(project) : [];
+  const extended = names.length > 0 ? extendedPackages(project, pathIn(directory, 'tsconfig.json')) : [];
   return names.filter((name) => extended.includes(name));
 }
 
@@ -64,21 +146,14 @@ function withoutFeitian(document: Json): Json {
 }
 
 /** npm skips the entries that only Feitian needed, but it would follow a link to a checkout that the node does not have. */
-function lockWithoutFeitian(lock: Json): Json {
+function lockWithoutFeitian(lock: Json, own: readonly Package[]): Json {
   const packages = objectOf(lock.packages);
   const entry = `node_modules/${FEITIAN}`;
   if (!(entry in packages)) return lock;
   const rest = without(without(packages, entry), String(objectOf(packages[entry]).resolved));
-  return { ...lock, packages: { ...rest, '': withoutFeitian(objectOf(packages[''])) } };
+  for (const path of own.map(({ directory }) => (directory === '.' ? '' : directory))) rest[path] &&= withoutFeitian(objectOf(rest[path]));
+  return { ...lock, packages: rest };
 }
 
 const without = (object: unknown, key: string): Json =>
   Object.fromEntries(Object.entries(objectOf(object)).filter(([each]) => each !== key));
-
-function parseJson(path: string, text: string): Json {
-  try {
-    return objectOf(JSON.parse(text));
-  } catch (error) {
-    throw new LibraryError('InstallFailed', `${path} is not JSON: ${messageOf(error)}`, { cause: error });
-  }
-}

@@ -9,6 +9,7 @@ import { declaredDependencies, listedRequirements } from './python-dependencies.
 import { dependenciesInstall, projectInstall } from './python-installs.ts';
 import { PYTHON_LOCK_FILES, unusedLockFiles } from './python-packages.ts';
 import { VERSION_FILE, wantedPython } from './python-version.ts';
+import { uvMembers } from './workspace.ts';
 
 /** Undefined if the node's Python will do as it is. */
 export function planPython(project: ProjectReader, request: LibraryRequest): PythonPlan | undefined {
@@ -17,8 +18,8 @@ export function planPython(project: ProjectReader, request: LibraryRequest): Pyt
   const inFile = request.files && listedRequirements(project);
   // A faulty pyproject.toml is an error only if the dependencies are to come from it.
   const document = request.files && !inFile ? readPyproject(project) : usesProject ? tryOr(() => readPyproject(project), {}) : {};
-  const found = inFile ?? (request.files && declaredDependencies(project, document));
-  const wanted = usesProject ? wantedPython(project, document) : undefined;
+  const found = inFile ?? (request.files && declaredDependencies(project, document, request.member));
+  const wanted = usesProject ? wantedPython(project, document, found?.tool === 'uv' ? uvMembers(project, document) : []) : undefined;
   const itself = found?.packages.find(({ path }) => path === '.');
   const isEditable = itself ? itself.skeleton !== undefined : isPackage(project, document);
   const hasDependencies = found !== undefined || listed.length > 0;

@@ -59,5 +59,16 @@ export interface PythonPlan {
   keepsNodePackages: boolean;
 }
 
-export type NodePlan = Install & { language: 'node' };
+export interface NodePlan extends Install {
+  language: 'node';
+  workspace?: {
+    /** The package names of the members. */
+    names: string[];
+    /** The files of their `bin`, which the tools make executable. */
+    scripts: string[];
+    /** The directory of the member that has the document. */
+    current: string | undefined;
+  };
+}
+
 export type InstallPlan = PythonPlan | NodePlan;

@@ -4,8 +4,9 @@ import { type LocalPackage, localPackage } from './local-package.ts';
 import { localPath, textsOf } from './local-paths.ts';
 import { objectOf } from './object-of.ts';
 import type { ProjectReader } from './project.ts';
-import { isDynamic, listOf, type Table, tableAt } from './pyproject.ts';
+import { fieldOf, isDynamic, listOf, readPyproject, type Table, tableAt } from './pyproject.ts';
 import { readRequirements } from './requirements-file.ts';
+import { memberAround, uvMembers } from './workspace.ts';
 
 export interface Dependencies {
   tool: 'requirements' | 'pyproject' | 'uv' | 'poetry';
@@ -14,6 +15,8 @@ export interface Dependencies {
   texts: Record<string, string>;
   packages: LocalPackage[];
   constraints: string[];
+  /** The options of a second `uv sync`, for the member that has the document. */
+  memberOptions?: string[];
 }
 
 interface PathSource {
@@ -31,14 +34,19 @@ export function listedRequirements(project: ProjectReader): Dependencies | undef
 }
 
 /** Undefined if there are none: many projects have the file only for the settings of their tools. */
-export function declaredDependencies(project: ProjectReader, document: Table): Dependencies | undefined {
+export function declaredDependencies(project: ProjectReader, document: Table, member?: string): Dependencies | undefined {
   const { python: _python, ...ofPoetry } = tableAt(document, 'tool.poetry.dependencies');
   const hasDynamic = isDynamic(document, 'dependencies');
-  if (listOf(tableAt(document, 'project').dependencies).length + Object.keys(ofPoetry).length === 0 && !hasDynamic) return undefined;
-
   const has = (path: string): boolean => project.kindOf(path) === 'file';
+  const members = uvMembers(project, document);
+  const current = memberAround(members, member);
+  // At a root without [project], uv installs all members and the default groups.
+  const isVirtualRoot = !('project' in document) && (members.length > 0 || ('dependency-groups' in document && has('uv.lock')));
+  const hasOwn = listOf(tableAt(document, 'project').dependencies).length + Object.keys(ofPoetry).length > 0 || hasDynamic;
+  if (!hasOwn && !isVirtualRoot && !current) return undefined;
+
   const lock = ['uv.lock', 'poetry.lock'].find(has);
-  if (lock === undefined) assertNeedsNoLock(project, document);
+  if (lock === undefined && members.length === 0) assertNeedsNoLock(project, document);
   const isPoetry = lock ? lock === 'poetry.lock' : ['dependencies', 'source'].some((key) => key in tableAt(document, 'tool.poetry'));
   const hasUvSettings = has('uv.toml') || Object.keys(tableAt(document, 'tool.uv')).some((key) => !UV_BUILD_SETTINGS.includes(key));
   const tool = isPoetry ? 'poetry' : lock || hasUvSettings ? 'uv' : 'pyproject';
@@ -46,14 +54,43 @@ export function declaredDependencies(project: ProjectReader, document: Table): D
   const texts = textsOf(project, ['pyproject.toml', file, ...(tool === 'uv' ? ['uv.toml'].filter(has) : [])]);
 
   const locked = texts[file]!.replaceAll('\r\n', '\n');
-  const sources = lock ? (isPoetry ? poetryLockSources(locked) : uvLockSources(locked)) : poetrySources(document);
+  const sources = lock
+    ? isPoetry
+      ? poetryLockSources(locked)
+      : uvLockSources(locked)
+    : isPoetry
+      ? poetrySources(document)
+      : uvWorkspaceSources(project, members);
   const packages = sources.flatMap(({ mention, wantsEditable }) => {
     const path = localPath(mention, '.', file);
     return path === undefined || path === '.' ? [] : [localPackage(project, path, { wantsEditable })];
   });
   // Only a build of the project itself reveals dynamic dependencies.
   if (hasDynamic && !lock && !isPoetry) packages.push(localPackage(project, '.', { wantsEditable: true }));
-  return { tool, file, texts, packages, constraints: [] };
+  if (!current || isVirtualRoot || tool !== 'uv') return { tool, file, texts, packages, constraints: [] };
+  const name = fieldOf(readPyproject(project, `${current}/pyproject.toml`), 'name');
+  return {
+    tool,
+    file,
+    texts,
+    packages,
+    constraints: [],
+    memberOptions: [`--package=${name}`, `--no-install-package=${fieldOf(document, 'name')}`],
+  };
+}
+
+/** What the lock file of a workspace would name. */
+function uvWorkspaceSources(project: ProjectReader, members: readonly string[]): PathSource[] {
+  return ['.', ...members].flatMap((member) => {
+    const sources = Object.values(tableAt(readPyproject(project, `${member}/pyproject.toml`), 'tool.uv.sources'))
+      .flat()
+      .map(objectOf);
+    const local = sources.filter(({ path }) => typeof path === 'string' && !path.startsWith('/'));
+    return [
+      { mention: member, wantsEditable: true },
+      ...local.map(({ path, editable }) => ({ mention: `${member}/${path}`, wantsEditable: editable === true })),
+    ];
+  });
 }
 
 // Lock files are searched and not parsed, because they can have megabytes and every task needs their plan. Their tools write them in one layout.

@@ -30,7 +30,7 @@ export function dependenciesInstall(found: Dependencies | undefined, listed: rea
     placeholders: editables.flatMap(({ skeleton }) => skeleton!.placeholders),
     layout: kept.flatMap(({ skeleton }) => skeleton!.layout),
     build: [
-      ...(isSynced ? [step(tool)] : []),
+      ...(isSynced ? [step(tool, found?.memberOptions)] : []),
       ...(tool === 'pyproject' ? [`${installer(JOB_OPTIONS)} dependencies${editables.length > 0 ? " '-e .'" : ''} > ${EXPORTED}`] : []),
       ...(wanted ? [installCommand(wanted, JOB_OPTIONS)] : []),
       ...(isSynced || editables.length > 0

@@ -1,7 +1,7 @@
 /** The Python that a project asks for in `.python-version` and `pyproject.toml`, and whether an interpreter fits. */
 import { LibraryError } from '../contract.ts';
 import type { ProjectReader } from './project.ts';
-import { type Table, tableAt } from './pyproject.ts';
+import { readPyproject, type Table, tableAt } from './pyproject.ts';
 
 export const VERSION_FILE = '.python-version';
 
@@ -34,7 +34,7 @@ const CLAUSE = /(===?|[!~<>]=|[<>=^~])?\s*v?(\d+(?:\.\d+){0,2})(\.[*x])?(?:\.?(?
 const PATCHES = Array.from({ length: 50 }, (_, patch) => patch);
 
 /** Undefined if any Python will do. As uv does, it ignores a `.python-version` that names no version, such as an environment of pyenv. */
-export function wantedPython(project: ProjectReader, pyproject: Table): WantedPython | undefined {
+export function wantedPython(project: ProjectReader, pyproject: Table, members: readonly string[] = []): WantedPython | undefined {
   const lines = project.kindOf(VERSION_FILE) === 'file' ? project.read(VERSION_FILE).split('\n') : [];
   const written = lines.map((line) => line.replace(/#.*/, '').trim()).find(Boolean) ?? '';
   const pin = parsePin(written);
@@ -42,6 +42,10 @@ export function wantedPython(project: ProjectReader, pyproject: Table): WantedPy
     [/^[<>=~!]/.test(written) ? written : undefined, VERSION_FILE],
     [tableAt(pyproject, 'project')['requires-python'], 'requires-python in pyproject.toml'],
     [tableAt(pyproject, 'tool.poetry.dependencies').python, "Poetry's dependencies in pyproject.toml"],
+    ...members.map((member) => [
+      tableAt(readPyproject(project, `${member}/pyproject.toml`), 'project')['requires-python'],
+      `requires-python of ${member}`,
+    ]),
   ].filter((each): each is [string, string] => typeof each[0] === 'string' && /\d/.test(each[0]));
   if (!pin && declared.length === 0) return undefined;
 

@@ -1,6 +1,6 @@
 """Installs what the project of a job or an app needs, with the project's own tools. Each command fills the plain directory TARGET.
 
-    uv TARGET                  the dependencies, with `uv sync`
+    uv TARGET [OPTION...]      the dependencies, with `uv sync`; and those of the workspace's member that the options select
     poetry TARGET              the dependencies, with `poetry install`
     project TARGET             the project itself, as an editable package
     editables TARGET PATH...   frees TARGET of references to the working directory, which is removed
@@ -148,7 +148,7 @@ def required_uv(env: dict[str, str]) -> str:
     return str(TOOLS / 'required/bin/uv')
 
 
-def sync_with_uv() -> None:
+def sync_with_uv(member: list[str]) -> None:
     env = tool_environment()
     if DEFAULT_INDEX_SETTING.search(uv_settings()):  # The node's variables would take precedence.
         env = {name: value for name, value in env.items() if name not in ('UV_DEFAULT_INDEX', 'UV_INDEX_URL')}
@@ -162,12 +162,15 @@ def sync_with_uv() -> None:
         if subprocess.run([uv, 'lock', '--locked', '--offline', *python], env=plain, capture_output=True).returncode != 0:
             print('feitian: uv.lock is installed as it is, but may not match pyproject.toml; "uv lock" updates it', flush=True)
     options = ['--frozen', '--no-dev', *python]
+    selections = [['--no-install-project'], *([member] if member else [])]
+    exports = [[option.replace('--no-install', '--no-emit') for option in each] for each in selections]
     install_from_mirror(
         'uv.lock',
         lambda entry: '\nsource = { registry = "https://pypi.org/simple' in entry,
-        lambda: run([uv, 'export', *options, '--no-emit-project'], env, capture=True),
+        lambda: ''.join(run([uv, 'export', *options, *each], env, capture=True) for each in exports),
     )
-    run([uv, 'sync', *options, '--no-install-project', '--inexact'], env)
+    for each in selections:
+        run([uv, 'sync', *options, *each, '--inexact'], env)
 
 
 def sync_with_poetry() -> None:
@@ -242,7 +245,7 @@ def fetch_python(target: str, *requests: str) -> None:
 if __name__ == '__main__':
     os.makedirs(base.TOOLS, mode=0o700, exist_ok=True)
     commands: dict[str, Callable[..., None]] = {
-        'uv': lambda target: sync(target, sync_with_uv),
+        'uv': lambda target, *member: sync(target, lambda: sync_with_uv(list(member))),
         'poetry': lambda target: sync(target, sync_with_poetry),
         'project': install_project,
         'editables': detach_editables,

@@ -2,6 +2,7 @@
 const OPERATIONS = {
   adopt: './seal.mjs',
   addBytecode: './seal.mjs',
+  linkWorkspace: './link-workspace.mjs',
   pack: './archive.mjs',
   unpack: './archive.mjs',
 };

@@ -56,7 +56,9 @@ export function createTestNode(parent: string, services: Pick<LibrariesOptions, 
       signal,
     });
     const request = { job: { quotaGroup }, libraries: { ...asked, ...(given ? { files: true } : {}) } } as unknown as BatchRequest;
-    const provided = await provideLibraries(request, { directory, libraries, installer, signal }).finally(() => installer.close());
+    const provided = await provideLibraries(request, { directory, member: asked.member, libraries, installer, signal }).finally(() =>
+      installer.close(),
+    );
     if (!isEager) await libraries.idle();
     const env = provided?.env ?? {};
     return {

@@ -34,11 +34,11 @@ export function findProject(field: unknown, given: string, { mayBeImplied }: { m
   return { directory, kind: 'named', documentDirectory };
 }
 
-function* ancestorsOf(directory: string): Generator<string> {
+export function* ancestorsOf(directory: string): Generator<string> {
   for (let each = directory; each !== dirname(each); each = dirname(each)) yield dirname(each);
 }
 
-const fieldFor = ({ documentDirectory }: Project, directory: string): string =>
+export const fieldFor = ({ documentDirectory }: Project, directory: string): string =>
   `"project": "${relative(documentDirectory, directory) || '.'}"`;
 
 /** Errors: UsageError, with the smallest project that has the file. */

@@ -30,7 +30,7 @@ interface ProjectUse {
 export async function packProject(
   directory: string,
   listed: readonly ListedFile[],
-  implied: Manifest['implied'],
+  fields: Pick<Manifest, 'implied' | 'member'>,
   { uploads, hasCommand }: ProjectUse,
 ): Promise<PackedProject> {
   const known = await readProjectCache(directory);
@@ -54,7 +54,7 @@ export async function packProject(
       ...traitsOf(path, content?.toString('latin1')),
     });
   }
-  const manifest: Manifest = { format: 1, files, ...(implied && { implied }) };
+  const manifest: Manifest = { format: 1, files, ...fields };
   const digest = await digestOfContents(manifest);
   const isOrdered = hasCommand || files.some(({ path, comparesTimes }) => comparesTimes || BUILD_RECORD.test(path));
   const paths = files.map(({ path }) => path);

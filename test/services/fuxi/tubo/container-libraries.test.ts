@@ -57,7 +57,10 @@ const project = (postinstall: string): Files => ({
   'tiny/index.js': 'module.exports = "imported"',
 });
 
-function start(fields: Partial<BatchRequest>, { sandbox, signal }: { sandbox?: Sandbox; signal?: AbortSignal } = {}) {
+function start(
+  fields: Partial<BatchRequest>,
+  { sandbox, signal, libraries = cache }: { libraries?: Libraries; sandbox?: Sandbox; signal?: AbortSignal } = {},
+) {
   const { pangu } = cluster;
   const [runId, directory] = [newId(), join(root, 'containers', newId())];
   const shared = { directory, programs: [], ...(sandbox ? { sandbox: sandbox.next(new Set()) } : {}) };
@@ -67,7 +70,7 @@ function start(fields: Partial<BatchRequest>, { sandbox, signal }: { sandbox?: S
     ...shared,
     env: { ...passedEnvironment(process.env), ...own },
     packages,
-    libraries: { cache, logsDirectory },
+    libraries: { cache: libraries, logsDirectory },
   });
   containers.push(container);
   const request: BatchRequest = {
@@ -86,7 +89,13 @@ function start(fields: Partial<BatchRequest>, { sandbox, signal }: { sandbox?: S
     budgetMs: 600_000,
     ...fields,
   };
-  const workflows = { signal: async () => 'sent' as const };
+  const signals: unknown[] = [];
+  const workflows = {
+    async signal(...args: unknown[]) {
+      signals.push(args[3]);
+      return 'sent' as const;
+    },
+  };
   const assignments = new Assignments({ pangu, secrets: { read: async () => ({}) }, host: '127.0.0.1' });
   const services = {
     pangu,
@@ -101,7 +110,7 @@ function start(fields: Partial<BatchRequest>, { sandbox, signal }: { sandbox?: S
   const control = { signal: signal ?? new AbortController().signal, heartbeat: () => {} };
   const file = logFile(logsDirectory, { runId, task: 't', instance: 0, attempt: 1 });
   const results = runBatchInContainer(request, container, control, services).then((batch) => batch.results);
-  return { container, results, file, log: () => readFileSync(file, 'utf8') };
+  return { container, results, signals, file, log: () => readFileSync(file, 'utf8') };
 }
 
 describe('a container', { timeout: 60_000 }, () => {
@@ -118,6 +127,18 @@ describe('a container', { timeout: 60_000 }, () => {
     await second.results;
     expect(second.log()).toBe('imported\n');
     expect(second.container.libraryEnvironment).toEqual({ PATH: expect.stringMatching(/^[^:]*node_modules\/\.bin:/) });
+  });
+
+  test('runs its program before the libraries are stored, and has no result if that fails', async () => {
+    let fail!: (error: Error) => void;
+    const stored = new Promise((_, reject) => (fail = reject));
+    const libraries = { provide: async () => ({ env: {}, stored, release() {} }) } as unknown as Libraries;
+    const program = { command: ['sh', '-c', 'echo ran >&2'] };
+    const { results, log, signals } = start({ programs: await send(project('')), program }, { libraries });
+    await eventually(() => expect(signals).toMatchObject([{ isInstalling: true }]), 50_000);
+    expect(log()).toBe('ran\n');
+    fail(new Error('outage'));
+    expect(await results).toMatchObject([{ code: 'StorageFailed', message: 'could not store the libraries: outage' }]);
   });
 
   test('fails all attempts of a batch after one failed install', async () => {
