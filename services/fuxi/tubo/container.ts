@@ -220,7 +220,13 @@ export class Container {
         installer.useImage(this.#image);
       }
       if (request.libraries)
-        this.#libraries = await provideLibraries(request, { directory, member: this.#manifest?.member, libraries: libraries.cache, installer, signal });
+        this.#libraries = await provideLibraries(request, {
+          directory,
+          member: this.#manifest?.member,
+          libraries: libraries.cache,
+          installer,
+          signal,
+        });
     } finally {
       this.#installer = undefined;
       await installer.close();

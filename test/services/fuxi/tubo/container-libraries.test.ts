@@ -40,6 +40,7 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(async () => {
   for (const container of containers) await container.end();
+  await cache?.close();
   await cluster?.stop();
   rmSync(root, { recursive: true, force: true });
 });
