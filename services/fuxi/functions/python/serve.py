@@ -271,11 +271,12 @@ def _add(result, writer, note):
         raise Refusal(f'the function returned a value of the type {type(result).__name__}, instead of dictionaries or tables')
     if type(result) is list:
         note(result)
-    # Only a dictionary in a list is certainly meant as one row.
+    # Only a dictionary in a list is certainly meant as one row. Of the others, the first is checked.
     add_row = writer.add_row if isinstance(result, list) else writer.add
     for item in result:
         if type(item) is dict:
             add_row(item)
+            add_row = writer.add_row
         else:
             _add(item, writer, note)
 

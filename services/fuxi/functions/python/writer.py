@@ -73,7 +73,7 @@ class Collector:
 
     def add(self, value):
         """Adds a row or a table. Returns False for any other value."""
-        if type(value) is dict or isinstance(value, Mapping):
+        if isinstance(value, Mapping):
             if is_dictionary_of_columns(value):
                 self.warn(ONE_ROW)
             self.add_row(value)
