@@ -1,5 +1,5 @@
 /** Functions and libraries in images, on a node with a sandbox. */
-import { execFileSync } from 'node:child_process';
+import { execSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -65,14 +65,9 @@ def run(): return [{'prefix': sys.prefix, 'greeting': os.environ['GREETING'], 'a
       expect(row).toEqual({ prefix: IMAGE_PREFIX, greeting: 'hello', arrow: expect.stringContaining(join(node.dataDir, 'libraries')) });
 
       const site = `${IMAGE_PREFIX}/lib/python3/dist-packages`;
-      const options = [
-        '--exclude=__pycache__',
-        '--exclude=include',
-        '--exclude=tests',
-        '--warning=no-file-changed',
-        `--transform=s,^,${site}/,`,
-      ];
-      await push('arrow', [...python, execFileSync('tar', ['c', ...options, '-C', dirname(row.arrow), '.'], { maxBuffer: 2 ** 30 })]);
+      // Only files are listed, because the node is still adding bytecode to the directories.
+      const pack = `find . -regex '.*/\\(__pycache__\\|include\\|tests\\)' -prune -o -type f -print | tar c -T - --transform=s,^,${site}/,`;
+      await push('arrow', [...python, execSync(pack, { cwd: dirname(row.arrow), maxBuffer: 2 ** 30 })]);
       expect(await run('arrow', PYTHON, { 'main.py': source })).toMatchObject({ arrow: `${site}/pyarrow` });
     });
 
