@@ -5,10 +5,11 @@
 import { promiseHooks } from 'node:v8';
 import { callersOf, isInProject } from './observe.mjs';
 
-/** A stack trace takes microseconds, and a generator awaits several times for each row. Further continuations of one turn count as a library's. */
+/** A stack trace takes microseconds, and a generator awaits several times for each row. The owner of further continuations in a turn is unknown. */
 const TRACES_PER_TURN = 2_000;
+const RECENT_MAX = 10_000;
 
-/** `{ call, isOfProject }` by child promise. Most settle within their turn, and so never need a weak reference. */
+/** `{ call, isOfProject, isUnknown }` by child promise. Most settle soon, and so never need a weak reference. */
 const recent = new Map();
 /** The same by weak reference, because a promise that nothing can settle is garbage. */
 const older = new Map();
@@ -32,7 +33,7 @@ export function continuations() {
 function init(promise, parent) {
   const call = parent && currentCall();
   if (!call) return;
-  if (traces === 0) setImmediate(weaken).unref();
+  if (traces === 0) setImmediate(endTurn).unref();
   const sites = traces++ < TRACES_PER_TURN ? callersOf(init, 4) : [];
   // The innermost sites are Node's dispatcher of hooks, and the built-in methods of Promise.
   const site = sites.find((each) =>
@@ -42,7 +43,7 @@ function init(promise, parent) {
   if (site && !site.getFileName() && ['race', 'any'].includes(site.getFunctionName())) return forget(parent);
   const isOfProject = isInProject(site);
   if (isOfProject) call.waiting++;
-  recent.set(promise, { call, isOfProject });
+  recent.set(promise, { call, isOfProject, isUnknown: traces > TRACES_PER_TURN });
 }
 
 function forget(promise) {
@@ -50,6 +51,11 @@ function forget(promise) {
   const entry = map.get(key);
   if (entry?.isOfProject) entry.call.waiting--;
   map.delete(key);
+}
+
+function endTurn() {
+  traces = 0;
+  if (recent.size > RECENT_MAX) weaken();
 }
 
 function weaken() {
@@ -60,5 +66,4 @@ function weaken() {
     older.set(reference, entry);
   }
   recent.clear();
-  traces = 0;
 }

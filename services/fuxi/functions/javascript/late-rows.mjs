@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Refusal } from './failures.mjs';
 import { collectGarbage } from './observe.mjs';
-import { awaitWork, giveUpWork, hasWork, isProjectWaiting, workOnRows } from './pending-work.mjs';
+import { awaitWork, giveUpWork, hasWork, isProjectWaiting, mayProjectBeWaiting, workOnRows } from './pending-work.mjs';
 import { reportGivenUp } from './shutdown.mjs';
 
 const ADVICE = 'await all of it, for example with Promise.all(items.map(…)) instead of items.forEach(async …)';
@@ -38,7 +38,7 @@ export class LateRows {
     if (this.#hasGrown()) throw changedRows();
     if (!hasWork(workOnRows)) return [];
     // The result may be a copy of the rows that this work changes.
-    const isDoubtful = isProjectWaiting();
+    const isDoubtful = mayProjectBeWaiting();
     const watch = this.#watch();
     const { left, isCertain } = await awaitWork(workOnRows, { waitMsMax, collect: () => watch.assertUnchanged() || !watch.isReachable() });
     watch.assertUnchanged();

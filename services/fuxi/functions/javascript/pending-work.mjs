@@ -54,6 +54,8 @@ export async function trackCall(call) {
 
 /** Whether the project's code of the last call waits for a promise. */
 export const isProjectWaiting = () => lastCall.waiting > 0;
+export const mayProjectBeWaiting = () =>
+  isProjectWaiting() || continuations().some(({ call, isUnknown }) => call === lastCall && isUnknown);
 
 const isNew = ({ createdAtMs }) => createdAtMs > givenUpAtMs;
 const dueAtMs = ({ createdAtMs, delayMs }) => createdAtMs + delayMs;

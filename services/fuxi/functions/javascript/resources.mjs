@@ -73,7 +73,7 @@ function init(id, type, _trigger, resource) {
 
 function after(id) {
   const entry = entries.get(id);
-  if (entry?.kind === 'request') entries.delete(id);
+  if (entry?.kind === 'request' || entry?.type === 'Immediate') entries.delete(id);
   else if (entry) entry.hasFired = true;
 }
 

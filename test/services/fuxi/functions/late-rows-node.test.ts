@@ -16,7 +16,7 @@ afterAll(() => void [api, echo].map((server) => server.close()));
 function call(body: string, options?: Parameters<typeof callFit>[1], file = 'model.mjs'): Promise<Outcome> {
   const source = `import cp from 'node:child_process'; import crypto from 'node:crypto'; import http from 'node:http'; import net from 'node:net';
     import { setTimeout as sleep } from 'node:timers/promises'; import { Worker } from 'node:worker_threads'; import zlib from 'node:zlib';
-    import * as library from './node_modules/library.mjs';
+    const library = await import(new URL('node_modules/library.mjs', import.meta.url).href);
     const API = 'http://127.0.0.1:${(api.address() as AddressInfo).port}/';
     const connect = () => net.connect(${(echo.address() as AddressInfo).port}, '127.0.0.1');
     const answer = (port, send) => 'const p = ' + port + '; p.on("message", (ms) => setTimeout(() => p.' + send + '(7), ms))';
@@ -93,6 +93,10 @@ describe.concurrent('a call', () => {
 
   test.each([
     ['has returned a copy of its rows', 'sleep(500).then(() => rows.push({ n: 2 })); return [...rows]'],
+    [
+      'has awaited much before such a copy',
+      'for (let i = 0; i < 5_000; i++) await i; sleep(500).then(() => rows.pop()); return [{ n: 1 }]',
+    ],
     ['keeps its rows, and has a peer that never answers', "connect().write('600000'); globalThis.kept = rows"],
     ['keeps its rows, and the timeout of a race', 'await Promise.race([1, sleep(600_000).then(() => rows.pop())])'],
     ['keeps its rows, and a library reads a socket for ever', 'library.listen(connect()); globalThis.kept = rows'],
