@@ -19,7 +19,7 @@ from .cursor import Cursor
 from .failures import Refusal, describe
 from .forks import TASK_ENDED, fork_for_each_task
 from .imports import import_file
-from .late_rows import LateRows
+from .late import LateRows
 from .loop import EventLoop
 from .records import as_row
 from .shutdown import Shutdown
