@@ -188,7 +188,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       }),
     async finishLoad(load, outputs) {
       const { rowsBefore, candidateRows, ...manifest }: Manifest = JSON.parse(String(await pangu.readFile(draftPath(load.directory))));
-      const { add, remove } = await readWrittenFiles(pangu, outputs);
+      const { add, remove = [] } = await readWrittenFiles(pangu, outputs);
       if (manifest.staged.merged) Object.assign(manifest.staged.merged, { add, remove });
       else manifest.staged.files = add;
       await pangu.writeFile(manifestPath(load.directory), JSON.stringify(manifest));
