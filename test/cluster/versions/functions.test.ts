@@ -15,12 +15,14 @@ const FILES = [
   'test/services/fuxi/sql/functions.test.ts',
   'test/services/odps/engine/functions.test.ts',
 ];
+/** conda-forge's build of Node 20 refuses `process.setgroups`, which the sandbox needs. The official build allows it. */
+const WITHOUT_SANDBOX = '--testNamePattern=^(?!.*(inside a sandbox|sandbox: true))';
 const TIMEOUT_MS = 3_600_000;
 
 describe.each([
-  ['oldest', 2],
-  ['newest', 3],
-])('the %s versions', (name, column) => {
+  ['oldest', 2, [WITHOUT_SANDBOX]],
+  ['newest', 3, []],
+])('the %s versions', (name, column, options) => {
   const bin = `/opt/feitian-versions/${name}/bin`;
   const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` };
   const testIfInstalled = test.skipIf(lacks(`the ${name} Node and Python`, existsSync(bin)));
@@ -37,7 +39,7 @@ describe.each([
   });
 
   testIfInstalled('pass the tests of functions', { timeout: TIMEOUT_MS }, async ({ signal }) => {
-    const child = spawn(`${bin}/node`, [...VITEST, ...FILES], { cwd: ROOT, env, signal });
+    const child = spawn(`${bin}/node`, [...VITEST, ...options, ...FILES], { cwd: ROOT, env, signal });
     const [[exitCode], ...output] = await Promise.all([once(child, 'close'), text(child.stdout), text(child.stderr)]);
     expect(exitCode, output.join('\n')).toBe(0);
   });
