@@ -4,7 +4,7 @@ import { needsExactValues } from '../../services/fuxi/core/document/for-each.ts'
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { memoryKeyOf, startResources } from '../../services/fuxi/core/plan/start-resources.ts';
 import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/plan/task-io.ts';
-import { taskSettingsOf, taskToRun } from '../../services/fuxi/core/plan/task-settings.ts';
+import { taskSettingsOf, taskToRun, withPythonLabel } from '../../services/fuxi/core/plan/task-settings.ts';
 import { failuresAllowed } from '../../services/fuxi/core/task-master/task-limits.ts';
 import { NODE_LABEL_0_4 } from '../../services/fuxi/labels-contract.ts';
 import type { Exchange } from '../../services/fuxi/master-contract.ts';
@@ -95,7 +95,10 @@ export class TaskMasters {
         priority: this.#run.state.priority,
         startedAtMs: startTime.getTime(),
       },
-      task: taskToRun({ ...withValuesLabel(task), program: planned.query ?? task.program, resources }, settings),
+      task: taskToRun(
+        { ...withPythonLabel(this.#run.job, withValuesLabel(task)), program: planned.query ?? task.program, resources },
+        settings,
+      ),
       ...(resources !== task.resources && { declared: task.resources }),
       ...(Object.keys(settings).length > 0 ? { settings } : {}),
       ...(atOnce === undefined ? {} : { atOnce }),

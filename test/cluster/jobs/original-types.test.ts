@@ -37,7 +37,7 @@ async function run(city: string[]) {
     columns: task('columns'),
     items: { ...task('items'), input: 'columns', cache: false, result: true },
   };
-  writeFiles(directory, { 'steps.py': SOURCE, 'job.json': JSON.stringify({ name: 'originals', requirements: false, tasks }) });
+  writeFiles(directory, { 'steps.py': SOURCE, 'job.json': JSON.stringify({ name: 'originals', requirements: ['numpy'], tasks }) });
   const id = newId('originals');
   await succeed('job', 'submit', join(directory, 'job.json'), '--id', id, '--wait');
   return resultOf(test.temporal.workflow.getHandle(id));
