@@ -3,11 +3,10 @@
 import { workflowInfo } from '@temporalio/workflow';
 import { pullsImages } from '../../services/fuxi/core/document/job.ts';
 import { hasConnectionFields } from '../../services/fuxi/core/document/task-connections.ts';
+import { needsNewNodes } from '../../services/fuxi/core/plan/node-version.ts';
 import type { PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
 import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
-import { hasLabels } from '../../services/fuxi/core/pool/shapes.ts';
 import { maySkip } from '../../services/fuxi/core/reuse/skipping.ts';
-import { NODE_LABEL_0_4 } from '../../services/fuxi/labels-contract.ts';
 import { conflictedRunOf } from './job-restart.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { waitForPrerequisites, watchDeadline } from './job-times.ts';
@@ -22,7 +21,7 @@ export async function plan(run: JobRun): Promise<void> {
   readEarlyVersion();
   // The marker makes a rollback wait for this run.
   if (hasConnectionFields(run.job)) has('connections');
-  if (Object.values(run.job.tasks).some(({ image, labels = {} }) => image && hasLabels(labels, NODE_LABEL_0_4))) has('images');
+  if (needsNewNodes(run.job)) has('new-nodes');
   const { trial, promotes, keepReplacedMs } = run.job;
   if (trial || promotes || keepReplacedMs !== undefined) has('trials');
   if (promotes) await promote(run, promotes);

@@ -6,7 +6,6 @@ import { hasOwnProcess } from '../../services/fuxi/core/document/task-options.ts
 import { fileSettingsOf, needsFileNodes, workDirectoryOf } from '../../services/fuxi/core/plan/file-settings.ts';
 import { SLICES_MAX } from '../../services/fuxi/core/task-master/slices.ts';
 import { FILES_NODE_LABEL } from '../../services/fuxi/files-contract.ts';
-import { NODE_LABEL_0_4 } from '../../services/fuxi/labels-contract.ts';
 import type { JobRun } from './job-run.ts';
 import type { TaskMasterRunnerInput } from './task-master-runner.ts';
 import { has } from './version.ts';
@@ -30,7 +29,7 @@ export function withFiles(run: JobRun, task: Task, input: TaskMasterRunnerInput)
   const sharing = run.runsInline(task.name) ? Object.values(run.job.tasks).filter(isDivided).length : 1;
   return {
     ...input,
-    task: { ...input.task, labels: { ...input.task.labels, ...FILES_NODE_LABEL, ...(task.fixedPaths && NODE_LABEL_0_4) } },
+    task: { ...input.task, labels: { ...input.task.labels, ...FILES_NODE_LABEL } },
     settings: { ...settings, ...fileSettingsOf(task, planned) },
     ...(isDivided(task) && task.atOnce !== 1 && { slicesMax: Math.floor(SLICES_MAX / sharing) }),
     ...(task.batchFiles && { failuresAllowed: 0 }),

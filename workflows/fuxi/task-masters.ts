@@ -1,12 +1,11 @@
 import { CancellationScope, ParentClosePolicy, startChild, workflowInfo } from '@temporalio/workflow';
 import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
-import { needsExactValues } from '../../services/fuxi/core/document/for-each.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { withNodeVersion } from '../../services/fuxi/core/plan/node-version.ts';
 import { memoryKeyOf, startResources } from '../../services/fuxi/core/plan/start-resources.ts';
 import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/plan/task-io.ts';
-import { taskSettingsOf, taskToRun, withPythonLabel } from '../../services/fuxi/core/plan/task-settings.ts';
+import { taskSettingsOf, taskToRun } from '../../services/fuxi/core/plan/task-settings.ts';
 import { failuresAllowed } from '../../services/fuxi/core/task-master/task-limits.ts';
-import { NODE_LABEL_0_4 } from '../../services/fuxi/labels-contract.ts';
 import type { Exchange } from '../../services/fuxi/master-contract.ts';
 import { fuxiTask } from './fuxi-task.ts';
 import type { JobRun } from './job-run.ts';
@@ -95,10 +94,7 @@ export class TaskMasters {
         priority: this.#run.state.priority,
         startedAtMs: startTime.getTime(),
       },
-      task: taskToRun(
-        { ...withPythonLabel(this.#run.job, withValuesLabel(task)), program: planned.query ?? task.program, resources },
-        settings,
-      ),
+      task: taskToRun({ ...withNodeVersion(this.#run.job, task), program: planned.query ?? task.program, resources }, settings),
       ...(resources !== task.resources && { declared: task.resources }),
       ...(Object.keys(settings).length > 0 ? { settings } : {}),
       ...(atOnce === undefined ? {} : { atOnce }),
@@ -309,6 +305,3 @@ export class TaskMasters {
     );
   }
 }
-
-const withValuesLabel = (task: Task): Task =>
-  needsExactValues(task) && has('exact-values') ? { ...task, labels: { ...task.labels, ...NODE_LABEL_0_4 } } : task;

@@ -2,11 +2,8 @@
 
 import { type BatchRequest, CURRENT_NODE_LABEL, inlineFilesPath } from '../../contract.ts';
 import type { FileSettings } from '../../files-contract.ts';
-import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
 import { isManifest, PROJECTS_NODE_LABEL } from '../../project-contract.ts';
 import { type Job, needsFiles, publishedOutput, type Task, tablePositionOf } from '../document/job.ts';
-import { stampIn } from '../reuse/file-order.ts';
-import { isPythonFunction } from '../reuse/task-definition.ts';
 import type { PlannedTask } from './planned-job.ts';
 
 /** The fields of a batch that a Tubo of version 0.1 would ignore. */
@@ -54,18 +51,10 @@ const withoutKeys = (record: Record<string, string>, keys: object = {}): Record<
 export function taskToRun({ forEach: _, programs, ...given }: Task, settings: TaskSettings): Task {
   const labels = isManifest(programs) && { labels: { ...given.labels, ...PROJECTS_NODE_LABEL } };
   const task: Task = programs !== undefined && needsFiles(given) ? { ...given, programs, ...labels } : given;
-  if (stampIn(task.package ?? task.programs)) task.labels = { ...task.labels, ...NODE_LABEL_0_4 };
   const { program, tables } = task;
   const usesTables = tables !== undefined || 'function' in program || 'stdout' in program || tablePositionOf(task) >= 0;
   return usesTables || Object.keys(settings).length > 0 ? { ...task, labels: { ...task.labels, ...CURRENT_NODE_LABEL } } : task;
 }
-
-/**
- * An older node would drop the original types of a Python function's tables. All tasks of its job get the label, because only tasks with equal labels
- * inherit each other's containers. That also keeps the commands of running workflows.
- */
-export const withPythonLabel = ({ tasks }: Job, task: Task): Task =>
-  Object.values(tasks).some(({ program }) => isPythonFunction(program)) ? { ...task, labels: { ...NODE_LABEL_0_4, ...task.labels } } : task;
 
 /** The Pangu paths of the files that a job's tasks share: those that were sent with it, and those in its document. */
 export interface SharedFiles {
