@@ -25,7 +25,7 @@ import type { SqlProgram } from './query-contract.ts';
 
 export { type TableOptions, tableOptionsSchema } from '../datasets/contract.ts';
 export { type LibraryRequest, requirementsSchema } from '../libraries/contract.ts';
-export { type Binding, bindingSchema, secretReference } from '../secrets/contract.ts';
+export { type Binding, bindingSchema, secretName, secretReference } from '../secrets/contract.ts';
 
 export const FUXI_CODES = [
   'InvalidJob', // the job document has errors; details.problems: { path, message }[]

@@ -9,8 +9,6 @@ import { rootResourceOf } from '../kuafu/resource-contract.ts';
 import { secretName } from '../secrets/contract.ts';
 import { isInRegistry } from './core/images/reference.ts';
 
-export { secretName };
-
 export const IMAGE_CODES = [
   'ImageRefused', // no retry can help: a missing image, a wrong login
   'RegistryUnavailable', // details.retryAfterMs, if the registry has named a time
