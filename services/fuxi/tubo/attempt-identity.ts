@@ -124,7 +124,10 @@ export class AttemptIdentities {
     };
     const readSplits = async ({ splits }: TaskInput & { kind: 'files' }, part: number): Promise<void> => {
       if (typeof splits === 'string') reads.push(splits);
-      readFiles(inputFilesOf(typeof splits === 'string' ? await this.#readJson<SplitsFile>(splits) : splits, part));
+      const plan = typeof splits === 'string' ? await this.#readJson<SplitsFile>(splits) : splits;
+      readFiles(inputFilesOf(plan, part));
+      // The files of other instances describe the table's original types too.
+      if ('function' in program && program.language === 'python') readFiles(plan.table?.originals?.files.map(({ path }) => path) ?? []);
     };
     if (input.kind === 'files') await readSplits(input, input.isWhole ? 0 : instance);
     for (const side of Object.values(sideInputs)) await readSplits(side, 0);
