@@ -5,6 +5,7 @@
  *     bin/        the chosen Python, if that is not the node's `python3`
  *     project/    the install's files, and then `node_modules`
  *     python/     the Python packages
+ *     tools/      pnpm, Yarn or Bun
  *     install-tools/  tmp/  home/
  */
 import { createHash } from 'node:crypto';
@@ -60,7 +61,7 @@ export async function stageInstall(
   install: Install,
   { project, directory, env, isSandboxed, nodeRoot, python }: StageOptions,
 ): Promise<Installation> {
-  const writable = ['project', 'python', PROJECT_TOOLS, 'tmp', 'home'].map((name) => join(directory, name));
+  const writable = ['project', 'python', PROJECT_TOOLS, 'tmp', 'home', 'tools'].map((name) => join(directory, name));
   const [workDirectory, , , tmpDirectory, home] = writable as [string, string, string, string, string];
   for (const each of writable) await mkdir(each, { mode: 0o700 });
   for (const { name, url } of INSTALLER_FILES) await copyFile(url, join(directory, name));
