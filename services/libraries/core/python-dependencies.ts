@@ -15,7 +15,7 @@ export interface Dependencies {
   texts: Record<string, string>;
   packages: LocalPackage[];
   constraints: string[];
-  /** The options of a second `uv sync`, for the member that has the document. */
+  /** The options of `uv sync` that select the members of a workspace. */
   memberOptions?: string[];
 }
 
@@ -39,11 +39,10 @@ export function declaredDependencies(project: ProjectReader, document: Table, me
   const hasDynamic = isDynamic(document, 'dependencies');
   const has = (path: string): boolean => project.kindOf(path) === 'file';
   const members = uvMembers(project, document);
-  const current = memberAround(members, member);
-  // At a root without [project], uv installs all members and the default groups.
-  const isVirtualRoot = !('project' in document) && (members.length > 0 || ('dependency-groups' in document && has('uv.lock')));
+  // At a root without [project], uv installs the default groups.
+  const hasOnlyGroups = !('project' in document) && 'dependency-groups' in document && has('uv.lock');
   const hasOwn = listOf(tableAt(document, 'project').dependencies).length + Object.keys(ofPoetry).length > 0 || hasDynamic;
-  if (!hasOwn && !isVirtualRoot && !current) return undefined;
+  if (!hasOwn && !hasOnlyGroups && members.length === 0) return undefined;
 
   const lock = ['uv.lock', 'poetry.lock'].find(has);
   if (lock === undefined && members.length === 0) assertNeedsNoLock(project, document);
@@ -67,16 +66,21 @@ export function declaredDependencies(project: ProjectReader, document: Table, me
   });
   // Only a build of the project itself reveals dynamic dependencies.
   if (hasDynamic && !lock && !isPoetry) packages.push(localPackage(project, '.', { wantsEditable: true }));
-  if (!current || isVirtualRoot || tool !== 'uv') return { tool, file, texts, packages, constraints: [] };
-  const name = fieldOf(readPyproject(project, `${current}/pyproject.toml`), 'name');
-  return {
-    tool,
-    file,
-    texts,
-    packages,
-    constraints: [],
-    memberOptions: [`--package=${name}`, `--no-install-package=${fieldOf(document, 'name')}`],
-  };
+  const isWorkspace = tool === 'uv' && members.length > 0;
+  return { tool, file, texts, packages, constraints: [], ...(isWorkspace && { memberOptions: selectMembers(project, members, member) }) };
+}
+
+/** Selects all members. If some are declared to conflict, it selects the one that has the document, or else the root. */
+function selectMembers(project: ProjectReader, members: readonly string[], member: string | undefined): string[] {
+  const documentOf = (directory: string): Table => readPyproject(project, `${directory}/pyproject.toml`);
+  const conflicts = ['.', ...members].flatMap((each) => listOf(tableAt(documentOf(each), 'tool.uv').conflicts));
+  const isPackage = (item: unknown): boolean => !('extra' in objectOf(item) || 'group' in objectOf(item));
+  const hasConflict = conflicts.some((items) => listOf(items).filter(isPackage).length > 1);
+  const root = fieldOf(documentOf('.'), 'name');
+  const withoutRoot = root === undefined ? [] : [`--no-install-package=${root}`];
+  if (!hasConflict) return ['--all-packages', ...withoutRoot];
+  const current = memberAround(members, member);
+  return current ? [`--package=${fieldOf(documentOf(current), 'name')}`, ...withoutRoot] : withoutRoot;
 }
 
 /** What the lock file of a workspace would name. */

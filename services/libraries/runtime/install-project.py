@@ -1,6 +1,6 @@
 """Installs what the project of a job or an app needs, with the project's own tools. Each command fills the plain directory TARGET.
 
-    uv TARGET [OPTION...]      the dependencies, with `uv sync`; and those of the workspace's member that the options select
+    uv TARGET [OPTION...]      the dependencies, with `uv sync`; the options select members of a workspace
     poetry TARGET              the dependencies, with `poetry install`
     project TARGET             the project itself, as an editable package
     editables TARGET PATH...   frees TARGET of references to the working directory, which is removed
@@ -148,7 +148,7 @@ def required_uv(env: dict[str, str]) -> str:
     return str(TOOLS / 'required/bin/uv')
 
 
-def sync_with_uv(member: list[str]) -> None:
+def sync_with_uv(selection: list[str]) -> None:
     env = tool_environment()
     if DEFAULT_INDEX_SETTING.search(uv_settings()):  # The node's variables would take precedence.
         env = {name: value for name, value in env.items() if name not in ('UV_DEFAULT_INDEX', 'UV_INDEX_URL')}
@@ -161,16 +161,14 @@ def sync_with_uv(member: list[str]) -> None:
         plain = {name: value for name, value in env.items() if not re.match(r'UV_\w*(?:INDEX|FIND_LINKS)', name)}
         if subprocess.run([uv, 'lock', '--locked', '--offline', *python], env=plain, capture_output=True).returncode != 0:
             print('feitian: uv.lock is installed as it is, but may not match pyproject.toml; "uv lock" updates it', flush=True)
-    options = ['--frozen', '--no-dev', *python]
-    selections = [['--no-install-project'], *([member] if member else [])]
-    exports = [[option.replace('--no-install', '--no-emit') for option in each] for each in selections]
+    options = ['--frozen', '--no-dev', *python, *(selection or ['--no-install-project'])]
+    export = [uv, 'export', *(option.replace('--no-install', '--no-emit') for option in options)]
     install_from_mirror(
         'uv.lock',
         lambda entry: '\nsource = { registry = "https://pypi.org/simple' in entry,
-        lambda: ''.join(run([uv, 'export', *options, *each], env, capture=True) for each in exports),
+        lambda: run(export, env, capture=True),
     )
-    for each in selections:
-        run([uv, 'sync', *options, *each, '--inexact'], env)
+    run([uv, 'sync', *options, '--inexact'], env)
 
 
 def sync_with_poetry() -> None:

@@ -124,12 +124,14 @@ build-system = { requires = ["uv_build"], build-backend = "uv_build" }\n${more}`
     [join(directory, `src/${name}/__init__.py`)]: `def main(): print("old ${name}")`,
   });
   const UV_SETTINGS = 'tool.uv.workspace.members = ["packages/*"]\ntool.uv.sources.core.workspace = true\n';
+  const CONFLICT = 'tool.uv.conflicts = [[{ package = "app" }, { package = "apart" }]]';
   const VERSIONS = `python3 -c 'import importlib.metadata as m; print(sorted({(d.name, d.version) for d in m.distributions()}))'`;
 
   test.each<[string, Files, string, string?]>([
     ['without [project]', { 'pyproject.toml': UV_SETTINGS }, 'uv sync'],
     ['without a lock file', { 'pyproject.toml': UV_SETTINGS }, 'uv sync && rm uv.lock'],
-    ['with a document in a member', pythonPackage('.', 'top', [], UV_SETTINGS), `uv sync && cd ${member} && uv run true`, member],
+    ['whose root needs no member', pythonPackage('.', 'top', [], UV_SETTINGS), 'uv sync --all-packages'],
+    ['whose members conflict', { 'pyproject.toml': UV_SETTINGS + CONFLICT }, 'uv sync --package app', member],
   ])('of uv %s has the packages that uv installs, and an edit installs nothing', async (_, top, install, member) => {
     const files = {
       ...top,
