@@ -149,7 +149,7 @@ export class Container {
         await this.#prepareEnvironment(withImpliedLibraries(request, this.#manifest), { signal, onInstall });
         this.#reads?.shareReads();
         await this.#giveToUser();
-      }
+      } else await this.#setModuleType(request);
       this.#reads?.beginTask();
       const { hadModule, onlyUser } = this.#runner ? this.#history : { hadModule: false, onlyUser: request.job.user };
       this.#history = {
@@ -188,8 +188,7 @@ export class Container {
     }
     for (const name of ['programs', 'node_modules']) await remove(join(this.directory, name));
     for (const kind of TASK_SUBDIRECTORIES) makeReadableDirectory(this.taskPath(kind));
-    // Treat modules as ES modules, unless their package says otherwise.
-    await writeFile(join(this.directory, 'package.json'), '{ "type": "module" }');
+    await this.#setModuleType(request);
     const { packages, programs, accessTimes = 'nothing' } = this.#options;
     const archive = request.package ?? request.programs;
     this.#manifest = isManifest(request.programs) ? await packages.copyProject(request.programs, work) : undefined;
@@ -198,6 +197,12 @@ export class Container {
     const hasSentFiles = request.package === undefined && (request.programs ?? request.files) !== undefined;
     this.#reads = hasSentFiles ? new FileReads(work, accessTimes) : undefined;
     if (needsProgramDirectories(request) && !this.hasOnlyProject) await copyPrograms(programs, work);
+  }
+
+  /** Applies if the task has no package.json. Node detects the type of a command's scripts, but tsx would take TypeScript for CommonJS. */
+  #setModuleType({ program }: BatchRequest): Promise<void> {
+    const isDetected = 'command' in program && !program.command.some((word) => /\.tsx?\b/.test(word));
+    return writeFile(join(this.directory, 'package.json'), isDetected ? '{}' : '{ "type": "module" }');
   }
 
   /** Provides the task's image and libraries. Their progress goes to the log of the batch's first attempt. */

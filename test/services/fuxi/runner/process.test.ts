@@ -52,6 +52,11 @@ for (const useSandbox of [false, true])
       return { ...result, log: String(attachment) };
     }
 
+    test.each(['const os = require("os")', 'import os from "os"'])('a script without a package.json can begin with %s', async (line) => {
+      const { log } = await run(sh(`echo '${line}; console.log(typeof os.EOL)' > a.js && ${process.execPath} a.js`));
+      expect(log).toMatch(/^string$/m);
+    });
+
     test('standard output goes to the log only if nothing takes it', async () => {
       expect((await run(sh('echo epoch 1'))).log).toBe('epoch 1\n');
       const output = { kind: 'files', directory: await (await node.job()).directory('t') } as const;
