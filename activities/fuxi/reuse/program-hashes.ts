@@ -19,7 +19,7 @@ import { inlineFiles, joinFiles, NO_FILES, readProgramFiles, versionOf } from '.
 /** The name of the fingerprint of a task's files. */
 export const FILES = 'its files';
 /** The name of the stamp of a task's files (file-order.ts), if it may compare times. It begins with `ALWAYS` if that holds whatever the task reads. */
-const TIMES = 'the modification times of its files';
+const TIMES = 'its files or their modification times';
 const ALWAYS = 'always ';
 /** The names of hashes that stand for files which are not listed. */
 const BUNDLES = ['its package', 'its image', 'its module', 'its programs'];

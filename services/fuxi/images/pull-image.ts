@@ -31,7 +31,10 @@ export async function pullImage(digest: string, { repository, cached, say }: Pul
   const fileOf = (layer: Descriptor): Promise<string> =>
     cached(layer, (file) => repository.download(layer, file, (bytes) => present.set(layer, bytes)));
   say(`the image has ${quantity(layers.length, 'layer')} with ${formatBytes(total)}`);
-  const timer = setInterval(() => say(`downloaded ${formatBytes(sum([...present.values()]))} of ${formatBytes(total)}`), PROGRESS_MS);
+  const timer = setInterval(() => {
+    const bytes = sum([...present.values()]);
+    if (bytes < total) say(`downloaded ${formatBytes(bytes)} of ${formatBytes(total)}`);
+  }, PROGRESS_MS);
   await inParallelUntilFailure(layers, LAYERS_AT_ONCE, async (layer) => {
     const file = await fileOf(layer);
     // A layer from the cache may have been damaged on the disk.
