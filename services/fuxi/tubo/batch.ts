@@ -39,6 +39,7 @@ import { AttemptRun } from './attempt-run.ts';
 import { type AttemptTable, logFile } from './attempt-table.ts';
 import type { Container } from './container.ts';
 import type { NamedInputs } from './named-inputs.ts';
+import { addToLog } from './printed-pipe.ts';
 import type { AttemptMetrics } from './report-metrics.ts';
 import type { RunnerProcess } from './runner-process.ts';
 
@@ -165,10 +166,11 @@ class Batch {
       while (!result) {
         this.#signal.throwIfAborted();
         const runner = await this.#container.runner(this.#request, (isInstalling) => this.#report({ isInstalling }));
+        const file = logFile(logsDirectory, attemptId);
         const stored = this.#container.librariesStored;
         stored?.catch((error) => run.stop(storageFailure(error, 'store the libraries')));
         // The runner itself saves the results of such a task's calls.
-        if (stored && this.#request.isDivided) await this.#awaitStored(stored);
+        if (stored && this.#request.isDivided) await this.#awaitStored(stored, file);
         row.pid = runner.pid;
         if (this.#signal.aborted) await runner.kill();
         this.#runner = runner;
@@ -178,7 +180,6 @@ class Batch {
           this.#sharedIdentity ??
           (await this.#services.identities?.begin(this.#request, attemptId, (renewed) => this.#runner?.renew(renewed)));
         if (!hasFiles(this.#request)) this.#sharedIdentity = identity;
-        const file = logFile(logsDirectory, attemptId);
         await this.#container.prepareLog(file);
         const assignment = await assignments.assign(this.#request, { instance, attempt, logFile: file, ...run.order }, settings, {
           container: this.#container,
@@ -197,7 +198,7 @@ class Batch {
           },
         );
         if (result?.ok && this.#container.uid === undefined) namedInputs.assertUnchanged(inputs, runner);
-        if (result?.ok && stored) await this.#awaitStored(stored);
+        if (result?.ok && stored) await this.#awaitStored(stored, file);
         if (!result) await this.#container.end();
       }
       result = await this.#services.failedCalls.record(this.#request, result, { ...settings, ...run.order });
@@ -220,9 +221,11 @@ class Batch {
   }
 
   /** No result may count before all nodes can get the libraries that have made it. */
-  async #awaitStored(stored: Promise<unknown>): Promise<void> {
+  async #awaitStored(stored: Promise<unknown>, file: string): Promise<void> {
     if (await succeeds(within(QUIET_WAIT_MS, stored))) return;
     this.#report({ isInstalling: true });
+    const line = 'feitian: waiting until the new libraries are stored for the other nodes\n';
+    await addToLog(file, Buffer.from(line), this.#container.uid).catch(() => {}); // a full disk must not fail the attempt
     try {
       await orAborted(stored, this.#signal);
     } catch (error) {

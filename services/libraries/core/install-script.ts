@@ -9,7 +9,7 @@ export PATH="$PWD/${directory}/tools/node_modules/.bin:$PATH"
 # Yarn would leave the packages in archives that only Yarn can load.
 export YARN_NODE_LINKER=node-modules YARN_ENABLE_TELEMETRY=0
 # Packages with native modules build or fetch them when they are installed. Newer versions of npm and pnpm leave that out, unless the project says for which.
-grep -Eqs 'allowScripts|allowBuilds|BuiltDependencies' package.json pnpm-workspace.yaml ||
+! command -v grep > /dev/null || grep -Eqs 'allowScripts|allowBuilds|BuiltDependencies' package.json pnpm-workspace.yaml ||
   export npm_config_dangerously_allow_all_scripts=true npm_config_dangerously_allow_all_builds=true pnpm_config_dangerously_allow_all_builds=true
 # npm warns of this setting of pnpm.
 npm() (unset npm_config_dangerously_allow_all_builds; exec npm "$@")
