@@ -19,7 +19,7 @@ import { type Installation, type Installer, LibraryError, type ProvidedLibraries
 import type { Install, InstallPlan } from './core/project.ts';
 import { type CacheEntry, LocalCache } from './local-cache.ts';
 import { type Platform, Platforms } from './platform.ts';
-import { provideNode } from './provide-node.ts';
+import { provideNode, withSources } from './provide-node.ts';
 import { providePython } from './provide-python.ts';
 import { environmentOf, prepareCompilation, runInstall } from './run-install.ts';
 import { installKey, RESULT_DIRECTORY } from './stage-install.ts';
@@ -110,7 +110,7 @@ export class Libraries {
           scripts.push(...[python.environment, ...python.packages].map((each) => join(each, 'bin')));
         } else {
           const platform = await this.#platforms.ofNode('node', { ...installer, env: environmentOf('node', installer) });
-          const node = await provideNode(plan, await resultOf(plan, platform), options);
+          const node = await provideNode(plan, await resultOf(withSources(plan, options.project), platform), options);
           provided.nodeModules = node.nodeModules;
           Object.assign(provided.env, node.env);
           scripts.push(...node.scripts);
@@ -252,7 +252,8 @@ export class Libraries {
     try {
       // The stage has the node's logins, and another container may get the installer's user before it is removed.
       await runInstall(request, stage.directory, this.#options.env).finally(() => chmod(stage.directory, 0o700));
-      const { skipped, ...tree } = await inTreeProcess('adopt', { stage: stage.directory, name }, signal);
+      const adopting = inTreeProcess('adopt', { stage: stage.directory, name }, signal);
+      const { skipped, ...tree } = await withProgress(request, adopting, () => "moving the libraries into the node's cache");
       for (const path of skipped) installer.print(`feitian: ${path} is left out: it is no file, or links outside the libraries\n`);
       entry = await this.#cache.create(key);
       await rename(join(stage.directory, name), join(entry.directory, name));

@@ -10,7 +10,10 @@ import type { ProjectReader } from './core/project.ts';
 const IGNORED_NAMES = /^(?:\..*|node_modules|__pycache__|venv|.*\.egg-info)$/;
 
 /** With `isConfined`, a symbolic link that leaves the directory counts as missing, because Tubo can read files that the job must not. */
-export function openProject(directory: string, { isConfined }: { isConfined: boolean }): ProjectReader {
+export function openProject(
+  directory: string,
+  { isConfined, ignoredNames = IGNORED_NAMES }: { isConfined: boolean; ignoredNames?: RegExp },
+): ProjectReader {
   const root = realpathSync(directory);
   const statOf = (path: string): Stats | undefined => {
     const real = realpathSync(join(root, path));
@@ -35,7 +38,7 @@ export function openProject(directory: string, { isConfined }: { isConfined: boo
         const real = realpathSync.native(join(root, directory));
         if (parents.includes(real)) return; // a link to a parent
         for (const entry of readdirSync(real, { withFileTypes: true })) {
-          if (IGNORED_NAMES.test(entry.name)) continue;
+          if (ignoredNames.test(entry.name)) continue;
           const path = directory === '.' ? entry.name : `${directory}/${entry.name}`;
           const kind = entry.isFile() ? 'file' : entry.isDirectory() ? 'directory' : kindOf(path);
           if (kind === 'file') files.push(path);

@@ -2,7 +2,18 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodePlan } from './core/project.ts';
+import { openProject } from './project-reader.ts';
 import { inTreeProcess } from './tree-process.ts';
+
+/** With the record of an earlier build, TypeScript would take that build for current. */
+const NOT_SOURCES = /^(?:\.git|node_modules|.*\.tsbuildinfo)$/;
+
+/** Adds the files of the working directory to a plan that needs them. They become part of its key. */
+export function withSources(plan: NodePlan, project: string): NodePlan {
+  if (!plan.needsSources) return plan;
+  const sources = openProject(project, { isConfined: true, ignoredNames: NOT_SOURCES }).filesBelow('.');
+  return { ...plan, files: [...new Set([...plan.files, ...sources])].sort() };
+}
 
 /** @returns the top `node_modules`, the directories of the scripts, and further variables */
 export async function provideNode(

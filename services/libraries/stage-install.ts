@@ -10,7 +10,7 @@
  */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { chmod, copyFile, mkdir, symlink, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, mkdir, stat, symlink, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { digestOf } from '../base/digest.ts';
 import type { Installation, Language } from './contract.ts';
@@ -71,7 +71,12 @@ export async function stageInstall(
   const { files, placeholders = [] } = install;
   for (const each of new Set([...files, ...placeholders].map(dirname))) await mkdir(join(workDirectory, each), { recursive: true });
   for (const path of placeholders) await writeFile(join(workDirectory, path), '');
-  for (const path of copiedFiles(install)) await copyFile(join(project, path), join(workDirectory, path));
+  for (const path of copiedFiles(install)) {
+    const [from, to] = [join(project, path), join(workDirectory, path)];
+    await copyFile(from, to);
+    // The build of a workspace may compare the times of its sources and outputs.
+    if (install.language === 'node') await utimes(to, new Date(), (await stat(from)).mtime);
+  }
   for (const [path, text] of Object.entries(install.texts)) await writeFile(join(workDirectory, path), text);
   if (python) {
     await mkdir(join(directory, 'bin'));

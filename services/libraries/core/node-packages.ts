@@ -11,6 +11,8 @@ export interface NodeOptions {
   directory: string;
   /** Set if dependencies were removed from package.json, or moved in it. Only npm then accepts the frozen lock file. */
   isTrimmed?: boolean;
+  /** Install development dependencies too, and don't run `build`. */
+  isPlain?: boolean;
   /** The tool of a project that names none and has no lock file. @default npm */
   fallback?: Tool['name'];
 }
@@ -33,15 +35,16 @@ export const NODE_LOCK_FILES = LOCK_FILES.flatMap(([, files]) => files);
 export function nodePackages(
   source: ProjectSource,
   document: Record<string, unknown>,
-  { directory, isTrimmed, fallback = 'npm' }: NodeOptions,
+  { directory, isTrimmed, isPlain, fallback = 'npm' }: NodeOptions,
 ): InstallSteps {
   const locks = LOCK_FILES.flatMap(([name, files]) => files.filter((file) => source.paths.includes(file)).map((file) => ({ name, file })));
   const tool = namedTool(document) ?? lockedTool(source, locks[0]?.name ?? fallback);
   const isLocked = locks.some(({ name }) => name === tool.name) && (!isTrimmed || tool.name === 'npm');
   const unused = locks.filter(({ name }) => name !== tool.name).map(({ file }) => file);
   const hasBuild = typeof objectOf(document.scripts).build === 'string';
+  const steps = isPlain ? [fullInstall(tool, isLocked)] : installSteps(tool, isLocked, hasBuild ? [`${tool.name} run build`] : []);
   return {
-    build: [...addTool(tool, directory), ...installSteps(tool, isLocked, hasBuild ? [`${tool.name} run build`] : [])],
+    build: [...addTool(tool, directory), ...steps],
     notes: unused.length > 0 ? [`${tool.name} installs the packages, without ${unused.join(' and ')}`] : [],
   };
 }
@@ -82,32 +85,30 @@ function addTool({ name, version }: Tool, directory: string): string[] {
 
 const isYarn1 = (version = ''): boolean => /^[01](\.|$)/.test(version);
 
-/** `build` needs the dev dependencies, which are pruned afterwards. They are requested explicitly, because NODE_ENV makes tools omit them. */
-function installSteps({ name, version }: Tool, isLocked: boolean, build: readonly string[]): string[] {
+function installCommand({ name, version }: Tool, isLocked: boolean): string {
+  if (name === 'npm') return isLocked ? 'npm ci' : 'npm install';
+  // Without a terminal, pnpm removes packages only where `CI` is set.
+  if (name === 'pnpm') return `CI=1 pnpm install --${isLocked ? '' : 'no-'}frozen-lockfile`;
+  const frozen = name === 'yarn' && !isYarn1(version) ? '--immutable' : '--frozen-lockfile';
+  return isLocked ? `${name} install ${frozen}` : `${name} install`;
+}
+
+/** Development dependencies are requested explicitly, because NODE_ENV makes tools omit them. */
+function fullInstall(tool: Tool, isLocked: boolean): string {
+  const options = { npm: ' --include=dev', pnpm: ' --prod=false', yarn: isYarn1(tool.version) ? ' --production=false' : '', bun: '' };
+  return installCommand(tool, isLocked) + options[tool.name];
+}
+
+/** `build` needs the development dependencies, which are pruned afterwards. */
+function installSteps(tool: Tool, isLocked: boolean, build: readonly string[]): string[] {
+  const { name, version } = tool;
   const hasBuild = build.length > 0;
-  const locked = (option: string): string => (isLocked ? ` ${option}` : '');
-  if (name === 'pnpm') {
-    // Without a terminal, pnpm removes packages only where `CI` is set.
-    const install = `CI=1 pnpm install --${isLocked ? '' : 'no-'}frozen-lockfile`;
-    return hasBuild ? [`${install} --prod=false`, ...build, 'CI=1 pnpm prune --prod'] : [`${install} --prod`];
-  }
-  if (name === 'bun') {
-    const install = `bun install${locked('--frozen-lockfile')}`;
-    return hasBuild ? [install, ...build] : [`${install} --production`];
-  }
-  if (name === 'yarn' && isYarn1(version)) {
-    const install = `yarn install${locked('--frozen-lockfile')}`;
-    return hasBuild
-      ? [`${install} --production=false`, ...build, 'yarn install --production --ignore-scripts']
-      : [`${install} --production`];
-  }
+  const install = installCommand(tool, isLocked);
+  const built = [fullInstall(tool, isLocked), ...build];
+  if (name === 'npm') return hasBuild ? [...built, 'npm prune --omit=dev'] : [`${install} --omit=dev`];
+  if (name === 'pnpm') return hasBuild ? [...built, 'CI=1 pnpm prune --prod'] : [`${install} --prod`];
+  if (name === 'bun') return hasBuild ? built : [`${install} --production`];
+  if (isYarn1(version)) return hasBuild ? [...built, 'yarn install --production --ignore-scripts'] : [`${install} --production`];
   // Before version 4, only a plugin can remove development packages.
-  if (name === 'yarn')
-    return [
-      `yarn install${locked('--immutable')}`,
-      ...build,
-      ...(/^[23]\b/.test(version!) ? [] : ['yarn workspaces focus --all --production']),
-    ];
-  const install = isLocked ? 'npm ci' : 'npm install';
-  return hasBuild ? [`${install} --include=dev`, ...build, 'npm prune --omit=dev'] : [`${install} --omit=dev`];
+  return /^[23]\b/.test(version!) ? built : [...built, 'yarn workspaces focus --all --production'];
 }

@@ -18,8 +18,13 @@ import { memberAround, nodeMembers } from './workspace.ts';
 const FEITIAN = 'feitian';
 const LISTS = [...RUNTIME_LISTS, 'devDependencies', 'peerDependencies'];
 const SETTINGS_FILES = ['.npmrc', '.yarnrc', '.yarnrc.yml', PNPM_SETTINGS];
-/** Other scripts, such as `prepare` and `build`, need the project's sources and development tools. */
+/** For a project that is no workspace. Other scripts, such as `prepare` and `build`, need the project's sources and development tools. */
 const KEPT_SCRIPTS = ['preinstall', 'install', 'postinstall'];
+const INSTALL_SCRIPTS = [...KEPT_SCRIPTS, 'prepublish', 'preprepare', 'prepare', 'postprepare', 'pnpm:devPreinstall'];
+/** This common script is left out, so that it does not make each edit repeat the install. */
+const ONLY_GIT_HOOKS = /^husky(?: install)?$/;
+/** Scripts that set up Git's hooks need a repository, and must not find one above the node's directory. */
+const ADD_REPOSITORY = 'export HUSKY=0; git init --quiet 2> /dev/null || true';
 const STUBS = '.feitian-stubs';
 
 /** The project, or a member of its workspace. */
@@ -30,40 +35,38 @@ interface Package {
   /** The version specifiers of its dependencies. */
   versions: string[];
   isTrimmed: boolean;
-  hasPrepare: boolean;
 }
 
 /** Undefined if there is nothing to install. */
 export function planNode(project: ProjectReader, member?: string): NodePlan | undefined {
-  const root = readPackage(project, '.');
   const directories = nodeMembers(project);
+  const root = directories.length > 0 ? readWorkspacePackage(project, '.') : readSinglePackage(project);
   if (root.document.name === FEITIAN || root.versions.length + directories.length === 0) return undefined;
   if (directories.length === 0 && root.versions.some((version) => version.startsWith('workspace:')))
     throw new LibraryError(
       'InstallFailed',
       'package.json needs members of a workspace; make the root of that workspace the job\'s "project"',
     );
-  const members = directories.map((directory) => readPackage(project, directory));
+  const members = directories.map((directory) => readWorkspacePackage(project, directory));
   const plan = planPackages(project, root, members);
   if (members.length === 0) return plan;
 
   const scripts = [root, ...members].flatMap((each) => scriptsOf(project, each));
-  const sources = needsSources(project, root, members) ? directories.flatMap((each) => filesAt(project, each)) : [];
-  const files = new Set([...plan.files, ...sources]);
+  const needsSources = usesSources(project, [root, ...members]);
   // The tools link only scripts that exist, and pnpm reads their first line. The stubs are removed, so that no library can import one.
-  const stubs = scripts.filter((path) => !files.has(path));
+  const stubs = needsSources ? [] : scripts.filter((path) => !plan.files.includes(path));
   const firstLines = stubs.map((path) => [path, /^#!.*\r?\n/.exec(tryOr(() => project.read(path), ''))?.[0] ?? '']);
   const removed = [...stubs, ...directories.map((each) => `${each}/package.json`), STUBS];
-  const unprepared = members.filter(({ hasPrepare }) => hasPrepare).map(({ directory }) => directory);
   return {
     language: 'node',
-    files: [...new Set([...files, ...stubs])].sort(),
+    files: [...new Set([...plan.files, ...stubs])].sort(),
     texts: { ...plan.texts, ...Object.fromEntries(firstLines), [STUBS]: JSON.stringify(removed) },
     build: [
-      ...plan.build,
+      ...(needsSources ? [ADD_REPOSITORY, ...plan.build, 'rm -rf .git'] : plan.build),
       shellWords(['node', '-e', `JSON.parse(fs.readFileSync("${STUBS}")).map((path) => fs.rmSync(path, { force: true }))`]),
     ],
-    notes: [...plan.notes, ...unprepared.map((each) => `the script "prepare" of ${each} is not run; send the files that it builds`)],
+    notes: plan.notes,
+    needsSources,
     workspace: { names: members.map(({ document }) => String(document.name)), scripts, current: memberAround(directories, member) },
   };
 }
@@ -91,22 +94,33 @@ function planPackages(project: ProjectReader, root: Package, members: readonly P
   const files = [...new Set([...Object.keys(texts), ...present, ...local])].sort();
   const isPnpm = isFile(PNPM_SETTINGS) || isFile('.pnpmfile.cjs') || 'patchedDependencies' in objectOf(root.document.pnpm);
   const options = { ...JOB_OPTIONS, isTrimmed: all.some(({ isTrimmed }) => isTrimmed), fallback: isPnpm ? 'pnpm' : 'npm' } as const;
-  return { language: 'node', files, texts, ...nodePackages({ paths: files, texts }, root.document, options) };
-}
-
-function readPackage(project: ProjectReader, directory: string): Package {
-  const original = readPackageJson(project, directory);
-  const configs = extendedDevDependencies(project, directory, original);
-  const document = withoutFeitian(asDependencies(original, configs));
-  document.scripts = Object.fromEntries(Object.entries(objectOf(original.scripts)).filter(([name]) => KEPT_SCRIPTS.includes(name)));
   return {
-    directory,
-    document,
-    versions: RUNTIME_LISTS.flatMap((list) => Object.values(objectOf(document[list]))).map(String),
-    isTrimmed: configs.length > 0 || LISTS.some((list) => FEITIAN in objectOf(original[list])),
-    hasPrepare: 'prepare' in objectOf(original.scripts),
+    language: 'node',
+    files,
+    texts,
+    ...nodePackages({ paths: files, texts }, root.document, { ...options, isPlain: members.length > 0 }),
   };
 }
+
+function readSinglePackage(project: ProjectReader): Package {
+  const original = readPackageJson(project, '.');
+  const configs = extendedDevDependencies(project, original);
+  const document = withoutFeitian(asDependencies(original, configs));
+  document.scripts = Object.fromEntries(Object.entries(objectOf(original.scripts)).filter(([name]) => KEPT_SCRIPTS.includes(name)));
+  return { directory: '.', document, versions: versionsIn(document, RUNTIME_LISTS), isTrimmed: configs.length > 0 || hasFeitian(original) };
+}
+
+function readWorkspacePackage(project: ProjectReader, directory: string): Package {
+  const original = readPackageJson(project, directory);
+  const document = withoutFeitian(original);
+  if (ONLY_GIT_HOOKS.test(String(objectOf(original.scripts).prepare))) document.scripts = without(original.scripts, 'prepare');
+  return { directory, document, versions: versionsIn(document, LISTS), isTrimmed: hasFeitian(original) };
+}
+
+const versionsIn = (document: Json, lists: readonly string[]): string[] =>
+  lists.flatMap((list) => Object.values(objectOf(document[list]))).map(String);
+
+const hasFeitian = (document: Json): boolean => LISTS.some((list) => FEITIAN in objectOf(document[list]));
 
 /** The files that a package offers as commands. */
 function scriptsOf(project: ProjectReader, { directory, document: { bin, directories } }: Package): string[] {
@@ -115,21 +129,21 @@ function scriptsOf(project: ProjectReader, { directory, document: { bin, directo
   return paths.flatMap((path) => filesAt(project, path));
 }
 
-/** Whether the install runs code of a member, or lets pnpm copy one. */
-function needsSources(project: ProjectReader, root: Package, members: readonly Package[]): boolean {
+/** Whether the install runs a script of the workspace, or lets pnpm copy a member. */
+function usesSources(project: ProjectReader, packages: readonly Package[]): boolean {
   const isBuilt = ({ directory, document }: Package): boolean =>
-    Object.keys(objectOf(document.scripts)).length > 0 || project.kindOf(`${directory}/binding.gyp`) !== undefined;
+    INSTALL_SCRIPTS.some((name) => name in objectOf(document.scripts)) || project.kindOf(pathIn(directory, 'binding.gyp')) !== undefined;
   return (
-    members.some(isBuilt) ||
-    [root, ...members].some(({ document }) => wordsIn(document.dependenciesMeta).includes('injected')) ||
+    packages.some(isBuilt) ||
+    packages.some(({ document }) => wordsIn(document.dependenciesMeta).includes('injected')) ||
     String(readPnpmSettings(project).injectWorkspacePackages ?? npmSetting(project, 'inject-workspace-packages')) === 'true'
   );
 }
 
 /** Without a package that tsconfig.json extends, TypeScript would run with other settings than its author's. */
-function extendedDevDependencies(project: ProjectReader, directory: string, { devDependencies }: Json): string[] {
+function extendedDevDependencies(project: ProjectReader, { devDependencies }: Json): string[] {
   const names = Object.keys(objectOf(devDependencies));
-  const extended = names.length > 0 ? extendedPackages(project, pathIn(directory, 'tsconfig.json')) : [];
+  const extended = names.length > 0 ? extendedPackages(project, 'tsconfig.json') : [];
   return names.filter((name) => extended.includes(name));
 }
 

@@ -61,6 +61,8 @@ export interface PythonPlan {
 
 export interface NodePlan extends Install {
   language: 'node';
+  /** The installer also gets all other files that were sent. Only a node lists them, so that no ignored build is sent for it. */
+  needsSources?: boolean;
   workspace?: {
     /** The package names of the members. */
     names: string[];

@@ -42,7 +42,7 @@ export function linkWorkspace({ installed, project, rewritten, names, scripts })
 }
 
 /** A package, or a store of packages such as `.pnpm`. */
-const isLibrary = (path) => /(?:^|\/)node_modules\/(?:@[^/]+\/)?(?!@|\.bin$)[^/]+$/.test(path);
+const isLibrary = (path) => /(?:^|\/)node_modules\/(?:@[^/]+\/)?(?!@|\.bin$|\.cache$)[^/]+$/.test(path);
 
 const isSame = (a, b) => fs.readFileSync(a).equals(fs.readFileSync(b));
 

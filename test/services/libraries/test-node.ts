@@ -5,8 +5,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { silentLogger } from '../../../services/base/log.ts';
 import type { BatchRequest } from '../../../services/fuxi/contract.ts';
+import type { RunnerSandbox } from '../../../services/fuxi/runner/messages.ts';
 import { ContainerInstaller } from '../../../services/fuxi/tubo/container-installer.ts';
 import { provideLibraries } from '../../../services/fuxi/tubo/provide-libraries.ts';
+import { chownTree } from '../../../services/fuxi/tubo/sandbox.ts';
 import { Libraries, type LibrariesOptions } from '../../../services/libraries/client.ts';
 import type { LibraryRequest } from '../../../services/libraries/contract.ts';
 import { type Files, writeFiles } from './tiny-packages.ts';
@@ -37,7 +39,11 @@ export interface TestNode {
   prepare(task: TestTask): Promise<Prepared>;
 }
 
-export function createTestNode(parent: string, services: Pick<LibrariesOptions, 'pangu' | 'nuwa' | 'env'>): TestNode {
+export function createTestNode(
+  parent: string,
+  services: Pick<LibrariesOptions, 'pangu' | 'nuwa' | 'env'>,
+  sandbox?: RunnerSandbox,
+): TestNode {
   const root = mkdtempSync(join(parent, 'node-'));
   chmodSync(root, 0o755);
   const cacheDirectory = join(root, 'libraries');
@@ -50,7 +56,7 @@ export function createTestNode(parent: string, services: Pick<LibrariesOptions, 
     for (const path of Object.keys(given ?? {})) utimesSync(join(cwd, path), 0, new Date()); // a read then moves the access time
     const installer = new ContainerInstaller({
       env: services.env as Record<string, string>,
-      sandbox: undefined,
+      sandbox,
       memoryMiB: 256,
       logFile,
       signal,
@@ -60,13 +66,16 @@ export function createTestNode(parent: string, services: Pick<LibrariesOptions, 
       installer.close(),
     );
     if (!isEager) await libraries.idle();
+    if (sandbox) await chownTree(sandbox.uid, directory);
+    const user = { uid: sandbox?.uid, gid: sandbox?.uid };
     const env = provided?.env ?? {};
     return {
       cwd,
       stored: provided?.stored,
       log: existsSync(logFile) ? readFileSync(logFile, 'utf8') : '',
       env,
-      sh: async (command) => (await promisify(execFile)('sh', ['-c', command], { cwd, env: { ...installer.env, ...env } })).stdout.trim(),
+      sh: async (command) =>
+        (await promisify(execFile)('sh', ['-c', command], { ...user, cwd, env: { ...installer.env, ...env } })).stdout.trim(),
       release: () => provided?.release(),
     };
   }
