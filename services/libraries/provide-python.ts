@@ -15,7 +15,7 @@ import { createVirtualEnvironment } from './virtual-environment.ts';
 const EDITABLES_FILE = 'editables.json';
 const EDITABLES_BYTES_MAX = 16 * 2 ** 20;
 const editablesSchema = z.record(z.string(), z.string());
-const ARROW_MAJOR_MIN = 14;
+const ARROW_MAJOR_MIN = 17;
 
 interface Options {
   project: string;
