@@ -8,11 +8,19 @@ import { packPrograms } from '../local-programs.ts';
 import { isLocal, type JobDocument } from '../packing.ts';
 import { choosePackageEntries, describeLeftOut } from './choose-files.ts';
 import { findProject } from './find-project.ts';
+import { IgnoredFiles } from './ignored-files.ts';
 import { type LeftOutPaths, listProject } from './list-project.ts';
+import { repositoryOf } from './tracked-files.ts';
 
 const HINTS_MAX = 3;
 /** An import names its file without the ending. */
 const MODULE_ENDINGS = ['', '.py', '.js', '.ts', '.json'];
+
+/** Git, DVC and GitPython say what they miss, but not always its path. */
+const MISSING_REPOSITORY = /(not (in |inside )?a|no|valid) ?git ?repo|[\s'"/]\.git(?![\w/])/i;
+/** It does not advise to send `.git`, which may hold logins, lie above the project, or only point to another directory. */
+const GIT_HINT =
+  '.git is not sent, because a task gets files without their history; if an empty repository will do, run "git init" first in the task, and otherwise pass what it needs from Git as a parameter';
 
 /** The paths that a message may mean, relative to the working directory. A plain word counts only in quotes or before a colon. */
 function pathsIn(message: string): string[] {
@@ -21,7 +29,7 @@ function pathsIn(message: string): string[] {
   const modules = texts.flatMap((text) => [text, text.replaceAll('.', '/')]).flatMap((text) => MODULE_ENDINGS.map((end) => text + end));
   const paths = [...modules, ...words].flatMap((text) => insidePath(text.replace(/^(?=\/).*\/work\/|\/$/g, '')) || []);
   // Stack traces name the libraries that the node has installed.
-  return [...new Set(paths)].filter((path) => path !== '.' && !path.includes('node_modules'));
+  return [...new Set(paths)].filter((path) => path !== '.' && path !== '.git' && !path.includes('node_modules'));
 }
 
 /** @param document as it is written. @param documentDirectory where it is. @returns a sentence for each such file */
@@ -36,7 +44,8 @@ export async function explainLeftBehind(message: string, document: JobDocument, 
     localPaths(root)
       .filter((path) => !sent.some((each) => each === path || each.startsWith(`${path}/`)))
       .flatMap((path) => whyNotSent(root, path, listing) ?? []);
-  const hints: string[] = [];
+  const lacksGit = MISSING_REPOSITORY.test(message) && repositoryOf(directory) && !new IgnoredFiles(directory).isWanted('.git', true);
+  const hints = lacksGit ? [GIT_HINT] : [];
   const sharing: JobDocument['tasks'] = {};
   for (const [name, task] of Object.entries(document.tasks)) {
     if (!isObject(task)) continue;

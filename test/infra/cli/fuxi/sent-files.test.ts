@@ -119,6 +119,18 @@ test.each([
   expect(await explainLeftBehind(message, JOB, directory)).toEqual([]);
 });
 
+test.each([
+  'fatal: not a git repository (or any of the parent directories): .git',
+  'ERROR: /node/containers/1/work is not a git repository',
+  'git.exc.InvalidGitRepositoryError: /node/containers/1/work',
+])('"%s" is explained if the project lies in a repository', async (message) => {
+  const directory = directoryWith({ 'app/a': '' });
+  expect(await explainLeftBehind(message, JOB, directory)).toEqual([]);
+  execFileSync('git', ['init', '-q', directory]);
+  for (const project of [directory, join(directory, 'app')])
+    expect(await explainLeftBehind(message, JOB, project)).toEqual([expect.stringContaining('.git is not sent')]);
+});
+
 test('a failure is explained for packages, empty directories and jobs without a project, but not for a plain word', async () => {
   const directory = directoryWith({ '.gitignore': 'data', ...empty('data/a', 'env/pyvenv.cfg') });
   mkdirSync(join(directory, 'out'));
