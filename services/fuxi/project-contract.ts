@@ -21,6 +21,8 @@ const projectFileSchema = z.object({
   sha256: z.string().regex(/^[0-9a-f]{64}$/),
   bytes: z.int().min(0),
   isExecutable: z.literal(true).optional(),
+  /** The symbolic link that the file is, or that a directory above it is. Both paths start at the project. An older node keeps the copy. */
+  link: z.object({ path: pathSchema, target: pathSchema }).optional(),
   /** A program that has read the file may use FEITIAN_HOUR. */
   mentionsHour: z.literal(true).optional(),
   /** Its size may matter to a program that never opens it. */
@@ -44,6 +46,7 @@ export const manifestSchema = z.object({
 });
 
 export type ProjectFile = z.output<typeof projectFileSchema>;
+export type ProjectLink = NonNullable<ProjectFile['link']>;
 export type Manifest = z.output<typeof manifestSchema>;
 
 export const isManifest = (path: string | undefined): path is string => path?.endsWith(MANIFEST_ENDING) === true;

@@ -1,6 +1,6 @@
 /**
  * The files that the tasks of a job share, and their fingerprint for one task. It covers the content of the files that the task has read. Of the others
- * it covers what a program can learn without opening them: all names, and the sizes of data files.
+ * it covers what a program can learn without opening them: all names, the targets of links, and the sizes of data files.
  */
 import { createHash } from 'node:crypto';
 import type { UsedFiles } from '../../../services/fuxi/contract.ts';
@@ -16,12 +16,17 @@ const SHORT_HASH_LENGTH = 4;
 
 type Ranges = UsedFiles['ranges'];
 
+const endsOf = (link: ProjectFile['link']): string[] => (link ? [link.path, link.target] : []);
+
 export const fileHashOf = ({
   sha256,
   isExecutable = false,
-}: Pick<ProjectFile, 'sha256'> & { isExecutable?: boolean | undefined }): string => hashOf([sha256, isExecutable]);
+  link,
+}: Pick<ProjectFile, 'sha256' | 'link'> & { isExecutable?: boolean | undefined }): string =>
+  hashOf([sha256, isExecutable, ...endsOf(link)]);
 
-const metadataOf = ({ bytes, isData, isExecutable }: ProjectFile): string => `${isData ? bytes : bytes > 0} ${isExecutable}`;
+const metadataOf = ({ bytes, isData, isExecutable, link }: ProjectFile): string =>
+  [`${isData ? bytes : bytes > 0} ${isExecutable}`, ...endsOf(link)].join('\0');
 
 const shortHashOf = (file: ProjectFile): string => fileHashOf(file).slice(0, SHORT_HASH_LENGTH);
 
@@ -71,7 +76,7 @@ export class ProgramFiles {
       (file, i) => shortHashes && !shortHashes.startsWith(shortHashOf(file), i * SHORT_HASH_LENGTH),
     );
     if (changed.length > 0) return changed.map(({ path }) => path);
-    return [shortHashes || used.ranges.length === 0 ? 'the size or mode of one of its files' : 'one of its files'];
+    return [shortHashes || used.ranges.length === 0 ? 'the size, mode or link target of one of its files' : 'one of its files'];
   }
 
   /** Without any source file, the program is one of the node, of which nothing is known. */

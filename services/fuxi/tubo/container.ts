@@ -28,6 +28,7 @@ import { killUser } from '../../sandbox/client.ts';
 import { containerEnvEntry } from '../attempt-contract.ts';
 import type { BatchRequest, UsedFiles } from '../contract.ts';
 import { makeReadableDirectory, TASK_SUBDIRECTORIES, type TaskSubdirectory, taskPath } from '../files/local-files.ts';
+import { restoreLinks } from '../files/project-links.ts';
 import { isManifest, type Manifest } from '../project-contract.ts';
 import { attemptFailure } from '../runner/failures.ts';
 import { type ImageOfTask, type RunnerSandbox, SHORT_TMP_VARIABLE } from '../runner/messages.ts';
@@ -193,9 +194,11 @@ export class Container {
     const archive = request.package ?? request.programs;
     this.#manifest = isManifest(request.programs) ? await packages.copyProject(request.programs, work) : undefined;
     if (archive !== undefined && !this.#manifest) await packages.unpack(archive, work);
-    if (request.files !== undefined) await packages.unpack(request.files, work);
+    const inlinePaths = request.files === undefined ? [] : await packages.unpack(request.files, work);
     const hasSentFiles = request.package === undefined && (request.programs ?? request.files) !== undefined;
     this.#reads = hasSentFiles ? new FileReads(work, accessTimes) : undefined;
+    // `FileReads` has listed the copies, so that its positions are those of the manifest.
+    restoreLinks(work, this.#manifest?.files.flatMap(({ link }) => link ?? []) ?? [], inlinePaths, request.fixedPaths);
     if (needsProgramDirectories(request) && !this.hasOnlyProject) await copyPrograms(programs, work);
   }
 

@@ -2,7 +2,7 @@
  * Observes which of its files a task reads, in any language and also in native code and child processes. Each container has its own copies, whose
  * access time is set to zero. The kernel moves it at the first read, also under `relatime`. Where it doesn't, a file counts as read.
  */
-import { constants, lstatSync, lutimesSync, readdirSync, type Stats } from 'node:fs';
+import { constants, lstatSync, lutimesSync, readdirSync, type Stats, statSync } from 'node:fs';
 import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tryOr } from '../../base/errors.ts';
@@ -88,8 +88,9 @@ export class FileReads {
     return !isUnread(stats) || stats!.ctimeMs !== (this.#changedAtMs[position] ?? stats!.ctimeMs);
   }
 
+  /** A link counts as read if its target was read. */
   #statsOf(position: number): Stats | undefined {
-    return tryOr(() => lstatSync(join(this.#directory, this.#paths[position]!)), undefined);
+    return tryOr(() => statSync(join(this.#directory, this.#paths[position]!)), undefined);
   }
 }
 

@@ -38,7 +38,8 @@ export class Packages {
     this.#pangu = pangu;
   }
 
-  async unpack(path: string, into: string): Promise<void> {
+  /** @returns the paths in the archive, without those of directories */
+  async unpack(path: string, into: string): Promise<string[]> {
     const file = await this.#local('package', path);
     let refusal: unknown;
     // tar can't handle an error of its filter, so the remaining entries are skipped instead.
@@ -52,8 +53,10 @@ export class Packages {
     };
     // A directory's time changes while it is filled.
     const directories: TimedPath[] = [];
+    const files: string[] = [];
     const onReadEntry = ({ type, path, mtime }: ReadEntry): void => {
-      if (type === 'Directory' && mtime) directories.push({ path, mtime });
+      if (type !== 'Directory') files.push(path);
+      else if (mtime) directories.push({ path, mtime });
     };
     // `strict`: treat absolute paths, paths with ".." and damaged archives as errors instead of warnings.
     const extracted = extract({ file, cwd: into, filter, onReadEntry, strict: true, preserveOwner: false });
@@ -62,6 +65,7 @@ export class Packages {
       path,
       extracted.then(() => (refusal ? Promise.reject(refusal) : setTimes(into, directories))),
     );
+    return files;
   }
 
   /** Copies the files that a manifest lists. */

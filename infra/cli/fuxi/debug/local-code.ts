@@ -3,9 +3,12 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, realpathSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { insidePath } from '../../../../services/base/inside-path.ts';
+import { restoreLinks } from '../../../../services/fuxi/files/project-links.ts';
+import type { FixedPaths } from '../../../../services/fuxi/files-contract.ts';
 import { type RunningFunction, splitReference } from '../../../../services/fuxi/functions/prepare-function.ts';
 import { UsageError } from '../../../terminal/action.ts';
 import { readDocument } from '../../shared/read-document.ts';
+import { findLinks } from '../project/find-links.ts';
 import { listProject } from '../project/list-project.ts';
 import type { DebuggedTask } from './find-call.ts';
 
@@ -17,14 +20,14 @@ interface CodeFields {
 
 /**
  * @param reference such as `model.py#fit` @param given the directory that the user has named
- * @param isCopy for a task with `at`, whose inputs and output would otherwise replace the user's files
+ * @param fixedPaths a task with `at` gets a copy, since its inputs and output would otherwise replace the user's files
  */
 export async function provideCode(
   { task, source, document }: DebuggedTask,
   reference: string,
   given: string | undefined,
   workDirectory: string,
-  { isCopy }: { isCopy: boolean },
+  fixedPaths: FixedPaths | undefined,
 ): Promise<RunningFunction['location']> {
   const { path: file, name } = splitReference(reference);
   if (file.includes('://') || insidePath(file) === undefined)
@@ -46,15 +49,16 @@ export async function provideCode(
   if (!directory && Object.hasOwn(document.files ?? {}, file))
     throw new UsageError(`${file} is among the "files" of a document that was not submitted from ${root}; save it there as a file`);
   if (!directory) throw new UsageError(`there is no ${file} in ${root}; go to the job's project, or name it with --project`);
-  if (isCopy) copyProject(directory, workDirectory);
+  if (fixedPaths) copyProject(directory, workDirectory, Object.keys(files), fixedPaths);
   else linkEntries(directory, workDirectory);
   // An editor's breakpoints need the project's real paths.
-  return { programDirectory: realpathSync(isCopy || Object.keys(files).length > 0 ? workDirectory : directory), file, name };
+  return { programDirectory: realpathSync(fixedPaths || Object.keys(files).length > 0 ? workDirectory : directory), file, name };
 }
 
-function copyProject(from: string, to: string): void {
-  for (const { path } of listProject(from, new Set()).files)
-    cpSync(realpathSync(join(from, path)), join(to, path), { force: false, preserveTimestamps: true });
+function copyProject(from: string, to: string, inlinePaths: readonly string[], fixedPaths: FixedPaths): void {
+  const { files } = listProject(from, new Set());
+  for (const { path } of files) cpSync(realpathSync(join(from, path)), join(to, path), { force: false, preserveTimestamps: true });
+  restoreLinks(to, findLinks(from, files).values(), inlinePaths, fixedPaths);
   // Node also looks in the parent directory, which no `at` can name.
   symlinkSync(join(from, 'node_modules'), join(to, '../node_modules'));
 }

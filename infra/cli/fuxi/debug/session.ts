@@ -54,7 +54,7 @@ export async function debugCall(id: string, task: string, options: SessionOption
       const services = remoteServices(failedCallsOf(connection, container.node), call, directory);
       shortTmp = createShortTmp(directory);
       services.shortTmpDirectory = shortTmp?.path;
-      const location = await provideCode(debugged, program.function, options.project, services.workDirectory, { isCopy: !!fixedPaths });
+      const location = await provideCode(debugged, program.function, options.project, services.workDirectory, fixedPaths);
       for (const line of describeCall(call, location.programDirectory)) say(sanitizeText(`feitian: ${line}`));
       const rows = await repeatCall(call, services, {
         location,

@@ -5,6 +5,7 @@ import { digestOf } from '../../../../services/base/digest.ts';
 import { BUILD_RECORD } from '../../../../services/fuxi/core/reuse/file-order.ts';
 import { comparePaths, SEARCHED_BYTES_MAX, traitsOf } from '../../../../services/fuxi/core/reuse/used-files.ts';
 import { MANIFEST_ENDING, type Manifest, type ProjectFile } from '../../../../services/fuxi/project-contract.ts';
+import { findLinks } from './find-links.ts';
 import type { ListedFile } from './list-project.ts';
 import { type ProjectCache, readProjectCache } from './project-cache.ts';
 import { readOrder } from './read-order.ts';
@@ -42,6 +43,7 @@ export async function packProject(
     if (isSettled) hashes[stamp] = sha256;
     return sha256;
   };
+  const links = findLinks(directory, listed);
   const files: ProjectFile[] = [];
   for (const file of listed.toSorted((a, b) => comparePaths(a.path, b.path))) {
     const { path, stats } = file;
@@ -51,6 +53,7 @@ export async function packProject(
       sha256: content ? await digestOf([content]) : await hashLarge(file),
       bytes: content?.length ?? stats.size,
       ...((stats.mode & 0o100) !== 0 && { isExecutable: true }),
+      ...(links.has(path) && { link: links.get(path) }),
       ...traitsOf(path, content?.toString('latin1')),
     });
   }
@@ -63,7 +66,7 @@ export async function packProject(
   return { directory, manifest, path: `${uploads}/${ordered?.stamp ?? digest}${MANIFEST_ENDING}`, cache: { ...known, hashes } };
 }
 
-/** It lacks all that concerns the file order. So it is also the name that version 0.3 gave to the same files. */
+/** It lacks all that concerns the file order. So it is also the name that version 0.3 gave to the same files, if none is a link. */
 function digestOfContents(manifest: Manifest): Promise<string> {
   const files = manifest.files.filter(({ path }) => !BUILD_RECORD.test(path)).map(({ comparesTimes: _, ...file }) => file);
   return digestOf([Buffer.from(JSON.stringify({ ...manifest, files }))]);

@@ -44,8 +44,8 @@ describe('the hashes of programs', () => {
     [{ 'clean.py': 'edited' }, ['clean.py']],
     [{ 'other.py': 'edited', 'README.md': 'edited' }, []],
     [{ 'new.py': '' }, ['the list of its program files']],
-    [{ 'rules.txt': 'another size' }, ['the size or mode of one of its files']],
-    [{ 'shop.py': 'no longer empty' }, ['the size or mode of one of its files']],
+    [{ 'rules.txt': 'another size' }, ['the size, mode or link target of one of its files']],
+    [{ 'shop.py': 'no longer empty' }, ['the size, mode or link target of one of its files']],
   ])('after a task has read only clean.py, %j changes %j', async (edits, expected) => {
     const present = await hashesOf(await pack({ ...FILES, ...edits }));
     expect(changesSince(await recordedAfter(['clean.py']), present.clean!)).toEqual(expected);

@@ -10,6 +10,7 @@ import { changesSince, jobPrograms, withUsedFiles } from '../../../../activities
 import { packPrograms } from '../../../../infra/cli/fuxi/local-programs.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 import type { Fingerprints } from '../../../../services/fuxi/core/plan/planned-job.ts';
+import { restoreLinks } from '../../../../services/fuxi/files/project-links.ts';
 import { contentPath } from '../../../../services/fuxi/project-contract.ts';
 import { InitialFiles } from '../../../../services/fuxi/runner/initial-files.ts';
 import { FileReads, probeAccessTimes } from '../../../../services/fuxi/tubo/file-reads.ts';
@@ -66,11 +67,56 @@ function jobOf(script: string, kind = 'project') {
     const work = directoryWith();
     await (project ? packages.copyProject(project.path, work) : packages.unpack(archives[0]!.path, work));
     const reads = new FileReads(work, accessTimes);
+    restoreLinks(work, project?.manifest.files.flatMap(({ link }) => link ?? []) ?? [], []);
     const output = shell(work, script);
     kept.push({ output, hashes: await withUsedFiles(pangu, { programs: project?.path }, programs.hashes, reads.usedBy(task.run)) });
     return { output, isSkipped: false };
   };
 }
+
+describe('symbolic links', () => {
+  const LIST = 'find . -type l | sort';
+
+  test('are as in the checkout, and a task runs again for an edited or another target', async () => {
+    const directory = directoryWith({ 'a/x.py': '1', 'b/x.py': '1', 'other.py': '1' });
+    const script = `${LIST}; readlink bin/run lib; cat bin/run lib/x.py; find bin -newer other.py -type d`;
+    const submit = jobOf(script);
+    const create = 'mkdir bin; ln -s ../a/x.py bin/run; ln -s a lib; ln -s other.py unread.py; touch -t 200001010000 bin';
+    const reader = jobOf('cat bin/run; readlink lib');
+    for (const change of [create, 'printf 2 | tee a/x.py b/x.py', 'ln -sf ../b/x.py bin/run', 'ln -sfn b lib']) {
+      shell(directory, change);
+      expect((await submit(directory)).output).toBe(shell(directory, script));
+      expect((await reader(directory)).isSkipped).toBe(false);
+    }
+    shell(directory, 'printf 2 > other.py');
+    expect((await reader(directory)).isSkipped).toBe(accessTimes === 'reads and copies');
+  });
+
+  test('are copies if their targets are not sent', async () => {
+    const directory = directoryWith({ 'app/.feitianignore': '/a/y\n!/lib/', 'app/a/x': '1', 'app/a/y': '2', z: '3' });
+    shell(directory, 'ln -s a app/lib; ln -s ../z app/z');
+    expect((await jobOf(`${LIST}; cat lib/* z`)(join(directory, 'app'))).output).toBe('123');
+  });
+
+  test('are copies where the document has `files` or `at`', () => {
+    const work = directoryWith({ a: '', 'in/x': '', 'out/x': '', inline: '', free: '' });
+    const links = ['in', 'out/x', 'inline', 'free'].map((path) => ({ path, target: 'a' }));
+    restoreLinks(work, links, ['./inline'], { inputs: { x: { at: 'in/y' } }, output: 'out/' });
+    expect(shell(work, LIST)).toBe('./free\n');
+  });
+
+  test('of a hand-made manifest neither write nor lead outside', () => {
+    const directory = directoryWith({ 'work/a/b/c/x': '', 'work/d/x': '', 'work/e': '', secret: '' });
+    shell(directory, 'ln -s .. work/up');
+    const pairs = { 'a/b/c': 'd', 'a/b/c/x': 'e', 'up/secret': 'e', e: 'up/secret', d: 'd/x' };
+    restoreLinks(
+      join(directory, 'work'),
+      Object.entries(pairs).map(([path, target]) => ({ path, target })),
+      [],
+    );
+    expect(shell(directory, LIST)).toBe('./work/a/b/c\n./work/up\n');
+  });
+});
 
 const BUILT = { Makefile: 'out/result: data\n\tcat data > $@\n', 'README.md': '1', data: 'new', 'out/result': 'old' };
 const BUILD = 'make -s; cat out/result';
