@@ -65,8 +65,8 @@ def run(): return [{'prefix': sys.prefix, 'greeting': os.environ['GREETING'], 'a
       expect(row).toEqual({ prefix: IMAGE_PREFIX, greeting: 'hello', arrow: expect.stringContaining(join(node.dataDir, 'libraries')) });
 
       const site = `${IMAGE_PREFIX}/lib/python3/dist-packages`;
-      // Only files are listed, because the node is still adding bytecode to the directories.
-      const pack = `find . -regex '.*/\\(__pycache__\\|include\\|tests\\)' -prune -o -type f -print | tar c -T - --transform=s,^,${site}/,`;
+      // The node is still adding bytecode, and removing the installer's hard links. tar takes the latter for a change, and exits with 1.
+      const pack = `find . -regex '.*/\\(__pycache__\\|include\\|tests\\)' -prune -o -type f -print | tar c -T - --transform=s,^,${site}/, || [ $? = 1 ]`;
       await push('arrow', [...python, execSync(pack, { cwd: dirname(row.arrow), maxBuffer: 2 ** 30 })]);
       expect(await run('arrow', PYTHON, { 'main.py': source })).toMatchObject({ arrow: `${site}/pyarrow` });
     });
