@@ -41,7 +41,9 @@ export function taskDetails(task: string, progress: TaskProgress): string {
 export function waitLines(tasks: JobProgress['tasks']): string[] {
   return Object.entries(tasks).flatMap(([name, { waits, installing, running }]) => [
     ...(waits === undefined ? [] : [`${name} waits: ${waits}`]),
-    ...(installing && running > 0 ? [`${name} installs its libraries or its image, which can take minutes; the job's logs show how it goes`] : []),
+    ...(installing && running > 0
+      ? [`${name} installs its libraries or its image, which can take minutes; the job's logs show how it goes`]
+      : []),
   ]);
 }
 
