@@ -1,16 +1,17 @@
+import { DAY_MS } from '../../../services/base/units.ts';
 import type { StoredRows, TableDestination } from '../../../services/fuxi/tables-contract.ts';
 import { untracedRowsProblem } from '../../../services/odps/core/batches.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 
-/** A confirmation in `cleared` holds until the period's next append, so it can't cover a later restore. One from the future would never expire. */
+/** A confirmation in `cleared` holds until the period's next append, and for a day at most, so that it does not cover a later restore. */
 export async function withoutExpiredClearance(
   { findAppendTimes }: Pick<FuxiServices, 'findAppendTimes'>,
   destination: TableDestination,
 ): Promise<TableDestination> {
   const { clearedAtMs, ...plain } = destination;
-  if (clearedAtMs === undefined || clearedAtMs > Date.now()) return plain;
+  if (clearedAtMs === undefined || clearedAtMs > Date.now() || clearedAtMs + DAY_MS < Date.now()) return plain;
   const { table, batch, supersedes = [] } = plain;
   const appendedAtMs = await findAppendTimes(jobTableName(table));
   return [batch!, ...supersedes].some((each) => (appendedAtMs.get(each) ?? 0) > clearedAtMs) ? plain : destination;

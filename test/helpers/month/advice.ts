@@ -17,7 +17,7 @@ export async function followAdvice(job: PlayedJob, { failure, date, code }: Ende
   assert(/delete (those rows|the row for)/.test(message), `the refusal has no advice that can be followed: ${message}`);
   await target.deleteBatches(batchOf(date, code));
   const [, cleared] = /"cleared": (\{.*?\})/.exec(message) ?? [];
-  if (cleared) job.code = { ...job.code, cleared: { ...job.code.cleared, ...JSON.parse(cleared) } };
+  if (cleared) job.code = { ...job.code, cleared: JSON.parse(cleared) };
   const [, runId] = /run_id (\S+) in feitian_exports/.exec(message) ?? [];
   if (runId) await target.run(`delete from ${job.id}.feitian_exports where run_id = '${runId}'`);
 }

@@ -118,6 +118,7 @@ class Month {
     for (let refusals = 0; refusals <= REFUSALS_MAX; refusals++) {
       const run = await job.settle(await job.submit(await job.prepare(date)));
       if (!run.failure || !job.refusalsOf(run).includes(run.failure.type)) {
+        job.code = { ...job.code, cleared: undefined };
         await this.applySchedules();
         return run;
       }
