@@ -5,7 +5,7 @@
 import { EventEmitter } from 'node:events';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { FeitianError, hasCode, reasonOf } from '../../base/errors.ts';
-import { untilAborted } from '../../base/until-aborted.ts';
+import { orAborted } from '../../base/within.ts';
 import { HttpClient, type HttpOptions } from '../../connections/client.ts';
 import type { Secrets } from '../../secrets/client.ts';
 import { FuxiError } from '../contract.ts';
@@ -68,7 +68,7 @@ export class RegistryImages {
     );
     this.#progress.on(key, print);
     try {
-      return await untilAborted(pulling, signal);
+      return await orAborted(pulling, signal);
     } catch (error) {
       throw pullFailure(error, wanted.image);
     } finally {
