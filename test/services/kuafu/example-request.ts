@@ -8,6 +8,7 @@ const TEXTS: Record<string, string> = {
   destination: 'pangu://local/b',
   directory: '/d',
   name: 'n',
+  image: 'debian:12',
   address: 'tcp://127.0.0.1:1',
   resource: 'oss://local/a',
   release: '0.2.0-0123456789',
