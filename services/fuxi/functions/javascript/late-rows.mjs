@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Refusal } from './failures.mjs';
+import { hasLostRows } from './lost-rows.mjs';
 import { collectGarbage } from './observe.mjs';
 import { awaitWork, giveUpWork, hasWork, isProjectWaiting, mayProjectBeWaiting, workOnRows } from './pending-work.mjs';
 import { reportGivenUp } from './shutdown.mjs';
@@ -39,7 +40,9 @@ export class LateRows {
     if (!hasWork(workOnRows)) return [];
     // The result may be a copy of the rows that this work changes.
     const isDoubtful = mayProjectBeWaiting();
+    const rowCount = Array.isArray(this.last) ? this.last.length : undefined;
     const watch = this.#watch();
+    if (isDoubtful && rowCount !== undefined && (await hasLostRows(rowCount, waitMsMax))) throw changedRows();
     const { left, isCertain } = await awaitWork(workOnRows, { waitMsMax, collect: () => watch.assertUnchanged() || !watch.isReachable() });
     watch.assertUnchanged();
     if (isCertain)

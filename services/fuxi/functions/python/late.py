@@ -5,18 +5,22 @@ import gc
 import operator
 import sys
 import time
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterator, Mapping, Sized
 from types import CodeType
 from typing import Any
 
 from .failures import Refusal
 from .loop import EventLoop
+from .lost import LostRows
 from .pending import PendingWork, Work
 from .reach import COLLECTIONS, SCALARS, Reach
 
 ADVICE = 'wait for all of it, for example with asyncio.gather, Thread.join or Future.result'
+CHANGED = f'the function returned while its own work was pending, which then changed its rows; {ADVICE}'
 # How long work is awaited that may never end.
 GRACE_SECONDS = 30
+# How long work is awaited that can reach only a list which the rows may have been copied from.
+COPY_GRACE_SECONDS = 10
 PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 0.002, 0.5
 DICT_VALUES: type = type({}.values())
 # The classes of dataclasses, attrs and pydantic have one of these.
@@ -36,12 +40,18 @@ class LateRows:
         self._lists: dict[int, tuple[list[object], int]] = {}
         self._prune_size = 0
         self._is_doubtful = False
+        self._lost = LostRows()
+        # A function whose background work has lost nothing once is not delayed again.
+        self._is_trusted = False
 
     def watch(self, result: object) -> None:
         self._parts, self._lists, self._prune_size = {}, {}, 0
         self._add_parts(result)
         # A generator has yet to run.
-        self._is_doubtful = not isinstance(result, (Iterator, AsyncIterator)) and self._has_finite_work()
+        self._is_doubtful = not isinstance(result, (Iterator, AsyncIterator)) and self._finite_work().has_project_code
+        self._lost = LostRows()
+        if self._is_doubtful and not self._is_trusted and isinstance(result, Sized) and not isinstance(result, Mapping):
+            self._lost = LostRows(self._finite_work().lists_to_fill(), len(result))
 
     def note(self, rows: list[object]) -> None:
         """A generator may reuse a list, but rows are lost if the list grows after it was last yielded."""
@@ -57,7 +67,7 @@ class LateRows:
         """Returns warnings."""
         self._add_parts([rows for key, (rows, _) in self._lists.items() if key not in self._parts])
         start, pause = time.monotonic(), PAUSE_SECONDS_MIN
-        is_doubtful = self._is_doubtful or self._has_finite_work()
+        is_doubtful = self._is_doubtful or self._finite_work().has_project_code
         while True:
             work = self._reaching(self._pending.find()) if self._parts else []
             self._assert_unchanged()
@@ -73,11 +83,23 @@ class LateRows:
             self._loop.sleep(pause)
             pause = min(PAUSE_SECONDS_MAX, 2 * pause)
         self._parts, self._lists = {}, {}
+        self._assert_none_lost(start + min(COPY_GRACE_SECONDS, seconds_max / 2))
         return [f'the function returned while its own work was pending; if rows are missing, {ADVICE}'] if is_doubtful or work else []
 
-    def _has_finite_work(self) -> bool:
+    def _assert_none_lost(self, deadline: float) -> None:
+        if not self._lost.sources:
+            return
+        pause = PAUSE_SECONDS_MIN
+        while time.monotonic() < deadline and self._finite_work().objects.keys() & self._lost.sources.keys():
+            self._loop.sleep(pause)
+            pause = min(PAUSE_SECONDS_MAX, 2 * pause)
+        if self._lost.is_any():
+            raise Refusal(CHANGED, 'ProgramFailed')
+        self._is_trusted = True
+
+    def _finite_work(self) -> Reach:
         """The result may be a copy of the rows that such work changes."""
-        return bool(self._reach([each for each in self._pending.find() if not each.endless]))
+        return Reach([each.roots for each in self._pending.find() if not each.endless], self._directory)
 
     def _reaching(self, work: list[Work]) -> list[Work]:
         """One of each kind of work that can reach a watched part."""
@@ -107,7 +129,7 @@ class LateRows:
         contents = ((_content_of(part), before) for part, before in self._parts.values())
         has_changed = any(len(now) != len(before) or any(map(operator.is_not, now, before)) for now, before in contents)
         if has_changed or any(len(rows) > length for rows, length in self._lists.values()):
-            raise Refusal(f'the function returned while its own work was pending, which then changed its rows; {ADVICE}', 'ProgramFailed')
+            raise Refusal(CHANGED, 'ProgramFailed')
 
 
 def _has_content(value: object) -> bool:

@@ -60,6 +60,10 @@ describe.concurrent.each(WORK)('a call with %s', (_, work) => {
     expect((await call(`${first}; ${late}`)).result).toMatch(CHANGED);
   });
 
+  test('gets a warning if it has no rows, and that is only background work', async () => {
+    expect(await call(`${first}; ask(1_000).then(() => {}); return []`)).toMatchObject({ ...WARNED, result: 0 });
+  });
+
   test('succeeds if it has awaited that, although it keeps its rows', async () => {
     expect(await call(`${first}; globalThis.kept = rows`, { attempts: 2 })).toEqual(CLEAN);
   });
@@ -91,8 +95,17 @@ describe.concurrent('a call', () => {
     expect(await call(body)).toEqual({ ...CLEAN, result: 3 });
   });
 
+  test.each(['[...rows]', 'rows.map(({ n }) => ({ twice: 2 * n }))', 'rows.filter(({ n }) => n > 1)'])(
+    'fails if it has returned the copy %s, and a row comes later',
+    async (copy) => {
+      const body = `[1, 2].forEach(async (n) => rows.push({ n: await (await fetch(API + 500 * n)).json() })); return ${copy}`;
+      expect((await call(body)).result).toMatch(CHANGED);
+    },
+  );
+
   test.each([
-    ['has returned a copy of its rows', 'sleep(500).then(() => rows.push({ n: 2 })); return [...rows]'],
+    ['adds to a log that it keeps', 'const log = (peer = [{}, {}]); sleep(500).then(() => log.push({})); return [...rows]'],
+    ['fills a new buffer', 'sleep(500).then(() => { const sent = []; sent.push({}); sent.push({}); }); return [...rows]'],
     [
       'has awaited much before such a copy',
       'for (let i = 0; i < 5_000; i++) await i; sleep(500).then(() => rows.pop()); return [{ n: 1 }]',

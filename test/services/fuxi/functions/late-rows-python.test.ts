@@ -60,6 +60,27 @@ describe.skipIf(lacksPythonTables())('a Python call', () => {
     expect((await call(source, { waitMsMax: 3_000 })).result).toMatch(message);
   });
 
+  describe.each([
+    ['a closure in a thread', "threading.Timer(1, lambda: rows.append({'n': 2})).start()"],
+    ['the argument of a task', 'fit.task = asyncio.create_task(add(rows))'],
+    ['a call in a pool', "ThreadPoolExecutor(1).submit(slowly, 1, lambda: rows.append({'n': 2}))"],
+  ])('that returns a frame of a list that is still %s', (_, start) => {
+    const source = (names: string): string => `import pandas
+async def add(rows): await asyncio.sleep(1); rows.append({'n': 2})
+async def fit(): ${names} = [{'n': 1}]; frame = pandas.DataFrame(rows); ${start}; return frame`;
+
+    test('fails', async () => {
+      expect((await call(source('rows'))).result).toMatch(CHANGED);
+    });
+
+    test('gets a warning if it keeps the list', async () => {
+      expect(await call(source('fit.kept = rows'))).toMatchObject({
+        result: 1,
+        warnings: [expect.stringContaining('if rows are missing')],
+      });
+    });
+  });
+
   test('gets a warning if it has returned a copy of its rows', async () => {
     const source = "async def fit(): rows = [{'n': 1}]; fit.task = asyncio.create_task(later(600, rows.clear)); return [dict(rows[0])]";
     expect(await call(source)).toMatchObject({ result: 1, warnings: [expect.stringContaining('if rows are missing')] });
