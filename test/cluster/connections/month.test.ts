@@ -40,6 +40,11 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     [run],
     [run, { kind: 'damage', side: 'inside', how: 'restore' }, { kind: 'run', ago: 1 }],
   ],
+  'a script with a fixed path runs again for a corrected file': [
+    { reads: 'files', mode: 'partition', sides: ['inside'], hasScript: true, hasChecks: true },
+    [run, run, row, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, run],
+    [{ ...row, ago: 1 }, { kind: 'repair' }, { kind: 'failCheck' }, { kind: 'retry' }],
+  ],
   'a retried export does not overwrite a later one': [
     { reads: 'database', mode: 'key', sides: ['outside'] },
     [run, row, { kind: 'failExport' }],

@@ -48,6 +48,7 @@ export function documentOf(job: JobDefinition) {
     parameters: { [factor]: String(factorOf(code)) },
     ...(shape.hasAfter && { after: { jobs: [nameOf(upstream!)], timeout: '10s' } }),
     tasks: {
+      ...(shape.hasScript && { script: scriptOf(job) }),
       [taskOf(job)]: { ...input, run: { sql: `select ${select.join(', ')} from (${from})` }, ...checks, output },
       ...(shape.exportsIds && {
         ids: { run: { sql: `select id from "${taskOf(job)}"` }, output: { connection: CONNECTION, table: `${id}.ids`, key: ['id'] } },
@@ -57,7 +58,16 @@ export function documentOf(job: JobDefinition) {
   };
 }
 
-function inputOf({ id, shape: { reads }, upstream }: JobDefinition) {
+/** It gives rows only if its number arrives as it is written. */
+const scriptOf = ({ id }: JobDefinition) => ({
+  run: { command: ['sh', '-ec', '[ "$FEITIAN_EACH_RATE" = 1.10 ]; cat data/day.csv'], stdout: 'csv' },
+  inputs: { day: { files: `/${id}/{date}.csv`, at: 'data/day.csv' } },
+  forEach: '{"rate": [1.10]}',
+  cache: true,
+});
+
+function inputOf({ id, shape: { reads, hasScript }, upstream }: JobDefinition) {
+  if (hasScript) return { from: 'select id::int as id, v::int as v from script' };
   if (reads === 'files') return { from: `select id::int as id, v::int as v from '/${id}/{date}.csv'` };
   const day = upstream?.shape.mode === 'partition' ? "where day = '{date}'" : '';
   if (upstream) return { from: `select id, sum(v)::int as v from ${upstream.id} ${day} group by id` };

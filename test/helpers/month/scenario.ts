@@ -12,6 +12,8 @@ export interface JobShape {
   sides: Side[];
   /** It also merges its ids into a second table in Postgres. */
   exportsIds?: boolean;
+  /** A command with fixed paths reads the day's file. */
+  hasScript?: boolean;
   hasChecks?: boolean;
   hasAfter?: boolean;
 }
@@ -72,7 +74,8 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
   const mode = reads === 'changes' ? 'key' : pick(random, ['replace', 'partition', 'key', 'append'] as const);
   const sides = pick<Side[]>(random, mode === 'partition' ? [['inside']] : [['inside'], ['outside'], ['inside', 'outside']]);
   const exportsIds = sides.includes('outside') && random.int(3) === 0;
-  return { reads, mode, sides, exportsIds, hasChecks: random.int(2) === 0, hasAfter: isFed && random.int(3) > 0 };
+  const hasScript = reads === 'files' && random.int(2) === 0;
+  return { reads, mode, sides, exportsIds, hasScript, hasChecks: random.int(2) === 0, hasAfter: isFed && random.int(3) > 0 };
 }
 
 /** Independent events would seldom meet: a retry needs a failure, and a restore needs a change. */
