@@ -224,7 +224,7 @@ class Batch {
   async #awaitStored(stored: Promise<unknown>, file: string): Promise<void> {
     if (await succeeds(within(QUIET_WAIT_MS, stored))) return;
     this.#report({ isInstalling: true });
-    const line = 'feitian: waiting until the new libraries are stored for the other nodes\n';
+    const line = 'feitian: waiting until the new libraries are stored in Pangu\n';
     await addToLog(file, Buffer.from(line), this.#container.uid).catch(() => {}); // a full disk must not fail the attempt
     try {
       await orAborted(stored, this.#signal);
