@@ -17,6 +17,7 @@ import { storeIfLarge } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
 import { findUnchanged, reuseAll, reuseInstances } from './find-reusable.ts';
 import { findKeptCalls } from './kept-calls.ts';
+import { notesOnTimes } from './program-hashes.ts';
 import { changesOf, type ExaminedTask, instanceKeys } from './task-key.ts';
 
 export interface SkippableTask extends TaskToPlan {
@@ -59,6 +60,9 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
   const reuse = mayReuse ? await reuseInstances(services.pangu, runId, task.name, keptRuns, keys, examined.programs) : undefined;
   if (reuse) {
     skipping.reuse = reuse;
+    const { key } = keptRuns.find(({ madeBy }) => madeBy === reuse.madeBy)!;
+    for (const each of [plan.tasks[task.name]!, skipping])
+      Object.assign(each, joinNotes(each, notesOnTimes(task, key.versions, examined.programs)));
     // A file or a value may only have been removed.
     const reason = reuse.toRun.length > 0 ? `${because}; ` : '';
     skipping.because = `${reason}${reuse.counts.instances} of ${quantity(keys.length, 'instance')} skipped: unchanged since ${reuse.madeBy.workflowId}`;
@@ -89,13 +93,15 @@ export async function planSkipped(
   const { instances: keys, sourceTypes = sourceTypesOf(found.task, found.tables, found.definitions) } = kept.key;
   const key = { versions, sourceTypes, ...(keys ? { instances: await storeIfLarge(pangu, keysPath(runId, task), keys) } : {}) };
   const reuse = await reuseAll(pangu, runId, task.name, kept, programs);
+  // These stay with the kept output, because its key takes the present times.
+  const notes = joinNotes(kept, withoutNotes(notesOnTimes(task, kept.key.versions, programs), kept));
   return {
     ...NO_INPUT,
     instances: kept.counts.instances,
     fingerprints: found.fingerprints,
     inputs: await storeInputVersions(pangu, runId, found),
     sourceTypes,
-    skipping: { key, reuse, because: `skipped: unchanged since ${kept.madeBy.workflowId}`, ...joinNotes(kept) },
-    ...joinNotes(kept, hiddenFileNotes(found)),
+    skipping: { key, reuse, because: `skipped: unchanged since ${kept.madeBy.workflowId}`, ...notes },
+    ...joinNotes(notes, hiddenFileNotes(found)),
   };
 }

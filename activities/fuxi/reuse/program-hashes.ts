@@ -2,12 +2,13 @@
  * Hashes everything of a task that is not its input: its definition, its libraries and its program files. Skipping, retries and lineage compare these.
  * A plan has the hashes with all files. What is recorded afterwards has them with the files that the task has read.
  */
+import { asWarnings, type Notes } from '../../../services/base/notes.ts';
 import type { Program, UsedFiles } from '../../../services/fuxi/contract.ts';
 import { type Job, needsFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { imageFileOf } from '../../../services/fuxi/core/images/reference.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
-import { commandComparesTimes, isSameCheckout, stampIn } from '../../../services/fuxi/core/reuse/file-order.ts';
+import { commandComparesTimes, isFreshClone, isSameCheckout, stampIn } from '../../../services/fuxi/core/reuse/file-order.ts';
 import { changedNames } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { definitionOf, HOUR } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
@@ -55,7 +56,7 @@ async function hashesOf(pangu: PanguClient, task: Task, files: ProgramFiles, arc
   for (const [name, part] of Object.entries(definitionOf(task, readsHour))) hashes[name] = hashOf(part);
   const stamp = needsFiles(task) ? stampIn(task.package ?? task.programs) : undefined;
   const isAlways = (task.package ?? archive) !== undefined || ('command' in program && commandComparesTimes(program.command));
-  if (stamp && (isAlways || files.mayCompareTimes(undefined))) hashes[TIMES] = (isAlways ? ALWAYS : '') + stamp;
+  if (stamp && (isAlways || 'command' in program || files.mayCompareTimes(undefined))) hashes[TIMES] = (isAlways ? ALWAYS : '') + stamp;
   return files.all.length > 0 ? { ...hashes, [FILES]: files.fingerprint() } : hashes;
 }
 
@@ -67,6 +68,20 @@ export const alwaysComparesTimes = (hashes: Fingerprints): boolean => hashes[TIM
 /** Whether an earlier run of a task may have compared times, and had another checkout than that of this stamp. */
 export const hadOtherTimes = (earlier: Fingerprints, files: ProgramFiles, stamp: string | undefined, isAlways = false): boolean =>
   !isSameCheckout(stampIn(earlier[TIMES]), stamp) && (isAlways || alwaysComparesTimes(earlier) || files.mayCompareTimes(earlier[FILES]));
+
+/** Says what it assumes about modification times to reuse the output of an earlier run, if that had other times. */
+export function notesOnTimes({ program }: Task, earlier: Fingerprints, { hashes, files }: TaskPrograms): Notes {
+  const [before, now] = [stampIn(earlier[TIMES]), stampIn(hashes[TIMES])];
+  if (before === undefined || before === now) return {};
+  if (alwaysComparesTimes(earlier) || files.mayCompareTimes(earlier[FILES]))
+    return isFreshClone(before)
+      ? {}
+      : asWarnings([
+          'a fresh clone keeps the result of the checkout that ran this task. If a committed target was out of date there, but touched, submit with --fresh',
+        ]);
+  if (!('command' in program) || isSameCheckout(before, now) || files.usedBy(earlier[FILES])?.ranges.length === 0) return {};
+  return { notes: ['it opens none of the files that have changed. If it compares their modification times, give it "cache: false"'] };
+}
 
 /** The files that an earlier run of the task has read, their times, and its hour, as far as they have changed. */
 export function changedFiles(earlier: Fingerprints, { hashes, files }: TaskPrograms): string[] {

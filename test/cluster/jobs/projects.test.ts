@@ -78,13 +78,13 @@ describe.skipIf(lacks('make'))('a checkout', { timeout: 600_000 }, () => {
     const directory = commitAll(projectWith({ ...files, 'job.json': documentOf('made', 'make -s; cat out/n') }));
     utimesSync(join(directory, 'data'), 1, 1);
     async function build(checkout: string) {
-      const { values, tasks } = await submit(join(checkout, 'job.json'));
-      return [values!.build![0]!.n, tasks.build!.skipped ?? 0];
+      const { values, tasks, warnings = [] } = await submit(join(checkout, 'job.json'));
+      return [values!.build![0]!.n, tasks.build!.skipped ?? 0, ...warnings];
     }
     expect(await build(directory)).toEqual([1, 0]);
     const clone = projectWith({});
     git(clone, 'clone', directory, '.');
-    expect(await build(clone)).toEqual([1, 1]);
+    for (const _ of [1, 2]) expect(await build(clone)).toEqual([1, 1, expect.stringContaining('a fresh clone keeps')]);
     utimesSync(join(clone, 'data'), new Date(), new Date());
     expect(await build(clone)).toEqual([2, 0]);
   });

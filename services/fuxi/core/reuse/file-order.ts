@@ -9,17 +9,19 @@
 const STAMP = /([0-9a-f]{64})_[0-9a-f]{16}(_clone)?/;
 const ORDER_HASH_LENGTH = 16;
 
-export const makeStamp = (digest: string, orderHash: string, isFreshClone: boolean): string =>
-  `${digest}_${orderHash.slice(0, ORDER_HASH_LENGTH)}${isFreshClone ? '_clone' : ''}`;
+export const makeStamp = (digest: string, orderHash: string, isClone: boolean): string =>
+  `${digest}_${orderHash.slice(0, ORDER_HASH_LENGTH)}${isClone ? '_clone' : ''}`;
 
 export const stampIn = (text: string | undefined): string | undefined => STAMP.exec(text ?? '')?.[0];
 
 /** Replaces each stamp by the digest of its contents. */
 export const withoutOrder = (text: string): string => text.replace(new RegExp(STAMP, 'g'), '$1');
 
+export const isFreshClone = (stamp: string): boolean => stamp.endsWith('_clone');
+
 /** Whether a result for the `earlier` stamp serves the `present` one. The times of a fresh clone are accidental, so only its contents count. */
 export const isSameCheckout = (earlier = '', present = ''): boolean =>
-  present.endsWith('_clone') ? withoutOrder(earlier) === withoutOrder(present) : earlier === present;
+  isFreshClone(present) ? withoutOrder(earlier) === withoutOrder(present) : earlier === present;
 
 const YEAR_1990_SECONDS = 631_152_000;
 /** The resolution of a zip archive. */
@@ -32,7 +34,8 @@ const STEP_SECONDS = 2;
 export const timeOfRank = (stamp: string, rank: number): Date =>
   new Date((YEAR_1990_SECONDS + Number.parseInt(stamp.slice(0, 7), 16) + rank * STEP_SECONDS) * 1_000);
 
-export const BUILD_FILE = /(^|\/)((gnu)?make|snake|rake)file(\.\w+)?$|\.(mk|mak|make|smk|snakefile|ninja)$/i;
+export const BUILD_FILE =
+  /(^|\/)(((gnu)?make|snake|rake|task|mage|jake|mk|tup|jam)file(\.\w+)?|pom\.xml|build\.xml)$|\.(mk|mak|make|smk|snakefile|ninja|tsbuildinfo)$/i;
 
 /** How scripts ask for a modification time. */
 export const TIME_QUERY = /\b(st_|get)?mtime(Ms|Ns|_ns)?\b|\s-(nt|ot|newer)\s|\bls\s+-[a-zA-Z1]*t|\bstat\s.*%[Yym]/;

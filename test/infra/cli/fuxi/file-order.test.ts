@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
-import { changesSince, jobPrograms, withUsedFiles } from '../../../../activities/fuxi/reuse/program-hashes.ts';
+import { changesSince, jobPrograms, notesOnTimes, withUsedFiles } from '../../../../activities/fuxi/reuse/program-hashes.ts';
 import { packPrograms } from '../../../../infra/cli/fuxi/local-programs.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 import type { Fingerprints } from '../../../../services/fuxi/core/plan/planned-job.ts';
@@ -63,7 +63,7 @@ function jobOf(script: string, kind = 'project') {
     if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
     const programs = (await jobPrograms(pangu, parsed.job)).task!;
     const same = kept.findLast(({ hashes }) => changesSince(hashes, programs).length === 0);
-    if (same) return { output: same.output, isSkipped: true };
+    if (same) return { output: same.output, isSkipped: true, ...notesOnTimes(parsed.job.tasks.task!, same.hashes, programs) };
     const work = directoryWith();
     await (project ? packages.copyProject(project.path, work) : packages.unpack(archives[0]!.path, work));
     const reads = new FileReads(work, accessTimes);
@@ -160,7 +160,11 @@ describe.skipIf(lacks('make')).each(['project', 'package'])('Make in a %s', (kin
     };
     expect(await submitWithDocument(directory)).toEqual({ output: 'old', isSkipped: false });
     const clone = cloneOf(directory);
-    expect(await submitWithDocument(clone)).toEqual({ output: 'old', isSkipped: true });
+    expect(await submitWithDocument(clone)).toMatchObject({
+      output: 'old',
+      isSkipped: true,
+      warnings: [expect.stringContaining('--fresh')],
+    });
     utimesSync(join(clone, 'data'), new Date(), new Date());
     expect(await submit(clone)).toEqual({ output: 'new', isSkipped: false });
     writeFiles(directory, { data: 'NEW' });
@@ -176,12 +180,13 @@ test('a command that compares times itself runs again after a touch', async () =
   expect((await submit(directory)).output).toBe('a');
 });
 
-test('a task that has not read the Makefile ignores the times', async () => {
+test('a task that has not read the Makefile ignores the times, and says so', async () => {
   const [directory, submit] = [directoryWith(BUILT), jobOf('cat data')];
   await submit(directory);
   writeFiles(directory, { 'README.md': '2' });
   setTime(directory, 'data', 0);
-  expect((await submit(directory)).isSkipped).toBe(accessTimes === 'reads and copies');
+  const skipped = { isSkipped: true, notes: [expect.stringContaining('modification times')] };
+  expect(await submit(directory)).toMatchObject(accessTimes === 'reads and copies' ? skipped : { isSkipped: false });
 });
 
 test("a command finds nothing of an earlier instance's results", () => {
@@ -207,7 +212,7 @@ test.skipIf(lacks('snakemake'))(
     git(directory, 'add', '.');
     git(directory, 'commit', '-m', 'a stale output');
     expect((await submit(directory)).output).toBe('new');
-    expect(await submit(cloneOf(directory))).toEqual({ output: 'new', isSkipped: true });
+    expect(await submit(cloneOf(directory))).toMatchObject({ output: 'new', isSkipped: true });
     expect(shell(directory, script)).toBe('new');
   },
 );
