@@ -6,7 +6,7 @@ export { inputBytesFor, instancesFor, workBytes } from './core/plan/capacity.ts'
 export { balancedRanges } from './core/plan/stage-shares.ts';
 export { listJournal, readJournalIndex } from './files/journal-file.ts';
 export { type QueryLimit, queryLimit } from './query-limit.ts';
-export { toJavaScript } from './runner/without-types.ts';
+export { toJavaScript } from './runner/module/without-types.ts';
 export { jobChallenge, SIGNATURE_VALID_MS, signedJob } from './sign-job.ts';
 export { readSentBytes } from './sql/sent-bytes.ts';
 export { declareFunctions } from './sql-functions/declare-functions.ts';

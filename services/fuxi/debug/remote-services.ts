@@ -8,7 +8,7 @@ import { FileInput, type Storage } from '../../datasets/files/input-files.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { type FailedCall, type failedCallsService, READ_BYTES_MAX } from '../debug-contract.ts';
-import { RunnerHistory } from '../runner/history.ts';
+import { RunnerHistory } from '../runner/module/history.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
 
 /** @param directory takes the place of the container's */

@@ -17,11 +17,11 @@ import { planTableInput } from '../functions/planned-input.ts';
 import type { RunningFunction } from '../functions/prepare-function.ts';
 import { assignmentForProgram, withInput } from '../runner/attempt.ts';
 import { AttemptLog } from '../runner/attempt-log.ts';
-import { FilesOutput } from '../runner/output-files.ts';
-import { NoOutput } from '../runner/output-none.ts';
-import { combineOutputs } from '../runner/output-several.ts';
+import { storeSideInputs } from '../runner/input/side-inputs.ts';
+import { FilesOutput } from '../runner/output/output-files.ts';
+import { NoOutput } from '../runner/output/output-none.ts';
+import { combineOutputs } from '../runner/output/output-several.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
-import { storeSideInputs } from '../runner/side-inputs.ts';
 import { type DebugOptions, startDebugged } from './start-debugged.ts';
 
 interface RepeatOptions extends DebugOptions {

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { Readable, type Writable } from 'node:stream';
 import type { FunctionProgram } from '../contract.ts';
 import { functionCommand, functionEnvironment } from '../functions/start-function.ts';
-import { type CommandProcess, exitOf } from '../runner/command-process.ts';
+import { type CommandProcess, exitOf } from '../runner/command/command-process.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
 

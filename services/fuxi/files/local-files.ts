@@ -15,10 +15,10 @@ import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { FuxiError } from '../contract.ts';
 import type { Range } from '../core/plan/splits.ts';
 import { bytesOfFiles, type FileRows, type FileSettings, fileRowsPath, type NamedFile } from '../files-contract.ts';
-import { WORK_IN_IMAGE } from '../runner/enter-image.ts';
+import { wholeFiles } from '../runner/input/whole-files.ts';
+import { WORK_IN_IMAGE } from '../runner/isolation/enter-image.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
-import { wholeFiles } from '../runner/whole-files.ts';
 
 export const TASK_SUBDIRECTORIES = ['inputs', 'files', 'tables', 'out', 'checkpoint'] as const;
 export type TaskSubdirectory = (typeof TASK_SUBDIRECTORIES)[number];

@@ -10,7 +10,7 @@ import { withDatabase } from '../functions/attempt-database.ts';
 import { declareColumns, writeTable } from '../functions/write-table.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
-import { FilesOutput } from '../runner/output-files.ts';
+import { FilesOutput } from '../runner/output/output-files.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
 import { deliverBytes } from '../sql/deliver-result.ts';
 

@@ -13,8 +13,8 @@ import { filesProblem } from '../core/plan/file-names.ts';
 import { comparePaths } from '../core/reuse/used-files.ts';
 import { attachmentsIn, bytesOfFiles, savedDirectory, type TreeEntry } from '../files-contract.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
-import type { OutputCounts } from '../runner/output.ts';
-import { FilesOutput } from '../runner/output-files.ts';
+import type { OutputCounts } from '../runner/output/output.ts';
+import { FilesOutput } from '../runner/output/output-files.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
 import { makeReadableDirectory, seenTaskPath, taskPath } from './local-files.ts';
 

@@ -5,10 +5,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/errors.ts';
 import { FUXI_CODES, FuxiError } from '../contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
-import type { CommandProcess, Exit } from '../runner/command-process.ts';
-import { killLeftoverProcesses } from '../runner/end-leftovers.ts';
+import type { CommandProcess, Exit } from '../runner/command/command-process.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
-import { ownPids } from '../runner/guard.ts';
+import { killLeftoverProcesses } from '../runner/isolation/end-leftovers.ts';
+import { ownPids } from '../runner/isolation/guard.ts';
 import type { FunctionInput } from './function-input.ts';
 import type { CallAnswer, CallFailure, CallRequest, CallResult, ForkRequest, Step } from './function-messages.ts';
 

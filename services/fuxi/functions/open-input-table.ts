@@ -11,8 +11,8 @@ import { nullColumnSql, rethrowWithSource } from '../../datasets/duckdb/stored-f
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { queryOfPieces, type StoredPiece } from '../../datasets/parquet/pieces-query.ts';
 import type { SideInputs } from '../contract.ts';
+import { readSideInput } from '../runner/input/side-inputs.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
-import { readSideInput } from '../runner/side-inputs.ts';
 import { bytesRead, type FetchedPiece, fetchPieces, listPieces, rowsIn } from './input-pieces.ts';
 import type { PlannedInput } from './planned-input.ts';
 import { planInput } from './planned-input.ts';

@@ -5,12 +5,12 @@ import { dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { newId } from '../../base/ids.ts';
 import type { FunctionProgram } from '../contract.ts';
-import { type CommandProcess, spawnCommand } from '../runner/command-process.ts';
-import { SHARED_IN_IMAGE } from '../runner/enter-image.ts';
-import { programEnvironment } from '../runner/environment.ts';
+import { type CommandProcess, spawnCommand } from '../runner/command/command-process.ts';
+import { SHARED_IN_IMAGE } from '../runner/isolation/enter-image.ts';
+import { programEnvironment } from '../runner/isolation/environment.ts';
+import { sandboxed, sandboxOptionsOf } from '../runner/isolation/sandbox.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
-import { sandboxed, sandboxOptionsOf } from '../runner/sandbox.ts';
 import { openPipe } from '../sql-functions/message-pipes.ts';
 import { threadsFor } from './attempt-database.ts';
 

@@ -21,22 +21,22 @@ import { FixedOutput } from '../files/fixed-output.ts';
 import { removeAttemptFiles } from '../files/local-files.ts';
 import { TreeOutput, writeManifest } from '../files/tree-output.ts';
 import type { AttemptLog } from './attempt-log.ts';
-import { fetchShuffleInput } from './input-shuffle.ts';
+import { prepareCommand } from './command/prepare-command.ts';
+import { fetchShuffleInput } from './input/input-shuffle.ts';
+import { storeSideInputs } from './input/side-inputs.ts';
 import { keepTable } from './last-table.ts';
 import type { AttemptAssignment } from './messages.ts';
-import { type AttemptOutput, openAttemptFile } from './output.ts';
-import { FilesOutput } from './output-files.ts';
-import { NoOutput } from './output-none.ts';
-import { OrderedOutput } from './output-ordered.ts';
-import { combineOutputs, outputPartsOf } from './output-several.ts';
-import { ShuffleOutput } from './output-shuffle.ts';
-import { prepareCommand } from './prepare-command.ts';
-import { prepareModule } from './prepare-module.ts';
-import { prepareCopy } from './run-copy.ts';
-import { preparePartition } from './run-partition.ts';
-import { prepareSort } from './run-sort.ts';
+import { prepareModule } from './module/prepare-module.ts';
+import { prepareCopy } from './operators/run-copy.ts';
+import { preparePartition } from './operators/run-partition.ts';
+import { prepareSort } from './operators/run-sort.ts';
+import { type AttemptOutput, openAttemptFile } from './output/output.ts';
+import { FilesOutput } from './output/output-files.ts';
+import { NoOutput } from './output/output-none.ts';
+import { OrderedOutput } from './output/output-ordered.ts';
+import { combineOutputs, outputPartsOf } from './output/output-several.ts';
+import { ShuffleOutput } from './output/output-shuffle.ts';
 import type { PreparedProgram, ProgramOutcome, RunnerServices } from './runner-services.ts';
-import { storeSideInputs } from './side-inputs.ts';
 
 /**
  * The share of a container's memory for records that wait to be sorted or merged, on either side of a shuffle. The rest is for the process itself (about 90

@@ -22,13 +22,11 @@ import { SHARED_MEMORY } from '../../sandbox/contract.ts';
 import type { Rest, UnitRange } from '../files-contract.ts';
 import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
-import { assertNoLateEmit } from './emit.ts';
+import { ForkServer } from './command/fork-server.ts';
 import { attemptFailure, failureFacts, storageFailure } from './failures.ts';
-import { ForkServer } from './fork-server.ts';
-import { guardGroup, killOwnGroup } from './guard.ts';
-import { NeedsNewRunner, RunnerHistory } from './history.ts';
-import type { RunnerIdentity } from './identity.ts';
-import { InitialFiles } from './initial-files.ts';
+import { guardGroup, killOwnGroup } from './isolation/guard.ts';
+import type { RunnerIdentity } from './isolation/identity.ts';
+import { InitialFiles } from './isolation/initial-files.ts';
 import { bytesOfLastTable } from './last-table.ts';
 import {
   type AttemptAssignment,
@@ -44,6 +42,8 @@ import {
   SHORT_TMP_VARIABLE,
   type Stopping,
 } from './messages.ts';
+import { assertNoLateEmit } from './module/emit.ts';
+import { NeedsNewRunner, RunnerHistory } from './module/history.ts';
 import { readPrintedOutput } from './printed.ts';
 import type { RunnerServices } from './runner-services.ts';
 
@@ -151,7 +151,7 @@ async function endTask(): Promise<Reusable> {
 }
 
 async function useIdentity(given: AttemptIdentity): Promise<void> {
-  identity ??= new (await import('./identity.ts')).RunnerIdentity();
+  identity ??= new (await import('./isolation/identity.ts')).RunnerIdentity();
   identity.take(given);
 }
 

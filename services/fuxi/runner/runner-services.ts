@@ -6,11 +6,11 @@ import type { AttemptOutcome } from '../contract.ts';
 import type { Combine } from '../core/records/combine.ts';
 import type { Rest, TreeEntry } from '../files-contract.ts';
 import type { RunningFunction } from '../functions/prepare-function.ts';
-import type { ForkServer } from './fork-server.ts';
-import type { RunnerHistory } from './history.ts';
-import type { LoadedProgram } from './load-module.ts';
+import type { ForkServer } from './command/fork-server.ts';
 import type { RunnerSandbox } from './messages.ts';
-import type { AttemptOutput } from './output.ts';
+import type { RunnerHistory } from './module/history.ts';
+import type { LoadedProgram } from './module/load-module.ts';
+import type { AttemptOutput } from './output/output.ts';
 import type { ProgramDirectories } from './program-files.ts';
 
 /** What a runner (the process of a container) reuses for all its attempts. */

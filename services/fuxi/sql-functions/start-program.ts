@@ -3,10 +3,10 @@ import { closeSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import type { SqlFunction } from '../query-contract.ts';
-import { killLeftoverProcesses } from '../runner/end-leftovers.ts';
-import { containerEnvironment, tmpVariables } from '../runner/environment.ts';
+import { killLeftoverProcesses } from '../runner/isolation/end-leftovers.ts';
+import { containerEnvironment, tmpVariables } from '../runner/isolation/environment.ts';
+import { sandboxed } from '../runner/isolation/sandbox.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
-import { sandboxed } from '../runner/sandbox.ts';
 import { openPipe } from './message-pipes.ts';
 
 /** Reads a script beside this file. It is passed as text, because the sandbox user may be unable to read Feitian's directory. */

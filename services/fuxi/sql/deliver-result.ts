@@ -10,9 +10,9 @@ import { jsonFormOf } from '../core/columns/json-documents.ts';
 import type { DeclaredColumn } from '../core/columns/merge-columns.ts';
 import { readPairs } from '../core/records/quoted-pairs.ts';
 import { declareColumns, type TableShape, writeTable } from '../functions/write-table.ts';
-import type { AttemptOutput } from '../runner/output.ts';
-import { FilesOutput } from '../runner/output-files.ts';
-import { outputPartsOf } from '../runner/output-several.ts';
+import type { AttemptOutput } from '../runner/output/output.ts';
+import { FilesOutput } from '../runner/output/output-files.ts';
+import { outputPartsOf } from '../runner/output/output-several.ts';
 import { runQuery } from './run-query.ts';
 
 const TSV_OPTIONS = "format csv, header false, delimiter '\t'";

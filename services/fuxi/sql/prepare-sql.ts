@@ -19,7 +19,7 @@ import { isFirstOfEmptyInput, type PlannedInput, planInput } from '../functions/
 import type { SqlProgram } from '../query-contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
-import type { AttemptOutput } from '../runner/output.ts';
+import type { AttemptOutput } from '../runner/output/output.ts';
 import type { PreparedProgram, RunnerServices } from '../runner/runner-services.ts';
 import { serveFunctionCalls } from '../sql-functions/call-functions.ts';
 import { deliverResult, isTable } from './deliver-result.ts';

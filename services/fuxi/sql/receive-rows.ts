@@ -13,9 +13,9 @@ import { numbersIn } from '../core/plan/instance-ranges.ts';
 import { shareOf } from '../core/plan/stage-part.ts';
 import type { RunExtent } from '../core/records/shuffle-file.ts';
 import type { QueryStage, StageRead } from '../query-contract.ts';
-import { findPartitions, readExactly } from '../runner/find-run.ts';
-import { listSources, withFile } from '../runner/input-shuffle.ts';
-import { readSources } from '../runner/read-sources.ts';
+import { findPartitions, readExactly } from '../runner/input/find-run.ts';
+import { listSources, withFile } from '../runner/input/input-shuffle.ts';
+import { readSources } from '../runner/input/read-sources.ts';
 import type { StageRun } from './run-stage.ts';
 
 type ReadStage = Extract<StageRead, { stage: string }>;

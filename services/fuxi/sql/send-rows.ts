@@ -10,7 +10,7 @@ import { allocate } from '../../datasets/core/memory.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
 import { encodeTail, type RunExtent } from '../core/records/shuffle-file.ts';
 import type { QueryStage } from '../query-contract.ts';
-import { type OutputCounts, withWriteErrors } from '../runner/output.ts';
+import { type OutputCounts, withWriteErrors } from '../runner/output/output.ts';
 import { chooseQuery } from './choose-query.ts';
 import { partitionCountOf } from './receive-rows.ts';
 import { runQuery } from './run-query.ts';

@@ -2,8 +2,8 @@ import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { ShuffleSource } from '../contract.ts';
 import { workBytes } from '../core/plan/capacity.ts';
-import { findPartitions } from '../runner/find-run.ts';
-import { listSources, withFile } from '../runner/input-shuffle.ts';
+import { findPartitions } from '../runner/input/find-run.ts';
+import { listSources, withFile } from '../runner/input/input-shuffle.ts';
 
 const FILES_AT_ONCE = 16;
 

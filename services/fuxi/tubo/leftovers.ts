@@ -18,7 +18,7 @@ async function killLeftover(pidFile: string): Promise<boolean> {
   try {
     identity = JSON.parse(await readFile(pidFile, 'utf8'));
   } catch {
-    return false; // no process started, or Tubo died while writing the file; the group then killed itself (runner/guard.ts)
+    return false; // no process started, or Tubo died while writing the file; the group then killed itself (runner/isolation/guard.ts)
   }
   return killProcessGroup(identity.pid, identity.startTime);
 }

@@ -11,8 +11,8 @@ import { acquireLock } from '../../base/file-lock.ts';
 import { inaccessibleAncestor, installationPaths, withOwnMounts, writeAccounts } from '../../sandbox/client.ts';
 import { type IdRange, SHARED_MEMORY } from '../../sandbox/contract.ts';
 import { type BatchRequest, FuxiError } from '../contract.ts';
+import { jobAccount, NAMESPACES } from '../runner/isolation/sandbox.ts';
 import type { RunnerSandbox } from '../runner/messages.ts';
-import { jobAccount, NAMESPACES } from '../runner/sandbox.ts';
 import { areUsed, possibleUsers } from './free-users.ts';
 
 export interface Sandbox {

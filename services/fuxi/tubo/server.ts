@@ -43,7 +43,7 @@ import { ImageError, imagesService } from '../images-contract.ts';
 import { NODE_LABEL_0_4 } from '../labels-contract.ts';
 import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
 import { STAGES_NODE_LABEL } from '../query-contract.ts';
-import { passedEnvironment } from '../runner/environment.ts';
+import { passedEnvironment } from '../runner/isolation/environment.ts';
 import { toEnvironment } from '../runner/messages.ts';
 import { Assignments } from './assignments.ts';
 import { AttemptIdentities } from './attempt-identity.ts';

@@ -10,7 +10,7 @@ import { basename, join } from 'node:path';
 import { z } from 'zod';
 import { makeReadableDirectory } from '../files/local-files.ts';
 import { environmentOf, findManifest } from '../images/manifest.ts';
-import { ACCOUNT_FILES, IMAGE_MOUNTS, SHARED_IN_IMAGE } from '../runner/enter-image.ts';
+import { ACCOUNT_FILES, IMAGE_MOUNTS, SHARED_IN_IMAGE } from '../runner/isolation/enter-image.ts';
 import type { ImageOfTask } from '../runner/messages.ts';
 import { IMAGE_LIMITS, ImageTree, type TreeOptions } from './image-tree.ts';
 

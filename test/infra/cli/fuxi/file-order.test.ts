@@ -12,7 +12,7 @@ import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 import type { Fingerprints } from '../../../../services/fuxi/core/plan/planned-job.ts';
 import { restoreLinks } from '../../../../services/fuxi/files/project-links.ts';
 import { contentPath } from '../../../../services/fuxi/project-contract.ts';
-import { InitialFiles } from '../../../../services/fuxi/runner/initial-files.ts';
+import { InitialFiles } from '../../../../services/fuxi/runner/isolation/initial-files.ts';
 import { FileReads, probeAccessTimes } from '../../../../services/fuxi/tubo/file-reads.ts';
 import { Packages } from '../../../../services/fuxi/tubo/packages.ts';
 import type { PanguClient } from '../../../../services/pangu/contract.ts';

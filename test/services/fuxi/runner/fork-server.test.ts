@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, describe, expect, test, vi } from 'vitest';
-import { type CommandProcess, type CommandStart, spawnCommand } from '../../../../services/fuxi/runner/command-process.ts';
-import { ForkServer } from '../../../../services/fuxi/runner/fork-server.ts';
+import { type CommandProcess, type CommandStart, spawnCommand } from '../../../../services/fuxi/runner/command/command-process.ts';
+import { ForkServer } from '../../../../services/fuxi/runner/command/fork-server.ts';
 import { lacksLinux } from '../../../helpers/requirements.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'feitian-test-'));

@@ -2,10 +2,10 @@ import { createRequire } from 'node:module';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
 import { attemptPath, type BatchResult } from '../../../../services/fuxi/contract.ts';
-import { awaitLateEmits } from '../../../../services/fuxi/runner/await-late-emits.ts';
-import { emitTo } from '../../../../services/fuxi/runner/emit.ts';
-import { callModule } from '../../../../services/fuxi/runner/module-work.ts';
-import { NoOutput } from '../../../../services/fuxi/runner/output-none.ts';
+import { awaitLateEmits } from '../../../../services/fuxi/runner/module/await-late-emits.ts';
+import { emitTo } from '../../../../services/fuxi/runner/module/emit.ts';
+import { callModule } from '../../../../services/fuxi/runner/module/module-work.ts';
+import { NoOutput } from '../../../../services/fuxi/runner/output/output-none.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;

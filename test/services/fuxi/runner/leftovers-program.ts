@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { killLeftoverProcesses } from '../../../../services/fuxi/runner/end-leftovers.ts';
-import { guardGroup, ownPids } from '../../../../services/fuxi/runner/guard.ts';
+import { killLeftoverProcesses } from '../../../../services/fuxi/runner/isolation/end-leftovers.ts';
+import { guardGroup, ownPids } from '../../../../services/fuxi/runner/isolation/guard.ts';
 
 /** The leader of a process group, with a command that left a process. */
 guardGroup();

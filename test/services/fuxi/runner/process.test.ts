@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 import { create } from 'tar';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Program, tuboService } from '../../../../services/fuxi/contract.ts';
-import { ForkServer } from '../../../../services/fuxi/runner/fork-server.ts';
+import { ForkServer } from '../../../../services/fuxi/runner/command/fork-server.ts';
 import { removeLeftovers } from '../../../../services/fuxi/tubo/leftovers.ts';
 import { createShortTmp } from '../../../../services/fuxi/tubo/short-tmp.ts';
 import { lacksRoot } from '../../../helpers/requirements.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { readSizePerRun, ScratchFile } from '../../../../services/fuxi/runner/local-runs.ts';
-import { ShuffleOutput } from '../../../../services/fuxi/runner/output-shuffle.ts';
+import { ShuffleOutput } from '../../../../services/fuxi/runner/output/output-shuffle.ts';
 import type { PanguFile } from '../../../../services/pangu/contract.ts';
 import { lacksRoot } from '../../../helpers/requirements.ts';
 import { seededRandom } from '../../../helpers/seeded-random.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { InputSlice } from '../../../../services/datasets/files/input-files.ts';
-import { wholeFiles } from '../../../../services/fuxi/runner/whole-files.ts';
+import { wholeFiles } from '../../../../services/fuxi/runner/input/whole-files.ts';
 
 async function* pieces(): AsyncGenerator<InputSlice> {
   const piece = (path: string, text: string, first = true): InputSlice => ({

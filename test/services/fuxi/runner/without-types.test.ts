@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { withoutTypes } from '../../../../services/fuxi/runner/without-types.ts';
+import { withoutTypes } from '../../../../services/fuxi/runner/module/without-types.ts';
 
 let dir: string;
 beforeAll(async () => {

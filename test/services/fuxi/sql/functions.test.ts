@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { QueryPlan, SqlFunction } from '../../../../services/fuxi/query-contract.ts';
-import { toJavaScript } from '../../../../services/fuxi/runner/without-types.ts';
+import { toJavaScript } from '../../../../services/fuxi/runner/module/without-types.ts';
 import { lacksRoot } from '../../../helpers/requirements.ts';
 import { failureOf, type NodeUnderTest, startNodeUnderTest } from '../runner/node-under-test.ts';
 import { runQuery, startQuery } from './run-query.ts';

@@ -8,8 +8,8 @@ import type { InputSlice } from '../../../../services/datasets/files/input-files
 import type { OpenInput } from '../../../../services/datasets/files/open-input.ts';
 import { checkedText } from '../../../../services/datasets/files/text-pieces.ts';
 import type { AttemptAssignment } from '../../../../services/fuxi/runner/messages.ts';
-import type { AttemptOutput } from '../../../../services/fuxi/runner/output.ts';
-import { FilesOutput } from '../../../../services/fuxi/runner/output-files.ts';
+import type { AttemptOutput } from '../../../../services/fuxi/runner/output/output.ts';
+import { FilesOutput } from '../../../../services/fuxi/runner/output/output-files.ts';
 import type { RunnerServices } from '../../../../services/fuxi/runner/runner-services.ts';
 import { prepareSql } from '../../../../services/fuxi/sql/prepare-sql.ts';
 import type { PanguFile } from '../../../../services/pangu/contract.ts';

@@ -6,7 +6,7 @@ import { silentLogger } from '../../../../services/base/log.ts';
 import { processStartTime } from '../../../../services/base/process.ts';
 import type { BatchRequest } from '../../../../services/fuxi/contract.ts';
 import { CallStore } from '../../../../services/fuxi/debug/call-store.ts';
-import { passedEnvironment } from '../../../../services/fuxi/runner/environment.ts';
+import { passedEnvironment } from '../../../../services/fuxi/runner/isolation/environment.ts';
 import { toEnvironment } from '../../../../services/fuxi/runner/messages.ts';
 import { Assignments } from '../../../../services/fuxi/tubo/assignments.ts';
 import { AttemptTable, logFile } from '../../../../services/fuxi/tubo/attempt-table.ts';

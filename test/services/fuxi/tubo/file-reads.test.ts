@@ -7,7 +7,7 @@ import { afterAll, expect, test } from 'vitest';
 import type { Program } from '../../../../services/fuxi/contract.ts';
 import { numbersIn, rangesOf } from '../../../../services/fuxi/core/plan/instance-ranges.ts';
 import { joinUsedFiles } from '../../../../services/fuxi/core/reuse/used-files.ts';
-import { InitialFiles } from '../../../../services/fuxi/runner/initial-files.ts';
+import { InitialFiles } from '../../../../services/fuxi/runner/isolation/initial-files.ts';
 import { type AccessTimes, FileReads, probeAccessTimes } from '../../../../services/fuxi/tubo/file-reads.ts';
 import { writeFiles } from '../../libraries/tiny-packages.ts';
 

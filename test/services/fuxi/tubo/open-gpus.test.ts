@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { runProgram } from '../../../../services/base/run-program.ts';
-import { sandboxed } from '../../../../services/fuxi/runner/sandbox.ts';
+import { sandboxed } from '../../../../services/fuxi/runner/isolation/sandbox.ts';
 import { openGpus } from '../../../../services/fuxi/tubo/open-gpus.ts';
 import { lacksMounts } from '../../../helpers/requirements.ts';
 
