@@ -1,6 +1,7 @@
 /** Fetches the logs of a job's attempts from the nodes, for `feitian job logs`, `app push` and the job's page. */
 import { hasCode, messageOf } from '../../services/base/errors.ts';
-import { TUBO_SERVICE, tuboService } from '../../services/fuxi/contract.ts';
+import { TUBO_SERVICE } from '../../services/fuxi/contract.ts';
+import { tuboService } from '../../services/fuxi/tubo-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
 import type { ClusterConnection } from '../connect/cluster.ts';

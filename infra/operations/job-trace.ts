@@ -1,7 +1,7 @@
 /** For `feitian job trace`: reconstructs from a job's workflow histories which attempt ran where and when. A batch is one `runBatch` activity. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@temporalio/client';
-import type { AttemptResult, BatchRequest, BatchResult, PartialSignal } from '../../services/fuxi/contract.ts';
+import type { AttemptResult, BatchRequest, BatchResult, PartialSignal } from '../../services/fuxi/batch-contract.ts';
 
 export interface TracedAttempt {
   task: string;

@@ -1,4 +1,4 @@
-import type { JobProgress, TaskProgress } from '../../services/fuxi/contract.ts';
+import type { JobProgress, TaskProgress } from '../../services/fuxi/progress-contract.ts';
 import { formatMs } from '../terminal/units.ts';
 
 export function timeOfTask({ startedAtMs, finishedAtMs, skipped }: TaskProgress, progress: JobProgress, nowMs: number): string {

@@ -5,7 +5,7 @@
 
 import type { Client } from '@temporalio/client';
 import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
-import type { JobProgress } from '../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../services/fuxi/progress-contract.ts';
 import type { CheckedRecord, Output, Reason } from '../../services/lineage/contract.ts';
 import { describeReason } from '../../services/lineage/core/describe-reason.ts';
 import { outputName } from '../../services/lineage/core/locations.ts';

@@ -1,5 +1,5 @@
 import { describeProblem } from '../../services/base/problems.ts';
-import type { FailureFacts } from '../../services/fuxi/contract.ts';
+import type { FailureFacts } from '../../services/fuxi/batch-contract.ts';
 import { isWrappedRefusal } from '../terminal/action.ts';
 import { sanitizeText } from '../terminal/sanitize.ts';
 

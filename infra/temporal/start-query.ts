@@ -1,5 +1,6 @@
 import type { Client, WorkflowHandle } from '@temporalio/client';
-import { FEITIAN_QUEUE, FUXI_CODES, type FuxiCode, FuxiError, type JobProgress, type JobResult } from '../../services/fuxi/contract.ts';
+import { FEITIAN_QUEUE, FUXI_CODES, type FuxiCode, FuxiError } from '../../services/fuxi/contract.ts';
+import type { JobProgress, JobResult } from '../../services/fuxi/progress-contract.ts';
 import { ODPS_QUERY, type QueryDocument, type QueryProgress, type RunningQuery } from '../../services/odps/query-contract.ts';
 import { explainFailure } from './failure.ts';
 import { followProgress, queryProgress } from './follow-workflow.ts';

@@ -2,7 +2,8 @@
 
 import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { type BatchRequest, type FunctionProgram, FuxiError, type InstanceValues } from './contract.ts';
+import type { BatchRequest } from './batch-contract.ts';
+import { type FunctionProgram, FuxiError, type InstanceValues } from './contract.ts';
 import type { UnitRange } from './files-contract.ts';
 
 /** The operation on any one of these resources is enough. */

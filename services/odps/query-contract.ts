@@ -1,7 +1,7 @@
 /** Large queries run as the workflow `odpsQuery`. Any Temporal client can start it, with one JSON document. */
 import { z } from 'zod';
 import { TABLE_FORMATS } from '../datasets/contract.ts';
-import type { JobProgress, JobResult } from '../fuxi/contract.ts';
+import type { JobProgress, JobResult } from '../fuxi/progress-contract.ts';
 import { OPERATIONS } from '../zhongkui/contract.ts';
 
 export const ODPS_QUERY = 'odpsQuery';

@@ -4,7 +4,7 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import type { JobProgress } from '../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../services/fuxi/progress-contract.ts';
 import { openCluster, progressOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import type { Row } from './main.ts';
 import { zipfText } from './text.ts';

@@ -7,16 +7,8 @@ import { workflowBundle } from '../../infra/temporal/workflow-bundle.ts';
 import { DYNAMIC_CONFIG } from '../../infra/temporal-server/dev-server.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { DAYU_SEARCH_ATTRIBUTES } from '../../services/dayu/contract.ts';
-import {
-  type AttemptResult,
-  type BatchRequest,
-  type BatchResult,
-  type Container,
-  FEITIAN_QUEUE,
-  SEARCH_ATTRIBUTES,
-  SIGNALS,
-  tuboQueue,
-} from '../../services/fuxi/contract.ts';
+import type { AttemptResult, BatchRequest, BatchResult } from '../../services/fuxi/batch-contract.ts';
+import { type Container, FEITIAN_QUEUE, SEARCH_ATTRIBUTES, SIGNALS, tuboQueue } from '../../services/fuxi/contract.ts';
 import type { FinishedTasks, PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
 
 /**

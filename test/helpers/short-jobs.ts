@@ -1,6 +1,6 @@
 import type { WorkflowHandle } from '@temporalio/client';
 import { newId } from '../../services/base/ids.ts';
-import type { Decision, JobResult } from '../../services/fuxi/contract.ts';
+import type { Decision, JobResult } from '../../services/fuxi/progress-contract.ts';
 import { odpsService } from '../../services/odps/contract.ts';
 import { failureOf, progressOf, resultOf, type TestCluster } from './cluster.ts';
 

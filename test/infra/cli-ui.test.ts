@@ -11,7 +11,7 @@ import { renderTable } from '../../infra/terminal/table.ts';
 import { formatBytes, formatCount, formatMs, parseBytes, quantity } from '../../infra/terminal/units.ts';
 import { alignColumns, widthOf } from '../../services/base/columns.ts';
 import { Slots } from '../../services/base/slots.ts';
-import type { JobProgress, TaskProgress } from '../../services/fuxi/contract.ts';
+import type { JobProgress, TaskProgress } from '../../services/fuxi/progress-contract.ts';
 import type { FileStat } from '../../services/pangu/contract.ts';
 
 describe('figures', () => {

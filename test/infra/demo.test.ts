@@ -7,7 +7,7 @@ import { loseNodeInMidJob } from '../../infra/cli/demo/lose-node.ts';
 import { manualTexts, namedTexts, type Texts } from '../../infra/cli/demo/texts.ts';
 import { readCounts } from '../../infra/cli/demo/top-words.ts';
 import { WordTally } from '../../infra/cli/demo/word-tally.ts';
-import type { JobProgress } from '../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../services/fuxi/progress-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { lacks } from '../helpers/requirements.ts';
 import { awkwardTexts } from '../helpers/word-count.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Random } from '../../services/base/random.ts';
-import type { AttemptResult, Container, FuxiCode } from '../../services/fuxi/contract.ts';
+import type { AttemptResult } from '../../services/fuxi/batch-contract.ts';
+import type { Container, FuxiCode } from '../../services/fuxi/contract.ts';
 import { type Batch, TaskMaster } from '../../services/fuxi/core/task-master/task-master.ts';
 import { seededRandom } from '../helpers/seeded-random.ts';
 import { seeds } from '../helpers/seeds.ts';

@@ -4,7 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import type { Random } from '../../services/base/random.ts';
-import type { AttemptResult, Container, FuxiCode } from '../../services/fuxi/contract.ts';
+import type { AttemptResult } from '../../services/fuxi/batch-contract.ts';
+import type { Container, FuxiCode } from '../../services/fuxi/contract.ts';
 import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master/task-master.ts';
 import { seededRandom } from '../helpers/seeded-random.ts';
 

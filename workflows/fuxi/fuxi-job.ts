@@ -3,8 +3,8 @@
  * outputs visible. README.md in this folder explains retries and backup attempts.
  */
 import { CancellationScope, continueAsNew, isCancellation } from '@temporalio/workflow';
-import type { JobResult } from '../../services/fuxi/contract.ts';
 import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
+import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { hasTasksFor, runAfterPublishing, runOnFailure } from './final-tasks.ts';
 import { cleanUp, jobFailureOf } from './job-end.ts';
 import { checkExports } from './job-exports.ts';

@@ -1,6 +1,6 @@
 import { setCurrentDetails, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
+import type { WrittenTable } from '../../services/fuxi/batch-contract.ts';
 import type { Publication } from '../../services/fuxi/connections-contract.ts';
-import type { JobPhase, WrittenTable } from '../../services/fuxi/contract.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { tablePositionOf } from '../../services/fuxi/core/document/job.ts';
 import { linkTables } from '../../services/fuxi/core/document/link-tables.ts';
@@ -15,6 +15,7 @@ import { withStages } from '../../services/fuxi/core/plan/task-stages.ts';
 import type { IndexedOutputs, IndexRequest } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { withFresh } from '../../services/fuxi/core/reuse/skipping.ts';
 import { withoutUnaskedBackups } from '../../services/fuxi/core/task-master/backup.ts';
+import type { JobPhase } from '../../services/fuxi/progress-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { pageUrlOf } from '../page-links.ts';
 import type { ShuffleLostSignal } from './messages.ts';

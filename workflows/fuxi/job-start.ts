@@ -5,7 +5,6 @@ import { upsertMemo, upsertSearchAttributes, workflowInfo } from '@temporalio/wo
 import { joinNotes, type Notes } from '../../services/base/notes.ts';
 import type { Problem } from '../../services/base/problems.ts';
 import { timetableOf } from '../../services/base/timetable.ts';
-import type { JobResult } from '../../services/fuxi/contract.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
 import { needsExactValues } from '../../services/fuxi/core/document/for-each.ts';
 import type { ParsedJob } from '../../services/fuxi/core/document/job.ts';
@@ -20,6 +19,7 @@ import {
   scheduleNotes,
   unscheduledNotes,
 } from '../../services/fuxi/core/schedule/start-checks.ts';
+import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { JobRun } from './job-run.ts';
 import { plannedStartMs, runStart } from './job-times.ts';

@@ -10,10 +10,10 @@ import {
   workflowInfo,
 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import type { EarlierRun } from '../../services/fuxi/contract.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { dueMsOf } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { identityOf, type RunStart } from '../../services/fuxi/core/schedule/run-identity.ts';
+import type { EarlierRun } from '../../services/fuxi/progress-contract.ts';
 import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import { fuxiReport } from './fuxi-report.ts';

@@ -1,15 +1,8 @@
 import { defineQuery, defineSignal, defineUpdate } from '@temporalio/workflow';
-import {
-  type Decision,
-  type JobOverview,
-  type JobPlan,
-  type JobProgress,
-  type PartialSignal,
-  SIGNALS,
-  type TaskInput,
-  type TaskProgress,
-} from '../../services/fuxi/contract.ts';
+import type { PartialSignal } from '../../services/fuxi/batch-contract.ts';
+import { SIGNALS, type TaskInput } from '../../services/fuxi/contract.ts';
 import type { ContainersLostSignal, GiveBackSignal, GrantSignal, ResyncSignal } from '../../services/fuxi/master-contract.ts';
+import type { Decision, JobOverview, JobPlan, JobProgress, TaskProgress } from '../../services/fuxi/progress-contract.ts';
 
 /** Queries, updates and signals of `fuxiJob` and `fuxiTask`. A "backup" is a second attempt for a slow instance (speculative execution). */
 

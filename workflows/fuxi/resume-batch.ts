@@ -1,5 +1,5 @@
 import { ActivityFailure, ApplicationFailure, CancellationScope, TimeoutFailure } from '@temporalio/workflow';
-import type { BatchResult } from '../../services/fuxi/contract.ts';
+import type { BatchResult } from '../../services/fuxi/batch-contract.ts';
 import { has } from './version.ts';
 
 const causeOf = (error: unknown): unknown => (error instanceof ActivityFailure ? error.cause : error);

@@ -15,7 +15,7 @@ import {
   workflowInfo,
 } from '@temporalio/workflow';
 import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
-import type { JobResult, JsonValue } from '../../services/fuxi/contract.ts';
+import type { JsonValue } from '../../services/fuxi/contract.ts';
 import {
   describeSteps,
   PIPELINE_MEMO,
@@ -25,6 +25,7 @@ import {
 } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { identityOf } from '../../services/fuxi/core/schedule/run-identity.ts';
+import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { pageUrlOf } from '../page-links.ts';
 import type { JobRun } from './job-run.ts';
 import { runStart } from './job-times.ts';

@@ -2,9 +2,10 @@
 import { proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { formatBytes, quantity } from '../../services/base/units.ts';
-import type { QueryProgram, TaskInput, TaskProgress } from '../../services/fuxi/contract.ts';
+import type { QueryProgram, TaskInput } from '../../services/fuxi/contract.ts';
 import { allowsParts, type Task } from '../../services/fuxi/core/document/job.ts';
 import { startResources } from '../../services/fuxi/core/plan/start-resources.ts';
+import type { TaskProgress } from '../../services/fuxi/progress-contract.ts';
 import { STAGES_NODE_LABEL } from '../../services/fuxi/query-contract.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import type { TaskMasters } from './task-masters.ts';

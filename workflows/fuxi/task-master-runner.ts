@@ -20,23 +20,15 @@ import type { NodeActivities } from '../../activities/index.ts';
 import { quantity } from '../../services/base/units.ts';
 import type { AttemptId } from '../../services/fuxi/attempt-contract.ts';
 import { RESUME_TIMEOUT_MS } from '../../services/fuxi/attempt-contract.ts';
-import {
-  type AttemptReport,
-  type BatchResult,
-  type Decision,
-  type FailedInstance,
-  type FailureFacts,
-  type PartialSignal,
-  type Resources,
-  type SideInputs,
-  type TaskInput,
-  type TaskOutput,
-  type TaskProgress,
-  tuboQueue,
-  type UsedFiles,
-  type Winners,
-  type WrittenTable,
-} from '../../services/fuxi/contract.ts';
+import type {
+  AttemptReport,
+  BatchResult,
+  FailureFacts,
+  PartialSignal,
+  UsedFiles,
+  WrittenTable,
+} from '../../services/fuxi/batch-contract.ts';
+import { type Resources, type SideInputs, type TaskInput, type TaskOutput, tuboQueue, type Winners } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { withPackableGpus } from '../../services/fuxi/core/node/devices.ts';
 import type { InstanceInputs } from '../../services/fuxi/core/plan/planned-job.ts';
@@ -48,6 +40,7 @@ import type { TaskFailure } from '../../services/fuxi/core/task-master/decisions
 import { joinFailures } from '../../services/fuxi/core/task-master/task-limits.ts';
 import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master/task-master.ts';
 import type { ContainersLostSignal, Exchange, GiveBackSignal, GrantSignal } from '../../services/fuxi/master-contract.ts';
+import type { Decision, FailedInstance, TaskProgress } from '../../services/fuxi/progress-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import type { Control, InputsRepaired, ShuffleLostSignal } from './messages.ts';
 import { countMetric } from './metrics.ts';

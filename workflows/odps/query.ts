@@ -18,8 +18,8 @@ import type { Activities } from '../../activities/index.ts';
 import { withCodeBlocks } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import { withSuggestedTypes } from '../../services/datasets/core/type-mismatch.ts';
-import type { JobResult } from '../../services/fuxi/contract.ts';
 import { factsOf } from '../../services/fuxi/core/task-master/failure-facts.ts';
+import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import {
   type PlanRequest,
   type QueryDocument,

@@ -3,7 +3,7 @@
  * it covers what a program can learn without opening them: all names, the targets of links, and the sizes of data files.
  */
 import { createHash } from 'node:crypto';
-import type { UsedFiles } from '../../../services/fuxi/contract.ts';
+import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import { numbersIn } from '../../../services/fuxi/core/plan/instance-ranges.ts';
 import { BUILD_RECORD } from '../../../services/fuxi/core/reuse/file-order.ts';
 import { comparePaths, SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';

@@ -3,7 +3,8 @@
  * A plan has the hashes with all files. What is recorded afterwards has them with the files that the task has read.
  */
 import { asWarnings, type Notes } from '../../../services/base/notes.ts';
-import type { Program, UsedFiles } from '../../../services/fuxi/contract.ts';
+import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
+import type { Program } from '../../../services/fuxi/contract.ts';
 import { type Job, needsFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { imageFileOf } from '../../../services/fuxi/core/images/reference.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';

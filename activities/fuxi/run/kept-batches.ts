@@ -7,7 +7,8 @@
 
 import { type Clock, systemClock } from '../../../services/base/clock.ts';
 import { type BatchSelector, RESUME_TIMEOUT_MS } from '../../../services/fuxi/attempt-contract.ts';
-import { type BatchHeartbeat, type BatchRequest, type BatchResult, FuxiError } from '../../../services/fuxi/contract.ts';
+import type { BatchHeartbeat, BatchRequest, BatchResult } from '../../../services/fuxi/batch-contract.ts';
+import { FuxiError } from '../../../services/fuxi/contract.ts';
 
 const POLL_MS = 1_000;
 /** A batch without an activity asks this rarely whether its workflow runs, since Temporal may be overloaded. */

@@ -1,5 +1,6 @@
 import { ApplicationFailure, CancelledFailure, Context } from '@temporalio/activity';
-import { type AttemptResult, type BatchRequest, type BatchResult, FuxiError } from '../../../services/fuxi/contract.ts';
+import type { AttemptResult, BatchRequest, BatchResult } from '../../../services/fuxi/batch-contract.ts';
+import { FuxiError } from '../../../services/fuxi/contract.ts';
 import type { KeptBatch, KeptBatches } from './kept-batches.ts';
 
 /** Keeps failures with their details well below Temporal's limit of 2 MB for one payload. */

@@ -4,9 +4,9 @@ import { findFiles, findObjects, hiddenFileTest } from '../../../services/datase
 import { isOssPath } from '../../../services/datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
 import type { FileFinder } from '../../../services/datasets/files-contract.ts';
-import type { EarlierRun } from '../../../services/fuxi/contract.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { describeAwaitedJob, type JobPrerequisites } from '../../../services/fuxi/core/document/run-fields.ts';
+import type { EarlierRun } from '../../../services/fuxi/progress-contract.ts';
 import type { AfterAnswer } from '../../../services/shennong/jobs-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { checkCaller, checkSubmitter } from '../admit/check-submitter.ts';

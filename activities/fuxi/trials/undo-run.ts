@@ -2,12 +2,12 @@
 
 import { activityInfo } from '@temporalio/activity';
 import { reasonOf } from '../../../services/base/errors.ts';
-import type { EarlierRun } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import { irreversibleEffects } from '../../../services/fuxi/core/document/effects.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { FAILED_JOBS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { RunIdentity } from '../../../services/fuxi/core/schedule/run-identity.ts';
+import type { EarlierRun } from '../../../services/fuxi/progress-contract.ts';
 import type { UndoRequest, UndoResult } from '../../../services/fuxi/trials-contract.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
 import type { JournalEntry, UndoChange } from '../../../services/lineage/publish-contract.ts';

@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import type { Client } from '@temporalio/client';
-import { FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../../services/fuxi/contract.ts';
+import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { jobSummary } from '../../../services/fuxi/core/job-master/job-summary.ts';
+import type { JobProgress, JobResult } from '../../../services/fuxi/progress-contract.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { lastProgress } from '../../temporal/follow-workflow.ts';
 import { newJobId } from '../fuxi/job-document.ts';

@@ -2,8 +2,9 @@
 
 import type { Client } from '@temporalio/client';
 import { pageUrl } from '../../../services/base/page-links.ts';
-import { FUXI_MASTER_SERVICE, TUBO_SERVICE, tuboService } from '../../../services/fuxi/contract.ts';
+import { FUXI_MASTER_SERVICE, TUBO_SERVICE } from '../../../services/fuxi/contract.ts';
 import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
+import { tuboService } from '../../../services/fuxi/tubo-contract.ts';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
 import { createPangu } from '../../../services/pangu/client.ts';

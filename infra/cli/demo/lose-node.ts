@@ -1,5 +1,5 @@
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
 import type { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 
 const NODES = 4;

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { tryOr } from '../../../services/base/errors.ts';
-import type { tuboService } from '../../../services/fuxi/contract.ts';
+import type { tuboService } from '../../../services/fuxi/tubo-contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 
 /** The program runs for a few hundredths of the time. */

@@ -1,6 +1,6 @@
 import type { Client } from '@temporalio/client';
-import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.ts';
 import type { Explanation } from '../../../services/fuxi/groups-contract.ts';
+import type { JobProgress, TaskProgress } from '../../../services/fuxi/progress-contract.ts';
 import { queryProgress } from '../../temporal/follow-workflow.ts';
 
 /** For `feitian fuxi why`: estimates the wait (ms) for a container from the tasks ahead in the queue (`before`). Undefined if none has an estimate. */

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
-import type { JobProgress, JobResult } from '../../../services/fuxi/contract.ts';
+import type { JobProgress, JobResult } from '../../../services/fuxi/progress-contract.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { requireJob } from '../../operations/existing-job.ts';

@@ -1,7 +1,7 @@
 /** Follows what the programs of a job, a pipeline or a backfill print, as lines with their origin. */
 import type { Client } from '@temporalio/client';
 import { BACKFILL_TYPES } from '../../../services/fuxi/backfill-contract.ts';
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { queryProgress } from '../../temporal/follow-workflow.ts';
 import { followRuns, type Run } from './follow-runs.ts';

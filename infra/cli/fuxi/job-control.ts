@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { onTemporal } from '../../connect/temporal.ts';
 import { requireJob } from '../../operations/existing-job.ts';
 import { sendUpdate } from '../../temporal/follow-workflow.ts';

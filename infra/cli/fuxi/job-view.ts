@@ -1,10 +1,10 @@
 /** Formats a job's status and progress for `feitian job status` and `watch`. "Backups" are speculative second attempts of slow instances. */
 
 import { shellWord } from '../../../services/base/shell-words.ts';
-import type { JobProgress, JobResult } from '../../../services/fuxi/contract.ts';
 import { describeValues } from '../../../services/fuxi/core/document/for-each.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { plainNotes } from '../../../services/fuxi/core/job-master/warnings.ts';
+import type { JobProgress, JobResult } from '../../../services/fuxi/progress-contract.ts';
 import type { ListedJob } from '../../operations/job-list.ts';
 import { timeOfTask } from '../../operations/task-time.ts';
 import { describeFailure, type JobFailure } from '../../temporal/failure.ts';

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import type { Client } from '@temporalio/client';
 import type { Command } from 'commander';
 import { BACKFILL_TYPES } from '../../../services/fuxi/backfill-contract.ts';
-import type { Decision } from '../../../services/fuxi/contract.ts';
+import type { Decision } from '../../../services/fuxi/progress-contract.ts';
 import { onTemporal } from '../../connect/temporal.ts';
 import { cancelJob, requireOpenJob } from '../../operations/cancel-job.ts';
 import { JOB_AND_BACKFILL_TYPES, requireJob } from '../../operations/existing-job.ts';

@@ -1,6 +1,6 @@
 /** The HTML page that `feitian job trace` writes: one lane for each container, one bar for each attempt. It needs no network and runs no scripts. */
 import { escapeHtml } from '../../../services/base/escape-html.ts';
-import type { Decision } from '../../../services/fuxi/contract.ts';
+import type { Decision } from '../../../services/fuxi/progress-contract.ts';
 import type { TracedAttempt } from '../../operations/job-trace.ts';
 import { formatBytes, formatCount, formatMs, quantity } from '../../terminal/units.ts';
 

@@ -1,8 +1,8 @@
 import type { WorkflowHandle } from '@temporalio/client';
 import { shellWord } from '../../../services/base/shell-words.ts';
-import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { plainNotes, splitNote } from '../../../services/fuxi/core/job-master/warnings.ts';
+import type { JobProgress, TaskProgress } from '../../../services/fuxi/progress-contract.ts';
 import { followProgress } from '../../temporal/follow-workflow.ts';
 import { type Bar, createDisplay, type ProgressDisplay } from '../../terminal/progress-display.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';

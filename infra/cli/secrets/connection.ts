@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { CANDIDATE_SUFFIX, type Connection, connectionName, SLOTS_MAX } from '../../../services/connections/contract.ts';
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { UsageError } from '../../terminal/action.ts';

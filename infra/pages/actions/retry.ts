@@ -1,5 +1,5 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { requireJob } from '../../operations/existing-job.ts';
 import { submittedJob, whyNoRetry } from '../../operations/rerun-job.ts';
 import { submitJob } from '../../operations/submit-job.ts';

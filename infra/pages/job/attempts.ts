@@ -1,5 +1,5 @@
 /** The attempts of a job by node over time, and the reasons of retries, backup attempts and skipped tasks. */
-import type { Decision } from '../../../services/fuxi/contract.ts';
+import type { Decision } from '../../../services/fuxi/progress-contract.ts';
 import { type TracedAttempt, traceJob } from '../../operations/job-trace.ts';
 import { append } from '../../repair/append.ts';
 import { formatCount, formatMs, quantity } from '../../terminal/units.ts';

@@ -3,7 +3,7 @@
 import type { WorkflowExecutionDescription } from '@temporalio/client';
 import type { PageQuery } from '../../../services/base/page-links.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
-import type { JobOverview } from '../../../services/fuxi/contract.ts';
+import type { JobOverview } from '../../../services/fuxi/progress-contract.ts';
 import { GenerationCache } from '../../../services/zhongkui/generations.ts';
 import { tryQuery } from '../../temporal/follow-workflow.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';

@@ -1,8 +1,8 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
 import { describeParameters } from '../../../services/fuxi/core/document/run-fields.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { whyNotRerun } from '../../../services/fuxi/core/job-master/pipelines.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { whyNoTrial } from '../../../services/fuxi/trials-contract.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import { jobDocumentOf } from '../../operations/existing-job.ts';

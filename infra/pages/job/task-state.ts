@@ -1,4 +1,4 @@
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { formatCount } from '../../terminal/units.ts';
 import type { State } from '../widgets.ts';
 

@@ -1,6 +1,6 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
-import type { TaskProgress } from '../../../services/fuxi/contract.ts';
 import { plainNotes } from '../../../services/fuxi/core/job-master/warnings.ts';
+import type { TaskProgress } from '../../../services/fuxi/progress-contract.ts';
 import { listJobs } from '../../operations/job-list.ts';
 import { timeOfTask } from '../../operations/task-time.ts';
 import { formatBytes, formatCount, formatMs, formatTime, quantity } from '../../terminal/units.ts';

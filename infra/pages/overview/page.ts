@@ -1,6 +1,6 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { DAY_MS } from '../../../services/base/units.ts';
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { GenerationCache } from '../../../services/zhongkui/generations.ts';
 import { fuxiMasterOf } from '../../connect/fuxi.ts';
 import { shennongOf } from '../../connect/shennong.ts';

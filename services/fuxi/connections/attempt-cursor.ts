@@ -1,6 +1,7 @@
 import type { PanguClient } from '../../pangu/contract.ts';
+import type { AttemptOutcome } from '../batch-contract.ts';
 import { CURSOR_BYTES_MAX, type CursorFile, cursorPath } from '../connections-contract.ts';
-import { type AttemptOutcome, FuxiError, NO_WINNER } from '../contract.ts';
+import { FuxiError, NO_WINNER } from '../contract.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 /** The cursor that an attempt begins with, and a way to save the next one for the job's publication. */
 export interface AttemptCursor {

@@ -4,8 +4,8 @@
  */
 
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
+import type { AttemptCounts, WrittenTable } from '../batch-contract.ts';
 import {
-  type AttemptCounts,
   type CopyProgram,
   type OneOutput,
   outputsOf,
@@ -14,7 +14,6 @@ import {
   type QueryProgram,
   type SortProgram,
   type TaskOutput,
-  type WrittenTable,
 } from '../contract.ts';
 import { prepareFixedPaths } from '../files/fixed-inputs.ts';
 import { FixedOutput } from '../files/fixed-output.ts';

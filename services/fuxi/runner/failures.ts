@@ -3,7 +3,8 @@
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import { DatasetError } from '../../datasets/contract.ts';
 import { suggestionIn } from '../../datasets/core/type-mismatch.ts';
-import { type FailureFacts, type FuxiCode, FuxiError } from '../contract.ts';
+import type { FailureFacts } from '../batch-contract.ts';
+import { type FuxiCode, FuxiError } from '../contract.ts';
 import { errorLineOf, exceptionLineOf } from '../core/node/error-line.ts';
 import { isAboutKeptFile } from '../core/reuse/kept-outputs.ts';
 

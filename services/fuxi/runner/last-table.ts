@@ -3,7 +3,7 @@
  * with all its replicas, so nothing depends on this copy.
  */
 import type { FileStat } from '../../pangu/contract.ts';
-import type { WrittenTable } from '../contract.ts';
+import type { WrittenTable } from '../batch-contract.ts';
 
 /** Longer descriptions stay out of the job's history. */
 const COLUMNS_TEXT_MAX = 1_500;

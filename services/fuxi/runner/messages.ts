@@ -1,7 +1,8 @@
 /** The messages between Tubo and the runner (the process that runs a container's attempts), as JSON over the runner's IPC channel. */
 
 import type { SecurityConfig } from '../../zhongkui/contract.ts';
-import type { AttemptResult, BatchRequest, InstanceValues, Program } from '../contract.ts';
+import type { AttemptResult, BatchRequest } from '../batch-contract.ts';
+import type { InstanceValues, Program } from '../contract.ts';
 import type { FileSettings, Rest, SliceOrder } from '../files-contract.ts';
 
 /** Tubo → runner: run this attempt. Only one at a time: the next assignment comes after the result of the previous one. */

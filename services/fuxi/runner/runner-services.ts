@@ -2,7 +2,7 @@ import type { InputFormat, SplitsFile } from '../../datasets/contract.ts';
 import type { FileInput } from '../../datasets/files/input-files.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import type { AttemptOutcome } from '../contract.ts';
+import type { AttemptOutcome } from '../batch-contract.ts';
 import type { Combine } from '../core/records/combine.ts';
 import type { Rest, TreeEntry } from '../files-contract.ts';
 import type { RunningFunction } from '../functions/prepare-function.ts';

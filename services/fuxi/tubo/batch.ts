@@ -13,21 +13,8 @@ import type { Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
 import { orAborted, within } from '../../base/within.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import {
-  type AttemptResult,
-  attemptPath,
-  type BatchHeartbeat,
-  type BatchRequest,
-  type BatchResult,
-  type FuxiCode,
-  FuxiError,
-  type OneOutput,
-  outputsOf,
-  type PartialSignal,
-  SIGNALS,
-  type UsedFiles,
-  type WorkflowPort,
-} from '../contract.ts';
+import type { AttemptResult, BatchHeartbeat, BatchRequest, BatchResult, PartialSignal, UsedFiles } from '../batch-contract.ts';
+import { attemptPath, type FuxiCode, FuxiError, type OneOutput, outputsOf, SIGNALS, type WorkflowPort } from '../contract.ts';
 import type { NodeHealth } from '../core/node/node-health.ts';
 import { joinUsedFiles } from '../core/reuse/used-files.ts';
 import type { CallStore } from '../debug/call-store.ts';

@@ -12,7 +12,8 @@ import { ignoreCodes } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { entriesOf } from '../../pangu/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { type BatchRequest, FuxiError } from '../contract.ts';
+import type { BatchRequest } from '../batch-contract.ts';
+import { FuxiError } from '../contract.ts';
 /** In the order in which they were saved. */
 export type SavedFiles = { name: string; stored: string }[];
 

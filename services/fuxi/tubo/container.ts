@@ -26,7 +26,7 @@ import type { Libraries } from '../../libraries/client.ts';
 import type { ProvidedLibraries } from '../../libraries/contract.ts';
 import { killUser } from '../../sandbox/client.ts';
 import { containerEnvEntry } from '../attempt-contract.ts';
-import type { BatchRequest, UsedFiles } from '../contract.ts';
+import type { BatchRequest, UsedFiles } from '../batch-contract.ts';
 import { makeReadableDirectory, TASK_SUBDIRECTORIES, type TaskSubdirectory, taskPath } from '../files/local-files.ts';
 import { restoreLinks } from '../files/project-links.ts';
 import { isManifest, type Manifest } from '../project-contract.ts';

@@ -1,7 +1,8 @@
 import { basename, dirname } from 'node:path';
 import { systemClock } from '../../base/clock.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
-import { type BatchRequest, type BatchResult, FuxiError } from '../contract.ts';
+import type { BatchRequest, BatchResult } from '../batch-contract.ts';
+import { FuxiError } from '../contract.ts';
 import { chooseDevices, type DeviceShares, GPU } from '../core/node/devices.ts';
 import { type BatchControl, type BatchServices, runBatchInContainer } from './batch.ts';
 import { type Container, SHORT_IDLE_MS } from './container.ts';

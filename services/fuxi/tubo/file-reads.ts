@@ -6,7 +6,8 @@ import { constants, lstatSync, lutimesSync, readdirSync, type Stats, statSync } 
 import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tryOr } from '../../base/errors.ts';
-import type { Program, UsedFiles } from '../contract.ts';
+import type { UsedFiles } from '../batch-contract.ts';
+import type { Program } from '../contract.ts';
 import { rangesOf } from '../core/plan/instance-ranges.ts';
 import { BUILD_FILE, BUILD_RECORD } from '../core/reuse/file-order.ts';
 import { comparePaths, DOCUMENTATION, joinUsedFiles, SOURCE_FILE } from '../core/reuse/used-files.ts';

@@ -10,7 +10,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { awaitJson } from '../await-json.ts';
-import { type BatchRequest, taskDirectory } from '../contract.ts';
+import type { BatchRequest } from '../batch-contract.ts';
+import { taskDirectory } from '../contract.ts';
 import type { Checkpoint } from './checkpoint-store.ts';
 
 interface Rendezvous {

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
 import { type Libraries, openProject, planInstalls } from '../../libraries/client.ts';
 import type { Installer, ProvidedLibraries } from '../../libraries/contract.ts';
-import { type BatchRequest, FuxiError } from '../contract.ts';
+import type { BatchRequest } from '../batch-contract.ts';
+import { FuxiError } from '../contract.ts';
 import { storageFailure } from '../runner/failures.ts';
 
 interface Options {

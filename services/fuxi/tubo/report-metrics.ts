@@ -1,5 +1,5 @@
 import { collectOnScrape, createMetrics } from '../../base/metrics.ts';
-import type { AttemptResult } from '../contract.ts';
+import type { AttemptResult } from '../batch-contract.ts';
 import { TUBO_METRICS } from '../metrics.ts';
 import type { AttemptRow, AttemptTable } from './attempt-table.ts';
 

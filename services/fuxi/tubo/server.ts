@@ -22,16 +22,8 @@ import type { RoleConfig } from '../../roles/config-contract.ts';
 import { type ClosedAddress, openUserFirewall, UserDialer } from '../../sandbox/client.ts';
 import { connectSecrets } from '../../secrets/client.ts';
 import type { BatchSelector } from '../attempt-contract.ts';
-import {
-  type BatchRequest,
-  type BatchResult,
-  CURRENT_NODE_LABEL,
-  FuxiError,
-  SANDBOX_NODE_LABEL,
-  TUBO_SERVICE,
-  tuboService,
-  type WorkflowPort,
-} from '../contract.ts';
+import type { BatchRequest, BatchResult } from '../batch-contract.ts';
+import { CURRENT_NODE_LABEL, FuxiError, SANDBOX_NODE_LABEL, TUBO_SERVICE, type WorkflowPort } from '../contract.ts';
 import { deviceIds, GPU, withoutDevices } from '../core/node/devices.ts';
 import { NodeHealth } from '../core/node/node-health.ts';
 import { attributesOf, attributesOfServices, type ServicesUsage } from '../core/pool/registration.ts';
@@ -45,6 +37,7 @@ import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
 import { STAGES_NODE_LABEL } from '../query-contract.ts';
 import { passedEnvironment } from '../runner/isolation/environment.ts';
 import { toEnvironment } from '../runner/messages.ts';
+import { tuboService } from '../tubo-contract.ts';
 import { Assignments } from './assignments.ts';
 import { AttemptIdentities } from './attempt-identity.ts';
 import { attemptIndexIn } from './attempt-index.ts';

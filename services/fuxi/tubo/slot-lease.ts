@@ -12,7 +12,7 @@ import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
-import type { BatchRequest } from '../contract.ts';
+import type { BatchRequest } from '../batch-contract.ts';
 import { DEFAULT_GROUP } from '../groups-contract.ts';
 import { type SlotHolder, storedLeases } from '../slots-contract.ts';
 

@@ -1,5 +1,5 @@
 /** Where the time of one step of a chain goes, from the job's history and the CPU time of the cluster's processes. */
-import type { BatchResult } from '../../../services/fuxi/contract.ts';
+import type { BatchResult } from '../../../services/fuxi/batch-contract.ts';
 import { resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import type { Row } from '../main.ts';
 import { median } from '../nuwa/rounds.ts';

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { failureOf, openCluster, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { type OutsideDatabase, startOutsideDatabase } from '../../helpers/outside-databases.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';

@@ -1,7 +1,7 @@
 /** Runs one job on the cluster and in the model. A run must give the model's tables, or fail for a reason that the model knows. */
 import assert from 'node:assert/strict';
 import type { WorkflowHandle } from '@temporalio/client';
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { progressOf } from '../cluster.ts';
 import { documentOf, type JobDefinition, nameOf } from './document.ts';
 import { type Code, compute, followsProgram, isReplacedBy, type Load, type Table, totalsOf, write } from './model.ts';

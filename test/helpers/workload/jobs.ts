@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { JobProgress } from '../../../services/fuxi/contract.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { type Clients, readObject } from './clients.ts';
 import type { Load } from './load.ts';
 

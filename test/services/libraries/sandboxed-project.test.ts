@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { silentLogger } from '../../../services/base/log.ts';
-import type { BatchRequest } from '../../../services/fuxi/contract.ts';
+import type { BatchRequest } from '../../../services/fuxi/batch-contract.ts';
 import { BackgroundInstaller } from '../../../services/fuxi/tubo/background-installer.ts';
 import { ContainerInstaller } from '../../../services/fuxi/tubo/container-installer.ts';
 import { provideLibraries } from '../../../services/fuxi/tubo/provide-libraries.ts';

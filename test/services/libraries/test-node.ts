@@ -4,7 +4,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, utimesSync
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { silentLogger } from '../../../services/base/log.ts';
-import type { BatchRequest } from '../../../services/fuxi/contract.ts';
+import type { BatchRequest } from '../../../services/fuxi/batch-contract.ts';
 import type { RunnerSandbox } from '../../../services/fuxi/runner/messages.ts';
 import { ContainerInstaller } from '../../../services/fuxi/tubo/container-installer.ts';
 import { provideLibraries } from '../../../services/fuxi/tubo/provide-libraries.ts';

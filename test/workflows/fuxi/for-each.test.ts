@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { newId } from '../../../services/base/ids.ts';
-import { FEITIAN_QUEUE, type JobResult } from '../../../services/fuxi/contract.ts';
+import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
+import type { JobResult } from '../../../services/fuxi/progress-contract.ts';
 import { openStage, play, type RunBatch, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
 import { HISTORY_EVENTS_MAX, largestHistory } from '../../helpers/history-sizes.ts';
 

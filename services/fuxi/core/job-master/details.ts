@@ -3,7 +3,7 @@ import { alignColumns } from '../../../base/columns.ts';
 import { encodeForLink } from '../../../base/page-links.ts';
 import { formatBytes } from '../../../base/units.ts';
 import { DETAILS_WIDTH } from '../../../base/wrap.ts';
-import type { EarlierRun, JobPlan, JobProgress, TaskProgress } from '../../contract.ts';
+import type { EarlierRun, JobPlan, JobProgress, TaskProgress } from '../../progress-contract.ts';
 import { plainNotes } from './warnings.ts';
 
 /** The workflow's details in Temporal's Web UI: the DAG and a table of tasks, as a code block, since the UI renders no diagrams or tables. */

@@ -4,20 +4,9 @@
  */
 
 import { joinNotes, type Notes, notesAbout } from '../../../base/notes.ts';
-import {
-  type AttemptReport,
-  type Decision,
-  type EarlierRun,
-  FuxiError,
-  type JobPhase,
-  type JobPlan,
-  type JobProgress,
-  type JobResult,
-  NO_WINNER,
-  type TaskProgress,
-  type UsedFiles,
-  type Winners,
-} from '../../contract.ts';
+import type { AttemptReport, UsedFiles } from '../../batch-contract.ts';
+import { FuxiError, NO_WINNER, type Winners } from '../../contract.ts';
+import type { Decision, EarlierRun, JobPhase, JobPlan, JobProgress, JobResult, TaskProgress } from '../../progress-contract.ts';
 import type { TableDestination } from '../../tables-contract.ts';
 import { describeExport } from '../document/connection-fields.ts';
 import { isExport, type Job, publishedOutput } from '../document/job.ts';

@@ -1,4 +1,4 @@
-import type { JobPlan, JobProgress } from '../../contract.ts';
+import type { JobPlan, JobProgress } from '../../progress-contract.ts';
 import { type Job, publishedOutput } from '../document/job.ts';
 
 /**

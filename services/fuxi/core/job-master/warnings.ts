@@ -1,8 +1,8 @@
 /** People see what may make a job's result wrong before its other notes, and once for each cause. */
 
 import { asWarnings, type Notes } from '../../../base/notes.ts';
-import type { JobNotes } from '../../contract.ts';
 import type { JobForecast } from '../../forecast-contract.ts';
+import type { JobNotes } from '../../progress-contract.ts';
 import type { StepsReport } from './pipelines.ts';
 
 const NAMED_MAX = 3;

@@ -1,7 +1,7 @@
 /** Plans the most common deferred task without an activity: one that reads nothing but the whole table of a task with one instance. */
 
 import { joinNotes } from '../../../base/notes.ts';
-import type { WrittenTable } from '../../contract.ts';
+import type { WrittenTable } from '../../batch-contract.ts';
 import { refusedColumn } from '../columns/column-support.ts';
 import { hasCursor, isExtract, programFiles, type Task } from '../document/job.ts';
 import { engineFingerprint } from '../reuse/task-definition.ts';

@@ -2,21 +2,12 @@
 
 import type { Notes } from '../../../base/notes.ts';
 import type { Splits } from '../../../datasets/contract.ts';
+import type { AttemptReport, BatchRequest, UsedFiles } from '../../batch-contract.ts';
 import type { KeyColumn, Publication } from '../../connections-contract.ts';
-import type {
-  AttemptReport,
-  BatchRequest,
-  FailedInstance,
-  InstanceValues,
-  QueryProgram,
-  SideInputs,
-  TaskInput,
-  TaskProgress,
-  UsedFiles,
-  Winners,
-} from '../../contract.ts';
+import type { InstanceValues, QueryProgram, SideInputs, TaskInput, Winners } from '../../contract.ts';
 import type { PlannedFiles } from '../../files-contract.ts';
 import type { StoredInputs } from '../../inputs-contract.ts';
+import type { FailedInstance, TaskProgress } from '../../progress-contract.ts';
 import type { SqlProgram } from '../../query-contract.ts';
 import type { ContainerSize } from '../../sql-contract.ts';
 import type { LoadProgram } from '../../tables-contract.ts';

@@ -1,6 +1,7 @@
 /** Combines a task with its plan into what its TaskMaster sends to the nodes. */
 
-import { type BatchRequest, CURRENT_NODE_LABEL, inlineFilesPath } from '../../contract.ts';
+import type { BatchRequest } from '../../batch-contract.ts';
+import { CURRENT_NODE_LABEL, inlineFilesPath } from '../../contract.ts';
 import type { FileSettings } from '../../files-contract.ts';
 import { isManifest, PROJECTS_NODE_LABEL } from '../../project-contract.ts';
 import { type Job, needsFiles, publishedOutput, type Task, tablePositionOf } from '../document/job.ts';

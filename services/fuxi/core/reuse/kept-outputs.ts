@@ -7,7 +7,8 @@
 import { FeitianError } from '../../../base/errors.ts';
 import { escapeSegment } from '../../../base/escape-segment.ts';
 import type { Notes } from '../../../base/notes.ts';
-import { type EarlierRun, JOBS_DIRECTORY, NO_WINNER, type TaskProgress, type Winners } from '../../contract.ts';
+import { JOBS_DIRECTORY, NO_WINNER, type Winners } from '../../contract.ts';
+import type { EarlierRun, TaskProgress } from '../../progress-contract.ts';
 import type { Job } from '../document/job.ts';
 import { numbersIn } from '../plan/instance-ranges.ts';
 import type { Fingerprints, PlannedTask, TaskOutcome, TaskTable } from '../plan/planned-job.ts';

@@ -2,7 +2,7 @@
  * The tasks of a job share one set of files. A node observes which of them a task has read (tubo/file-reads.ts), so that an edit of another file does
  * not make the task run again. Reports stay small, because they name files by their positions in the sorted list of all paths.
  */
-import type { UsedFiles } from '../../contract.ts';
+import type { UsedFiles } from '../../batch-contract.ts';
 import type { ProjectFile } from '../../project-contract.ts';
 import { BUILD_FILE, TIME_QUERY } from './file-order.ts';
 

@@ -1,5 +1,5 @@
 /** The reasons for a TaskMaster's decisions, which the query `why` shows. Only the latest are kept; the failures themselves are in the history. */
-import type { Decision } from '../../contract.ts';
+import type { Decision } from '../../progress-contract.ts';
 
 const DECISIONS_MAX = 200;
 /**

@@ -1,4 +1,5 @@
-import type { Container, FailureFacts, FuxiCode } from '../../contract.ts';
+import type { FailureFacts } from '../../batch-contract.ts';
+import type { Container, FuxiCode } from '../../contract.ts';
 import type { Batch } from './batch.ts';
 
 /** The result of a TaskMaster's `decide`: what its workflow should do next. A batch is a list of attempts that run in turn in one container. */

@@ -1,5 +1,5 @@
 import { suggestionIn } from '../../../datasets/core/type-mismatch.ts';
-import type { FailureFacts } from '../../contract.ts';
+import type { FailureFacts } from '../../batch-contract.ts';
 import { KEPT_DIRECTORY } from '../reuse/kept-outputs.ts';
 
 export const factsOf = ({ facts, message }: { facts?: FailureFacts; message: string }): FailureFacts => facts ?? factsOfOldFailure(message);

@@ -1,4 +1,5 @@
-import type { FailureFacts, FuxiCode } from '../../contract.ts';
+import type { FailureFacts } from '../../batch-contract.ts';
+import type { FuxiCode } from '../../contract.ts';
 
 /**
  * How a failed attempt affects its instance. A *counted* failure is probably caused by the program or its input, and uses up one of `maxAttempts`.

@@ -1,5 +1,5 @@
 /** Creates and adds up the progress counters of a task, and paces the reports of its TaskMasters. */
-import type { TaskProgress } from '../../contract.ts';
+import type { TaskProgress } from '../../progress-contract.ts';
 
 export function noProgress(instances: number, bytesInTotal: number): TaskProgress {
   return {

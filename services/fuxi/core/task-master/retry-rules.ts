@@ -1,6 +1,6 @@
 /** Decides what a failed attempt means for its instance: another attempt, or the end. The limits and delays are in failure-policy.ts. */
 
-import type { AttemptResult } from '../../contract.ts';
+import type { AttemptResult } from '../../batch-contract.ts';
 import type { RunningBatch } from './batch.ts';
 import { factsOf } from './failure-facts.ts';
 import { ATTEMPTS_DEFAULT, type FailureKind, normalizeMessage, retryDelayMs, UNCOUNTED_MAX } from './failure-policy.ts';

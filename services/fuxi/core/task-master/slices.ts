@@ -8,7 +8,7 @@
  */
 
 import { quantity } from '../../../base/units.ts';
-import type { AttemptCounts } from '../../contract.ts';
+import type { AttemptCounts } from '../../batch-contract.ts';
 import type { Rest, SliceOrder, UnitRange } from '../../files-contract.ts';
 import { type BackupRule, stragglerAgeMs } from './backup.ts';
 import { describeInstance, type Instance, newInstance } from './instance.ts';

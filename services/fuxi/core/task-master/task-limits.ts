@@ -2,7 +2,7 @@
 
 import { asWarnings, joinNotes, type Notes } from '../../../base/notes.ts';
 import { quantity } from '../../../base/units.ts';
-import type { FailedInstance, TaskProgress } from '../../contract.ts';
+import type { FailedInstance, TaskProgress } from '../../progress-contract.ts';
 import { rejectedNameOf, type Task } from '../document/job.ts';
 import { SHARDS_AT_ONCE } from '../plan/shards.ts';
 import { CONTAINERS_MAX } from './container-wants.ts';

@@ -14,19 +14,10 @@
  */
 
 import { assertInvariant } from '../../../base/assert.ts';
-import {
-  type AttemptResult,
-  type Container,
-  type Decision,
-  type FailedInstance,
-  type FuxiCode,
-  NO_WINNER,
-  type PartialSignal,
-  type TaskProgress,
-  type Winners,
-  type WrittenTable,
-} from '../../contract.ts';
+import type { AttemptResult, PartialSignal, WrittenTable } from '../../batch-contract.ts';
+import { type Container, type FuxiCode, NO_WINNER, type Winners } from '../../contract.ts';
 import type { GiveBackSignal } from '../../master-contract.ts';
+import type { Decision, FailedInstance, TaskProgress } from '../../progress-contract.ts';
 import { type BackupRule, stragglerAgeMs } from './backup.ts';
 import type { Batch, RunningBatch } from './batch.ts';
 import { ContainerWants } from './container-wants.ts';

@@ -1,8 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
-import type { tuboService } from '../../contract.ts';
 import { byRelevance } from '../../core/node/attempt-order.ts';
+import type { tuboService } from '../../tubo-contract.ts';
 import { type AttemptRow, type AttemptTable, logFile, logName } from '../attempt-table.ts';
 import type { LogAccess } from '../log-access.ts';
 import { logBytes } from '../read-log.ts';

@@ -1,5 +1,5 @@
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
-import type { tuboService } from '../../contract.ts';
+import type { tuboService } from '../../tubo-contract.ts';
 import { logFile } from '../attempt-table.ts';
 import type { LogAccess } from '../log-access.ts';
 import { readLog } from '../read-log.ts';

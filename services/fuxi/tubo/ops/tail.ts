@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { pause } from '../../../base/pause.ts';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
-import type { tuboService } from '../../contract.ts';
 import { type LogCursor, type LogPiece, OPEN_LOGS_MAX, type TailRequest } from '../../log-contract.ts';
+import type { tuboService } from '../../tubo-contract.ts';
 import { type AttemptTable, logFile } from '../attempt-table.ts';
 import type { LogAccess } from '../log-access.ts';
 import { type LogRange, readRange, unreadRanges } from '../read-log.ts';

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { describeStatus } from '../../../../infra/cli/fuxi/job-view.ts';
 import { asWarnings, joinNotes, type Notes, notesAbout } from '../../../../services/base/notes.ts';
-import type { JobProgress } from '../../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 import { jobDetails } from '../../../../services/fuxi/core/job-master/details.ts';
 import { JobState } from '../../../../services/fuxi/core/job-master/job-state.ts';
 import { StepWarnings } from '../../../../services/fuxi/core/job-master/warnings.ts';
+import type { JobProgress } from '../../../../services/fuxi/progress-contract.ts';
 
 const NAMES = Array.from({ length: 30 }, (_, i) => `m${i}`);
 const forEachTask = <Value>(value: Value): Record<string, Value> => Object.fromEntries(NAMES.map((name) => [name, value]));

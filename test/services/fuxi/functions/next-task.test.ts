@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { create } from 'tar';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { BatchRequest } from '../../../../services/fuxi/contract.ts';
+import type { BatchRequest } from '../../../../services/fuxi/batch-contract.ts';
 import { logFile } from '../../../../services/fuxi/tubo/attempt-table.ts';
 import { lacksLinux, lacksRoot } from '../../../helpers/requirements.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';

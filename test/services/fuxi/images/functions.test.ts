@@ -3,7 +3,7 @@ import { execSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import type { BatchRequest } from '../../../../services/fuxi/contract.ts';
+import type { BatchRequest } from '../../../../services/fuxi/batch-contract.ts';
 import { archiveOf } from '../../../helpers/archive-of.ts';
 import { startRegistry, type TestRegistry } from '../../../helpers/image-registry.ts';
 import { lacks, lacksRoot } from '../../../helpers/requirements.ts';

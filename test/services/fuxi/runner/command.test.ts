@@ -241,7 +241,7 @@ describe('a command fails', () => {
     expect(message).toMatch(/^exit code 9: 100000\n/);
     expect(message.length).toBeGreaterThan(3_900);
     expect(message.length).toBeLessThan(4_300);
-    const { tuboService } = await import('../../../../services/fuxi/contract.ts');
+    const { tuboService } = await import('../../../../services/fuxi/tubo-contract.ts');
     const tubo = node.cluster.cluster.kuafu.service(tuboService, 'nuwa://test/tubo/n1');
     const place = { runId: job.runId, task: 't', instance: 0, attempt: 1 };
     const { body, attachment } = await tubo.log({ ...place, offset: 10, length: 6 });

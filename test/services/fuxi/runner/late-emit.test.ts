@@ -1,7 +1,8 @@
 import { createRequire } from 'node:module';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
-import { attemptPath, type BatchResult } from '../../../../services/fuxi/contract.ts';
+import type { BatchResult } from '../../../../services/fuxi/batch-contract.ts';
+import { attemptPath } from '../../../../services/fuxi/contract.ts';
 import { awaitLateEmits } from '../../../../services/fuxi/runner/module/await-late-emits.ts';
 import { emitTo } from '../../../../services/fuxi/runner/module/emit.ts';
 import { callModule } from '../../../../services/fuxi/runner/module/module-work.ts';

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { attemptPath, taskDirectory, tuboService } from '../../../../services/fuxi/contract.ts';
+import { attemptPath, taskDirectory } from '../../../../services/fuxi/contract.ts';
+import { tuboService } from '../../../../services/fuxi/tubo-contract.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;

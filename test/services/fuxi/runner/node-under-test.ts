@@ -4,13 +4,9 @@ import { dirname, join } from 'node:path';
 import { newId } from '../../../../services/base/ids.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import type { SplitsFile } from '../../../../services/datasets/contract.ts';
+import type { AttemptResult, BatchHeartbeat, BatchRequest, BatchResult, PartialSignal } from '../../../../services/fuxi/batch-contract.ts';
 import {
-  type AttemptResult,
-  type BatchHeartbeat,
-  type BatchRequest,
-  type BatchResult,
   jobDirectory,
-  type PartialSignal,
   type Program,
   type SideInputs,
   type TaskInput,

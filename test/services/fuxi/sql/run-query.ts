@@ -1,4 +1,5 @@
-import { attemptPath, type BatchResult, jobDirectory, outputDirectory } from '../../../../services/fuxi/contract.ts';
+import type { BatchResult } from '../../../../services/fuxi/batch-contract.ts';
+import { attemptPath, jobDirectory, outputDirectory } from '../../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 import type { Job } from '../../../../services/fuxi/core/document/job.ts';
 import { queryTasks } from '../../../../services/fuxi/core/document/query-tasks.ts';

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { processStartTime } from '../../../../services/base/process.ts';
-import type { BatchRequest } from '../../../../services/fuxi/contract.ts';
+import type { BatchRequest } from '../../../../services/fuxi/batch-contract.ts';
 import { CallStore } from '../../../../services/fuxi/debug/call-store.ts';
 import { passedEnvironment } from '../../../../services/fuxi/runner/isolation/environment.ts';
 import { toEnvironment } from '../../../../services/fuxi/runner/messages.ts';

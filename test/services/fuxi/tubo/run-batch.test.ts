@@ -5,7 +5,8 @@ import { expect, test } from 'vitest';
 import { type BatchRunner, KeptBatches } from '../../../../activities/fuxi/run/kept-batches.ts';
 import { createResumeBatch, createRunBatch } from '../../../../activities/fuxi/run/run-batch.ts';
 import type { BatchSelector } from '../../../../services/fuxi/attempt-contract.ts';
-import type { AttemptResult, BatchRequest, BatchResult, FuxiError } from '../../../../services/fuxi/contract.ts';
+import type { AttemptResult, BatchRequest, BatchResult } from '../../../../services/fuxi/batch-contract.ts';
+import type { FuxiError } from '../../../../services/fuxi/contract.ts';
 import { ManualClock } from '../../../helpers/manual-clock.ts';
 
 const quiet = () => new MockActivityEnvironment({}, { logger: new DefaultLogger('ERROR') });

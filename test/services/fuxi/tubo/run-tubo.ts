@@ -1,5 +1,6 @@
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { BatchRequest, Program } from '../../../../services/fuxi/contract.ts';
+import type { BatchRequest } from '../../../../services/fuxi/batch-contract.ts';
+import type { Program } from '../../../../services/fuxi/contract.ts';
 import { startTubo } from '../../../../services/fuxi/tubo/server.ts';
 import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 
@@ -26,7 +27,7 @@ programs.forEach((program, i) => {
 });
 
 const { joinCluster } = await import('../../../../services/nuwa/client.ts');
-const { tuboService } = await import('../../../../services/fuxi/contract.ts');
+const { tuboService } = await import('../../../../services/fuxi/tubo-contract.ts');
 const { kuafu } = await joinCluster({ cluster: config.cluster, nuwa: config.nuwa, creator: 'test' });
 const self = kuafu.service(tuboService, tubo.address);
 for (;;) {

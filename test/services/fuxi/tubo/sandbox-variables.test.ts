@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { tryOr } from '../../../../services/base/errors.ts';
 import { newId } from '../../../../services/base/ids.ts';
-import type { BatchRequest } from '../../../../services/fuxi/contract.ts';
+import type { BatchRequest } from '../../../../services/fuxi/batch-contract.ts';
 import { archiveOf } from '../../../helpers/archive-of.ts';
 import { lacksRoot } from '../../../helpers/requirements.ts';
 import { makeSmallImage } from '../../../helpers/small-image.ts';

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { BatchRequest } from '../../../../services/fuxi/contract.ts';
+import type { BatchRequest } from '../../../../services/fuxi/batch-contract.ts';
 import { storedLeases } from '../../../../services/fuxi/slots-contract.ts';
 import { SlotLease } from '../../../../services/fuxi/tubo/slot-lease.ts';
 import { joinCluster } from '../../../../services/nuwa/client.ts';

@@ -8,10 +8,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { compiledTestProgram } from '../../../../infra/bin/compile.mjs';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { processStartTime, sendSignal } from '../../../../services/base/process.ts';
-import { FuxiError, tuboService } from '../../../../services/fuxi/contract.ts';
+import { FuxiError } from '../../../../services/fuxi/contract.ts';
 import { removeLeftovers } from '../../../../services/fuxi/tubo/leftovers.ts';
 import { removeOld } from '../../../../services/fuxi/tubo/retention.ts';
 import { startTubo, type Tubo } from '../../../../services/fuxi/tubo/server.ts';
+import { tuboService } from '../../../../services/fuxi/tubo-contract.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest, tuboConfig } from '../runner/node-under-test.ts';
 
 let node: NodeUnderTest;

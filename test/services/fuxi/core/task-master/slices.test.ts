@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { AttemptResult } from '../../../../../services/fuxi/contract.ts';
+import type { AttemptResult } from '../../../../../services/fuxi/batch-contract.ts';
 import { SLICES_MAX } from '../../../../../services/fuxi/core/task-master/slices.ts';
 import { type Batch, TaskMaster } from '../../../../../services/fuxi/core/task-master/task-master.ts';
 import { seededRandom } from '../../../../helpers/seeded-random.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { AttemptResult, FuxiCode } from '../../../../../services/fuxi/contract.ts';
+import type { AttemptResult } from '../../../../../services/fuxi/batch-contract.ts';
+import type { FuxiCode } from '../../../../../services/fuxi/contract.ts';
 import { type Attempt, type Batch, TaskMaster, type TaskMasterOptions } from '../../../../../services/fuxi/core/task-master/task-master.ts';
 
 const container = (n: number, node = `node-${n}`) => ({ id: `c${n}`, node });

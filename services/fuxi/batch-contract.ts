@@ -1,0 +1,168 @@
+/** The activity `runBatch`: what a TaskMaster asks of a container, and what its attempts report. */
+
+import type { LooseColumn } from '../connections/keys-contract.ts';
+import type { TableReading, TypeSuggestion } from '../datasets/contract.ts';
+import type { LibraryRequest } from '../libraries/contract.ts';
+import type { Container, FuxiCode, InstanceValues, Program, Resources, SideInputs, TaskInput, TaskOutput } from './contract.ts';
+import type { InputRight } from './debug-contract.ts';
+import type { FileSettings, Rejected, Rest, SliceOrder, UnitRange } from './files-contract.ts';
+
+export interface BatchRequest extends FileSettings {
+  job: { workflowId: string; runId: string; name: string; user: string; quotaGroup?: string };
+  task: string;
+  /** The workflow that receives the `partial` signal. */
+  taskWorkflowId: string;
+  taskRunId: string;
+  batch: number;
+  container: Container;
+  resources: Resources;
+  program: Program;
+  /** Pangu path of a `.tgz`, unpacked in the attempts' working directory. */
+  package?: string;
+  /** For a task without a `package`: the files uploaded with the job, as a `.tgz` or a manifest. The node adds those of its program directories. */
+  programs?: string;
+  /** Pangu path of a `.tgz` with the document's `files`, unpacked after `package` or `programs`. */
+  files?: string;
+  /** The root file system of the program: the Pangu path of a tar, or a name in a registry. */
+  image?: string;
+  /** What that name stands for in this run. */
+  imageDigest?: string;
+  /** The secret with the registry's login. */
+  imageLogin?: string;
+  /** The command can't reach any network. */
+  network?: false;
+  /** The date and the parameters of the job, for the environment of the program. */
+  variables?: Record<string, string>;
+  /** The user's own environment variables. */
+  env?: Record<string, string>;
+  /** The names of secrets, by the environment variable that gets the value. */
+  secrets?: Record<string, string>;
+  /** The names of the job's other secrets. The program does not get them, but its input may have their values, so they are masked too. */
+  otherSecrets?: string[];
+  libraries?: LibraryRequest;
+  /** What a user needs to fetch the input of a function's failed call, or the Pangu path of a JSON file with that. */
+  inputRights?: InputRight[] | string;
+  /** The values of `forEach` by instance, or the Pangu path of a JSON file that has them. */
+  instanceValues?: InstanceValues[] | string;
+  /** The SQL types of these values by name, if they are the rows of a task. */
+  valueTypes?: Record<string, string>;
+  /** An attempt that runs longer is killed. */
+  timeoutMs?: number;
+  /** Set for a gang of `size` instances. Each restart of the gang is a new `round`. */
+  gang?: { size: number; round: number };
+  input: TaskInput;
+  sideInputs?: SideInputs;
+  output: TaskOutput;
+  attempts: ({ instance: number; attempt: number; backup: boolean } & SliceOrder)[];
+  /** No other instance of the task waits, so a function's process ends with the last of these attempts. */
+  isLast?: boolean;
+  /** When the batch has run this long, attempts that have not started are returned to the TaskMaster by a `partial` signal. The running attempt continues. */
+  budgetMs: number;
+}
+
+export interface AttemptCounts {
+  ms: number;
+  bytesIn: number;
+  bytesOut: number;
+  recordsIn: number;
+  recordsOut: number;
+}
+
+/** A small table that instance 0 has written. With it, the job can plan the next task without reading the file (core/plan/plan-step.ts). */
+export interface WrittenTable {
+  id: string;
+  size: number;
+  reading: TableReading;
+}
+
+/** What instance 0 of a task with a connection or a cursor tells its job. */
+export interface AttemptReport {
+  notes?: string[];
+  /** Those of the `notes` that say why a result may be wrong. */
+  warnings?: string[] | undefined;
+  /** The size of the source, if it can be read in parts. */
+  bytes?: number;
+  isIncremental?: boolean;
+  /** The run that has moved the cursor to where this one began. */
+  cursorMovedBy?: string | undefined;
+  /** For each table of an export: what it has written, or in a dry run why the table needs all rows. */
+  exports?: ({ rows?: number; whyIncomplete?: string | undefined } & Pick<AttemptReport, 'notes' | 'warnings'>)[];
+  databaseId?: string;
+  looseColumns?: LooseColumn[] | undefined;
+}
+
+export interface AttemptOutcome {
+  /** The program returned neither rows nor columns, so the attempt wrote no output files. */
+  hasNoFiles?: true;
+  /** The attempt has only added to its instance's journal. */
+  isSlice?: true;
+  /** It has used work of an attempt that may have failed, so not all reads of the program were observed. */
+  isResumed?: true;
+  rejected?: Rejected;
+  /** For Tubo: the first of the rejected rows. */
+  failedRows?: UnitRange | undefined;
+  report?: AttemptReport;
+}
+
+export type AttemptResult =
+  | ({ instance: number; attempt: number; ok: true; table?: WrittenTable; rest?: Rest | undefined } & AttemptCounts & AttemptOutcome)
+  | {
+      instance: number;
+      attempt: number;
+      ok: false;
+      ms: number;
+      code: FuxiCode;
+      message: string;
+      /** The outputs that must be produced again after `ShuffleLost`. */
+      lost?: { task: string; instances: number[] };
+      isOutOfMemory?: true;
+      /** For Tubo: the rows of the batch that has failed. */
+      failedRows?: UnitRange | undefined;
+      /** Absent if a node of an older version ran the attempt. */
+      facts?: FailureFacts;
+    };
+
+/** What the workflow needs to know of a failure besides its code. The message is only for people, and may hold any text of the program. */
+export interface FailureFacts {
+  /** A command was killed by a signal, or has exited without a message. That has many causes, so a repetition does not indicate a bug. */
+  hasNoErrorText?: boolean;
+  /** A file that an earlier run has kept could not be read. */
+  isKeptOutputLost?: boolean;
+  suggestion?: TypeSuggestion;
+  /** The failed instance, if its node has recorded the call for `job debug`. */
+  recordedInstance?: number;
+}
+
+/** The files that a task has read, as ranges `[from, to)` of positions among the `count` files that came with its job (core/reuse/used-files.ts). */
+export interface UsedFiles {
+  count: number;
+  ranges: [number, number][];
+}
+
+/**
+ * The result of the activity `runBatch`. If an attempt fails, the activity fails too, so that the failure shows in Temporal's Web UI. Its
+ * ApplicationFailure has the type `AttemptFailed` and carries this result as its first detail.
+ */
+export interface BatchResult {
+  results: AttemptResult[];
+  /** What the successful attempts have read. Absent if that is not known. */
+  used?: UsedFiles | undefined;
+}
+
+/** Signal `partial`: the results so far, which `BatchResult` does not repeat, and the instances that were not started (`released`). */
+export interface PartialSignal extends BatchResult {
+  container: string;
+  batch: number;
+  released: number[];
+  /** If set, the signal only says that the batch has begun or ended an install of libraries. */
+  isInstalling?: boolean;
+  /** If set, the signal only says that the running attempt leaves these units to others. */
+  left?: { instance: number; attempt: number; rest: Rest };
+}
+
+/** The activity's heartbeat details: `done` attempts out of a total `of`. */
+export interface BatchHeartbeat {
+  done: number;
+  of: number;
+  running?: { instance: number; attempt: number; bytesIn: number; recordsIn: number };
+}

@@ -1,0 +1,135 @@
+/** The progress, plan and result of a job, as clients see them. */
+
+import type { InstanceValues, Resources } from './contract.ts';
+import type { Rejected } from './files-contract.ts';
+
+export const JOB_PHASES = ['waiting', 'planning', 'running', 'publishing', 'done', 'failed', 'cancelled'] as const;
+export type JobPhase = (typeof JOB_PHASES)[number];
+
+export interface TaskProgress {
+  instances: number;
+  done: number;
+  running: number;
+  /** Attempts that have failed so far, including those whose instance succeeded later. */
+  failedAttempts: number;
+  backups: number;
+  /** Instances that were run again because their output was lost. */
+  rerun: number;
+  containers: number;
+  bytesIn: number;
+  bytesInTotal: number;
+  bytesOut: number;
+  recordsIn: number;
+  recordsOut: number;
+  /** Instances among the `done` ones that have failed, as `mayFail` allows. Absent if there are none. */
+  failed?: number;
+  /** Instances among the `done` ones whose output is that of an earlier run. Absent if there are none. */
+  skipped?: number;
+  /** Total duration of all winning attempts. */
+  attemptMs: number;
+  /** Total duration of the other attempts that have ended, if there are any. */
+  lostMs?: number;
+  startedAtMs?: number;
+  finishedAtMs?: number;
+  /** Set while the task waits because no node is large enough for it: describes what it needs. */
+  waits?: string;
+  /** Containers that are installing libraries, if there are any. */
+  installing?: number;
+  /** Set if this task is paused individually. */
+  paused?: true;
+}
+
+export interface EarlierRun {
+  workflowId: string;
+  runId: string;
+}
+
+export interface JobNotes {
+  /** What may make the result wrong, once for each cause, with the tasks that it concerns. Absent if a worker of an earlier release answers. */
+  warnings?: string[];
+  /** Notes for the user, such as how files were read as tables and what was inferred. Each begins with its task's name. */
+  notes?: string[];
+  /** The indexes of the `notes` that `warnings` repeats. */
+  warningIndexes?: number[];
+}
+
+/** Answer of the query `progress`. */
+export interface JobProgress extends JobNotes {
+  name: string;
+  /** The local time that the job runs for, if its document uses dates. */
+  date?: string;
+  /** The jobs and files that are still missing, in the phase `waiting`. */
+  waitsFor?: string[];
+  /** The earlier runs that this job waited for. */
+  after?: EarlierRun[];
+  phase: JobPhase;
+  paused: boolean;
+  tasks: Record<string, TaskProgress>;
+  /** Directories that were or will be published. */
+  outputs: string[];
+  /** SQL tables and partitions that were or will be loaded, if there are any. */
+  tables?: string[];
+  /** The outputs with a connection, if there are any. They are written after the publication. */
+  exports?: { to: string; isDone: boolean }[];
+  /** Set if the outputs are published, but the job is not done: it runs the tasks that come after that, or one of them has failed. */
+  isPublished?: true;
+  failure?: string;
+  /** Set for a trial, and for a promotion until it has published. Nothing of `outputs` and `tables` is published then. */
+  trial?: true;
+  /** The task that has failed first. */
+  failedTask?: string;
+  startedAtMs: number;
+  finishedAtMs?: number;
+  /** Milliseconds spent planning and publishing. */
+  planMs?: number;
+  publishMs?: number;
+}
+
+/** Answer of the query `plan`. */
+export interface JobPlan {
+  tasks: Record<
+    string,
+    { instances: number; after: string[]; inputBytes: number; inputFiles: number; program: string; resources: Resources }
+  >;
+  order: string[];
+  outputs: { task: string; directory: string; overwrite: boolean; isTree?: true }[];
+  /** The SQL tables and partitions that tasks load, if there are any. */
+  tables?: { task: string; table: string }[];
+}
+
+/** Answer of the query `why`: the decisions, oldest first, each with the rule that applied and the numbers behind it. */
+export interface Decision {
+  atMs: number;
+  task?: string;
+  rule: string;
+  because: string;
+}
+
+/** Answer of the query `overview`: those of `progress`, `plan` and `why`, for the cost of one replay. */
+export interface JobOverview {
+  progress: JobProgress;
+  plan?: JobPlan;
+  decisions: Decision[];
+}
+
+/** An instance that has failed without failing its task. */
+export interface FailedInstance {
+  instance: number;
+  /** The first line of its last error. */
+  message?: string;
+  /** Set if it has an output, which lacks only these rows or files. */
+  rejected?: Rejected;
+}
+
+/** The optional fields are absent if they would be empty. */
+export interface JobResult {
+  /** What may make the result wrong, for each task separately. Absent if there is nothing. */
+  warnings?: string[];
+  outputs: { directory: string; files: number; bytes: number; records: number }[];
+  tasks: Record<string, TaskProgress>;
+  tables?: { table: string; partition?: Record<string, string>; rows: number }[];
+  /** The rows of each task that has `result`. */
+  values?: Record<string, InstanceValues[]>;
+  /** By task: the instances that failed, as `mayFail` allows. */
+  failed?: Record<string, FailedInstance[]>;
+}
