@@ -4,6 +4,7 @@ import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import { PanguError } from '../../../services/pangu/contract.ts';
 import type { JobRecord } from '../../../services/shennong/jobs-contract.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
 import { keepFinished } from '../reuse/finished-tasks.ts';
 import { keepDirectories } from '../reuse/keep-outputs.ts';
 import { type MemoryRecord, writeNeededMemory } from '../reuse/needed-memory.ts';
@@ -40,7 +41,7 @@ interface CleanupResult {
  */
 export function createCleanupJob(services: FuxiServices) {
   const { pangu, sharedFiles, shennong } = services;
-  return async function cleanupJob({
+  async function cleanUp({
     runId,
     copies = [],
     failed,
@@ -72,5 +73,6 @@ export function createCleanupJob(services: FuxiServices) {
     }
     if (!isHeld) await pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
     return notKept === undefined ? recording : { ...(await recording), notKept };
-  };
+  }
+  return (request: Cleanup): Promise<CleanupResult | undefined> => withHeartbeats(() => cleanUp(request));
 }

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { MockActivityEnvironment } from '@temporalio/testing';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createCleanupJob } from '../../../../activities/fuxi/clean-up/cleanup-job.ts';
 import { takeOverFinished } from '../../../../activities/fuxi/reuse/finished-tasks.ts';
@@ -31,7 +33,7 @@ const left = async (): Promise<string[]> => [
   ),
 ];
 const cleanupJob = (input: Parameters<ReturnType<typeof createCleanupJob>>[0]) =>
-  createCleanupJob({ pangu: cluster.pangu } as Parameters<typeof createCleanupJob>[0])(input);
+  new MockActivityEnvironment().run(createCleanupJob({ pangu: cluster.pangu } as Parameters<typeof createCleanupJob>[0]), input);
 
 async function failedRun(runId: string): Promise<void> {
   for (const path of ['map/00000.1', 'reduce/00000.1']) await cluster.pangu.writeFile(`/.fuxi/${runId}/${path}`, 'x', { parents: true });
@@ -83,4 +85,10 @@ it('the failed runs of an earlier release are taken over, and expire', async () 
   expect(await takeOverFinished(cluster.pangu, { runId: 'new', from: 'retried', digests: ['d'] })).toMatchObject({ done: finished.done });
   await cleanKeptOutputs({ sqlTables: undefined as never, pangu: cluster.pangu, log: silentLogger, nowMs: Date.now() + 2 * 86_400_000 });
   expect(await left()).toEqual(['new/finished.json', 'new/map/00000.1']);
+});
+
+it('the clean-up sends heartbeats while Pangu is slow', async () => {
+  const environment = new MockActivityEnvironment();
+  const pangu = { rm: () => once(environment, 'heartbeat') };
+  await expect(environment.run(createCleanupJob({ pangu } as never), { runId: 'slow' })).resolves.toBeUndefined();
 });
