@@ -65,14 +65,12 @@ export function createPromotion(services: FuxiServices) {
       const { runId } = publication;
       const { cleanup } = (await readTrial(pangu, runId)) ?? {};
       if (cleanup)
-        await withHeartbeats(() =>
-          createCleanupJob(services)({
-            ...cleanup,
-            runId,
-            failed: true,
-            finished: { ...cleanup.finished!, digest, isPublished: true, publication },
-          }),
-        );
+        await createCleanupJob(services)({
+          ...cleanup,
+          runId,
+          failed: true,
+          finished: { ...cleanup.finished!, digest, isPublished: true, publication },
+        });
       await removeTrial(services, runId);
     },
   };
