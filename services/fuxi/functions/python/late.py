@@ -30,10 +30,10 @@ RECORD_MARKS = ('__dataclass_fields__', '__attrs_attrs__', '__pydantic_validator
 class LateRows:
     """For each call: `watch` before its result is written, `note` for each list in it, and then `wait`."""
 
-    def __init__(self, loop: EventLoop, directory: str) -> None:
+    def __init__(self, loop: EventLoop, pending: PendingWork, directory: str) -> None:
         self._loop = loop
         self._directory = directory
-        self._pending = PendingWork(loop)
+        self._pending = pending
         self._given_up: set[CodeType | None] = set()
         # By id: the parts of the result that work can reach, with their content; and the written lists, with their length.
         self._parts: dict[int, tuple[object, list[object]]] = {}

@@ -57,9 +57,9 @@ class PendingWork:
         return threading.active_count() > 1 or self._loop.is_open()
 
     def find(self) -> list[Work]:
-        return [*self._calls(), *_threads(), *self._on_loop()] if self.is_possible() else []
+        return [*self.calls(), *_threads(), *self._on_loop()] if self.is_possible() else []
 
-    def _calls(self) -> Iterator[Work]:
+    def calls(self) -> Iterator[Work]:
         for reference, arguments in self._submitted.copy().items():
             future = reference()
             if future and not future.cancelled():

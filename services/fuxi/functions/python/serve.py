@@ -21,6 +21,7 @@ from .forks import TASK_ENDED, fork_for_each_task
 from .imports import import_file
 from .late import LateRows
 from .loop import EventLoop
+from .pending import PendingWork
 from .records import as_row
 from .shutdown import Shutdown
 from .signatures import check_signature
@@ -111,7 +112,8 @@ class Server:
         self._pid = os.getpid()
         self._callee = None
         self._loop = EventLoop()
-        self._late = LateRows(self._loop, directory)
+        self._pending = PendingWork(self._loop)
+        self._late = LateRows(self._loop, self._pending, directory)
         self._variables = {}
         # The state of one attempt.
         self._request = self._reader = self._tables = self._writer = self._values = self._cursor = None
@@ -210,7 +212,8 @@ class Server:
                     raise
 
     def unfinished(self):
-        return ['a task of asyncio'] if self._loop.tasks() else []
+        """Since Python 3.13, a call goes straight to a waiting worker, which looks idle until it wakes up."""
+        return [*{each.what for each in self._pending.calls()}, *(['a task of asyncio'] if self._loop.tasks() else [])]
 
     def open_file(self):
         return getattr(self._writer, 'path', None)
