@@ -53,8 +53,8 @@ describe('a function that returns while its work is pending', () => {
   });
 });
 
-test('the attempt warns of a promise that settles after the function has returned a copy of its rows', async () => {
-  const source = 'export function fit() { const rows = [{ n: 0 }]; sleep(100).then(() => rows.push({ n: 1 })); return [...rows]; }';
+test('the attempt warns of a promise that settles after the function has returned a sum', async () => {
+  const source = 'export function fit() { let n = 0; sleep(100).then(() => n++); return [{ n }]; }';
   expect((await tasks.run(javascript(source))).results[0]!.report?.warnings).toEqual([expect.stringContaining('if rows are missing')]);
 });
 

@@ -111,7 +111,7 @@ describe('a failure tells', () => {
       '\nimport re\ndef f(text):\n  return re.sub("a", 1, text)\n',
       'the function f failed: TypeError: decoding to str: need a bytes-like object, int found (line 4)',
     ],
-    ['python', 'def f(text) return text', "the function f failed: SyntaxError: expected ':' (line 1)"],
+    ['python', 'def f(text): return +', 'the function f failed: SyntaxError: invalid syntax (line 1)'],
     ['python', 'def g(text): return text', 'the function f failed: NameError: the program defines no function f'],
     ['python', 'def f(text): return 5', 'the function f returned 5 (int), which is no VARCHAR'],
     ['python', 'import os\ndef f(text): os._exit(3)', 'the program of the function f has ended: exit code 3'],
