@@ -20,7 +20,7 @@ import { inlineFiles, joinFiles, NO_FILES, readProgramFiles, versionOf } from '.
 
 /** The name of the fingerprint of a task's files. */
 export const FILES = 'its files';
-/** The name of the stamp of a task's files (file-order.ts), if it may compare times. It begins with `ALWAYS` if that holds whatever the task reads. */
+/** The name of the stamp of a task's files (file-order.ts). It begins with `ALWAYS` if the task compares times whatever it reads. */
 const TIMES = 'its files or their modification times';
 const ALWAYS = 'always ';
 /** The names of hashes that stand for files which are not listed. */
@@ -70,7 +70,7 @@ export const alwaysComparesTimes = (hashes: Fingerprints): boolean => hashes[TIM
 export const hadOtherTimes = (earlier: Fingerprints, files: ProgramFiles, stamp: string | undefined, isAlways = false): boolean =>
   !isSameCheckout(stampIn(earlier[TIMES]), stamp) && (isAlways || alwaysComparesTimes(earlier) || files.mayCompareTimes(earlier[FILES]));
 
-/** Says what it assumes about modification times to reuse the output of an earlier run, if that had other times. */
+/** Tells the user what a skip assumes, if the earlier run had other modification times. */
 export function notesOnTimes({ program }: Task, earlier: Fingerprints, { hashes, files }: TaskPrograms): Notes {
   const [before, now] = [stampIn(earlier[TIMES]), stampIn(hashes[TIMES])];
   if (before === undefined || before === now) return {};

@@ -13,7 +13,8 @@ let isTrusted = false;
 
 export async function hasLostRows(rowCount, waitMsMax) {
   if (isTrusted) return false;
-  const grown = await grownArrays(rowCount, Math.min(GRACE_MS, waitMsMax / 2));
+  // The time limit may be that of the whole attempt, and the wait for replies can take half of it.
+  const grown = await grownArrays(rowCount, Math.min(GRACE_MS, waitMsMax / 4));
   await nextTurn(); // A new weak reference keeps its array in memory until then.
   collectGarbage();
   isTrusted = grown.every((reference) => reference.deref());
