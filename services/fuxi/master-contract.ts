@@ -117,6 +117,7 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
             cpuUsed: z.number(),
             memoryMiBUsed: z.number(),
             containers: z.number().int(),
+            coreLimits: z.record(z.string(), z.number()).optional(),
             /** Resources that services use on the node. */
             services: z.object({ cpu: z.number(), memoryMiB: z.number() }).optional(),
             /** Why the node currently gets no new containers. */
@@ -225,3 +226,6 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
     }),
   },
 });
+
+/** What limits a node's CPU time, in cores by name, such as its host and its cgroups. Nodes that name the same limit share its cores. */
+export type CoreLimits = Record<string, number>;

@@ -26,6 +26,8 @@ export interface ContainerSize {
 export interface Capacity {
   /** How many containers the nodes can run at once. */
   slots: number;
+  /** How many of them compute at once without slowing each other: fewer than `slots` if nodes share cores. At least 1. */
+  cores: number;
   /** The memory that every node has for each of its CPUs. */
   slotMiB: number;
   /** The largest container that is free now. */

@@ -26,13 +26,14 @@ import type { BatchRequest, BatchResult } from '../batch-contract.ts';
 import { CURRENT_NODE_LABEL, FuxiError, SANDBOX_NODE_LABEL, TUBO_SERVICE, type WorkflowPort } from '../contract.ts';
 import { deviceIds, GPU, withoutDevices } from '../core/node/devices.ts';
 import { NodeHealth } from '../core/node/node-health.ts';
-import { attributesOf, attributesOfServices, type ServicesUsage } from '../core/pool/registration.ts';
+import { attributesOf, attributesOfCores, attributesOfServices, type ServicesUsage } from '../core/pool/registration.ts';
 import { CallStore } from '../debug/call-store.ts';
 import { serveFailedCalls } from '../debug/server.ts';
 import { FILES_NODE_LABEL } from '../files-contract.ts';
 import { RegistryImages } from '../images/registry-images.ts';
 import { ImageError, imagesService } from '../images-contract.ts';
 import { NODE_LABEL_0_4 } from '../labels-contract.ts';
+import type { CoreLimits } from '../master-contract.ts';
 import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
 import { STAGES_NODE_LABEL } from '../query-contract.ts';
 import { passedEnvironment } from '../runner/isolation/environment.ts';
@@ -47,6 +48,7 @@ import type { BatchControl, BatchServices } from './batch.ts';
 import { Container } from './container.ts';
 import { Containers } from './containers.ts';
 import { openControlGroups } from './control-groups.ts';
+import { readCoreLimits, watchCoreLimits } from './core-limits.ts';
 import { probeAccessTimes } from './file-reads.ts';
 import { LeavingMarker } from './leaving.ts';
 import { removeLeftovers } from './leftovers.ts';
@@ -266,7 +268,14 @@ export async function startTubo(
           ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}),
         };
         const attributes = { cpu, memoryMiB, enforcesSlots: true, ...attributesOf(virtual, labels) };
-        const info = { address, node: node.id, rack: node.rack, pid: process.pid, attributes };
+        const coreLimits = await readCoreLimits();
+        const info = {
+          address,
+          node: node.id,
+          rack: node.rack,
+          pid: process.pid,
+          attributes: { ...attributes, ...attributesOfCores(coreLimits) },
+        };
         let registration: Registration | undefined;
         if (leaving.on) {
           log.info({}, 'node.left'); // nothing to wait for: this Tubo removed leftover containers when it started
@@ -278,7 +287,7 @@ export async function startTubo(
         const updateRegistration = (): void => {
           const { problem, services } = liveAttributes;
           const more = { ...(problem === undefined ? {} : { problem }), ...(services ? attributesOfServices(services) : {}) };
-          const updated = { ...info, attributes: { ...attributes, ...more } };
+          const updated = { ...info, attributes: { ...info.attributes, ...more } };
           if (!leaving.on) registration?.update(updated).catch((error) => log.warn({ error }, 'registration.not-updated'));
         };
         const reportHealth = (problem: string | undefined): void => {
@@ -286,7 +295,11 @@ export async function startTubo(
           liveAttributes.problem = problem;
           updateRegistration();
         };
-        watches.push(watchHealth(health, dataDir, log, reportHealth));
+        const reportCores = (limits: CoreLimits): void => {
+          info.attributes = { ...attributes, ...attributesOfCores(limits) };
+          updateRegistration();
+        };
+        watches.push(watchHealth(health, dataDir, log, reportHealth), watchCoreLimits(coreLimits, log, reportCores));
         const leavingReason = `${node.id} is leaving the cluster`;
         if (leaving.on) containers.refuse(leavingReason);
         const unregister = async (): Promise<void> => {

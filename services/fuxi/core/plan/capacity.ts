@@ -1,24 +1,48 @@
 /** Sizes tasks by their input and by the cluster. A wrong size costs time, but never changes a row. */
-import type { Resources } from '../../contract.ts';
+import type { CoreLimits } from '../../master-contract.ts';
 import type { Capacity, ContainerSize } from '../../sql-contract.ts';
 
 export interface NodeUse extends ContainerSize {
   cpuUsed: number;
   memoryMiBUsed: number;
+  coreLimits?: CoreLimits;
 }
 
-export const NO_CAPACITY: Capacity = { slots: 1, slotMiB: 0, largest: { cpu: 1, memoryMiB: 0 } };
+export const NO_CAPACITY: Capacity = { slots: 1, cores: 1, slotMiB: 0, largest: { cpu: 1, memoryMiB: 0 } };
 
 /** The slots include busy ones, so that the files of a result don't depend on what else runs. */
-export function capacityOf(nodes: readonly NodeUse[], { cpu, memoryMiB }: Pick<Resources, 'cpu' | 'memoryMiB'>): Capacity {
-  const slots = nodes.reduce((sum, node) => sum + Math.floor(Math.min(node.cpu / cpu, node.memoryMiB / memoryMiB)), 0);
+export function capacityOf(nodes: readonly NodeUse[], size: ContainerSize): Capacity {
+  const slots = nodes.reduce((sum, node) => sum + slotsOf(node, size), 0);
   if (slots === 0) return NO_CAPACITY;
   const free = nodes.map((node) => ({
     cpu: Math.max(1, Math.floor(node.cpu - node.cpuUsed)),
     memoryMiB: node.memoryMiB - node.memoryMiBUsed,
   }));
   const [largest] = free.sort((a, b) => b.cpu - a.cpu || b.memoryMiB - a.memoryMiB);
-  return { slots, slotMiB: Math.min(...nodes.map((node) => node.memoryMiB / Math.max(1, node.cpu))), largest: largest! };
+  return {
+    slots,
+    cores: coresOf(nodes, size),
+    slotMiB: Math.min(...nodes.map((node) => node.memoryMiB / Math.max(1, node.cpu))),
+    largest: largest!,
+  };
+}
+
+const slotsOf = (node: NodeUse, { cpu, memoryMiB }: ContainerSize): number =>
+  Math.floor(Math.min(node.cpu / cpu, node.memoryMiB / memoryMiB));
+
+/** Fills the nodes with containers until their limits are used up. Each container takes the CPU time that it would get alone. */
+function coresOf(nodes: readonly NodeUse[], size: ContainerSize): number {
+  const left: CoreLimits = Object.assign({}, ...nodes.map((node) => node.coreLimits));
+  let containers = 0;
+  for (const node of nodes) {
+    const { coreLimits = {} } = node;
+    const names = Object.keys(coreLimits);
+    const alone = Math.min(Math.ceil(size.cpu), ...Object.values(coreLimits));
+    const taken = Math.min(slotsOf(node, size) * alone, ...names.map((name) => left[name]!));
+    for (const name of names) left[name]! -= taken;
+    containers += taken / alone;
+  }
+  return Math.max(1, Math.round(containers));
 }
 
 /** Parquet can store a row in a few bits, which still takes time to process. */

@@ -1,4 +1,5 @@
 import type { Resources } from '../../contract.ts';
+import type { CoreLimits } from '../../master-contract.ts';
 import { subtractResources, TOLERANCE } from './resources.ts';
 import type { PoolNode } from './state.ts';
 
@@ -15,6 +16,7 @@ const VIRTUAL = 'virtual.';
 const LABEL = 'label.';
 /** Prefix of the attributes with the resources that services use on the node. */
 const SERVICES = 'services.';
+const CORES = 'cores.';
 
 /**
  * A request with slots asks for this label. FuxiMaster derives it from the attribute `enforcesSlots`, so no node has it if either its Tubo or
@@ -37,6 +39,9 @@ export const attributesOfServices = ({ cpu, memoryMiB }: ServicesUsage): Record<
   [`${SERVICES}memoryMiB`]: memoryMiB,
 });
 
+export const attributesOfCores = (limits: CoreLimits): Record<string, number> =>
+  Object.fromEntries(Object.entries(limits).map(([name, cores]) => [CORES + name, cores]));
+
 /** Total resources that the instances of Dayu's services use on a node. */
 export type ServicesUsage = Pick<Resources, 'cpu' | 'memoryMiB'>;
 
@@ -55,9 +60,11 @@ export function nodeOfRegistration({ instance, node, rack, attributes }: TuboReg
   if (typeof cpu !== 'number' || !(cpu > 0)) return 'its attribute cpu is not a number above 0';
   if (typeof memoryMiB !== 'number' || !(memoryMiB > 0)) return 'its attribute memoryMiB is not a number above 0';
   const virtual: Record<string, number> = {};
+  const coreLimits: CoreLimits = {};
   const labels: Record<string, string> = attributes.enforcesSlots === true ? { ...SLOTS_NODE_LABEL } : {};
   for (const [name, value] of Object.entries(attributes)) {
     if (name.startsWith(VIRTUAL) && typeof value === 'number') virtual[name.slice(VIRTUAL.length)] = value;
+    if (name.startsWith(CORES) && numberOf(value) > 0) coreLimits[name.slice(CORES.length)] = numberOf(value);
     if (name.startsWith(LABEL)) labels[name.slice(LABEL.length)] = String(value);
   }
   const nodeTotal = { cpu, memoryMiB, virtual };
@@ -69,6 +76,7 @@ export function nodeOfRegistration({ instance, node, rack, attributes }: TuboReg
     capacity: capacityForJobs(nodeTotal, services),
     ...(services.memoryMiB > 0 ? { services: { ...services, nodeTotal } } : {}),
     labels,
+    ...(Object.keys(coreLimits).length > 0 ? { coreLimits } : {}),
     leaving: leaving === true,
     ...(typeof problem === 'string' ? { problem } : {}),
   };

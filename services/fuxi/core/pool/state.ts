@@ -6,10 +6,11 @@
  * - a requester is in a queue exactly when it wants more than it holds;
  * - a requester's `sequence` and `grants`, and the pool's counters `serial` and `turn`, only increase.
  */
+
 import { assertInvariant } from '../../../base/assert.ts';
 import type { Resources } from '../../contract.ts';
 import type { GroupSettings } from '../../groups-contract.ts';
-import type { GrantSignal } from '../../master-contract.ts';
+import type { CoreLimits, GrantSignal } from '../../master-contract.ts';
 import { type Group, GroupTree, type Load, loadOf, useLoad } from './groups.ts';
 import { LargeMap } from './large-map.ts';
 import { constraintsOf, dequeue, isWithinMinimum, type RequestQueue, updateQueue } from './queues.ts';
@@ -30,6 +31,8 @@ export interface PoolNode {
   /** Set if services run on the node: their resources, and the node's total. */
   services?: ServicesUsage & { nodeTotal: Resources };
   labels?: Labels;
+  /** Absent for a Tubo of 0.4.0 or earlier. */
+  coreLimits?: CoreLimits;
   /** The node is being removed: its containers may finish, and no new ones are granted. @default false */
   leaving?: boolean;
   /** Why the node gets no new work, as reported by its Tubo. */

@@ -8,7 +8,7 @@ import type { FuxiMaster } from '../master.ts';
  */
 export function createListNodes({ pool }: FuxiMaster) {
   return async () => {
-    const nodes = [...pool.nodes.values()].map(({ id, rack, capacity, services, containers, problem, reservedFor }) => {
+    const nodes = [...pool.nodes.values()].map(({ id, rack, capacity, services, containers, problem, reservedFor, coreLimits }) => {
       const used = sumResources([...containers.values()].map((container) => container.resources));
       const { cpu, memoryMiB } = services?.nodeTotal ?? capacity;
       return {
@@ -19,6 +19,7 @@ export function createListNodes({ pool }: FuxiMaster) {
         cpuUsed: used.cpu + (services?.cpu ?? 0),
         memoryMiBUsed: used.memoryMiB + (services?.memoryMiB ?? 0),
         containers: containers.size,
+        ...(coreLimits ? { coreLimits } : {}),
         ...(services ? { services: { cpu: services.cpu, memoryMiB: services.memoryMiB } } : {}),
         ...(problem ? { problem } : {}),
         ...(pool.drained.has(id) ? { isDrained: true } : {}),

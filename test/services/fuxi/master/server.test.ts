@@ -192,6 +192,17 @@ describe('FuxiMaster over a real Nuwa', () => {
     await workflows.received('b', 'grant');
   });
 
+  test('lists the cores that a node shares, also after they change', async () => {
+    const tubo = await registerTubo('node-1', 4);
+    expect((await untilNodes(['node-1']))[0]!.coreLimits).toBeUndefined();
+    await tubo.update({
+      address: 'tcp://127.0.0.1:1',
+      node: 'node-1',
+      attributes: { cpu: 4, memoryMiB: 1024, 'cores.host': 2, 'cores.unknown': 0 },
+    });
+    await expect.poll(async () => (await master.nodes({})).nodes[0]!.coreLimits).toEqual({ host: 2 });
+  });
+
   test('a drained node gets no containers, also after a restart, until that is ended', async () => {
     await registerTubo('node-1', 4);
     await untilNodes(['node-1']);
