@@ -21,7 +21,7 @@ const PIPELINE_MEMO = 'feitianPipeline';
 const STEPS_SIGNAL = 'stepsDone';
 const STEP_TABLES_DIRECTORY = '/.pipelines';
 
-/** A job has at most 100 tasks, and a step can need two. */
+/** Stored histories depend on this number. */
 const STEPS_IN_JOB_MAX = 50;
 /** A job adds up to 15 events to the workflow's history, which Temporal ends at 51,200 events or 50 MB. */
 const JOBS_MAX = 2_000;

@@ -7,7 +7,8 @@ import { type Program, SANDBOX_NODE_LABEL } from '../../contract.ts';
 import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
 import { isInRegistry } from '../images/reference.ts';
 import { INSTANCES_IN_JOB_MAX } from '../plan/shards.ts';
-import { connectPipes, refuseClashingOutputs } from './connect-pipes.ts';
+import { refuseClashingOutputs } from './clashing-outputs.ts';
+import { connectPipes } from './connect-pipes.ts';
 import { parseProbe } from './connection-fields.ts';
 import { completeCopy, parseCopy } from './copy-task.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
@@ -20,7 +21,7 @@ import { checkStage, parseStage } from './stage-task.ts';
 import { orderTasks } from './task-graph.ts';
 import { taskOptionsOf } from './task-options.ts';
 
-export const TASKS_MAX = 100;
+export const TASKS_MAX = 1_000;
 
 /** The parsed job is passed to the planner, and a payload has at most 2 MiB. */
 const INLINE_MIB_MAX = 1;

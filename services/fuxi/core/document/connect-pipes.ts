@@ -9,9 +9,6 @@ import { type InputFormat, TABLE_FORMATS, type TableFormat } from '../../../data
 import { isObjectPath, isOssPath } from '../../../datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../../datasets/core/shared-path.ts';
 import { outputsOf, type Program, type Shuffle } from '../../contract.ts';
-import type { TableDestination } from '../../tables-contract.ts';
-import { keepsRows } from '../../tables-contract.ts';
-import { withoutCluster } from '../plan/holds-input.ts';
 import { INPUT_ACCESS_POINT, type Pipe, TABLE_NAMES, type TaskSpec, type UsableDocument } from './document-schema.ts';
 import {
   type FileSource,
@@ -215,31 +212,4 @@ export function fileOutput(
   if (/[*?[\]{}]/.test(directory)) refuse(path, 'must be one directory, without wildcards');
   if (segments.some((segment) => segment === '.' || segment === '..' || segment === '')) refuse(path, 'has an empty segment, "." or ".."');
   return { kind: 'files', directory, overwrite, ...(format ? { format } : {}), ...(partitions ? { partitions } : {}) };
-}
-
-export function refuseClashingOutputs(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
-  const piped = document.pipes.flatMap((pipe, i) =>
-    pipe && 'filePattern' in pipe.destination ? [{ path: pipe.destination.filePattern, at: `pipes[${i}].destination.filePattern` }] : [],
-  );
-  const short = Object.entries(document.tasks).flatMap(([name, { output }]) => {
-    const path = typeof output === 'string' ? output : output?.connection ? undefined : (output?.path ?? output?.files);
-    return path === undefined ? [] : [{ path, at: `tasks.${name}.output` }];
-  });
-  const seen: { directory: string; at: string }[] = [];
-  for (const { path, at } of [...piped, ...short]) {
-    const directory = `${withoutCluster(path).replace(/\/+$/, '')}/`;
-    const other = seen.find((earlier) => directory.startsWith(earlier.directory) || earlier.directory.startsWith(directory));
-    if (other) refuse(at, `overlaps with the destination of ${other.at}`);
-    seen.push({ directory, at });
-  }
-  const loading = Object.values(tasks).filter(({ load }) => load);
-  for (const [i, { name, load }] of loading.entries()) {
-    const other = loading.slice(0, i).find((earlier) => loadsOverlap(earlier.load!, load!));
-    if (other) refuse(`tasks.${name}.output`, `overlaps with the destination of tasks.${other.name}.output`);
-  }
-}
-
-function loadsOverlap(a: TableDestination, b: TableDestination): boolean {
-  const differs = Object.entries(a.partition ?? {}).some(([column, value]) => (b.partition?.[column] ?? value) !== value);
-  return a.table === b.table && (!differs || keepsRows(a) || keepsRows(b));
 }

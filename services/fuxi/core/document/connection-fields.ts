@@ -65,8 +65,6 @@ export function addExport(field: Field, output: Output, changes: RowChanges): vo
   if (!writesTable(task.program)) return refuse(at, `needs rows, but ${task.name} ${NO_TABLE_OUTPUT}`);
   const to = table === undefined ? { prefix: keyOf(field, path).replace(/\/+$/, ''), format: format ?? 'parquet' } : { table, ...changes };
   const program: ExportProgram = { operator: 'export', connection, to };
-  const other = Object.values(tasks).find((each) => isExport(each.program) && describeExport(each.program) === describeExport(program));
-  if (other) refuse(at, `overlaps with the destination of ${other.name}`);
   const writer = connectionTask(field, 'export', program);
   tasks[writer.name] = { ...writer, when: 'published', tables: { input: { task: task.name } } };
 }

@@ -19,21 +19,15 @@ import { ANY_PATH } from './task-fields.ts';
 const EXTENSIONS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
 const PARTITION_OF_PATH = 'is for a "table"; for files, put the value into the "path"';
 export function expandShortForms(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
+  const names = new Set(Object.keys(document.tasks));
   for (const [name, spec] of Object.entries(document.tasks)) {
     const [task, at] = [tasks[name]!, `tasks.${name}`];
     for (const [port, given] of Object.entries({ ...(spec.input !== undefined && { input: spec.input }), ...spec.inputs })) {
       const path = port === 'input' ? `${at}.input` : `${at}.inputs.${port}`;
       const input =
         typeof given === 'object' && given.connection ? connectInput({ document, tasks, task, at: path, refuse }, port, given) : given;
-      if (input !== undefined)
-        addInput(
-          task,
-          port,
-          input,
-          [...Object.keys(document.tasks), ...(typeof input === 'string' && input !== given ? [input] : [])],
-          path,
-          refuse,
-        );
+      const isReader = typeof input === 'string' && input !== given;
+      if (input !== undefined) addInput(task, port, input, isReader ? new Set([input]) : names, path, refuse);
     }
     setFileBatches(task, spec, at, refuse);
     setFixedPaths(task, spec, at, refuse);
@@ -54,7 +48,7 @@ function addInput(
   task: Task,
   port: string,
   given: NonNullable<TaskSpec['input']>,
-  names: string[],
+  names: ReadonlySet<string>,
   at: string,
   refuse: ReportProblem,
 ): void {
@@ -70,11 +64,14 @@ function addInput(
         `is a table, but ${task.name} reads none; give its command "stdin": "csv" or "json", or connect it by a pipe with a "shuffle"`,
       );
   };
-  if (typeof given === 'string' && names.includes(given)) return setTable({ task: given });
-  const rejecter = names.find((name) => given === rejectedNameOf(name));
-  if (rejecter !== undefined) return setTable({ task: rejecter, isRejected: true });
+  if (typeof given === 'string' && names.has(given)) return setTable({ task: given });
+  const rejecter = typeof given === 'string' ? given.split('.')[0]! : '';
+  if (names.has(rejecter) && given === rejectedNameOf(rejecter)) return setTable({ task: rejecter, isRejected: true });
   if (typeof given === 'string' && !ANY_PATH.test(given))
-    return refuse(at, `there is no task "${given}"; the tasks are ${names.join(', ')}. For a SQL table, write { "table": "${given}" }`);
+    return refuse(
+      at,
+      `there is no task "${given}"; the tasks are ${[...names].join(', ')}. For a SQL table, write { "table": "${given}" }`,
+    );
   const { path, table, partition, format, options } =
     typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
   if (table !== undefined && (format || options)) return refuse(at, '"format" and "options" are for a "path"');

@@ -61,7 +61,8 @@ export function upstreamOf(tasks: Tasks, name: string): Task[] {
 export function orderTasks(tasks: Tasks, refuse: ReportProblem): string[] {
   for (const task of Object.values(tasks)) refuseDependencies(tasks, task, refuse);
   const names = Object.keys(tasks);
-  const edges = (name: string): string[] => predecessorsOf(tasks[name]!).filter((earlier) => Object.hasOwn(tasks, earlier));
+  const earlier = new Map(names.map((name) => [name, predecessorsOf(tasks[name]!).filter((each) => Object.hasOwn(tasks, each))]));
+  const edges = (name: string): string[] => earlier.get(name)!;
   const cycle = findCycle(names, edges);
   const isOfPipes = cycle?.every((name) => tasks[name]!.input.kind === 'shuffle');
   if (cycle) refuse(isOfPipes ? 'pipes' : 'tasks', `the tasks form a cycle: ${cycle.join(' → ')}`);

@@ -348,3 +348,10 @@ describe('parseJob', () => {
     expect(found).toEqual(['pipes[3].destination.filePattern: overlaps with the destination of pipes[2].destination.filePattern']);
   });
 });
+
+it('a document has up to 1,000 tasks, not counting their checks', () => {
+  const model = (i: number) => [`m${i}`, { run: { sql: 'select 1 as id' }, checks: { unique: ['id'] }, output: { table: `t${i}` } }];
+  const parse = (length: number) => parseJob({ name: 'models', tasks: Object.fromEntries(Array.from({ length }, (_, i) => model(i))) });
+  expect(parse(1_000)).toHaveProperty('job.order.length', 2_000);
+  expect(parse(1_001)).toHaveProperty('problems', [{ path: 'tasks', message: 'holds 1001 tasks; at most 1000 are allowed' }]);
+});
