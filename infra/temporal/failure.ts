@@ -27,17 +27,24 @@ interface Failure extends Error {
 /** Failures that only say that something inside them failed. */
 const WRAPPERS = ['WorkflowFailedError', 'ChildWorkflowFailure', 'ActivityFailure'];
 
-export function explainFailure(error: unknown): JobFailure {
+function failuresIn(error: unknown): Failure[] {
   const chain: Failure[] = [];
   for (let each = error; each instanceof Error && chain.length < 20; each = each.cause) chain.push(each);
   const informative = chain.filter((each) => !WRAPPERS.includes(each.name) && !isWrappedRefusal(each));
-  const [first, ...rest] = informative.length > 0 ? informative : chain;
+  return informative.length > 0 ? informative : chain;
+}
+
+/** Empty unless a task has failed. */
+export const failedTaskIn = (error: unknown): { task?: string; facts?: FailureFacts } => failuresIn(error)[0]?.details?.[0] ?? {};
+
+export function explainFailure(error: unknown): JobFailure {
+  const [first, ...rest] = failuresIn(error);
   if (!first) return { type: 'Error', message: String(error), because: [] };
   const because = [...new Set(rest.map((each) => each.message))].filter((message) => !first.message.includes(message));
   const failure: JobFailure = { type: first.type ?? first.name, message: first.message, because };
   if ((failure.type === 'InvalidJob' || failure.type === 'InvalidRollout') && Array.isArray(first.details?.[0]))
     failure.problems = first.details[0] as JobFailure['problems'];
-  const { task, facts } = (first.details?.[0] ?? {}) as { task?: string; facts?: FailureFacts };
+  const { task, facts } = failedTaskIn(error);
   if (task && facts?.recordedInstance !== undefined) failure.call = { task, instance: facts.recordedInstance };
   return failure;
 }

@@ -1,8 +1,9 @@
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import { FEITIAN_QUEUE, FUXI_CODES, type FuxiCode, FuxiError } from '../../services/fuxi/contract.ts';
+import { factsOf } from '../../services/fuxi/core/task-master/failure-facts.ts';
 import type { JobProgress, JobResult } from '../../services/fuxi/progress-contract.ts';
 import { ODPS_QUERY, type QueryDocument, type QueryProgress, type RunningQuery } from '../../services/odps/query-contract.ts';
-import { explainFailure } from './failure.ts';
+import { explainFailure, failedTaskIn } from './failure.ts';
 import { followProgress, queryProgress } from './follow-workflow.ts';
 
 /** For ODPS: starts the workflow that runs a large SQL query as a job. `result` awaits it, reports progress, and cancels it on abort. */
@@ -23,7 +24,9 @@ export async function startQuery(client: Client, workflowId: string, document: Q
         return (await handle.result()) as JobResult;
       } catch (error) {
         const { type, message } = explainFailure(error);
-        throw (FUXI_CODES as readonly string[]).includes(type) ? new FuxiError(type as FuxiCode, message, { cause: error }) : error;
+        if (!(FUXI_CODES as readonly string[]).includes(type)) throw error;
+        const { suggestion } = factsOf({ facts: failedTaskIn(error).facts, message });
+        throw new FuxiError(type as FuxiCode, message, { cause: error, details: { ...(suggestion && { suggestion }) } });
       } finally {
         signal.removeEventListener('abort', cancel);
       }

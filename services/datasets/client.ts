@@ -11,7 +11,7 @@ export { inPartition } from './core/needed-parts.ts';
 export { PARQUET_MAGIC } from './core/parquet.ts';
 export { pathValue } from './core/path-columns.ts';
 export { isSharedDirectoryPath, pathOnNode } from './core/shared-path.ts';
-export { type SuggestedTypes, suggestionIn, withSuggestedTypes } from './core/type-mismatch.ts';
+export { type SuggestedTypes, suggestionOf, withSuggestedTypes } from './core/type-mismatch.ts';
 export { analyzeQuery, analyzeWithViews, type QueryAnalysis } from './duckdb/analyze-query.ts';
 export { bindQuery, createViews } from './duckdb/bind-query.ts';
 export { type Database, duckDbMessage, FIXED_LOCALE_SQL, openDatabase, withFewCandidates, withoutSql } from './duckdb/database.ts';

@@ -1,21 +1,20 @@
 /**
- * Column types of large tables are inferred from samples, so a later value may not fit its column. The failure message names the types that the
- * document should set. DuckDB's `error()` carries only text, so the runner reads them back from it, and the job starts again with them.
+ * Column types of large tables are inferred from samples, so a later value may not fit its column. The error suggests the types that the document
+ * should set, and the job starts again with them.
  */
-import { tryOr } from '../../base/errors.ts';
-import type { TypeSuggestion } from '../contract.ts';
+import { FeitianError } from '../../base/errors.ts';
+import { DatasetError, type TypeSuggestion } from '../contract.ts';
 
-/** Builds the failure message. `what`: the value and its location. `input`: the table's name, either "input" or the name of a side input. */
-export const typeMismatchMessage = (what: string, types: Readonly<Record<string, string>>, input: string): string =>
-  `${what}, unlike the samples of the files. What helps is "table": ${JSON.stringify({ types })} beside the "format" of ${input}`;
-
-const ADVICE = /What helps is "table": (\{.*\}) beside the "format" of (.+)$/s;
-
-/** Extracts the suggested types from such a message. @returns undefined for any other failure */
-export function suggestionIn(failure: string): TypeSuggestion | undefined {
-  const [, advice, table] = ADVICE.exec(failure) ?? [];
-  return advice === undefined ? undefined : tryOr(() => ({ table: table!, types: { ...JSON.parse(advice).types } }), undefined);
+/** @param what the value and its location */
+export function typeMismatch(what: string, suggestion: TypeSuggestion): DatasetError {
+  // During an upgrade, processes of older releases parse this sentence.
+  const advice = `What helps is "table": ${JSON.stringify({ types: suggestion.types })} beside the "format" of ${suggestion.table}`;
+  return new DatasetError('InputCorrupt', `${what}, unlike the samples of the files. ${advice}`, { details: { what, suggestion } });
 }
+
+/** The types that an error or one of its causes suggests. */
+export const suggestionOf = (error: unknown): TypeSuggestion | undefined =>
+  error instanceof FeitianError ? ((error.details.suggestion as TypeSuggestion | undefined) ?? suggestionOf(error.cause)) : undefined;
 
 /** Type overrides that failures have suggested, by table and column. */
 export type SuggestedTypes = Readonly<Record<string, Readonly<Record<string, string>>>>;
@@ -27,9 +26,11 @@ export function withSuggestedTypes(known: SuggestedTypes, suggestion: TypeSugges
   return { ...known, [table]: { ...known[table], ...types } };
 }
 
-/** Replaces the table name in such a message with the one that the user knows. */
-export const withTableName = (failure: string, table: string): string =>
-  failure.replace(ADVICE, (_, advice: string) => `What helps is "table": ${advice} beside the "format" of ${table}`);
+/** Gives a mismatch the table name that the user knows. Other errors are returned unchanged. */
+export function withTableName(error: unknown, table: string): unknown {
+  const suggestion = suggestionOf(error);
+  return suggestion && error instanceof DatasetError ? typeMismatch(String(error.details.what), { ...suggestion, table }) : error;
+}
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,9 +1,11 @@
+import { randomUUID } from 'node:crypto';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { messageOf } from '../../base/errors.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { DatasetError, type TableColumn, type TableReading } from '../contract.ts';
-import { typeMismatchMessage } from '../core/type-mismatch.ts';
+import { typeMismatch } from '../core/type-mismatch.ts';
 import type { StoredFiles } from './store-input.ts';
-import { normalizeMixedNumber, nullColumnSql, pathColumnValue, pathListSql, rethrowWithSource } from './stored-files.ts';
+import { describeSources, normalizeMixedNumber, nullColumnSql, pathColumnValue, pathListSql, rethrowWithSource } from './stored-files.ts';
 
 const CHECKED_TYPES = /^(BIGINT|DOUBLE|BOOLEAN|DATE|TIME|TIMESTAMP|TIMESTAMP WITH TIME ZONE)$/;
 
@@ -15,15 +17,13 @@ const LOSSLESS_PATTERNS: Readonly<Record<string, string>> = {
   TIMESTAMP: '[^:]*(:[0-9:. ]*(Z|[+]00(:?00)?)?)?',
 };
 
+/** DuckDB's `error()` carries only text. A failed cast puts its facts as JSON after this tag, which no file can contain. */
+const CAST_TAG = randomUUID();
+type FailedCast = [column: string, type: string, wanted: string, value: string];
+
 /** Builds a strict cast. Types were inferred from samples, so other values may not fit. */
-function strictCast(text: string, { name, type }: TableColumn, input: string): string {
-  const failure = (wanted: string): string => {
-    const [before, after] = typeMismatchMessage(`column ${name}: \0 is no ${type}`, { [name]: wanted }, input).split('\0') as [
-      string,
-      string,
-    ];
-    return `error(${quoted(before)} || ${text} || ${quoted(after)})`;
-  };
+function strictCast(text: string, { name, type }: TableColumn): string {
+  const failure = (wanted: string): string => `error('${CAST_TAG}' || json_array(${[name, type, wanted].map(quoted).join(', ')}, ${text}))`;
   const pattern = LOSSLESS_PATTERNS[type];
   const fits = pattern ? ` and regexp_full_match(${text}, ${quoted(pattern)})` : '';
   // If the value is a non-integer number, suggest a numeric type.
@@ -32,6 +32,14 @@ function strictCast(text: string, { name, type }: TableColumn, input: string): s
       ? `case when try_cast(${text} as DOUBLE) is not null then ${failure('double')} else ${failure('mixed')} end`
       : failure(type === 'DOUBLE' ? 'mixed' : 'text');
   return `case when ${text} is null or (try_cast(${text} as ${type}) is not null${fits}) then cast(${text} as ${type}) else cast(${mismatch} as ${type}) end`;
+}
+
+function rethrowReadError(error: unknown, table: string, files: StoredFiles['files']): never {
+  // Later lines may quote the SQL.
+  const [, facts] = messageOf(error).split('\n', 1)[0]!.split(CAST_TAG);
+  if (facts === undefined) rethrowWithSource(error, files);
+  const [column, type, wanted, value]: FailedCast = JSON.parse(facts);
+  throw typeMismatch(`${describeSources(files)}: column ${column}: ${value} is no ${type}`, { table, types: { [column]: wanted } });
 }
 
 /**
@@ -56,7 +64,7 @@ export async function fillFromJson(
     const jsonPointer = jsonPointerOf(column);
     const isText = /^(varchar|text|string)$/i.test(type) || isChecked(column);
     const value = hasRenamedKeys ? (isText ? `(json->>${jsonPointer})` : `cast(json->${jsonPointer} as ${type})`) : quotedName(columnName);
-    return `${isChecked(column) ? strictCast(value, column, name) : normalizeMixedNumber(value, column)} as ${quotedName(columnName)}`;
+    return `${isChecked(column) ? strictCast(value, column) : normalizeMixedNumber(value, column)} as ${quotedName(columnName)}`;
   });
   const fields = stored.map((column) => `${quotedName(column.name)}: ${quoted(isChecked(column) ? 'VARCHAR' : column.type)}`);
   const from = hasRenamedKeys
@@ -65,7 +73,7 @@ export async function fillFromJson(
   const rows =
     files.length === 0 ? `select ${columns.map(nullColumnSql).join(', ')} where false` : `select ${select.join(', ')} from ${from}`;
   await connection.run(`drop view if exists ${quotedName(name)}`);
-  await connection.run(`create temp table ${quotedName(name)} as ${rows}`).catch((error) => rethrowWithSource(error, files));
+  await connection.run(`create temp table ${quotedName(name)} as ${rows}`).catch((error) => rethrowReadError(error, name, files));
   if (!sampled || files.length === 0) return;
   const objects = `read_json_objects(${pathListSql(files)}, ${options})`;
   if (isStar) await refuseOtherKeys(connection, name, stored, objects);
@@ -113,7 +121,7 @@ async function refuseOtherKeys(
   const keys = found.getRows().map(([key]) => String(key));
   if (keys.length === 0) return;
   const types = Object.fromEntries(keys.map((key) => [key, 'text']));
-  throw new DatasetError('InputCorrupt', typeMismatchMessage(`there is a key ${JSON.stringify(keys[0])}`, types, input));
+  throw typeMismatch(`there is a key ${JSON.stringify(keys[0])}`, { table: input, types });
 }
 
 /** DuckDB's default limit. A higher one needs more memory. */

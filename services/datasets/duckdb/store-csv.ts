@@ -4,7 +4,7 @@ import { rowProblem } from '../core/csv-row-problem.ts';
 import { CsvRows, ROW_BYTES_MAX } from '../core/csv-rows.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import { pathValue } from '../core/path-columns.ts';
-import { typeMismatchMessage } from '../core/type-mismatch.ts';
+import { typeMismatch } from '../core/type-mismatch.ts';
 import { kindsOf } from '../core/value-kinds.ts';
 import type { InputSlice } from '../files/input-files.ts';
 import type { InputCounts } from '../files/open-input.ts';
@@ -50,8 +50,7 @@ export async function storeCsv(
   }
   file?.end();
   table.close();
-  if (mismatches.first !== undefined)
-    throw new DatasetError('InputCorrupt', typeMismatchMessage(mismatches.first, mismatches.types, input));
+  if (mismatches.first !== undefined) throw typeMismatch(mismatches.first, { table: input, types: mismatches.types });
 }
 
 /** The first value that doesn't fit its column's type, and a suggested type for every such column, so that one rerun fixes all. */

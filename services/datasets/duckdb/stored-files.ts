@@ -34,13 +34,15 @@ export const perFileSql = (values: readonly (string | number | null)[]): string 
 export const pathColumnValue = ({ name, type }: TableColumn, files: readonly StoredFile[]): string =>
   `cast(${perFileSql(files.map(({ source }) => pathValue(source, name)))} as ${type})`;
 
+export const describeSources = (files: readonly StoredFile[]): string =>
+  files.length === 1 ? files[0]!.source : `one of ${files.length} files, such as ${files[0]!.source}`;
+
 /** Rethrows DuckDB's error with the file's original path instead of the local one. */
 export function rethrowWithSource(error: unknown, files: readonly StoredFile[]): never {
   const message = withoutSql(duckDbMessage(error));
   if (message.startsWith('Out of Memory')) throw outOfMemory(message, error);
   const named = files.find(({ path }) => message.includes(path));
-  const [first] = files;
-  const where = named?.source ?? (files.length === 1 ? first!.source : `one of ${files.length} files, such as ${first!.source}`);
+  const where = named?.source ?? describeSources(files);
   throw new DatasetError('InputCorrupt', `${where}: ${named ? message.replaceAll(named.path, named.source) : message}`, { cause: error });
 }
 

@@ -2,7 +2,7 @@
 
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import { DatasetError } from '../../datasets/contract.ts';
-import { suggestionIn } from '../../datasets/core/type-mismatch.ts';
+import { suggestionOf } from '../../datasets/core/type-mismatch.ts';
 import type { FailureFacts } from '../batch-contract.ts';
 import { type FuxiCode, FuxiError } from '../contract.ts';
 import { errorLineOf, exceptionLineOf } from '../core/node/error-line.ts';
@@ -35,8 +35,7 @@ export function attemptFailure(error: unknown): FuxiError {
 export const failureFacts = (failure: FuxiError): FailureFacts => ({
   hasNoErrorText: failure.details.hasNoErrorText === true,
   isKeptOutputLost: isAboutKeptFile(failure),
-  // A ProgramFailed without a cause holds the text of the program, and not of DuckDB.
-  suggestion: failure.code === 'ProgramFailed' && !failure.cause ? undefined : suggestionIn(failure.reason),
+  suggestion: suggestionOf(failure),
 });
 
 /** The innermost file and line of a module in the stack, such as ` (map.ts:3)`. */

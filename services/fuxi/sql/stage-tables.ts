@@ -6,7 +6,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { hasCode } from '../../base/errors.ts';
 import { quotedName } from '../../base/sql-quote.ts';
 import { withTableName } from '../../datasets/core/type-mismatch.ts';
 import { LocalFiles, type UsedFiles } from '../../datasets/duckdb/local-files.ts';
@@ -15,7 +14,6 @@ import { derivePushdown } from '../../datasets/duckdb/query-reads.ts';
 import { openTable, type SourceTable } from '../../datasets/duckdb/source-tables.ts';
 import { asTableFiles } from '../../datasets/files/table-files.ts';
 import { type SparseTable, sparseTable } from '../../datasets/parquet/sparse-parquet.ts';
-import { FuxiError } from '../contract.ts';
 import { partOfTable } from '../core/plan/stage-part.ts';
 import type { QueryTablePlan } from '../query-contract.ts';
 import { declareFunctions } from '../sql-functions/declare-functions.ts';
@@ -60,7 +58,7 @@ const withTableNameInErrors = (name: string, table: SourceTable): SourceTable =>
   ...table,
   fill: (counts) =>
     table.fill(counts).catch((error) => {
-      throw hasCode(error, 'InputCorrupt') ? new FuxiError('InputCorrupt', withTableName(error.reason, name), { cause: error }) : error;
+      throw withTableName(error, name);
     }),
 });
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DuckDBValue } from '@duckdb/node-api';
-import { hasCode, messageOf } from '../../base/errors.ts';
-import { type SuggestedTypes, suggestionIn, withSuggestedTypes } from '../../datasets/client.ts';
+import { hasCode } from '../../base/errors.ts';
+import { type SuggestedTypes, suggestionOf, withSuggestedTypes } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import type { Change } from '../core/change.ts';
 import { EditedSql } from '../core/edited-sql.ts';
@@ -241,7 +241,7 @@ export class Session implements SqlSession {
       } catch (error) {
         await this.#close(query);
         // Types of large files are inferred from samples. If a later value doesn't fit, retry with the type that it needs.
-        const correctedTypes = withSuggestedTypes(types, suggestionIn(messageOf(error)));
+        const correctedTypes = withSuggestedTypes(types, suggestionOf(error));
         if (signal.aborted || !correctedTypes) throw error;
         types = correctedTypes;
         return run(await open(signal), values, signal);

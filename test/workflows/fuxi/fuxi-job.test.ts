@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowFailedError } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { typeMismatchMessage } from '../../../services/datasets/core/type-mismatch.ts';
+import { typeMismatch } from '../../../services/datasets/core/type-mismatch.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import type { FilesInput } from '../../../services/fuxi/core/document/job.ts';
 import { noProgress } from '../../../services/fuxi/core/task-master/progress.ts';
@@ -103,7 +103,7 @@ describe('fuxiJob', () => {
       pipes: [{ source, destination: { accessPoint: 'sum:input' } }],
     };
     const facts = { instances: 1, bytes: [1], preferred: [[0]], nodes: ['node-1'], splits: '/x', inputBytes: 1, inputFiles: 1 };
-    const message = typeMismatchMessage('/sales.csv, row 9, column zip: "N/A" is no BIGINT', { zip: 'text' }, 'input');
+    const message = typeMismatch('/sales.csv, row 9, column zip: "N/A" is no BIGINT', { table: 'input', types: { zip: 'text' } }).reason;
     const tables: unknown[] = [];
     const job = () => stage.environment.client.workflow.getHandle(`job-${ids}`);
     const runBatch: RunBatch = async (request, signal) => {

@@ -2,8 +2,10 @@ import { tmpdir } from 'node:os';
 import { describe, expect, test } from 'vitest';
 import type { Random } from '../../../../services/base/random.ts';
 import type { SplitsFile } from '../../../../services/datasets/contract.ts';
+import { typeMismatch, withTableName } from '../../../../services/datasets/core/type-mismatch.ts';
 import { openDatabase } from '../../../../services/datasets/duckdb/database.ts';
 import { inferParquetSchema } from '../../../../services/datasets/parquet/infer-parquet-schema.ts';
+import { attemptFailure, failureFacts } from '../../../../services/fuxi/runner/failures.ts';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { readingOf, tableFiles } from '../../datasets/table-files.ts';
 import { files, namedFiles, runSql } from './run-sql.ts';
@@ -130,6 +132,11 @@ test('a value that the samples of the files lacked ends the attempt, and says wh
   await expect(failure('json', json, ['id', 'zip', 'day'])).rejects.toThrow(
     /column (zip: 1.5 is no BIGINT|day: soon is no DATE), .*beside the "format" of input$/,
   );
+  const zip = `\n${typeMismatch('x', { table: 'other', types: { id: 'date' } }).reason}`;
+  const error = await failure('json', JSON.stringify({ zip }), ['id', 'zip', 'day']).catch((each) => each);
+  expect(failureFacts(attemptFailure(error)).suggestion).toEqual({ table: 'input', types: { zip: 'mixed' } });
+  expect(failureFacts(attemptFailure(withTableName(error, 'sales'))).suggestion?.table).toBe('sales');
+  expect(failureFacts(attemptFailure(new Error(zip))).suggestion).toBeUndefined();
 });
 
 test('a key that the samples lacked is asked for where a query reads all columns', async () => {
