@@ -8,7 +8,7 @@ import { refusedValueOf } from '../core/refused-value.ts';
 import type { DatabaseSession, ExportedRows, ExportResult, Workspace } from '../database-contract.ts';
 import { type ExportDatabase, type OpenExport, refuse } from '../export-table.ts';
 import { stagedHashSql, storedHashSql, targetsOf } from './compare-sql.ts';
-import { checkMarkerPrivileges } from './markers.ts';
+import { checkMarkerPrivileges, findMarker } from './markers.ts';
 import { hashOf } from './records.ts';
 import { stageRows, writeRowsFile } from './stage-rows.ts';
 import { readState } from './table-state.ts';
@@ -115,8 +115,8 @@ async function resultWithoutWriting(each: TableExport): Promise<ExportResult | u
   const own = target.key && state.log.entries.find(({ id }) => id === ownId);
   if (own) return { rows: own.rows, notes: [] };
   if (isSuperseded(state.log, target)) return SUPERSEDED;
-  for (const scope of target.supersedes ?? []) {
-    const { marker } = await readState(table, { ...target, scope });
+  for (const scope of target.supersedes && (await table.hasMarkers()) ? target.supersedes : []) {
+    const marker = await findMarker(table, scope, state.staleSql);
     if (marker?.rows) throw hasOtherRows(target.table, marker);
   }
   const skipped = state.marker && skippedExport(target, file.digest, state.marker);

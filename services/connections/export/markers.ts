@@ -17,27 +17,29 @@ export interface FoundMarkers {
 }
 
 export async function findMarkers(
-  { kind, name, query, literal, markersSql }: ExportTable,
+  table: ExportTable,
   { id, isEmpty }: { id: string; isEmpty: boolean },
   scope: string,
   sinceMs: number,
 ): Promise<FoundMarkers> {
-  const markers = `${markersSql} where table_name = ${literal(name)}`;
-  const isOfOtherTable = kind === 'postgres' ? `table_id <> ${literal(id)}` : 'false';
+  const isOfOtherTable = table.kind === 'postgres' ? `table_id <> ${table.literal(id)}` : 'false';
   const staleSql = `(${isEmpty ? 'row_count > 0' : 'false'} or ${isOfOtherTable})`;
-  const read = async (condition: string): Promise<Marker[]> =>
-    (await query(`select run_id, published_at_ms, row_count, digest from ${markers} and ${condition}`)).map((row) => ({
-      runId: row.run_id!,
-      atMs: Number(row.published_at_ms),
-      rows: Number(row.row_count),
-      digest: row.digest!,
-    }));
   return {
-    marker: (await read(`not ${staleSql} and scope_hash = '${hashOf(scope)}'`))[0],
-    recent: await read(`not ${staleSql} and published_at_ms >= ${sinceMs}`),
-    isRecreated: (await read(`${isOfOtherTable} limit 1`)).length > 0,
+    marker: await findMarker(table, scope, staleSql),
+    recent: await readMarkers(table, `not ${staleSql} and published_at_ms >= ${sinceMs}`),
+    isRecreated: (await readMarkers(table, `${isOfOtherTable} limit 1`)).length > 0,
     staleSql,
   };
+}
+
+export const findMarker = async (table: ExportTable, scope: string, staleSql: string): Promise<Marker | undefined> =>
+  (await readMarkers(table, `not ${staleSql} and scope_hash = '${hashOf(scope)}'`))[0];
+
+async function readMarkers({ name, query, literal, markersSql }: ExportTable, condition: string): Promise<Marker[]> {
+  const rows = await query(
+    `select run_id, published_at_ms, row_count, digest from ${markersSql} where table_name = ${literal(name)} and ${condition}`,
+  );
+  return rows.map((row) => ({ runId: row.run_id!, atMs: Number(row.published_at_ms), rows: Number(row.row_count), digest: row.digest! }));
 }
 
 /** Also deletes the table's markers that `staleSql` selects. */
