@@ -68,7 +68,7 @@ export type At = string | string[];
 
 export const pathsOf = (at: At): string[] => [at].flat().map((path) => path.replace(/\/$/, ''));
 
-export const isWithin = (path: string, top: string): boolean => `${path}/`.startsWith(`${top}/`);
+export { isWithin } from '../base/is-within.ts';
 
 export interface FixedInput {
   at: At;

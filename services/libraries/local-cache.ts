@@ -13,6 +13,7 @@ import { newId } from '../base/ids.ts';
 import { runProgram } from '../base/run-program.ts';
 import { HOUR_MS } from '../base/units.ts';
 import type { Tree } from './tree-process.ts';
+import { fingerprintOf } from './trees/fingerprint.mjs';
 
 const MANIFEST = 'manifest.json';
 /** Synchronous checks are several times as fast. They give way to other work after this time. */
@@ -125,16 +126,11 @@ async function checkedManifest(directory: string, version: string): Promise<Mani
   let turnAtMs = 0;
   for (const [path, fingerprint] of manifest.files) {
     if (performance.now() - turnAtMs > TURN_MS) turnAtMs = await nextTurn().then(() => performance.now());
-    if (tryOr(() => fingerprintOf(join(directory, path)), undefined) === fingerprint) continue;
+    if (tryOr(() => fingerprintOf(lstatSync(join(directory, path))), undefined) === fingerprint) continue;
     await rm(join(directory, MANIFEST), { force: true });
     return undefined;
   }
   return (await succeeds(markUsed(directory))) ? manifest : undefined;
-}
-
-function fingerprintOf(path: string): string {
-  const { size, mtimeMs } = lstatSync(path);
-  return `${size} ${mtimeMs}`;
 }
 
 const markUsed = (directory: string): Promise<void> => utimes(join(directory, MANIFEST), new Date(), new Date());

@@ -66,15 +66,18 @@ export const withoutFiles = ({ [FILES]: _files, [HOUR]: _hour, [TIMES]: _times, 
 
 export const alwaysComparesTimes = (hashes: Fingerprints): boolean => hashes[TIMES]?.startsWith(ALWAYS) === true;
 
+const mayHaveComparedTimes = (earlier: Fingerprints, files: ProgramFiles): boolean =>
+  alwaysComparesTimes(earlier) || files.mayCompareTimes(earlier[FILES]);
+
 /** Whether an earlier run of a task may have compared times, and had another checkout than that of this stamp. */
 export const hadOtherTimes = (earlier: Fingerprints, files: ProgramFiles, stamp: string | undefined, isAlways = false): boolean =>
-  !isSameCheckout(stampIn(earlier[TIMES]), stamp) && (isAlways || alwaysComparesTimes(earlier) || files.mayCompareTimes(earlier[FILES]));
+  !isSameCheckout(stampIn(earlier[TIMES]), stamp) && (isAlways || mayHaveComparedTimes(earlier, files));
 
 /** Tells the user what a skip assumes, if the earlier run had other modification times. */
 export function notesOnTimes({ program }: Task, earlier: Fingerprints, { hashes, files }: TaskPrograms): Notes {
   const [before, now] = [stampIn(earlier[TIMES]), stampIn(hashes[TIMES])];
   if (before === undefined || before === now) return {};
-  if (alwaysComparesTimes(earlier) || files.mayCompareTimes(earlier[FILES]))
+  if (mayHaveComparedTimes(earlier, files))
     return isFreshClone(before)
       ? {}
       : asWarnings([

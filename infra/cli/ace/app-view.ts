@@ -1,5 +1,6 @@
 /** The table of `feitian app ls`: each web app with its version, instance counts and address. */
 import { currentVersion } from '../../../services/ace/core/current-version.ts';
+import { sum } from '../../../services/base/sum.ts';
 import type { Instance } from '../../../services/dayu/agent-contract.ts';
 import type { Application } from '../../../services/dayu/contract.ts';
 import { countInstances } from '../../../services/dayu/core/instances.ts';
@@ -37,8 +38,6 @@ export function appStatus(application: Application, instances: readonly Instance
     address,
   };
 }
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((all, each) => all + each, 0);
 
 export function appTable(apps: readonly AppStatus[]): string {
   const columns = [

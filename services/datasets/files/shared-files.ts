@@ -10,6 +10,7 @@ import { dirname, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { ignoreErrno } from '../../base/errno.ts';
 import { inParallel } from '../../base/in-parallel.ts';
+import { isWithin } from '../../base/is-within.ts';
 import { type GlobEntry, glob } from '../../pangu/client.ts';
 import { type GlobOptions, PanguError } from '../../pangu/contract.ts';
 import { DatasetError } from '../contract.ts';
@@ -182,6 +183,3 @@ export class SharedFiles implements SharedStore {
 export const stagingDirectoryOf = (directory: string, runId: string): string => `${directory}/${STAGING}/${runId}`;
 
 const bytesOf = (path: string): Buffer => Buffer.from(bytesOfName(path));
-
-const isWithin = (path: string, directory: string): boolean =>
-  path === directory || path.startsWith(directory.endsWith('/') ? directory : `${directory}/`);

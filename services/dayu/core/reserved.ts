@@ -1,12 +1,12 @@
 /** The resources that the instances of an application reserve. */
+
+import { sum } from '../../base/sum.ts';
 import type { Deployment, Instances, Rollout } from '../contract.ts';
 import type { PlannerInput } from '../master-contract.ts';
 import { plan } from './planner.ts';
 
 export type Resource = 'cpu' | 'memoryMiB';
 type Placed = Pick<PlannerInput, 'placements' | 'earlier' | 'nodes'>;
-
-const sum = (amounts: number[]): number => amounts.reduce((total, amount) => total + amount, 0);
 
 const reservedBy = ({ release }: Deployment, counts: Instances | undefined, resource: Resource): number =>
   sum(Object.entries(release.descriptor.roles).map(([role, { resources }]) => (counts ? (counts[role] ?? 0) : 1) * resources[resource]));

@@ -2,8 +2,9 @@
 
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
+import { isWithin } from '../../base/is-within.ts';
 import { FuxiError } from '../contract.ts';
-import { type At, type FixedPaths, isWithin, pathsOf } from '../files-contract.ts';
+import { type At, type FixedPaths, pathsOf } from '../files-contract.ts';
 import { filesBelow, type OutputFile } from './tree-output.ts';
 
 /** These only make Git keep a directory. */

@@ -2,7 +2,8 @@
 import { realpathSync, rmSync, statSync, symlinkSync, utimesSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { tryOr } from '../../base/errors.ts';
-import { type FixedPaths, isWithin, pathsOf } from '../files-contract.ts';
+import { isWithin } from '../../base/is-within.ts';
+import { type FixedPaths, pathsOf } from '../files-contract.ts';
 import type { ProjectLink } from '../project-contract.ts';
 
 const overlap = (a: string, b: string): boolean => isWithin(a, b) || isWithin(b, a);

@@ -1,6 +1,7 @@
 /** Pulls an image by its digest: downloads the layers that the node lacks, and lists their files for unpacking. */
 import { rm } from 'node:fs/promises';
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
+import { sum } from '../../base/sum.ts';
 import { formatBytes, quantity } from '../../base/units.ts';
 import { IMAGE_LIMITS } from '../tubo/image-tree.ts';
 import type { ImageContent } from '../tubo/unpack-image.ts';
@@ -50,5 +51,3 @@ export async function pullImage(digest: string, { repository, cached, say }: Pul
   }
   return { layers: files(), environment: environmentOf(config) };
 }
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);

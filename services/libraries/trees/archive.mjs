@@ -4,7 +4,8 @@ import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { Header, Pax, UnpackSync } from 'tar';
-import { fingerprintOf, seal } from './seal.mjs';
+import { fingerprintOf } from './fingerprint.mjs';
+import { seal } from './seal.mjs';
 
 const BLOCK_BYTES = 512;
 /** Each chunk is a trip to zlib's thread, so small files are joined. */

@@ -4,13 +4,11 @@
  */
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
+import { fingerprintOf } from './fingerprint.mjs';
 
 const [UID, GID] = [process.getuid(), process.getgid()];
 /** The flags of a .pyc file that Python uses without looking at its source (PEP 552). */
 const UNCHECKED_HASH = 1;
-
-/** As in local-cache.ts. */
-export const fingerprintOf = ({ size, mtimeMs }) => `${size} ${mtimeMs}`;
 
 /** Seals and lists `name` in `root`. `prepare` gets each file first, and returns its new stats, or nothing to remove it. */
 export function seal(root, name, prepare = (_, stats) => stats) {

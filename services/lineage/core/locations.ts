@@ -1,4 +1,6 @@
 /** A *location* is a path in Pangu, an `oss://`, `file://`, `s3://` or `database://` path, or the name of a SQL table. */
+
+import { isWithin } from '../../base/is-within.ts';
 import type { Output } from '../contract.ts';
 import type { InputSource } from '../storage-contract.ts';
 
@@ -18,7 +20,7 @@ export const plainPath = (path: string): string => withoutCluster(path).replace(
 
 export const prefixBelow = (path: string): string => (path === '/' ? path : `${path}/`);
 
-export const isWithin = (inner: string, outer: string): boolean => inner === outer || inner.startsWith(prefixBelow(outer));
+export { isWithin };
 
 export const areOverlapping = (a: string, b: string): boolean => isWithin(a, b) || isWithin(b, a);
 

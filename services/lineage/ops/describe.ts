@@ -1,10 +1,11 @@
 /** The RPC method `describe`: the records of a path or table, and those upstream and downstream of it, each with its freshness. */
 import { hasCode } from '../../base/errors.ts';
+import { isWithin } from '../../base/is-within.ts';
 import { KuafuError } from '../../kuafu/contract.ts';
 import { checkRecords } from '../check-records.ts';
 import { checkedRecord, type LineageContext } from '../context.ts';
 import { type CheckedRecord, LISTED_MAX, type Lineage, LineageError, type Output, type RecordedInput } from '../contract.ts';
-import { isPath, isWithin, sourceName } from '../core/locations.ts';
+import { isPath, sourceName } from '../core/locations.ts';
 import { parseTarget } from '../parse-target.ts';
 import { isAnyOf, overlaps, readRecords, type StoredInput, type StoredRecord } from '../read-records.ts';
 import type { Snapshot } from '../snapshot.ts';

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { sum } from '../../../services/base/sum.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { heldJobs } from '../../helpers/held-jobs.ts';
 import { seededRandom } from '../../helpers/seeded-random.ts';
@@ -18,7 +19,6 @@ interface Operation {
 
 const PARTS = ['a', 'b', 'x', 'y'] as const;
 const MODULUS = 100_003;
-const sum = (numbers: number[]): number => numbers.reduce((a, b) => a + b, 0);
 const textOf = (state: State): string => JSON.stringify(PARTS.map((part) => state[part].toSorted((a, b) => a - b)));
 
 const hasSerialOrder = (state: State, left: Operation[], end: string): boolean =>

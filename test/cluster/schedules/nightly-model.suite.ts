@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { sum } from '../../../services/base/sum.ts';
 import { outputLines, type TestCluster } from '../../helpers/cluster.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
 import { seededRandom } from '../../helpers/seeded-random.ts';
@@ -35,8 +36,6 @@ const RATES = `import { sql, table } from 'feitian/pipeline';
     const given = sql\`select rate as n from \${table('/nightly/rates/' + date + '.csv')}\`.with({ checks: { notNull: ['n'] } });
     await given.publish(output).catch(() => sql\`select -1 as n\`.publish(output));
   }`;
-
-const sum = (numbers: number[]): number => numbers.reduce((a, b) => a + b, 0);
 
 export const nightlyModelSuite = (cluster: () => TestCluster) =>
   it('repairs agree with a model over empty days, deleted inputs, running totals, shared outputs and caught failures', {

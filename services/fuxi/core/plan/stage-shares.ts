@@ -2,6 +2,8 @@
  * Shares out the partitions of a stage's input among its instances, once their sizes are known. Small neighbours are coalesced, which keeps ranges
  * in order. A skewed partition is divided by the upstream instances that wrote it, if the planner has found that safe.
  */
+
+import { sum } from '../../../base/sum.ts';
 import { formatBytes, quantity } from '../../../base/units.ts';
 import type { QueryPlan, QueryStage, StageShare } from '../../query-contract.ts';
 import { instancesFor, PART_BYTES_MIN } from './capacity.ts';
@@ -28,8 +30,6 @@ export const isSizedLate = (plan: QueryPlan, stage: QueryStage): boolean =>
   stage.sends !== 'own' &&
   Object.values(stage.reads).some((read) => 'stage' in read && read.rows === 'partition') &&
   tablesOfStage(plan, stage).every(({ instances }) => instances.length === 1);
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((all, each) => all + each, 0);
 
 export function shareOut(
   sent: SentBytes,

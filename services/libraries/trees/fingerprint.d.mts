@@ -1,0 +1,1 @@
+export function fingerprintOf(stats: { size: number; mtimeMs: number }): string;
