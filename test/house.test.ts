@@ -102,7 +102,7 @@ function pointsDown(target: string, from: string): boolean {
 }
 
 /** Cores and contracts may only import packages that are pure and run in a workflow. */
-const PURE_PACKAGES = packages('ignore', 'smol-toml', 'yaml', 'zod');
+const PURE_PACKAGES = packages('ignore', 'smol-toml', 'strip-json-comments', 'yaml', 'zod');
 
 const MAY_IMPORT: Record<Layer, { own: Rule; packages: Rule }> = {
   workflows: {
