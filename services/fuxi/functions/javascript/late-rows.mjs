@@ -7,11 +7,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Refusal } from './failures.mjs';
 import { hasLostRows } from './lost-rows.mjs';
 import { collectGarbage } from './observe.mjs';
-import { awaitWork, giveUpWork, hasWork, isProjectWaiting, mayProjectBeWaiting, workOnRows } from './pending-work.mjs';
+import { awaitWork, expectedCallbacks, giveUpWork, hasWork, isProjectWaiting, waitingPositions, workOnRows } from './pending-work.mjs';
 import { reportGivenUp } from './shutdown.mjs';
 
 const ADVICE = 'await all of it, for example with Promise.all(items.map(…)) instead of items.forEach(async …)';
-const WARNING = `the function returned while its own work was pending; if rows are missing, ${ADVICE}`;
+export const PENDING_WARNING = `the function returned while its own work was pending; if rows are missing, ${ADVICE}`;
 
 const changedRows = () =>
   new Refusal(`the function returned while its own work was pending, which then changed its rows; ${ADVICE}`, 'ProgramFailed');
@@ -39,11 +39,16 @@ export class LateRows {
     if (this.#hasGrown()) throw changedRows();
     if (!hasWork(workOnRows)) return [];
     // The result may be a copy of the rows that this work changes.
-    const isDoubtful = mayProjectBeWaiting();
+    const isDoubtful = waitingPositions().length > 0 || expectedCallbacks().length > 0;
+    const startMs = performance.now();
     const rowCount = Array.isArray(this.last) ? this.last.length : undefined;
     const watch = this.#watch();
-    if (isDoubtful && rowCount !== undefined && (await hasLostRows(rowCount, waitMsMax))) throw changedRows();
-    const { left, isCertain } = await awaitWork(workOnRows, { waitMsMax, collect: () => watch.assertUnchanged() || !watch.isReachable() });
+    if (rowCount !== undefined && (await hasLostRows(rowCount, waitMsMax))) throw changedRows();
+    const { left, isCertain } = await awaitWork(workOnRows, {
+      startMs,
+      waitMsMax,
+      collect: () => watch.assertUnchanged() || !watch.isReachable(),
+    });
     watch.assertUnchanged();
     if (isCertain)
       throw new Refusal(
@@ -52,7 +57,7 @@ export class LateRows {
       );
     if (left.length > 0) giveUpWork(left);
     reportGivenUp(left);
-    return isDoubtful || left.length > 0 ? [WARNING] : [];
+    return isDoubtful || left.length > 0 ? [PENDING_WARNING] : [];
   }
 
   #hasGrown() {

@@ -7,6 +7,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { continuations, trackContinuations } from './continuations.mjs';
+import { isListening, trackListeners } from './listeners.mjs';
 import { collectGarbage } from './observe.mjs';
 import { countIdleChildren, owedReplies, trackReplies } from './replies.mjs';
 import { countActive, resourcesOf, trackResources } from './resources.mjs';
@@ -17,6 +18,8 @@ const GRACE_MS = 10_000;
 const SHORT_GRACE_MS = 1_000;
 /** How long a reply is awaited that could change the rows. Some peers never answer, such as a server for logs. */
 const REPLY_GRACE_MS = 30_000;
+/** How long the next message for a listener is awaited, and the next tick of an interval. Correct programs have both, and wait this long once. */
+const REPEAT_GRACE_MS = 5_000;
 const PAUSE_MS_MIN = 2;
 const PAUSE_MS_MAX = 500;
 
@@ -34,6 +37,7 @@ export function startTracking(onStuck) {
   trackResources();
   trackContinuations(() => ofCall.getStore());
   trackReplies(() => ofCall.getStore());
+  trackListeners(() => ofCall.getStore());
   // The loop empties after each call, but the function's own listeners must hear of it only at the end.
   const { emit } = process;
   process.emit = function (name, ...rest) {
@@ -45,17 +49,31 @@ export function startTracking(onStuck) {
 
 export const emitBeforeExit = () => process.emit('beforeExit', process.exitCode ?? 0, 'end');
 
-/** Runs `call`, and tracks the work that follows from it. */
+/** Runs `call` with its record, and tracks the work that follows from it. */
 export async function trackCall(call) {
   await undefined; // The callers first create the promises with which they wait for this one.
-  lastCall = { startMs: performance.now(), waiting: 0 };
-  return ofCall.run(lastCall, call);
+  lastCall = { startMs: performance.now(), waiting: 0, waitingAtReturn: 0, emitters: [] };
+  return ofCall.run(lastCall, call, lastCall);
 }
 
 /** Whether the project's code of the last call waits for a promise. */
 export const isProjectWaiting = () => lastCall.waiting > 0;
-export const mayProjectBeWaiting = () =>
-  isProjectWaiting() || continuations().some(({ call, isUnknown }) => call === lastCall && isUnknown);
+/** The positions in the source at which it may wait. */
+export const waitingPositions = () =>
+  continuations().flatMap(({ call, isOfProject, isUnknown, position }) =>
+    call === lastCall && (isOfProject || isUnknown) ? [position] : [],
+  );
+
+/** What may still call back the last call, each with its grace period. */
+export function expectedCallbacks() {
+  const expected = owedReplies().flatMap(({ what, call }) => (call === lastCall ? { what, graceMs: REPLY_GRACE_MS } : []));
+  if (isListening(lastCall) && ['handle', 'request'].some((kind) => resourcesOf(kind).length > 0))
+    expected.push({ what: 'a listener', graceMs: REPEAT_GRACE_MS });
+  const timers = resourcesOf('timer').filter(({ callsProject, createdAtMs }) => callsProject && createdAtMs > lastCall.startMs);
+  if (countActive(timers.filter(({ repeats, delayMs }) => repeats && delayMs <= REPEAT_GRACE_MS)) > 0)
+    expected.push({ what: 'an interval', graceMs: REPEAT_GRACE_MS });
+  return expected;
+}
 
 const isNew = ({ createdAtMs }) => createdAtMs > givenUpAtMs;
 const dueAtMs = ({ createdAtMs, delayMs }) => createdAtMs + delayMs;
@@ -90,12 +108,19 @@ export function workOnRows(wait) {
   if (continuations().some(({ call, isOfProject }) => call === lastCall && isOfProject))
     work.push({ what: 'a promise', isCertain: true, untilMs: Infinity });
   // The time limit may be that of the whole attempt.
-  const untilMs = startMs + Math.min(REPLY_GRACE_MS, waitMsMax / 2);
-  for (const { what, call } of owedReplies()) if (call === lastCall) work.push({ what, untilMs: silentPeers.has(what) ? 0 : untilMs });
+  const endOf = (graceMs) => startMs + Math.min(graceMs, waitMsMax / 2);
+  for (const { what, graceMs } of expectedCallbacks()) work.push({ what, untilMs: silentPeers.has(what) ? 0 : endOf(graceMs) });
   const isOfCall = ({ createdAtMs }) => createdAtMs > lastCall.startMs && createdAtMs <= startMs;
   const soon = resourcesOf('timer').filter((timer) => isOfCall(timer) && timer.delayMs <= SHORT_GRACE_MS && !timer.hasFired);
-  if (countActive(soon) > 0 || resourcesOf('handle').some(({ type }) => type === 'Immediate')) work.push({ what: 'a timer', untilMs });
+  if (countActive(soon) > 0 || resourcesOf('handle').some(({ type }) => type === 'Immediate'))
+    work.push({ what: 'a timer', untilMs: endOf(REPLY_GRACE_MS) });
   return work;
+}
+
+/** The work that may add to an array of which the result is a copy. It may be an endless loop, so it is never certain. */
+export function workOnSources({ startMs }) {
+  if (waitingPositions().length === 0) return [];
+  return [{ what: 'a promise', untilMs: startMs + (resourcesOf('handle').length > 0 ? REPLY_GRACE_MS : GRACE_MS) }];
 }
 
 /** Whether `workOf` lists any work now. */
@@ -119,8 +144,7 @@ export async function hasUnfinishedWork() {
  * @param collect collects garbage, which may look like work. It returns true to end the wait
  * @returns the work that was given up, and whether any of it is certain
  */
-export async function awaitWork(workOf, { collect = collectGarbage, ...limits }) {
-  const startMs = performance.now();
+export async function awaitWork(workOf, { collect = collectGarbage, startMs = performance.now(), ...limits }) {
   await nextTurn();
   let [progressAtMs, unsettled] = [startMs, newContinuations().length];
   for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs)) {

@@ -16,7 +16,10 @@ const BUILT_IN = new Set(['TickObject', 'Microtask', ...Object.keys(asyncHooks.a
 const IO_REQUEST = /^(FSREQ|FILEHANDLECLOSEREQ|GETADDRINFO|GETNAMEINFO|QUERYWRAP)/;
 const CRYPTO_REQUEST = /^(?!HTTP).*REQUEST$/;
 
-/** Each is `{ kind, type, reference, createdAtMs }`. A timer may also have `delayMs`, `repeats`, `hasFired` and `isOfProject`. */
+/**
+ * Each is `{ kind, type, reference, createdAtMs }`. A timer may also have `delayMs`, `repeats`, `hasFired` and `isOfProject`.
+ * `callsProject` means that the project has started it without a promise.
+ */
 const entries = new Map();
 /** The arguments of each timer, which `refresh` needs again, and of the one that is being created. */
 const timerOptions = new WeakMap();
@@ -61,18 +64,29 @@ export function countActive(candidates) {
   return active;
 }
 
+/** Calls `onCallback` whenever a request or timer that the project has started between that time and now calls it back. */
+export function watchCallbacks(sinceMs, onCallback) {
+  for (const entry of entries.values()) if (entry.callsProject && entry.createdAtMs > sinceMs) entry.onCallback = onCallback;
+}
+
 function init(id, type, _trigger, resource) {
   if (type === 'PROMISE' || !isTracked() || resource instanceof asyncHooks.AsyncResource) return;
   if (type === 'Timeout') {
-    if (nextTimer) timerOptions.set(resource, { ...nextTimer, isOfProject: isInProject(callersOf(init, 20).find(isInProgram)) });
+    if (nextTimer) timerOptions.set(resource, { ...nextTimer, ...originOf(callersOf(init, 20)) });
     add(id, resource, { kind: 'timer', type, ...timerOptions.get(resource) });
   } else if (typeof resource.hasRef === 'function') add(id, resource, { kind: 'handle', type });
   else if (IO_REQUEST.test(type) || !BUILT_IN.has(type) || (CRYPTO_REQUEST.test(type) && !callersOf(init, 4).some(isSynchronous)))
-    add(id, resource, { kind: 'request', type });
+    add(id, resource, { kind: 'request', type, ...(type !== 'FSREQPROMISE' && originOf(callersOf(init, 4))) });
+}
+
+function originOf(sites) {
+  const isOfProject = isInProject(sites.find(isInProgram));
+  return { isOfProject, callsProject: isOfProject && !sites.some((site) => site.getFunctionName() === 'Promise') };
 }
 
 function after(id) {
   const entry = entries.get(id);
+  entry?.onCallback?.();
   if (entry?.kind === 'request' || entry?.type === 'Immediate') entries.delete(id);
   else if (entry) entry.hasFired = true;
 }

@@ -8,14 +8,16 @@ import { join, resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { watchReturn } from './continuations.mjs';
 import { Cursor } from './cursor.mjs';
 import { textPatterns } from './encode.mjs';
 import { describe, Refusal, withSyntaxLocation } from './failures.mjs';
-import { LateRows } from './late-rows.mjs';
+import { LateRows, PENDING_WARNING } from './late-rows.mjs';
 import { findTsconfig, hasTypeScript, isTypeScript, registerLoader } from './loader.mjs';
 import { hasUnfinishedWork, startTracking, trackCall } from './pending-work.mjs';
 import { rowAsJson, TableReader } from './reader.mjs';
 import { Recorder, replay } from './recorder.mjs';
+import { watchCallbacks } from './resources.mjs';
 import { afterExitListeners, finishWork, runBeforeExit, watchListeners } from './shutdown.mjs';
 import { ConstructorArgument, decodeValues, takesValues } from './values.mjs';
 import { TableWriter, typeNameOf } from './writer.mjs';
@@ -176,6 +178,7 @@ class Attempt {
     const { directory, input, hasOutput, hasSteps, waitMsMax } = this.#request;
     const recorder = hasOutput && isRecorded && new Recorder(this.#writer, join(directory, 'calls'));
     const rowsOf = (result) => (this.#cursor ? this.#cursor.rowsOf(result) : result);
+    const warn = () => hasOutput && this.#warnings.add(PENDING_WARNING);
     if (out) process.env.FEITIAN_OUT = this.#values.out = out;
     this.#droppedRows = 0;
     onExit = () => {
@@ -185,13 +188,20 @@ class Attempt {
     };
     for await (const takeRows of files ? [() => files.splice(0)] : (this.#reader?.batches(range) ?? [undefined])) {
       const late = new LateRows();
-      await trackCall(async () =>
-        collect(
-          rowsOf(await afterMicrotasks(takeRows ? call(takeRows(), this.#values) : call(this.#values))),
-          recorder || this.#writer,
-          late,
-        ),
-      );
+      await trackCall(async (tracked) => {
+        const pending = takeRows ? call(takeRows(), this.#values) : call(this.#values);
+        watchReturn(tracked, pending);
+        const result = await pending;
+        const rows = this.#cursor ? result?.rows : result;
+        // A generator or a list of promises has yet to do its work.
+        if (isRow(rows) || (Array.isArray(rows) && rows.every(isRow))) {
+          if (tracked.waitingAtReturn > 0) warn();
+          watchCallbacks(tracked.startMs, warn);
+        }
+        await nextTurn(); // Work that needs no I/O is complete by then, so the rows don't depend on the order of microtasks.
+        await collect(rowsOf(result), recorder || this.#writer, late);
+        watchCallbacks(tracked.startMs, warn);
+      });
       if (hasOutput) for (const warning of await late.wait(waitMsMax)) this.#warnings.add(warning);
     }
     if (out && hasSteps) await finishWork({ waitMsMax, hasOutput: true });
@@ -230,13 +240,6 @@ async function run(request) {
   await attempt.load();
   await attempt.call({ files: request.input?.files, out: request.out });
   return attempt.finish();
-}
-
-/** Work that needs no I/O is complete by then, so the rows don't depend on the order of microtasks. */
-async function afterMicrotasks(pending) {
-  const result = await pending;
-  await nextTurn();
-  return result;
 }
 
 async function end(request) {

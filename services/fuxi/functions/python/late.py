@@ -17,10 +17,8 @@ from .reach import COLLECTIONS, SCALARS, Reach
 
 ADVICE = 'wait for all of it, for example with asyncio.gather, Thread.join or Future.result'
 CHANGED = f'the function returned while its own work was pending, which then changed its rows; {ADVICE}'
-# How long work is awaited that may never end.
+# How long work is awaited that may never end, or that can reach only a list which the rows may have been copied from.
 GRACE_SECONDS = 30
-# How long work is awaited that can reach only a list which the rows may have been copied from.
-COPY_GRACE_SECONDS = 10
 PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 0.002, 0.5
 DICT_VALUES: type = type({}.values())
 # The classes of dataclasses, attrs and pydantic have one of these.
@@ -41,17 +39,21 @@ class LateRows:
         self._prune_size = 0
         self._is_doubtful = False
         self._lost = LostRows()
-        # A function whose background work has lost nothing once is not delayed again.
-        self._is_trusted = False
+        # Background work that has lost nothing once delays no further call.
+        self._trusted: set[object] = set()
+        # All checks of copies share one grace period.
+        self._checked_seconds = 0.0
 
     def watch(self, result: object) -> None:
         self._parts, self._lists, self._prune_size = {}, {}, 0
         self._add_parts(result)
-        # A generator has yet to run.
-        self._is_doubtful = not isinstance(result, (Iterator, AsyncIterator)) and self._finite_work().has_project_code
-        self._lost = LostRows()
-        if self._is_doubtful and not self._is_trusted and isinstance(result, Sized) and not isinstance(result, Mapping):
-            self._lost = LostRows(self._finite_work().lists_to_fill(), len(result))
+        self._is_doubtful, self._lost = False, LostRows()
+        if isinstance(result, (Iterator, AsyncIterator)):
+            return  # A generator has yet to run.
+        work = self._finite_work()
+        self._is_doubtful = work.has_project_code or self._is_any_loop_busy()
+        if work.codes - self._trusted and isinstance(result, Sized) and not isinstance(result, Mapping):
+            self._lost = LostRows(work.lists_to_fill(), len(result), work.codes)
 
     def note(self, rows: list[object]) -> None:
         """A generator may reuse a list, but rows are lost if the list grows after it was last yielded."""
@@ -66,36 +68,37 @@ class LateRows:
     def wait(self, seconds_max: float) -> list[str]:
         """Returns warnings."""
         self._add_parts([rows for key, (rows, _) in self._lists.items() if key not in self._parts])
-        start, pause = time.monotonic(), PAUSE_SECONDS_MIN
-        is_doubtful = self._is_doubtful or self._finite_work().has_project_code
+        start = time.monotonic()
+        is_doubtful = self._is_doubtful or self._finite_work().has_project_code or self._is_any_loop_busy()
+        # The time limit may be that of the whole attempt.
+        grace = min(GRACE_SECONDS, seconds_max / 2)
+        pause = PAUSE_SECONDS_MIN
         while True:
             work = self._reaching(self._pending.find()) if self._parts else []
             self._assert_unchanged()
             waited = time.monotonic() - start
-            # The time limit may be that of the whole attempt.
-            if waited > min(GRACE_SECONDS, seconds_max / 2):
+            if waited > grace:
                 self._given_up.update(each.endless for each in work if each.endless)
             awaited = [each for each in work if each.endless not in self._given_up]
-            if not awaited:
+            if not awaited and (self._checked_seconds + waited > grace or not self._may_lose_rows()):
                 break
             if waited > seconds_max:
                 raise Refusal(f'the function has returned, but {seconds_max:g} s later {awaited[0].what} is pending; {ADVICE}', 'ProgramFailed')
             self._loop.sleep(pause)
             pause = min(PAUSE_SECONDS_MAX, 2 * pause)
         self._parts, self._lists = {}, {}
-        self._assert_none_lost(start + min(COPY_GRACE_SECONDS, seconds_max / 2))
-        return [f'the function returned while its own work was pending; if rows are missing, {ADVICE}'] if is_doubtful or work else []
-
-    def _assert_none_lost(self, deadline: float) -> None:
-        if not self._lost.sources:
-            return
-        pause = PAUSE_SECONDS_MIN
-        while time.monotonic() < deadline and self._finite_work().objects.keys() & self._lost.sources.keys():
-            self._loop.sleep(pause)
-            pause = min(PAUSE_SECONDS_MAX, 2 * pause)
         if self._lost.is_any():
             raise Refusal(CHANGED, 'ProgramFailed')
-        self._is_trusted = True
+        if self._lost.codes:
+            self._trusted.update(self._lost.codes)
+            self._checked_seconds += waited
+        return [f'the function returned while its own work was pending; if rows are missing, {ADVICE}'] if is_doubtful or work else []
+
+    def _may_lose_rows(self) -> bool:
+        return bool(self._lost.sources and self._finite_work().objects.keys() & self._lost.sources.keys())
+
+    def _is_any_loop_busy(self) -> bool:
+        return Reach([each.roots for each in self._pending.find() if each.endless], self._directory).may_be_collecting()
 
     def _finite_work(self) -> Reach:
         """The result may be a copy of the rows that such work changes."""

@@ -1,6 +1,6 @@
 """
 Finds the rows that a call has lost by returning a copy, such as `DataFrame(rows)`, while its own work was pending. That work later adds a row to a
-list that was at least as long as the result, and nothing keeps the list. A cache or a log is kept.
+list that was at least as long as the result, and nothing keeps or reads the list. A cache is kept, and a buffer of events is read.
 """
 from __future__ import annotations
 
@@ -10,9 +10,11 @@ from typing import Iterable
 
 
 class LostRows:
-    def __init__(self, lists: Iterable[list[object]] = (), row_count: int = 0) -> None:
+    def __init__(self, lists: Iterable[list[object]] = (), row_count: int = 0, codes: Iterable[object] = ()) -> None:
         # By id: the lists that the result may have been copied from, with their length.
         self.sources = {id(each): (each, len(each)) for each in lists if len(each) >= row_count}
+        # The code that is being checked.
+        self.codes = codes if self.sources else ()
 
     def is_any(self) -> bool:
         """Call once, when the pending work has ended."""

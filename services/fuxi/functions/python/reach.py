@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import dis
 import functools
 import gc
 from types import BuiltinMethodType, CellType, CodeType, CoroutineType, FrameType, FunctionType, MethodType
@@ -16,6 +17,7 @@ from .failures import is_user_file
 COLLECTIONS = (list, dict, set, collections.deque)
 TRANSPARENT = (*COLLECTIONS, tuple, CellType, MethodType, functools.partial, staticmethod, classmethod)
 SCALARS = {str, bytes, int, float, bool, type(None)}
+ADDING_METHODS = ('append', 'extend')
 # The queues of threads and of asyncio keep their items in these.
 QUEUE_ATTRIBUTES = ('queue', '_queue')
 
@@ -26,9 +28,10 @@ class Reach:
         self._names = set(QUEUE_ATTRIBUTES)
         self._namespaces: dict[int, Any] = {}
         self._shared: list[object] = []
+        self._given: list[object] = []
         self.objects: dict[int, object] = {}
-        # Whether it has met the project's code, or a callback such as `rows.append`.
-        self.has_project_code = False
+        # The project's code that it has met, and the names of callbacks such as `rows.append`.
+        self.codes: set[object] = set()
         pending = list(roots)
         while pending:
             while pending:
@@ -39,9 +42,18 @@ class Reach:
             named = (each.get(name) for each in self._namespaces.values() for name in self._names)
             pending = [value for value in named if type(value) not in SCALARS and id(value) not in self.objects]
 
+    @property
+    def has_project_code(self) -> bool:
+        return bool(self.codes)
+
     def lists_to_fill(self) -> list[list[object]]:
-        """The lists that the code may add to, and has not made itself: its arguments, and the variables of enclosing functions."""
-        return [each for each in self._shared if type(each) is list] if self._names & {'append', 'extend'} else []
+        """The lists that the code only adds to, and has not made itself: its arguments, and the variables of enclosing functions."""
+        return [each for each in self._shared if type(each) is list]
+
+    def may_be_collecting(self) -> bool:
+        """Whether the code was given a collection, or has a queue with unfinished items. A heartbeat has neither."""
+        has_items = any(each.get(name) for each in self._namespaces.values() for name in ('unfinished_tasks', '_unfinished_tasks'))
+        return self.has_project_code and (has_items or any(issubclass(type(each), COLLECTIONS) for each in self._given))
 
     def _visit(self, value: Any) -> Iterable[object]:  # noqa: ANN401
         """This avoids `isinstance` and `getattr`, which run the code of proxies and lazy modules."""
@@ -49,18 +61,21 @@ class Reach:
         if kind is FrameType:
             code, variables = value.f_code, value.f_locals
             if self._add_code(code, value.f_globals):
-                self._shared.extend(map(variables.get, code.co_varnames[:code.co_argcount + code.co_kwonlyargcount] + code.co_freevars))
+                given = code.co_varnames[:code.co_argcount + code.co_kwonlyargcount] + code.co_freevars
+                self._given.extend(map(variables.get, given))
+                self._shared.extend(variables.get(name) for name in given if name in _only_added_to(code))
             return list(variables.values())
         if kind is FunctionType:
             if self._add_code(value.__code__, value.__globals__):
-                self._shared.extend(gc.get_referents(*value.__closure__ or ()))
+                names, added = value.__code__.co_freevars, _only_added_to(value.__code__)
+                self._shared.extend(gc.get_referents(*(value.__closure__[i] for i, name in enumerate(names) if name in added)))
             return [value.__closure__, value.__defaults__, value.__kwdefaults__]
         if kind is CoroutineType:
             return [value.cr_frame]
         if kind is BuiltinMethodType and issubclass(type(value.__self__), COLLECTIONS):
-            self.has_project_code = True
-            self._names.add(value.__name__)
-            self._shared.append(value.__self__)
+            self.codes.add(value.__name__)
+            if value.__name__ in ADDING_METHODS:
+                self._shared.append(value.__self__)
             return [value.__self__]
         if issubclass(kind, TRANSPARENT):
             return gc.get_referents(value)
@@ -72,10 +87,25 @@ class Reach:
         """Returns whether it is the project's code."""
         if not is_user_file(code.co_filename, self._directory):
             return False
-        self.has_project_code = True
+        self.codes.add(code)
         self._names.update(code.co_names)
         self._namespaces[id(variables)] = variables
         for inner in code.co_consts:
             if isinstance(inner, CodeType):
                 self._add_code(inner, variables)
         return True
+
+
+@functools.lru_cache(maxsize=None)
+def _only_added_to(code: CodeType) -> set[str]:
+    """The variables that the code uses for nothing but `append` and `extend`."""
+    added: set[str] = set()
+    read: set[str] = set()
+    instructions = list(dis.get_instructions(code))
+    for i, each in enumerate(instructions):
+        if any(name in each.opname for name in ('LOAD_FAST', 'LOAD_DEREF', 'LOAD_CLOSURE')):
+            # Since Python 3.13, one instruction may name two variables.
+            *others, last = each.argval if isinstance(each.argval, tuple) else [each.argval]
+            read.update(others)
+            (added if instructions[i + 1].argval in ADDING_METHODS else read).add(last)
+    return added - read

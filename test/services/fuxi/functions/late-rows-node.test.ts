@@ -15,6 +15,7 @@ afterAll(() => void [api, echo].map((server) => server.close()));
 
 function call(body: string, options?: Parameters<typeof callFit>[1], file = 'model.mjs'): Promise<Outcome> {
   const source = `import cp from 'node:child_process'; import crypto from 'node:crypto'; import http from 'node:http'; import net from 'node:net';
+    import fs from 'node:fs';
     import { setTimeout as sleep } from 'node:timers/promises'; import { Worker } from 'node:worker_threads'; import zlib from 'node:zlib';
     const library = await import(new URL('node_modules/library.mjs', import.meta.url).href);
     const API = 'http://127.0.0.1:${(api.address() as AddressInfo).port}/';
@@ -29,7 +30,7 @@ function call(body: string, options?: Parameters<typeof callFit>[1], file = 'mod
 /** Each calls `done` after about `ms`, and keeps its peer for the next time. */
 const WORK = Object.entries({
   'a timer': 'setTimeout(done, ms)',
-  'an interval': 'setInterval(done, ms / 2)',
+  'an interval': 'let ticks = 0; const timer = setInterval(() => ++ticks === 3 && done(clearInterval(timer)), ms / 3)',
   'a chain of immediates': 'const end = Date.now() + ms, step = () => (Date.now() > end ? done() : setImmediate(step)); step()',
   fetch: 'fetch(API + ms).then((response) => response.json()).then(done)',
   'http.get': "http.get(API + ms, (response) => response.resume().on('end', done))",
@@ -104,6 +105,38 @@ describe.concurrent('a call', () => {
   );
 
   test.each([
+    [
+      'the second message of a socket',
+      "const socket = connect(); for (const ms of ['2500', '1']) { socket.write(ms); await sleep(300); } socket.on('data', () => rows.push({ n: 2 }))",
+    ],
+    [
+      'a slow reply, after a copy',
+      'fetch(API + 12_000).then((response) => response.json()).then((n) => rows.push({ n })); return [...rows]',
+    ],
+    [
+      'other work than in the first call, after a copy',
+      'if (peer) sleep(500).then(() => rows.push({ n: 2 })); else peer = sleep(500).then(() => {}); return [...rows]',
+    ],
+  ])('fails if a row comes with %s', async (_, body) => {
+    expect((await call(body, { attempts: 2 })).result).toMatch(CHANGED);
+  });
+
+  test.each([
+    '[1].forEach(async () => { await 1; n++; })',
+    'await sleep(1); [1].forEach(async () => { await 1; n++; })',
+    'setTimeout(() => n++, 1)',
+    "fs.readFile('model.mjs', () => n++)",
+    "fs.createReadStream('model.mjs').on('data', () => n++)",
+    "cp.exec('sleep 1', () => n++)",
+  ])('gets a warning if it returns a sum after %s', async (work) => {
+    expect(await call(`let n = 0; ${work}; return [{ n }]`)).toMatchObject(WARNED);
+  });
+
+  test.each([
+    [
+      'sends a buffer of events',
+      'const events = [{}]; sleep(500).then(() => { events.push({}); JSON.stringify({ events }); }); return [...rows]',
+    ],
     ['adds to a log that it keeps', 'const log = (peer = [{}, {}]); sleep(500).then(() => log.push({})); return [...rows]'],
     ['fills a new buffer', 'sleep(500).then(() => { const sent = []; sent.push({}); sent.push({}); }); return [...rows]'],
     [
@@ -118,6 +151,8 @@ describe.concurrent('a call', () => {
   });
 
   test.each([
+    ['a stream that has ended', "await new Promise((done) => fs.createReadStream('model.mjs').on('data', () => rows).on('end', done))"],
+    ['the promises that it returns', 'return rows.map(async (row) => await sleep(1, row))'],
     ['a cleared timer', 'clearTimeout((globalThis.timer = setTimeout(() => rows.pop(), 100_000)))'],
     ['an idle stream of zlib', "await new Promise((done) => (globalThis.gzip = zlib.createGzip()).write('a', done))"],
     ['synchronous crypto', "crypto.sign(null, zlib.gzipSync('a'), crypto.generateKeyPairSync('ed25519').privateKey)"],

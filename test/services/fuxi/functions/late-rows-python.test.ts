@@ -81,6 +81,19 @@ async def fit(): ${names} = [{'n': 1}]; frame = pandas.DataFrame(rows); ${start}
     });
   });
 
+  test.each([
+    ['sends a buffer of events', 'threading.Timer(1, lambda: (rows.append({}), print(rows))).start()'],
+    [
+      'has not joined a queue',
+      'items = queue.Queue(); items.put((600, int)); threading.Thread(target=consume, args=[items], daemon=True).start()',
+    ],
+  ])('gets a warning if it %s', async (_, start) => {
+    expect(await call(`def fit(): rows = [{}]; ${start}; return [{'n': 1}]`)).toMatchObject({
+      result: 1,
+      warnings: [expect.stringContaining('if rows are missing')],
+    });
+  });
+
   test('gets a warning if it has returned a copy of its rows', async () => {
     const source = "async def fit(): rows = [{'n': 1}]; fit.task = asyncio.create_task(later(600, rows.clear)); return [dict(rows[0])]";
     expect(await call(source)).toMatchObject({ result: 1, warnings: [expect.stringContaining('if rows are missing')] });

@@ -49,7 +49,8 @@ describe('a function that returns while its work is pending', () => {
     const input = await tasks.userFiles('csv', 'n\n1\n2\n3\n');
     const { results } = await tasks.run({ ...javascript(`export async function fit(rows) { ${body} }`, 1), input });
     expect(results[0]!.recordsOut).toBe(3);
-    expect(results[0]!.ms).toBeLessThan(9_000);
+    // An interval is awaited for 5 s, in the first call only.
+    expect(results[0]!.ms).toBeLessThan(body.includes('setInterval') ? 14_000 : 9_000);
   });
 });
 
