@@ -3,8 +3,10 @@
  * `end`; the rest is written by hand. `npm run docs` rewrites them.
  */
 import { readFile } from 'node:fs/promises';
+import { REFUSALS } from '../../services/fuxi/core/document/refusals.ts';
 import { HOST_VARIABLES } from '../hosts/environment.ts';
 import { describeCommands, type PagesByGroup } from './commands.ts';
+import { describeRefusals } from './refusals.ts';
 import { describeHostVariables, describeRoles, describeSettings } from './settings.ts';
 import { loadProgram, ROLE_FACTS, SETTINGS } from './sources.ts';
 
@@ -59,6 +61,7 @@ export async function generatedPages(): Promise<Page[]> {
   const program = await loadProgram();
   const parts: Record<string, Record<string, string>> = {
     'docs/command-line.md': { commands: describeCommands(program, PAGES_BY_GROUP) },
+    'docs/reference/refusals.md': Object.fromEntries(Object.entries(REFUSALS).map(([scope, rules]) => [scope, describeRefusals(rules)])),
     'docs/configuration.md': {
       hosts: describeHostVariables(HOST_VARIABLES),
       roles: describeRoles(ROLE_FACTS),

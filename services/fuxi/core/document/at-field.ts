@@ -7,8 +7,7 @@ import type { TaskSpec } from './document-schema.ts';
 import type { Task } from './job.ts';
 
 /** Call when the task has its inputs. */
-export function setFixedPaths(task: Task, { input, inputs = {}, output, batches }: TaskSpec, field: string, refuse: ReportProblem): void {
-  if (typeof input === 'object' && input.at) refuse(`${field}.input.at`, 'is for the "files" among "inputs", which a program gets whole');
+export function setFixedPaths(task: Task, { inputs = {}, output }: TaskSpec, field: string, refuse: ReportProblem): void {
   const taken = Object.keys(task.sideInputs ?? {});
   for (const [port, given] of Object.entries(inputs)) {
     if (typeof given === 'string' || !given.at) continue;
@@ -18,8 +17,6 @@ export function setFixedPaths(task: Task, { input, inputs = {}, output, batches 
   }
   if (typeof output !== 'object' || !output.at) return;
   const refuseOutput = (message: string): void => refuse(`${field}.output.at`, message);
-  if (batches || (task.input.kind === 'files' && task.input.format.kind === 'file'))
-    refuseOutput('is not for "batches" or the format "file", whose calls would overwrite each other; write to "out" or FEITIAN_OUT');
   task.fixedPaths = { ...task.fixedPaths, output: parseAt(output.at, [], refuseOutput) };
 }
 

@@ -12,10 +12,11 @@ import { connectPipes } from './connect-pipes.ts';
 import { parseProbe } from './connection-fields.ts';
 import { completeCopy, parseCopy } from './copy-task.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
-import { checkTrial } from './effects.ts';
+import type { TaskFacts } from './features.ts';
 import type { Job, ParsedJob, Task } from './job.ts';
 import { splitPartitions } from './partition-task.ts';
-import { expandShortForms } from './short-forms.ts';
+import { refuseCombinations } from './refusals.ts';
+import { expandShortForms, inputsOf } from './short-forms.ts';
 import { parseSort, splitSort } from './sort-task.ts';
 import { checkStage, parseStage } from './stage-task.ts';
 import { orderTasks } from './task-graph.ts';
@@ -35,19 +36,19 @@ export function buildJob(document: UsableDocument): ParsedJob {
   const problems: Problem[] = [];
   const refuse = (path: string, message: string): void => void problems.push({ path, message });
   const tasks = tasksOf(document, refuse);
+  const written = Object.values(tasks).map(({ name, program }) => ({ name, program }));
   connectPipes(document, tasks, refuse);
   expandShortForms(document, tasks, refuse);
   expandTasks(document, tasks, refuse);
   refuseClashingOutputs(document, tasks, refuse);
-  if (document.trial) checkTrial(document, tasks, refuse);
+  refuseCombinations('job', { fields: document }, '', refuse);
+  for (const { name, program } of written) checkTask({ document, fields: document.tasks[name]!, program, task: tasks[name]! }, refuse);
   const order = orderTasks(tasks, refuse);
   if (JSON.stringify([document.files, Object.values(tasks).map(({ forEach }) => forEach)]).length > INLINE_MIB_MAX * 2 ** 20)
     refuse(
       'tasks',
       `"files" and the values of "forEach" have more than ${INLINE_MIB_MAX} MiB; let an earlier task give the values as rows`,
     );
-  if (document.project !== undefined && document.programs === undefined)
-    refuse('project', 'is sent by "feitian job submit"; other clients put their programs into "files" or a "package"');
   const { fresh = false } = document;
   for (const name of Array.isArray(fresh) ? fresh : [])
     if (!Object.hasOwn(document.tasks, name))
@@ -89,7 +90,6 @@ function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string
   for (const [name, spec] of Object.entries(document.tasks)) {
     if (spec.gang && spec.instances !== 'auto' && spec.instances > INSTANCES_IN_JOB_MAX)
       refuse(`tasks.${name}.instances`, `is ${spec.instances}; at most ${INSTANCES_IN_JOB_MAX} instances of a "gang" can start at once`);
-    refuseIsolation(spec, `tasks.${name}`, refuse);
     const program = programOf(spec, `tasks.${name}.run`, refuse);
     const options = taskOptionsOf(document, spec, program, `tasks.${name}`, refuse);
     const { cpu, memoryMiB = 'function' in program ? FUNCTION_MEMORY_MIB_DEFAULT : MEMORY_MIB_DEFAULT, virtual } = spec.resources;
@@ -140,19 +140,15 @@ function labelsOf({ labels, image, network, run, requirements }: TaskSpec): { la
   return { labels: { ...labels, ...SANDBOX_NODE_LABEL, ...(isNew && NODE_LABEL_0_4) } };
 }
 
-/** Modules, SQL and operators run in Feitian's own process, which needs its files and access to Pangu. */
-function refuseIsolation({ run, image, imageLogin, network }: TaskSpec, at: string, refuse: ReportProblem): void {
-  if (imageLogin !== undefined && !isInRegistry(image)) refuse(`${at}.imageLogin`, 'is for an "image" in a registry');
-  if (image !== undefined && (run.python ?? run.typescript)?.includes('://'))
-    refuse(`${at}.run`, 'must name a file of the project or of a "package", because it runs in an image');
-  if ((run.command ?? run.python ?? run.typescript) !== undefined) return;
-  if (image !== undefined) refuse(`${at}.image`, 'only a "command" or a function can run in an image');
-  if (!network) refuse(`${at}.network`, 'only a "command" or a function can run without the network');
+function checkTask(facts: TaskFacts, refuse: ReportProblem): void {
+  const at = `tasks.${facts.task.name}`;
+  refuseCombinations('task', facts, at, refuse);
+  for (const { port, given, path } of inputsOf(facts.fields, at))
+    if (typeof given === 'object') refuseCombinations('input', { ...facts, fields: given, port }, path, refuse);
 }
 
 function programOf({ run, batches, cursor }: TaskSpec, at: string, refuse: ReportProblem): Program {
   const { python, typescript, command, stdin, stdout, module, sql, operator, options } = run;
-  if (command === undefined && (stdin ?? stdout)) refuse(`${at}.${stdin ? 'stdin' : 'stdout'}`, 'is for a "command"');
   const calls = { ...(batches && { batchRows: batches === true ? BATCH_ROWS_DEFAULT : batches }), ...(cursor && { hasCursor: cursor }) };
   if (python !== undefined) return { function: python, language: 'python', ...calls };
   if (typescript !== undefined) return { function: typescript, language: 'typescript', ...calls };

@@ -6,7 +6,7 @@ import { outsidePath } from '../../../datasets/core/outside-path.ts';
 import { type ConnectionProgram, connectionName, type ExportProgram, type ProbeProgram } from '../../connections-contract.ts';
 import { isDated, mentionsDate, NO_DATE } from '../schedule/job-dates.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
-import { isExport, NO_TABLE_OUTPUT, type Task, writesTable } from './job.ts';
+import { isExport, type Task, writesTable } from './job.ts';
 import type { RowChanges } from './row-changes.ts';
 
 type Input = Extract<TaskSpec['input'], object>;
@@ -23,7 +23,8 @@ interface Field {
 const MEMORY_MIB_DEFAULT = 512;
 /** Four attempts outlast the restart of a server. */
 const RETRY_DELAY_MS = 3_000;
-const ALL_ROWS = /^\s*(select\s+\*\s+)?from\s+input[\s;]*$/i;
+/** Not every query with this meaning: another spelling here would change the signatures, task names and cursors of existing jobs. */
+const COPY_SPELLINGS = ['from input', 'select * from input'];
 
 export const isDatabaseInput = ({ connection, table, query }: Input): boolean => connection !== undefined && (table ?? query) !== undefined;
 
@@ -33,12 +34,9 @@ export function connectInput(field: Field, port: string, input: Input): TaskSpec
   const { connection = '', table, query, since, overlap, ...others } = input;
   if (mentionsDate([input.path, input.files, table, query]) && !isDated(document)) refuse(at, NO_DATE);
   if (!isDatabaseInput(input)) {
-    refuseFields(field, { since, overlap }, 'is for a database; objects are compared by their versions');
     const name = input.files === undefined ? 'path' : 'files';
     return { ...others, [name]: outsidePath({ group: document.quotaGroup, connection, key: keyOf(field, input[name]!) }) };
   }
-  refuseFields(field, others, 'is not for a database; to choose rows or types, write a "query"');
-  if (since === undefined) refuseFields(field, { overlap }, 'needs "since"');
   const source = withoutUndefined({ table, query, since, overlapMs: overlap === undefined ? undefined : parseMs(overlap) });
   const reader = connectionTask(field, port === 'input' ? 'read' : `read-${port}`, { operator: 'extract', connection, source });
   if (port === 'input' && onlyCopies(document, task)) {
@@ -52,17 +50,17 @@ export function connectInput(field: Field, port: string, input: Input): TaskSpec
 /** Such a task can read the database itself, which spares writing all rows twice. */
 function onlyCopies({ tasks, pipes }: UsableDocument, { name }: Task): boolean {
   const { run, inputs, forEach, cache, mayFail, gang, instances } = tasks[name]!;
-  return ALL_ROWS.test(run.sql ?? '') && !(inputs || forEach || cache || mayFail || gang) && instances === 'auto' && pipes.length === 0;
+  const [text = '', ...rest] = (run.sql ?? '').split(';').map((part) => part.trim());
+  const isCopy = COPY_SPELLINGS.includes(text.toLowerCase().split(/\s+/).join(' ')) && !rest.some(Boolean);
+  return isCopy && !(inputs || forEach || cache || mayFail || gang) && instances === 'auto' && pipes.length === 0;
 }
 
 export function addExport(field: Field, output: Output, changes: RowChanges): void {
   const { document, tasks, task, at, refuse } = field;
-  const { connection = '', table, path = '', format, files, overwrite, parts, partition } = output;
-  refuseFields(field, { files, overwrite, parts, partition }, 'is not for a "connection"');
-  if (table !== undefined) refuseFields(field, { format }, 'is for a "path"');
+  const { connection = '', table, path = '', format } = output;
   if (mentionsDate([path, table]) && !isDated(document)) refuse(at, NO_DATE);
   else if (/[*?[{]/.test(path)) refuse(`${at}.path`, 'must be one prefix, without wildcards');
-  if (!writesTable(task.program)) return refuse(at, `needs rows, but ${task.name} ${NO_TABLE_OUTPUT}`);
+  if (!writesTable(task.program)) return;
   const to = table === undefined ? { prefix: keyOf(field, path).replace(/\/+$/, ''), format: format ?? 'parquet' } : { table, ...changes };
   const program: ExportProgram = { operator: 'export', connection, to };
   const writer = connectionTask(field, 'export', program);
@@ -84,8 +82,7 @@ export function parseProbe(options: Record<string, unknown> | undefined, at: str
   return { operator: 'probe', connection: connection ?? '' };
 }
 
-function connectionTask({ document, task, at, refuse }: Field, suffix: string, program: ConnectionProgram): Task {
-  if (task.when) refuse(at, 'can\'t use this connection in a task with "when"');
+function connectionTask({ document, task }: Field, suffix: string, program: ConnectionProgram): Task {
   const { labels, atOnce, maxAttempts, timeoutMs, memoryMiBMax, retryDelayMs = RETRY_DELAY_MS } = task;
   const { memoryMiB = MEMORY_MIB_DEFAULT } = document.tasks[task.name]!.resources;
   return {
@@ -103,10 +100,6 @@ function connectionTask({ document, task, at, refuse }: Field, suffix: string, p
 function keyOf({ at, refuse }: Field, path: string): string {
   if (/^\w+:\/\//.test(path)) refuse(at, 'must have a path within the bucket of its connection, such as clicks/*.parquet');
   return path.replace(/^\//, '');
-}
-
-function refuseFields({ at, refuse }: Field, fields: object, message: string): void {
-  for (const name of Object.keys(withoutUndefined(fields))) refuse(`${at}.${name}`, message);
 }
 
 const withoutUndefined = <Fields extends object>(fields: Fields): Fields =>

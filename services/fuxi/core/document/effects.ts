@@ -1,22 +1,10 @@
 /** What a job does besides publishing. A trial must not do that, and an undo can't take it back. */
 
-import type { ReportProblem } from '../../../base/problems.ts';
 import { describeExport } from './connection-fields.ts';
-import type { UsableDocument } from './document-schema.ts';
 import { isExport, type Job, type Task } from './job.ts';
 
 const copyDestinationOf = ({ program }: Task): string | undefined =>
   'operator' in program && program.operator === 'copy' ? program.to : undefined;
-
-export function checkTrial({ pipeline, partOf, promotes }: UsableDocument, tasks: Job['tasks'], refuse: ReportProblem): void {
-  if (pipeline || partOf) refuse('trial', 'is not for pipelines, whose steps read what the earlier ones have published');
-  if (promotes) refuse('trial', 'must be left out of a document with "promotes"');
-  for (const task of Object.values(tasks).filter(({ when }) => !when)) {
-    if (copyDestinationOf(task)) refuse(`tasks.${task.name}.run`, "writes its files at once, so it can't be part of a trial");
-    if (task.bind?.database)
-      refuse(`tasks.${task.name}.bind.database`, 'would let a trial write to the database; read it through a connection instead');
-  }
-}
 
 /** Only a sandbox without a network keeps a user's program from reaching other systems. */
 export const mayHaveEffects = ({ program, network }: Task): boolean =>

@@ -3,9 +3,10 @@
 import type { ReportProblem } from '../../../base/problems.ts';
 import type { TaskCursor } from '../../connections-contract.ts';
 import { APPENDER_PREFIX, type CursorTarget } from '../../cursors-contract.ts';
-import { keepsRows, type TableDestination } from '../../tables-contract.ts';
+import type { TableDestination } from '../../tables-contract.ts';
 import { describeExport } from './connection-fields.ts';
 import { isExport, isExtract, type Job, publishedOutput, type Task } from './job.ts';
+import { refuseCombinations } from './refusals.ts';
 import { type RowChanges, seriesOf } from './row-changes.ts';
 import { upstreamOf } from './task-graph.ts';
 
@@ -29,24 +30,17 @@ export function tasksOfCursor({ tasks, order }: Job, source: Task): Task[] {
 /** Call when all tables of the job are linked. */
 export function cursorOf(job: Job, source: Task, refuse: ReportProblem): TaskCursor {
   const owner = ({ name }: Task): string => name.split('.')[0]!;
-  const field = `"${isExtract(source.program) ? 'since' : 'cursor'}" of ${owner(source)}`;
+  const cursor = `"${isExtract(source.program) ? 'since' : 'cursor'}" of ${owner(source)}`;
   const downstream = Object.values(job.tasks).filter(({ name }) => upstreamOf(job.tasks, name).includes(source));
   const tables = downstream.flatMap(({ load }) => load?.table ?? []).sort();
   const exports = downstream.flatMap(({ program }) => (isExport(program) ? describeExport(program) : [])).sort();
   // Only a single SQL table changes in the same transaction as the cursor, and is emptied together with it.
-  const mayAppend = !isExtract(source.program) && tables.length === 1 && exports.length === 0;
+  const mayRepeat = isExtract(source.program) || tables.length !== 1 || exports.length > 0;
   for (const task of downstream) {
-    const at = `tasks.${owner(task)}`;
     const to: RowChanges | undefined = isExport(task.program)
       ? (task.program.to as RowChanges)
       : (task.load ?? (publishedOutput(task) && {}));
-    if (task.mayFail) refuse(`${at}.mayFail`, `would leave out rows that ${field} never reads again`);
-    if (to && !keepsRows(to))
-      refuse(
-        `${at}.output`,
-        `would be replaced by only the new rows, because of ${field}; make it a table with a "key", or compute it in another job from such a table`,
-      );
-    if (to?.append && !mayAppend) refuse(`${at}.output.append`, `would repeat the rows that ${field} reads again; use "key" instead`);
+    refuseCombinations('cursor', { task, cursor, to, mayRepeat }, `tasks.${owner(task)}`, refuse);
   }
   return {
     name: JSON.stringify([seriesOf(job), source.name, tables, exports]),

@@ -3,21 +3,16 @@ import { timetableOf } from '../../../base/timetable.ts';
 import type { TableDestination } from '../../tables-contract.ts';
 import { type JsonObject, mentionsDate, mentionsHour } from '../schedule/job-dates.ts';
 import { isDatabaseInput } from './connection-fields.ts';
-import type { TaskSpec, UsableDocument } from './document-schema.ts';
+import type { TaskSpec } from './document-schema.ts';
 import { hasCursor, isExport, type Job, type Task } from './job.ts';
 import { upstreamOf } from './task-graph.ts';
 /** Parses how an output changes the rows of its table: `key`, `append` and `newColumns`. */
 export type RowChanges = Pick<TableDestination, 'key' | 'append' | 'addsColumns'>;
 
-export function rowChangesOf({ partOf }: UsableDocument, output: TaskSpec['output'], at: string, refuse: ReportProblem): RowChanges {
+export function rowChangesOf(output: TaskSpec['output'], at: string, refuse: ReportProblem): RowChanges {
   if (typeof output !== 'object') return {};
-  const { table, key, append, newColumns } = output;
-  for (const [field, value] of Object.entries({ key, append, newColumns }))
-    if (value && table === undefined) refuse(`${at}.${field}`, 'is for a "table"');
-  if (key && append) refuse(`${at}.append`, 'can\'t be combined with "key", which adds the rows with new keys anyway');
+  const { key, append, newColumns } = output;
   if (key && new Set(key.map((name) => name.toLowerCase())).size < key.length) refuse(`${at}.key`, 'has a column twice');
-  if (append && partOf !== undefined)
-    refuse(`${at}.append`, 'is not for pipelines, whose steps could append twice in a second run; use "key" or "partition"');
   return { ...(key && { key }), ...(append && { append }), ...(newColumns === 'add' && { addsColumns: true }) };
 }
 

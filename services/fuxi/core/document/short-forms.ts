@@ -12,18 +12,25 @@ import { addFiles, addOutput, fileOutput } from './connect-pipes.ts';
 import { addExport, connectInput, waitForExports } from './connection-fields.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import { addFileInput, addTree, setFileBatches } from './file-fields.ts';
-import { NO_TABLE_OUTPUT, readsTables, rejectedNameOf, type TableSource, type Task, writesTable } from './job.ts';
+import { readsTables, rejectedNameOf, type TableSource, type Task, writesTable } from './job.ts';
 import { needsAllColumns, rowChangesOf } from './row-changes.ts';
 import { ANY_PATH } from './task-fields.ts';
 
 const EXTENSIONS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
-const PARTITION_OF_PATH = 'is for a "table"; for files, put the value into the "path"';
+
+/** A task's `input` and `inputs`, each with its path in the document. */
+export const inputsOf = ({ input, inputs }: TaskSpec, at: string) =>
+  Object.entries({ ...(input !== undefined && { input }), ...inputs }).map(([port, given]) => ({
+    port,
+    given,
+    path: port === 'input' ? `${at}.input` : `${at}.inputs.${port}`,
+  }));
+
 export function expandShortForms(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
   const names = new Set(Object.keys(document.tasks));
   for (const [name, spec] of Object.entries(document.tasks)) {
     const [task, at] = [tasks[name]!, `tasks.${name}`];
-    for (const [port, given] of Object.entries({ ...(spec.input !== undefined && { input: spec.input }), ...spec.inputs })) {
-      const path = port === 'input' ? `${at}.input` : `${at}.inputs.${port}`;
+    for (const { port, given, path } of inputsOf(spec, at)) {
       const input =
         typeof given === 'object' && given.connection ? connectInput({ document, tasks, task, at: path, refuse }, port, given) : given;
       const isReader = typeof input === 'string' && input !== given;
@@ -31,13 +38,11 @@ export function expandShortForms(document: UsableDocument, tasks: Record<string,
     }
     setFileBatches(task, spec, at, refuse);
     setFixedPaths(task, spec, at, refuse);
-    const changes = rowChangesOf(document, spec.output, `${at}.output`, refuse);
+    const changes = rowChangesOf(spec.output, `${at}.output`, refuse);
     if (typeof spec.output === 'object' && spec.output.connection)
       addExport({ document, tasks, task, at: `${at}.output`, refuse }, spec.output, changes);
     else if (spec.output !== undefined) addDestination(task, spec.output, `${at}.output`, refuse);
     if (task.load) Object.assign(task.load, changes, needsAllColumns(spec, changes) && { needsAllColumns: true });
-    for (const field of ['checks', 'result'] as const)
-      if (spec[field] && !writesTable(task.program)) refuse(`${at}.${field}`, `needs rows, but ${name} ${NO_TABLE_OUTPUT}`);
     const checks = checksOfSpec(spec);
     if (checks) tasks[checksNameOf(name)] = checksTaskOf(task, checks);
   }
@@ -55,7 +60,7 @@ function addInput(
   const isMain = port === 'input';
   if ((isMain && task.input.kind !== 'none') || Object.hasOwn({ ...task.tables, ...task.sideInputs }, port))
     return refuse(at, `a pipe already leads to ${task.name}:${port}; remove one of them`);
-  if (typeof given === 'object' && given.files !== undefined) return addFileInput(task, port, { ...given, files: given.files }, at, refuse);
+  if (typeof given === 'object' && given.files !== undefined) return addFileInput(task, port, given.files);
   const setTable = (input: TableSource): void => {
     if (readsTables(task.program) || !isMain) task.tables = { ...task.tables, [port]: input };
     else
@@ -74,15 +79,10 @@ function addInput(
     );
   const { path, table, partition, format, options } =
     typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
-  if (table !== undefined && (format || options)) return refuse(at, '"format" and "options" are for a "path"');
   if (table !== undefined) return setTable({ sqlTable: table.toLowerCase(), ...partitionField(partition, at, refuse) });
-  if (partition) refuse(`${at}.partition`, PARTITION_OF_PATH);
-  if (readsTables(task.program) && format === undefined)
-    return setTable({ files: [{ filePattern: path! }], ...(options ? { options } : {}) });
-  if (!isMain)
-    return format === 'lines' || format === 'file'
-      ? refuse(`${at}.format`, 'must be that of a table; for other files, write { "files": … }')
-      : setTable({ files: [{ filePattern: path! }], ...(format && { format }), ...(options && { options }) });
+  if (format !== 'lines' && format !== 'file' && (!isMain || (readsTables(task.program) && !format)))
+    return setTable({ files: [{ filePattern: path! }], ...(format && { format }), ...(options && { options }) });
+  if (!isMain) return;
   const source = { filePattern: path!, format: format ?? 'lines', ...(options ? { table: options } : {}) };
   addFiles(task, source, at, (_, message) => refuse(at, message));
 }
@@ -101,20 +101,13 @@ function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: 
   if (typeof given === 'string' && !ANY_PATH.test(given))
     return refuse(at, `must be a path such as /out/${task.name}. For a SQL table, write { "table": "${given}" }`);
   if (typeof given === 'object' && given.files !== undefined)
-    return addTree(task, { ...given, files: given.files }, at, (path, message) =>
-      refuse(path, mentionsDate(given.files) ? NO_DATE : message),
-    );
+    return addTree(task, given.files, given.overwrite, at, (path, message) => refuse(path, mentionsDate(given.files) ? NO_DATE : message));
   const { path, table, partition, overwrite, parts, ...rest } =
     typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
   if (table !== undefined) {
-    if (rest.format || overwrite !== undefined)
-      refuse(at, '"format" and "overwrite" are for a "path"; a table is replaced, unless it has "key" or "append"');
-    if (parts !== undefined) refuse(`${at}.parts`, 'is for a "path"; a table is always written in parts');
-    if (!writesTable(task.program)) refuse(at, `is a table, but ${task.name} ${NO_TABLE_OUTPUT}`);
     task.load = { table: table.toLowerCase(), ...partitionField(partition, at, refuse) };
     return;
   }
-  if (partition) refuse(`${at}.partition`, PARTITION_OF_PATH);
   if (mentionsDate(path)) return refuse(at, NO_DATE);
   const format = rest.format ?? (writesTable(task.program) ? 'parquet' : undefined);
   const refuseHere: ReportProblem = (_, message) => refuse(at, message);

@@ -1,18 +1,8 @@
 /** The dependency graph of a job's tasks: predecessors, topological order, and validation. */
 
 import type { ReportProblem } from '../../../base/problems.ts';
-import { outputsOf } from '../../contract.ts';
 import { findCycle, topologicalOrder } from './dag.ts';
-import {
-  isExport,
-  mayReject,
-  NO_TABLE_OUTPUT,
-  type OneDestination,
-  publishedOutput,
-  rejectedNameOf,
-  type Task,
-  writesTable,
-} from './job.ts';
+import { isExport, mayReject, NO_TABLE_OUTPUT, publishedOutput, rejectedNameOf, type Task, writesTable } from './job.ts';
 
 type Tasks = Readonly<Record<string, Task>>;
 
@@ -97,14 +87,4 @@ function refuseDependencies(tasks: Tasks, task: Task, refuse: ReportProblem): vo
     if (task.when && !isExport(task.program))
       refuse(`${at}.when`, `${task.name} can't read the task ${name} then; read the published path or table instead`);
     else if (tasks[name]?.when) refuse(at, `reads ${name}, which has "when" and so runs later`);
-  const outputs = outputsOf<OneDestination>(task.output);
-  if (task.when && (task.load || outputs.some(({ kind }) => kind === 'files')))
-    refuse(`${at}.when`, `${task.name} runs too late to publish an output`);
-  if (task.mayFail !== undefined && outputs.some(({ kind }) => kind === 'shuffle'))
-    refuse(`${at}.mayFail`, "can't be combined with a shuffle, whose readers need every instance");
-  if (task.forEach && task.input.kind === 'shuffle') refuse(`${at}.forEach`, "can't be combined with a shuffle as the input");
-  if (task.input.kind === 'none' && !task.tables?.input && !task.fileInputs?.input) {
-    if (task.isBatched) refuse(`${at}.batches`, 'needs an "input"');
-    if ('stdin' in task.program) refuse(`${at}.run.stdin`, 'needs an "input"');
-  }
 }

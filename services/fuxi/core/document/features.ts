@@ -1,0 +1,105 @@
+/** The terms in which refusals.ts is written. A *feature* is something that a job, a task or an input can have. */
+
+import { outputsOf, type Program } from '../../contract.ts';
+import { isInRegistry } from '../images/reference.ts';
+import type { TaskSpec, UsableDocument } from './document-schema.ts';
+import { isDivided, type OneDestination, publishedOutput, readsTables, type Task, writesTable } from './job.ts';
+import { hasOwnProcess, runsUserCode } from './task-options.ts';
+
+export interface Feature<Facts> {
+  /** Markdown, for the reference. */
+  label: string;
+  has(facts: Facts): unknown;
+  /** Where a refusal points, below the job, task or input. */
+  path?: string | undefined;
+}
+
+export interface TaskFacts<Fields = TaskSpec> {
+  /** Those of the task or input, as the document has them. */
+  fields: Fields;
+  document: UsableDocument;
+  /** As `run` names it. That of `task` may have been rewritten. */
+  program: Program;
+  task: Task;
+}
+
+type Field = Feature<{ fields: object }>;
+
+export const feature = <Facts = TaskFacts>(label: string, has: (facts: Facts) => unknown, path?: string): Feature<Facts> => ({
+  label,
+  has,
+  path,
+});
+
+function fieldWhere(path: string, test: (value: unknown) => boolean): Field {
+  const names = path.split('.');
+  const inner = (value: unknown, name: string): unknown =>
+    typeof value === 'object' ? (value as Record<string, unknown>)[name] : undefined;
+  return feature(`\`${path}\``, ({ fields }) => test(names.reduce(inner, fields)), path);
+}
+
+export const field = (path: string): Field => fieldWhere(path, (value) => value !== undefined && value !== false);
+export const fields = (...paths: string[]): Field[] => paths.map(field);
+/** These count even if they are `false`. */
+export const outputFields = (...names: string[]): Field[] =>
+  names.map((name) => fieldWhere(`output.${name}`, (value) => value !== undefined));
+
+export const no = <Facts>({ label, has }: Feature<Facts>): Feature<Facts> => feature(`no ${label}`, (facts) => !has(facts));
+export const both = <A, B>(a: Feature<A>, b: Feature<B>): Feature<A & B> =>
+  feature(`${a.label} and ${b.label}`, (facts) => a.has(facts) && b.has(facts), a.path);
+
+const programs = (label: string, test: (program: Program) => boolean, path?: string): Feature<{ program: Program }> =>
+  feature(label, ({ program }) => test(program), path);
+
+export const PROGRAM = {
+  function: programs('function', (program) => 'function' in program),
+  process: programs('function or command', hasOwnProcess),
+  userCode: programs('function, command or module', runsUserCode),
+  reader: programs('program that reads tables', readsTables),
+  writer: programs('program that gives a table', writesTable),
+  batchReader: programs('function or `run.stdin`', (program) => readsTables(program) && !('sql' in program)),
+  ofRecords: programs('a module or an operator', (program) => 'module' in program || 'operator' in program),
+  uncached: programs('an operator other than `sort`', (program) => 'operator' in program && program.operator !== 'sort'),
+  copy: programs('the operator `copy`', (program) => 'operator' in program && program.operator === 'copy', 'run'),
+};
+
+export const TASK = {
+  typescript: feature('TypeScript', ({ fields: { run } }) => run.module ?? run.typescript),
+  functionUrl: feature('a function by URL', ({ fields: { run } }) => (run.python ?? run.typescript)?.includes('://'), 'run'),
+  packageList: feature('a list of `requirements`', ({ fields }) => Array.isArray(fields.requirements), 'requirements'),
+  registry: feature('`image` in a registry', ({ fields }) => isInRegistry(fields.image)),
+  offline: feature('`network: false`', ({ fields }) => !fields.network, 'network'),
+  instances: feature('a number of `instances`', ({ fields }) => fields.instances !== 'auto', 'instances'),
+  severalInstances: feature('several `instances`', ({ fields }) => Number(fields.instances) > 1, 'instances'),
+  batchSize: feature('a number of `batches`', ({ fields }) => typeof fields.batches === 'number', 'batches'),
+  undivided: feature('`instances` or `gang`', ({ task }) => !isDivided(task)),
+  failures: feature('`mayFail`', ({ task }) => task.mayFail, 'mayFail'),
+  input: feature('input', ({ task }) => task.input.kind !== 'none' || task.tables?.input || task.fileInputs?.input),
+  manyCalls: feature(
+    '`batches` or the format `file`',
+    ({ task: { isBatched, input } }) => isBatched || (input.kind === 'files' && input.format.kind === 'file'),
+  ),
+  shuffleIn: feature('a shuffle as input', ({ task }) => task.input.kind === 'shuffle'),
+  shuffleOut: feature('a shuffle as output', ({ task }) => outputsOf<OneDestination>(task.output).some(({ kind }) => kind === 'shuffle')),
+  publishes: feature('an output', ({ task }) => task.load ?? publishedOutput(task)),
+  load: feature('a SQL table as `output`', ({ task }) => task.load, 'output'),
+  export: { ...field('output.connection'), path: 'output' },
+  inTrial: feature('a trial', ({ document, task }) => document.trial && !task.when),
+  inPipeline: feature('a pipeline', ({ document }) => document.partOf),
+};
+
+export type InputFacts = TaskFacts<Extract<TaskSpec['input'], object>> & { port: string };
+
+export const INPUT = {
+  main: feature<InputFacts>('`input`', ({ port }) => port === 'input'),
+  named: feature<InputFacts>('`inputs`', ({ port }) => port !== 'input'),
+  database: feature<InputFacts>('a database', ({ fields }) => fields.connection && (fields.table ?? fields.query)),
+  bucket: feature<InputFacts>('a bucket', ({ fields }) => fields.connection && (fields.path ?? fields.files)),
+  sqlTable: feature<InputFacts>('a SQL table', ({ fields }) => !fields.connection && fields.table),
+  records: feature<InputFacts>(
+    'the formats `lines` and `file`',
+    ({ fields }) => fields.format === 'lines' || fields.format === 'file',
+    'format',
+  ),
+  late: feature<InputFacts>('`when`', ({ task }) => task.when),
+};

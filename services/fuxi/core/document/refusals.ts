@@ -1,0 +1,134 @@
+/** Which features refuse each other, and why. `npm run docs` generates docs/reference/refusals.md from this table. */
+
+import type { ReportProblem } from '../../../base/problems.ts';
+import { keepsRows, type TableDestination } from '../../tables-contract.ts';
+import type { UsableDocument } from './document-schema.ts';
+import {
+  both,
+  type Feature,
+  feature,
+  field,
+  fields,
+  INPUT,
+  type InputFacts,
+  no,
+  outputFields,
+  PROGRAM,
+  TASK,
+  type TaskFacts,
+} from './features.ts';
+import { NO_TABLE_OUTPUT, type Task } from './job.ts';
+
+/** In `why`, `<task>` and `<cursor>` stand for their names. */
+export type Refusal<Facts> = [refused: Feature<Facts>[], together: Feature<Facts>, why: string];
+
+/** Of a task that gets rows from a cursor. */
+interface CursorFacts {
+  task: Task;
+  cursor: string;
+  /** Undefined without an output. */
+  to: Pick<TableDestination, 'key' | 'append'> | undefined;
+  mayRepeat: boolean;
+}
+
+interface FactsOf {
+  job: { fields: UsableDocument };
+  task: TaskFacts;
+  input: InputFacts;
+  cursor: CursorFacts;
+}
+
+const FILES_NEED_PROCESS = 'are for functions and commands, which open them; to read or write a table, use "path"';
+const PARTITION_OF_PATH = 'is for a "table"; for files, put the value into the "path"';
+const LATE_CONNECTION = 'can\'t use this connection in a task with "when"';
+const ANY_CURSOR = feature<CursorFacts>('`since` or `cursor`', () => true);
+
+// biome-ignore format: one line for each rule
+export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } = {
+  job: [
+    [fields('trial'), feature('a pipeline', ({ fields }) => fields.pipeline ?? fields.partOf), 'is not for pipelines, whose steps read what the earlier ones have published'],
+    [fields('trial'), field('promotes'), 'must be left out of a document with "promotes"'],
+    [fields('project'), no(field('programs')), 'is sent by "feitian job submit"; other clients put their programs into "files" or a "package"'],
+  ],
+  task: [
+    [fields('imageLogin'), no(TASK.registry), 'is for an "image" in a registry'],
+    [[TASK.functionUrl], field('image'), 'must name a file of the project or of a "package", because it runs in an image'],
+    [fields('image'), no(PROGRAM.process), 'only a "command" or a function can run in an image'],
+    [[TASK.offline], no(PROGRAM.process), 'only a "command" or a function can run without the network'],
+    [fields('run.stdin', 'run.stdout'), no(field('run.command')), 'is for a "command"'],
+    [fields('env', 'secrets', 'bind', 'requirements'), no(PROGRAM.userCode), 'is for functions, commands and modules'],
+    [[TASK.packageList], TASK.typescript, 'lists Python packages; TypeScript takes its libraries from package.json'],
+    [fields('forEach', 'inputs'), PROGRAM.ofRecords, 'is for functions, commands and SQL'],
+    [fields('grace'), no(PROGRAM.process), 'is for functions and commands'],
+    [fields('cache'), PROGRAM.uncached, 'is not for this operator, which always runs'],
+    [fields('types'), both(no(PROGRAM.reader), no(field('inputs'))), 'is for programs that read tables'],
+    [[...fields('checks', 'result'), TASK.export], no(PROGRAM.writer), `needs rows, but <task> ${NO_TABLE_OUTPUT}`],
+
+    [fields('batches'), no(PROGRAM.batchReader), 'is for functions, and for commands with "stdin"'],
+    [[TASK.batchSize], both(field('run.command'), no(field('input.files'))), 'must be true, since a command reads its part as a stream'],
+    [fields('batches'), field('forEach'), 'can\'t be combined with "forEach", where each instance gets the whole input'],
+    [fields('batches'), both(field('input.files'), TASK.undivided), 'divides files by time, so leave out "instances" and "gang"; "atOnce" limits the containers'],
+    [[field('batches'), both(field('run.stdin'), field('run.command'))], no(TASK.input), 'needs an "input"'],
+    [[TASK.instances], field('forEach'), 'follows from "forEach"; leave it out, or use "atOnce"'],
+    [fields('forEach'), TASK.shuffleIn, "can't be combined with a shuffle as the input"],
+    [fields('atOnce', 'mayFail'), field('gang'), 'can\'t be combined with "gang", whose instances run and fail together'],
+    [fields('mayFail'), field('run.operator'), 'would leave out records of an operator'],
+    [fields('mayFail'), TASK.shuffleOut, "can't be combined with a shuffle, whose readers need every instance"],
+    [[TASK.failures], both(field('input.files'), both(no(field('batches')), no(field('forEach')))), 'needs "batches" to leave out single files'],
+
+    [fields('cursor'), no(PROGRAM.function), 'is for functions; for a database, use "since" in the "input"'],
+    [fields('forEach', 'batches', 'gang', 'cache', 'when'), field('cursor'), 'can\'t be combined with "cursor", which needs one call in each run'],
+    [[TASK.severalInstances], field('cursor'), 'must be 1 with "cursor"'],
+    [fields('inputs.cursor'), field('cursor'), 'has the name of the argument for the cursor; rename it'],
+
+    [fields('checks', 'result', 'cache'), field('when'), 'can\'t be used with "when", because the task runs after publishing or instead of it'],
+    [fields('when'), TASK.publishes, '<task> runs too late to publish an output'],
+    [[TASK.export], field('when'), LATE_CONNECTION],
+    [[PROGRAM.copy], TASK.inTrial, "writes its files at once, so it can't be part of a trial"],
+    [fields('bind.database'), TASK.inTrial, 'would let a trial write to the database; read it through a connection instead'],
+
+    [[TASK.load], no(PROGRAM.writer), `is a table, but <task> ${NO_TABLE_OUTPUT}`],
+    [outputFields('format'), field('output.table'), 'is for a "path"'],
+    [outputFields('overwrite'), TASK.load, 'is for a "path"; a table is replaced, unless it has "key" or "append"'],
+    [outputFields('parts'), TASK.load, 'is for a "path"; a table is always written in parts'],
+    [outputFields('partition'), field('output.path'), PARTITION_OF_PATH],
+    [fields('output.key', 'output.append', 'output.newColumns'), field('output.path'), 'is for a "table"'],
+    [fields('output.append'), field('output.key'), 'can\'t be combined with "key", which adds the rows with new keys anyway'],
+    [fields('output.append'), TASK.inPipeline, 'is not for pipelines, whose steps could append twice in a second run; use "key" or "partition"'],
+    [outputFields('files', 'overwrite', 'parts', 'partition'), TASK.export, 'is not for a "connection"'],
+    [outputFields('files'), no(PROGRAM.process), FILES_NEED_PROCESS],
+    [outputFields('format', 'parts', 'key', 'append', 'newColumns', 'partition'), field('output.files'), 'is not for "files", which are published as they are'],
+    [outputFields('at'), TASK.manyCalls, 'is not for "batches" or the format "file", whose calls would overwrite each other; write to "out" or FEITIAN_OUT'],
+  ],
+  input: [
+    [fields('files'), no(PROGRAM.process), FILES_NEED_PROCESS],
+    [[both(INPUT.main, field('files'))], no(PROGRAM.reader), 'is a table of files; give the command "stdin": "csv" or "json", or name the files in "inputs" to get a directory'],
+    [fields('partition', 'format', 'options'), field('files'), 'is not for "files", which the program gets as they are'],
+    [fields('at'), INPUT.main, 'is for the "files" among "inputs", which a program gets whole'],
+    [fields('format', 'options'), INPUT.sqlTable, 'is for a "path"'],
+    [fields('partition'), field('path'), PARTITION_OF_PATH],
+    [[INPUT.records], INPUT.named, 'must be that of a table; for other files, write { "files": … }'],
+    [fields('since', 'overlap'), INPUT.bucket, 'is for a database; objects are compared by their versions'],
+    [fields('partition', 'format', 'options'), INPUT.database, 'is not for a database; to choose rows or types, write a "query"'],
+    [fields('overlap'), both(INPUT.database, no(field('since'))), 'needs "since"'],
+    [[INPUT.database], INPUT.late, LATE_CONNECTION],
+  ],
+  cursor: [
+    [[feature('`mayFail`', ({ task }) => task.mayFail, 'mayFail')], ANY_CURSOR, 'would leave out rows that <cursor> never reads again'],
+    [[feature('an `output` without `key` or `append`', ({ to }) => to && !keepsRows(to), 'output')], ANY_CURSOR, 'would be replaced by only the new rows, because of <cursor>; make it a table with a "key", or compute it in another job from such a table'],
+    [[feature('`output.append`', ({ to }) => to?.append, 'output.append')], feature('`since`, an export or several tables', ({ mayRepeat }) => mayRepeat), 'would repeat the rows that <cursor> reads again; use "key" instead'],
+  ],
+};
+
+/** @param at the path of the job, task or input in the document */
+export function refuseCombinations<Scope extends keyof FactsOf>(
+  scope: Scope,
+  facts: FactsOf[Scope],
+  at: string,
+  refuse: ReportProblem,
+): void {
+  const { task, cursor = '' } = facts as Partial<CursorFacts>;
+  for (const [refused, together, why] of REFUSALS[scope])
+    for (const { path } of together.has(facts) ? refused.filter(({ has }) => has(facts)) : [])
+      refuse([at, path].filter(Boolean).join('.'), why.replace('<task>', task?.name ?? '').replace('<cursor>', cursor));
+}
