@@ -1,11 +1,12 @@
 /**
  * Generates the parts of the manual that derive from the code. Each part lies between the comments `generated: NAME` and
- * `end`; the rest is written by hand. `npm run docs` rewrites them.
+ * `end`; the rest is written by hand. `npm run docs` rewrites them, and the published types of the job document.
  */
 import { readFile } from 'node:fs/promises';
 import { REFUSALS } from '../../services/fuxi/core/document/refusals.ts';
 import { HOST_VARIABLES } from '../hosts/environment.ts';
 import { describeCommands, type PagesByGroup } from './commands.ts';
+import { documentTypes } from './document-types.ts';
 import { describeRefusals } from './refusals.ts';
 import { describeHostVariables, describeRoles, describeSettings } from './settings.ts';
 import { loadProgram, ROLE_FACTS, SETTINGS } from './sources.ts';
@@ -68,13 +69,15 @@ export async function generatedPages(): Promise<Page[]> {
       settings: describeSettings(SETTINGS),
     },
   };
-  return Promise.all(
+  const pages = await Promise.all(
     Object.entries(parts).map(async ([name, byPartName]) => {
       const file = new URL(name, ROOT);
       const text = await readFile(file, 'utf8');
       return { file, text, wanted: Object.entries(byPartName).reduce((page, [partName, part]) => replacePart(page, partName, part), text) };
     }),
   );
+  const file = new URL('services/fuxi/job-document.d.ts', ROOT);
+  return [...pages, { file, text: await readFile(file, 'utf8'), wanted: documentTypes() }];
 }
 
 function replacePart(page: string, partName: string, part: string): string {

@@ -115,19 +115,29 @@ export const tableOptionsSchema = z
     delimiter: z
       .string()
       .regex(/^[\t !#-&(-/:-@[\]^`{-~]$/, 'must be one character, such as ";", and no letter, digit, quote or backslash')
-      .optional(),
-    header: z.boolean().optional(),
-    encoding: z.string().refine(isEncoding, 'must be an encoding such as "windows-1252" or "gb18030"').optional(),
+      .optional()
+      .describe('The field separator of `csv`.'),
+    header: z.boolean().optional().describe('Whether the first row of `csv` names the columns.'),
+    encoding: z
+      .string()
+      .refine(isEncoding, 'must be an encoding such as "windows-1252" or "gb18030"')
+      .optional()
+      .describe('Such as `windows-1252`. Default: UTF-8'),
     /** By column: a DuckDB type, or `mixed` (see `TableColumn.isMixed`). */
     types: z
       .record(
         z.string().min(1),
         z.string().regex(/^[A-Za-z][A-Za-z0-9 _]*(\([0-9]+(, *[0-9]+)?\))?$/, 'must be a type such as "text" or "decimal(18,2)"'),
       )
-      .optional(),
+      .optional()
+      .describe('DuckDB types by column, such as `text` or `decimal(18,2)`.'),
     /** A format for DuckDB's `strptime`. */
-    dateFormat: z.string().regex(/%/, 'must be a format such as "%d/%m/%Y"').optional(),
-    decimal: z.enum(['.', ','], 'must be "." or ","').optional(),
+    dateFormat: z
+      .string()
+      .regex(/%/, 'must be a format such as "%d/%m/%Y"')
+      .optional()
+      .describe('How dates of `csv` are written, such as `%d.%m.%Y`.'),
+    decimal: z.enum(['.', ','], 'must be "." or ","').optional().describe('The decimal separator of numbers in `csv`.'),
     thousands: z.enum(['.', ',', "'", ' '], `must be ".", ",", "'" or " "`).optional(),
   })
   .refine(({ decimal, thousands }) => decimal === undefined || decimal !== thousands, {

@@ -1,10 +1,7 @@
-/**
- * The job document, as people and programs write it. `core/document/document-schema.ts` has the schema that checks it. The type check of
- * test/services/fuxi/job-document.test.ts fails if the two differ in a field, at any depth.
- *
- *     const job: JobDocument = { name: 'hello', tasks: { hello: { run: { command: ['echo', 'hello'] }, instances: 1 } } };
- *     await client.workflow.start('fuxiJob', { taskQueue: 'feitian', workflowId: 'hello', args: [job] });
- */
+// Generated from core/document/document-schema.ts by `npm run docs`.
+
+export type JobValue = string | number | boolean | null | JobValue[] | { [key: string]: JobValue };
+
 export interface JobDocument {
   /** 1 to 100 letters, digits, `_`, `.` or `-`. */
   name: string;
@@ -24,13 +21,24 @@ export interface JobDocument {
   date?: string;
   /** Values for `{name}` in paths, commands and queries. Null marks a parameter that must be set at submission. */
   parameters?: Record<string, string | null>;
-  /** The job starts when these jobs have succeeded for the same day, and these files exist. @default { timeout: '12h' } */
-  after?: { jobs?: string[]; files?: string[]; timeout?: string };
+  /** Other values of the parameters. The rows that the job has appended with them for the same period are replaced too. */
+  supersedes?: Record<string, string>[];
+  /** By period, when you confirmed that its appended rows are deleted from a restored table. The period can then be appended once. */
+  cleared?: Record<string, string>;
+  /** The job starts when these jobs have succeeded for the same day, and these files exist. */
+  after?: {
+    /** @default [] */
+    jobs?: string[];
+    /** @default [] */
+    files?: string[];
+    /** @default '12h' */
+    timeout?: string;
+  };
   /** Deadline after which the job's team is notified: a time of day such as `06:00`, or a duration from the start such as `3h`. */
   due?: string;
   /** Tasks by name. A name is 1 to 64 letters, digits, `_` or `-`. */
   tasks: Record<string, JobTask>;
-  /** @default [] */
+  /** Each connects files to a task, two tasks, or a task to files. @default [] */
   pipes?: JobPipe[];
   /** A workflow of your own, which the job runs as its child. `tasks` is then empty. Another `version` makes earlier days stale, unless `codeVersion` is the same and their steps have read no changed file. Written by `feitian pipeline`. */
   pipeline?: { workflow: string; taskQueue: string; version?: string; codeVersion?: string };
@@ -54,10 +62,6 @@ export interface JobDocument {
   promotes?: string;
   /** How long the job can be undone, up to `30d`. With `0s`, what it replaces is deleted at once. @default "7d" */
   keepReplaced?: string;
-  /** Other values of the parameters. The rows that the job has appended with them for the same period are replaced too. */
-  supersedes?: Record<string, string>[];
-  /** By period, when you confirmed that its appended rows are deleted from a restored table. The period can then be appended once. */
-  cleared?: Record<string, string>;
   /** No task is skipped, or none of these and of those that come after them. Written by `--fresh` and `job retry --from`. @default false */
   fresh?: boolean | string[];
   /** The submitter's signature, added by `feitian job submit --sign`. */
@@ -75,16 +79,8 @@ export interface JobSchedule {
   catchUp?: string;
 }
 
-/**
- * Python packages such as `pandas==2.3`, or whether the requirement files among the task's files are installed. `feitian job submit` writes `auto`,
- * which installs them too, and leaves commands the node's own packages. @default true for functions
- */
-export type JobRequirements = string[] | boolean | 'auto';
-
-export type JobValue = string | number | boolean | null | JobValue[] | { [key: string]: JobValue };
-
 export interface JobTask {
-  /** The program of the task. */
+  /** Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. */
   run: JobProgram;
   /** The name of an earlier task, a path, or an object with a `path` or a SQL `table`. */
   input?: string | JobInput;
@@ -126,7 +122,7 @@ export interface JobTask {
   uses?: string[];
   /** The function gets the `cursor` that its last published run has returned, and returns the next one beside its rows. @default false */
   cursor?: boolean;
-  /** The libraries of this task, instead of those of the job. */
+  /** The libraries of this task, instead of those of the job. Python packages such as `pandas==2.3`, or whether its requirement files are installed. `feitian job submit` writes `auto`, which installs them too, and leaves commands the node's own packages. @default true for functions */
   requirements?: JobRequirements;
   /** A tar archive in Pangu, unpacked into the directory where the program runs. */
   package?: string;
@@ -138,34 +134,53 @@ export interface JobTask {
   network?: boolean;
   /** @default 'auto' */
   instances?: number | 'auto';
-  /** Resources of each container. @default { cpu: 1, memoryMiB: 256 (512 for a function), virtual: {} } */
-  resources?: { cpu?: number; memoryMiB?: number; virtual?: Record<string, number> };
+  /** Resources of each container. */
+  resources?: {
+    /** @default 1 */
+    cpu?: number;
+    /** @default 256, or 512 for a function. */
+    memoryMiB?: number;
+    /** @default {} */
+    virtual?: Record<string, number>;
+  };
   /** The task runs only on nodes with these labels. @default {} */
   labels?: Record<string, string>;
   /** Starts all instances at once, or none. @default false */
   gang?: boolean;
-  /** `delay` is the wait after a failure, such as `1m`. After running out of memory, an attempt gets twice as much, up to `memoryMiBMax`. @default { maxAttempts: 4 } */
-  retry?: { maxAttempts?: number; delay?: string; memoryMiBMax?: number };
-  /** Starts a second attempt for an instance that is much slower than the others. @default { enabled: true, slowdown: 2, afterFraction: 0.5 } */
-  backup?: { enabled?: boolean; slowdown?: number; afterFraction?: number };
+  /** `delay` is the wait after a failure, such as `1m`. After running out of memory, an attempt gets twice as much, up to `memoryMiBMax`. */
+  retry?: {
+    /** @default 4 */
+    maxAttempts?: number;
+    delay?: string;
+    memoryMiBMax?: number;
+  };
+  /** Starts a second attempt for an instance that is much slower than the others. */
+  backup?: {
+    /** @default true; false with `forEach`, one attempt, or no output. */
+    enabled?: boolean;
+    /** @default 2 */
+    slowdown?: number;
+    /** @default 0.5 */
+    afterFraction?: number;
+  };
 }
 
 export interface JobInput {
   /** From `feitian connection set`. `table` or `query` is then of its database, and `path` or `files` of its bucket. */
   connection?: string;
+  /** Such as `/sales/*.csv` or `oss://bucket/sales`. */
+  path?: string;
+  /** A path, a pattern or an earlier task. As the `input`, these files are rows of `name`, `size` and `path`; among the `inputs`, a directory. */
+  files?: string;
+  /** For `files` among the `inputs`: the file or directory of the project that they replace, such as `data/features`. A list takes these paths from them. */
+  at?: string | string[];
+  table?: string;
   /** A query in the dialect of the connection's database. */
   query?: string;
   /** A column with the time of each row's last change. Each run reads only the rows that have changed since the last one. */
   since?: string;
   /** Such as `10m`: how much earlier `since` begins, for times that the database does not set itself. */
-  overlap?: string;
-  /** A path, a pattern or an earlier task. As the `input`, these files are rows of `name`, `size` and `path`; among the `inputs`, a directory. */
-  files?: string;
-  /** For `files` among the `inputs`: the file or directory of the project that they replace, such as `data/features`. A list takes these paths from them. */
-  at?: string | string[];
-  /** Such as `/sales/*.csv` or `oss://bucket/sales`. */
-  path?: string;
-  table?: string;
+  overlap?: string | '0s';
   /** The task gets only the rows of `table` with these values of partition columns. */
   partition?: Record<string, string | number>;
   /** @default detected for a program that reads tables, and `lines` for others */
@@ -176,18 +191,12 @@ export interface JobInput {
 export interface JobOutput {
   /** From `feitian connection set`. The rows go to its `table` or `path` after the job has published. */
   connection?: string;
-  /** The rows replace those of `table` that have the same values in these columns, and all others stay. */
-  key?: string[];
-  /** The rows are added to `table`. Another run for the same date adds them only once. @default false */
-  append?: boolean;
-  /** What happens if the rows have a column that `table` lacks. @default 'fail' */
-  newColumns?: 'add' | 'fail';
+  /** A directory in Pangu, or a prefix of objects. */
+  path?: string;
   /** A directory in Pangu for the files that the program writes to `out`, or `FEITIAN_OUT`. */
   files?: string;
   /** For `files`: the file or directory of the project that the program writes instead, such as `models`. The files of a list keep their paths. */
   at?: string | string[];
-  /** A directory in Pangu, or a prefix of objects. */
-  path?: string;
   /** @default 'parquet' for a program that gives a table */
   format?: 'csv' | 'json' | 'parquet';
   /** @default the directory is replaced if it holds only the parts that a job wrote */
@@ -196,6 +205,12 @@ export interface JobOutput {
   parts?: boolean;
   /** A SQL table, which is created if it does not exist. Its rows, or those of `partition`, are replaced, unless there is `key` or `append`. */
   table?: string;
+  /** The rows replace those of `table` that have the same values in these columns, and all others stay. */
+  key?: string[];
+  /** The rows are added to `table`. Another run for the same date adds them only once. @default false */
+  append?: boolean;
+  /** What happens if the rows have a column that `table` lacks. @default 'fail' */
+  newColumns?: 'add' | 'fail';
   partition?: Record<string, string | number>;
 }
 
@@ -209,18 +224,17 @@ export interface JobChecks {
   sql?: string | string[];
 }
 
-/** Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. */
 export interface JobProgram {
   /** `<file>.py#<function or class>` */
   python?: string;
   /** `<file>.ts#<function or class>` */
   typescript?: string;
+  /** The program and its arguments. */
+  command?: string[];
   /** The command reads its input as a table in this format. */
   stdin?: 'csv' | 'json';
   /** The command writes a table in this format. */
   stdout?: 'csv' | 'json';
-  /** The program and its arguments. */
-  command?: string[];
   /** `<file>.ts#<export>` */
   module?: string;
   /** A query for DuckDB. Its tables are `input`, earlier tasks, SQL tables and paths such as `'/sales/*.csv'`. */
@@ -230,38 +244,10 @@ export interface JobProgram {
   options?: SortOptions | Record<string, unknown>;
 }
 
-export type SortOptions = {
-  /** Compared one after the other, until two records differ. @default the whole record */
-  keys?: SortKey[];
-  /** One ASCII character between columns. @default '\t' */
-  separator?: string;
-  /** @default false */
-  descending?: boolean;
-  /** Keeps only the first of the records with equal keys. @default false */
-  unique?: boolean;
-};
-
-export type SortKey = {
-  /** Counted from 1. @default the whole record */
-  column?: number;
-  /** The first byte of the key in the column or record. @default 0 */
-  start?: number;
-  /** The number of bytes. @default up to the end */
-  length?: number;
-  /** Compares numbers such as `-12.50`, as `sort -n` does. @default false */
-  numeric?: boolean;
-  /** @default the value of `descending` in the options */
-  descending?: boolean;
-};
-
-/** Connects files to a task, two tasks, or a task to files. */
 export interface JobPipe {
   source: JobFileSource | JobAccessPoint;
   destination: JobFileDestination | JobAccessPoint;
-  /**
-   * Between two tasks; without it, the pipe carries a table. `hash`: records with the same key go to the same instance. `range`: instance n gets the n-th range of keys. `one-to-one`:
-   * instance n gets what instance n wrote, in that order. `broadcast`: each instance gets all records.
-   */
+  /** Between two tasks; without it, the pipe carries a table. `hash`: records with the same key go to the same instance. `range`: instance n gets the n-th range of keys. `one-to-one`: instance n gets what instance n wrote, in that order. `broadcast`: each instance gets all records. */
   shuffle?: 'hash' | 'range' | 'one-to-one' | 'broadcast';
 }
 
@@ -307,3 +293,29 @@ export interface JobAccessPoint {
   /** `<task>:output` as a source, `<task>:input` as a destination. Any other name makes files a side input, which each instance reads whole. */
   accessPoint: string;
 }
+
+export type JobRequirements = string[] | boolean | 'auto';
+
+export type SortOptions = {
+  /** Compared one after the other, until two records differ. @default the whole record */
+  keys?: SortKey[];
+  /** One ASCII character between columns. @default '\t' */
+  separator?: string;
+  /** @default false */
+  descending?: boolean;
+  /** Keeps only the first of the records with equal keys. @default false */
+  unique?: boolean;
+};
+
+export type SortKey = {
+  /** Counted from 1. @default the whole record */
+  column?: number;
+  /** The first byte of the key in the column or record. @default 0 */
+  start?: number;
+  /** The number of bytes. @default up to the end */
+  length?: number;
+  /** Compares numbers such as `-12.50`, as `sort -n` does. @default false */
+  numeric?: boolean;
+  /** @default the value of `descending` in the options */
+  descending?: boolean;
+};

@@ -11,7 +11,7 @@ import { filesBelow } from '../helpers/source-files.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
-test('the reference of commands and settings is up to date', async () => {
+test('the generated pages and types are up to date', async () => {
   const old = (await generatedPages()).filter(({ text, wanted }) => text !== wanted).map(({ file }) => file.pathname);
   expect(old, 'these pages no longer say what the code says; write them anew with: npm run docs').toEqual([]);
 });

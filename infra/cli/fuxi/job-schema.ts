@@ -1,18 +1,14 @@
-import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { jobSchema, taskSchema } from '../../../services/fuxi/core/document/document-schema.ts';
 import { sortOptionsSchema } from '../../../services/fuxi/core/document/sort-options.ts';
 import { INSTANCES_MAX } from '../../../services/fuxi/core/plan/shards.ts';
-import { describeFields } from './schema-descriptions.ts';
-
-const DOCUMENT_TYPES = new URL('../../../services/fuxi/job-document.d.ts', import.meta.url);
 
 /** What the Zod schema does not say, by the end of a field's path. Defaults that depend on other fields are filled in after parsing. */
 const ADDITIONS: Readonly<Record<string, z.core.JSONSchema.JSONSchema>> = {
   'properties.instances': { anyOf: [{ const: 'auto' }, { type: 'integer', minimum: 1, maximum: INSTANCES_MAX }] },
   'properties.parameters': { additionalProperties: { anyOf: [{ type: 'string' }, { type: 'number' }, { type: 'null' }] } },
-  'resources.properties.memoryMiB': { default: 256, description: 'Default: 256, or 512 for a function.' },
-  'backup.properties.enabled': { default: true, description: 'Default: true; false with `forEach`, one attempt, or no output.' },
+  'resources.properties.memoryMiB': { default: 256 },
+  'backup.properties.enabled': { default: true },
 };
 
 /** The JSON Schema of job documents, for editors. It also allows shorthands of `job submit` (paths without a cluster, local packages) and `$schema`. */
@@ -32,6 +28,5 @@ export function jobJsonSchema(): object {
       for (const [end, addition] of Object.entries(ADDITIONS)) if (isAt(end)) Object.assign(jsonSchema, addition);
     },
   });
-  describeFields(schema, 'JobDocument', readFileSync(DOCUMENT_TYPES, 'utf8'));
   return { ...schema, title: 'Feitian job', properties: { $schema: { type: 'string' }, ...schema.properties } };
 }

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { CronError, isTimeZone, parseCron } from '../../../base/cron.ts';
 import { DAY_MS, parseMs } from '../../../base/units.ts';
 import { localMsOf } from '../schedule/job-dates.ts';
+import { optional } from './optional.ts';
 
 /** A duration such as `90s`: up to six digits and a unit. The limit is enough for any job, and is meant to suit Temporal's timers. */
 const TIME = /^[1-9]\d{0,5}[smhd]$/;
@@ -32,15 +33,13 @@ const watchedSchema = z
 export const OVERLAPS = ['wait', 'skip', 'cancel', 'allow'] as const;
 export const scheduleSchema = z
   .strictObject({
-    cron: cronSchema.optional(),
-    /** The job runs when one of these files and tables has a new version. `true` means all that it reads. */
-    onChange: z
-      .union([z.literal(true), z.array(watchedSchema).min(1).max(WATCHED_MAX)], 'must be true, or a list of paths and SQL tables')
-      .optional(),
-    /** Policy for a run that is due while the previous run is still going. */
-    overlap: z.enum(OVERLAPS).default('wait'),
-    /** How late a missed run may still start. */
-    catchUp: timeSchema.default('7d'),
+    cron: optional(cronSchema, 'A cron expression, such as `15 2 * * *`.'),
+    onChange: optional(
+      z.union([z.literal(true), z.array(watchedSchema).min(1).max(WATCHED_MAX)], 'must be true, or a list of paths and SQL tables'),
+      'In place of `cron`: the job runs when one of these paths or SQL tables has a new version. `true` means all that its tasks read.',
+    ),
+    overlap: z.enum(OVERLAPS).default('wait').describe('Policy for a run that is due while the previous run is still going.'),
+    catchUp: timeSchema.default('7d').describe('How late a missed run may still start.'),
   })
   .superRefine(({ cron, onChange, overlap, catchUp }, context) => {
     const refuse = (field: string, message: string): void => context.addIssue({ code: 'custom', path: [field], message });
@@ -56,12 +55,17 @@ const AFTER_MAX = 50;
 const EARLIER_JOB = /^([^@/]+\/)*[A-Za-z0-9][\w.-]{0,99}(@\d{4}-\d\d(-\d\d(T\d\d(:\d\d)?)?)?)?$/;
 
 export const RUN_FIELDS = {
-  schedule: scheduleSchema.optional(),
-  timezone: z.string().refine(isTimeZone, 'must be a time zone such as "Europe/Berlin"').optional(),
-  date: dateSchema.optional(),
-  /** Parameter values by name. Null marks a required parameter that has no value yet. */
-  parameters: z
-    .record(
+  schedule: optional(scheduleSchema, 'When the job runs, once it is installed with `feitian job apply`.'),
+  timezone: optional(
+    z.string().refine(isTimeZone, 'must be a time zone such as "Europe/Berlin"'),
+    "Time zone of `schedule`, `date` and `due`, such as `Europe/Berlin`. Default: 'UTC'",
+  ),
+  date: optional(
+    dateSchema,
+    'The value of `{date}`, such as `2026-01-31` or `2026-01-31T02:15`. Default: the scheduled time, or else the start time',
+  ),
+  parameters: optional(
+    z.record(
       z
         .string()
         .regex(/^(?!(date|hour)$)[a-z][a-z0-9_]{0,63}$/, 'a parameter has lowercase letters, digits and "_", and is not "date" or "hour"'),
@@ -71,19 +75,22 @@ export const RUN_FIELDS = {
         .max(4_096)
         .regex(/^[^\0]*$/)
         .nullable(),
-    )
-    .optional(),
-  /** Other values of the parameters. The rows that the job has appended with them for the same period are replaced too. */
-  supersedes: z.array(z.record(z.string(), z.string())).max(SUPERSEDED_MAX).optional(),
-  /** By period, when you confirmed that its appended rows are deleted from a restored table. The period can then be appended once. */
-  cleared: z
-    .record(
+    ),
+    'Values for `{name}` in paths, commands and queries. Null marks a parameter that must be set at submission.',
+  ),
+  supersedes: optional(
+    z.array(z.record(z.string(), z.string())).max(SUPERSEDED_MAX),
+    'Other values of the parameters. The rows that the job has appended with them for the same period are replaced too.',
+  ),
+  cleared: optional(
+    z.record(
       z.string().regex(/^\d{4}(-\d\d){1,2}(T\d\d(:\d\d)?)?$/, 'must be a period, such as "2026-01", "2026-01-31" or "2026-01-31T02"'),
       z.iso.datetime({ offset: true, error: 'must be a time, such as "2026-02-03T10:15:00Z"' }),
-    )
-    .optional(),
-  after: z
-    .strictObject({
+    ),
+    'By period, when you confirmed that its appended rows are deleted from a restored table. The period can then be appended once.',
+  ),
+  after: optional(
+    z.strictObject({
       jobs: z
         .array(z.string().regex(EARLIER_JOB, 'must be the name of a job, such as "clean", "clean@{date-1d}" or "research/clean"'))
         .max(AFTER_MAX)
@@ -95,15 +102,18 @@ export const RUN_FIELDS = {
         .max(AFTER_MAX)
         .default([]),
       timeout: timeSchema.default('12h'),
-    })
-    .optional(),
-  due: z
-    .string()
-    .refine(
-      (due) => TIME.test(due) || /^([01]\d|2[0-3]):[0-5]\d$/.test(due),
-      'must be a time of day such as "06:00", or a time such as "3h"',
-    )
-    .optional(),
+    }),
+    'The job starts when these jobs have succeeded for the same day, and these files exist.',
+  ),
+  due: optional(
+    z
+      .string()
+      .refine(
+        (due) => TIME.test(due) || /^([01]\d|2[0-3]):[0-5]\d$/.test(due),
+        'must be a time of day such as "06:00", or a time such as "3h"',
+      ),
+    "Deadline after which the job's team is notified: a time of day such as `06:00`, or a duration from the start such as `3h`.",
+  ),
 };
 
 /** Parses only these fields of a document, ignoring the rest. */

@@ -5,6 +5,7 @@ import { TABLE_FORMATS, tableOptionsSchema } from '../../../datasets/contract.ts
 import { connectionName } from '../../connections-contract.ts';
 import { type JsonValue, secretReference } from '../../contract.ts';
 import { isJson } from './for-each.ts';
+import { optional } from './optional.ts';
 import { timeSchema } from './run-fields.ts';
 
 export const mustBeOneOf = (names: readonly string[]): string => `must be "${names.slice(0, -1).join('", "')}" or "${names.at(-1)}"`;
@@ -45,16 +46,34 @@ export const inputSchema = z.union(
     z.string().min(1),
     z
       .strictObject({
-        connection: connectionName.optional(),
-        path: z.string().min(1).optional(),
-        files: z.string().min(1).optional(),
-        at: atSchema.optional(),
+        connection: optional(
+          connectionName,
+          'From `feitian connection set`. `table` or `query` is then of its database, and `path` or `files` of its bucket.',
+        ),
+        path: optional(z.string().min(1), 'Such as `/sales/*.csv` or `oss://bucket/sales`.'),
+        files: optional(
+          z.string().min(1),
+          'A path, a pattern or an earlier task. As the `input`, these files are rows of `name`, `size` and `path`; among the `inputs`, a directory.',
+        ),
+        at: optional(
+          atSchema,
+          'For `files` among the `inputs`: the file or directory of the project that they replace, such as `data/features`. A list takes these paths from them.',
+        ),
         table: z.string().min(1).optional(),
-        query: querySchema.optional(),
-        since: z.string().min(1).optional(),
-        overlap: z.union([timeSchema, z.literal('0s')], { error: 'must be a time such as "10m" or "0s"' }).optional(),
-        partition: partitionSchema.optional(),
-        format: z.enum(['lines', 'file', ...TABLE_FORMATS], { error: mustBeOneOf(['lines', 'file', ...TABLE_FORMATS]) }).optional(),
+        query: optional(querySchema, "A query in the dialect of the connection's database."),
+        since: optional(
+          z.string().min(1),
+          "A column with the time of each row's last change. Each run reads only the rows that have changed since the last one.",
+        ),
+        overlap: optional(
+          z.union([timeSchema, z.literal('0s')], { error: 'must be a time such as "10m" or "0s"' }),
+          'Such as `10m`: how much earlier `since` begins, for times that the database does not set itself.',
+        ),
+        partition: optional(partitionSchema, 'The task gets only the rows of `table` with these values of partition columns.'),
+        format: optional(
+          z.enum(['lines', 'file', ...TABLE_FORMATS], { error: mustBeOneOf(['lines', 'file', ...TABLE_FORMATS]) }),
+          'Default: detected for a program that reads tables, and `lines` for others',
+        ),
         options: tableOptionsSchema.optional(),
       })
       .refine(hasOneOf('path', 'table', 'files', 'query'), `${ONE_LOCATION}, or a "query"`)
@@ -80,17 +99,29 @@ export const outputSchema = z.union(
     z.string(),
     z
       .strictObject({
-        connection: connectionName.optional(),
-        path: z.string().min(1).optional(),
-        files: pathSchema.optional(),
-        at: atSchema.optional(),
-        format: tableFormatSchema.optional(),
-        overwrite: z.boolean().optional(),
-        parts: z.boolean().optional(),
-        table: z.string().min(1).optional(),
-        key: columnsSchema.optional(),
-        append: z.boolean().optional(),
-        newColumns: z.enum(['add', 'fail']).optional(),
+        connection: optional(
+          connectionName,
+          'From `feitian connection set`. The rows go to its `table` or `path` after the job has published.',
+        ),
+        path: optional(z.string().min(1), 'A directory in Pangu, or a prefix of objects.'),
+        files: optional(pathSchema, 'A directory in Pangu for the files that the program writes to `out`, or `FEITIAN_OUT`.'),
+        at: optional(
+          atSchema,
+          'For `files`: the file or directory of the project that the program writes instead, such as `models`. The files of a list keep their paths.',
+        ),
+        format: optional(tableFormatSchema, "Default: 'parquet' for a program that gives a table"),
+        overwrite: optional(z.boolean(), 'Default: the directory is replaced if it holds only the parts that a job wrote'),
+        parts: optional(
+          z.boolean(),
+          'Lets several instances write a large result that would otherwise be one file. The names of the parts keep the order of the rows.',
+        ),
+        table: optional(
+          z.string().min(1),
+          'A SQL table, which is created if it does not exist. Its rows, or those of `partition`, are replaced, unless there is `key` or `append`.',
+        ),
+        key: optional(columnsSchema, 'The rows replace those of `table` that have the same values in these columns, and all others stay.'),
+        append: optional(z.boolean(), 'The rows are added to `table`. Another run for the same date adds them only once. Default: false'),
+        newColumns: optional(z.enum(['add', 'fail']), "What happens if the rows have a column that `table` lacks. Default: 'fail'"),
         partition: partitionSchema.optional(),
       })
       .refine(hasOneOf('path', 'table', 'files'), ONE_LOCATION)
@@ -101,11 +132,14 @@ export const outputSchema = z.union(
 
 export const checksSchema = z
   .strictObject({
-    unique: columnsSchema.optional(),
+    unique: optional(columnsSchema, 'Columns that together are a key.'),
     notNull: columnsSchema.optional(),
     rowsMin: z.int().min(0).optional(),
     rowsMax: z.int().min(0).optional(),
-    sql: z.union([querySchema, z.array(querySchema).min(1)], { error: 'must be a query, or a list of queries' }).optional(),
+    sql: optional(
+      z.union([querySchema, z.array(querySchema).min(1)], { error: 'must be a query, or a list of queries' }),
+      'Queries that must return no rows. They name the task as a table.',
+    ),
   })
   .refine((checks) => Object.keys(checks).length > 0, 'must have "unique", "notNull", "rowsMin", "rowsMax" or "sql"');
 /** `key` is that of the task's output. */
