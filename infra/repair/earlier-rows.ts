@@ -45,11 +45,20 @@ export function supersededRecords<Each extends LineageRecord>(history: JobHistor
 
 /** Describes rows of the period that another run would keep beside its own. */
 export async function findKeptRows(period: PeriodWrites): Promise<string | undefined> {
-  let rows: string | undefined;
+  let rows = period.job.pipeline && (await batchOfOtherParameters(period));
   for (const task of Object.values(period.job.tasks).filter(tableWriteOf))
     rows ??= (await rowsOfOtherMode(period, task)) ?? (task.load ? await rowsElsewhere(period, task) : exportedRows(period, task));
   const kept = [rows, period.formerRows].filter(Boolean);
   return kept.length > 0 ? `another run would not replace ${kept.join(', nor ')}` : undefined;
+}
+
+/** A pipeline declares no appends, so a repair can't tell it which batches to supersede. */
+async function batchOfOtherParameters({ history, records, readTable }: PeriodWrites): Promise<string | undefined> {
+  for (const { output } of records.filter((each) => ['superseded', 'unknown'].includes(parameterOrigin(history, each)))) {
+    const table = batchIn(output) && (await readTable(output.location));
+    if (table && pathsOf(table, output).length > 0) return `the rows that were appended to ${output.location} for ${batchIn(output)}`;
+  }
+  return undefined;
 }
 
 /** With the same parameters, an export's marker keeps it from appending twice. */

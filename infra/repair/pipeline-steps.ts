@@ -15,7 +15,9 @@ export async function readSteps(client: Client, run: Execution): Promise<Job | u
   const [workflow] = (await childrenOf(client, run).catch(ignoreCodes('PermissionDenied'))) ?? [];
   const children = (workflow && (await childrenOf(client, workflow))) ?? [];
   const jobs = children.map(({ input }) => parseJob(input)).flatMap((parsed) => (parsed.ok ? parsed.job : []));
-  return jobs[0] && { ...jobs[0], tasks: Object.fromEntries(jobs.flatMap(({ tasks }) => Object.entries(tasks))) };
+  // Linking needs the period, to give appends their batches.
+  const base = jobs.find(({ tasks }) => Object.values(tasks).some(({ load }) => load?.append)) ?? jobs[0];
+  return base && { ...base, tasks: Object.fromEntries(jobs.flatMap(({ tasks }) => Object.entries(tasks))) };
 }
 
 /** Undefined if Temporal no longer has the whole run, or the run has continued as new. */

@@ -44,6 +44,8 @@ export interface JobDocument {
   pipeline?: { workflow: string; taskQueue: string; version?: string; codeVersion?: string };
   /** The name of the pipeline that has started this job. Written by `feitian/pipeline`. */
   partOf?: string;
+  /** No other job of that run appends to the same tables. Written by `feitian/pipeline`. */
+  appendsOnce?: true;
   /** The step tables whose rows that pipeline has read. Lineage records them as inputs; with `many`, freshness is unknown. */
   valuesFrom?: string[] | 'many';
   /** The libraries of all tasks that don't name their own. */

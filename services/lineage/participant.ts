@@ -7,7 +7,7 @@ import type { PartitionedRows } from '../fuxi/tables-contract.ts';
 import type { Participant, PreparingTransaction } from '../pangu/participant-contract.ts';
 import { checkReads, type ReadSet } from './commit/check-reads.ts';
 import { logCommit } from './commit/commit-log.ts';
-import { addStep, readSteps, rebaseSteps, withFailedSteps } from './commit/step-reads.ts';
+import { addStep, readSteps, rebaseSteps, refuseSelfAppend, withFailedSteps } from './commit/step-reads.ts';
 import { followNewColumns, writeRecords } from './commit/write-records.ts';
 import type { Output } from './contract.ts';
 import { LineageError } from './contract.ts';
@@ -35,7 +35,7 @@ const readSetOf = ({ reads = [], fileLists, startedAtMs = Date.now() }: LineageC
 const sharedOutputs = ({ outputs }: LineageChange): Output[] =>
   outputs.map(({ output }) => withoutBatch(output)).filter(({ location }) => !isStepTable(location));
 
-/** Errors: ReadChanged, EarlierReadChanged, OutputChanged. */
+/** Errors: ReadChanged, EarlierReadChanged, OutputChanged, InvalidTarget. */
 export const recordLineage = (storage: Storage): Participant<LineageChange, Prepared | undefined> => ({
   async prepare(transaction, change) {
     const [outputs, own] = [sharedOutputs(change), readSetOf(change)];
@@ -44,6 +44,7 @@ export const recordLineage = (storage: Storage): Participant<LineageChange, Prep
     const columns = await lockTables(storage, transaction.tx, outputs);
     await checkExpected(storage, transaction, change.expected ?? []);
     const earlier = await readSteps(transaction.tx, change.run);
+    refuseSelfAppend(change, earlier);
     await checkReads(storage, transaction, { run: change.run, outputs, earlier, own });
     return { reads: [...earlier, own].flatMap(({ reads }) => reads), columns };
   },

@@ -27,6 +27,7 @@ const RESERVED_FIELDS = [
   'pipeline',
   'partOf',
   'valuesFrom',
+  'appendsOnce',
   'supersedes',
   'cleared',
   'files',

@@ -2,6 +2,7 @@
  * The run-time part of `feitian/pipeline` (see index.d.ts). It is plain JavaScript, because Temporal's bundler compiles no TypeScript in installed
  * packages. Teams' own workers replay their histories with it, so a change in the order of its commands needs `patched`.
  */
+const { assertAllRows } = require('./incremental.cjs');
 const { addStep, configure, markRead, nameStep, tablePathOf } = require('./jobs.cjs');
 const { refuse } = require('./refuse.cjs');
 const { assertTemplate, literalOf, sourceSql } = require('./sql-text.cjs');
@@ -13,7 +14,6 @@ const REPLACED_FIELDS = {
   output: '.publish()',
   result: '.rows()',
   needs: 'await',
-  cursor: 'a job',
   when: 'await, or try and catch',
 };
 
@@ -58,10 +58,11 @@ class Table {
 
   async publish(output) {
     if (!output) refuse('.publish() needs a path, or an object with a "path" or a "table"');
-    await queryAll('publish', this, { output: locationOf(output) }).job.result;
+    await queryAll(output.append ? 'append' : 'publish', this, { output: locationOf(output) }).job.result;
   }
 
   toJSON() {
+    if (this.source.step) assertAllRows(this.source.step);
     return this.source.step ? { path: tablePathOf(this.source.step) } : this.source;
   }
 
@@ -89,6 +90,7 @@ class Step extends Table {
     if (forEach instanceof Table || (typeof forEach === 'string' && !isJsonText)) step.forEach = sourceFor(step, forEach, 'forEach');
     else if (forEach !== undefined) fields.forEach = forEach;
     if (name !== undefined) nameStep(step, name);
+    step.isNamed ||= name !== undefined;
     Object.assign(step.fields, snapshotOf(fields));
     return this;
   }
@@ -151,7 +153,6 @@ function queryPartOf(value) {
 
 exports.table = (source) => {
   const input = typeof source === 'string' ? { path: source } : { ...source };
-  if (input.since !== undefined) refuse('a pipeline has no "since", because each step publishes by itself; load the table with a job');
   if (!input.connection && typeof input.table !== 'string' && !ANY_PATH.test(input.path))
     refuse(`table(${JSON.stringify(source)}) needs a path such as '/orders/*.csv', or a SQL table such as { table: 'orders' }`);
   return new Table(locationOf(input));

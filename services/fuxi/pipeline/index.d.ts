@@ -26,6 +26,7 @@ export type PipelineConfig = Partial<
     | 'pipeline'
     | 'partOf'
     | 'valuesFrom'
+    | 'appendsOnce'
     | 'supersedes'
     | 'cleared'
     | 'files'
@@ -55,7 +56,7 @@ export interface Table {
   /** Reads the value of a table that has one row and one column. */
   value<Value = JobValue>(): Promise<Value>;
   /** Writes the rows to a directory, a prefix of objects, a SQL table or a partition. */
-  publish(output: string | Omit<JobOutput, 'files' | 'append'>): Promise<void>;
+  publish(output: string | Omit<JobOutput, 'files'>): Promise<void>;
   /** What a step with an `output` has written. */
   files(): Files;
 }
@@ -69,9 +70,8 @@ export interface Step extends Table, PromiseLike<Table> {
 }
 
 /** The fields of a task. */
-export interface StepOptions
-  extends Omit<JobTask, 'run' | 'input' | 'inputs' | 'output' | 'forEach' | 'result' | 'needs' | 'when' | 'cursor'> {
-  /** The name of the task, which must be unique in the run. @default the program's name and a number, such as `score-1` */
+export interface StepOptions extends Omit<JobTask, 'run' | 'input' | 'inputs' | 'output' | 'forEach' | 'result' | 'needs' | 'when'> {
+  /** The name of the task, which must be unique in the run. A `cursor` needs one. @default the program's name and a number, such as `score-1` */
   name?: string;
   input?: Table | Files;
   inputs?: Record<string, Table | Files>;
@@ -84,7 +84,7 @@ export interface StepOptions
 export type SqlValue = string | number | bigint | boolean | null | Date | readonly SqlValue[];
 
 /** Files or objects by their path, or a SQL table as `{ table, partition }`. Each step reads them as they are when it starts. */
-export declare function table(source: string | Omit<JobInput, 'since' | 'overlap'>): Table;
+export declare function table(source: string | JobInput): Table;
 
 /** As the `input` of a step, these files are its rows. Among its `inputs`, they are a directory. */
 export declare function files(pattern: string): Files;
@@ -106,7 +106,18 @@ export declare function configure(
   fields: Partial<
     Pick<
       JobDocument,
-      'name' | 'user' | 'quotaGroup' | 'priority' | 'date' | 'timezone' | 'parameters' | 'files' | 'programs' | 'requirements'
+      | 'name'
+      | 'user'
+      | 'quotaGroup'
+      | 'priority'
+      | 'date'
+      | 'timezone'
+      | 'parameters'
+      | 'files'
+      | 'programs'
+      | 'requirements'
+      | 'supersedes'
+      | 'cleared'
     >
   >,
 ): void;

@@ -13,6 +13,7 @@ const {
   sleep,
   workflowInfo,
 } = require('@temporalio/workflow');
+const { claimAppends, sourcesOf, traceCursors } = require('./incremental.cjs');
 const { refuse } = require('./refuse.cjs');
 const { quoted, quotedName } = require('./sql-text.cjs');
 
@@ -32,7 +33,7 @@ const SEGMENT_LENGTH_MAX = 255;
 
 const configured = {};
 const countsByLabel = new Map();
-const names = new Set();
+const stepsByName = new Map();
 const unfinished = new Set();
 const counts = { jobs: 0, steps: 0 };
 /** The tables whose rows the workflow has read. Any later step may depend on them, by a constant or by a branch. */
@@ -65,9 +66,11 @@ function addStep(program, definition, openJobOfSource) {
 function nameStep(step, name) {
   if (!/^[A-Za-z0-9][\w-]{0,47}$/.test(name) || name.endsWith('--each'))
     refuse(`the name of a step has 1 to 48 letters, digits, "_" or "-", unlike "${name}"`);
-  names.delete(step.name?.toLowerCase());
-  if (names.has(name.toLowerCase())) refuse(`two steps have the name ${name}; rename one of them`);
-  names.add(name.toLowerCase());
+  stepsByName.delete(step.name?.toLowerCase());
+  const other = stepsByName.get(name.toLowerCase());
+  // A second try must find the same cursor.
+  if (other && !(other.fields.cursor && other.job.hasFailed)) refuse(`two steps have the name ${name}; rename one of them`);
+  stepsByName.set(name.toLowerCase(), step);
   step.name = name;
 }
 
@@ -80,9 +83,10 @@ function openJob() {
   const continued = earlier ? `/after.${earlier}` : '';
   const directory = `${STEP_TABLES_DIRECTORY}/${segmentOf(fields.quotaGroup ?? 'default')}/${segmentOf(workflowId)}${continued}`;
   const job = { isOpen: true, steps: [], scope: CancellationScope.current(), fields, directory };
-  job.result = Promise.resolve()
-    .then(() => runJob(job))
-    .finally(() => unfinished.delete(job));
+  const running = Promise.resolve().then(() => runJob(job));
+  // A further link in the chain of `result` would reorder the commands of stored histories.
+  running.catch(() => (job.hasFailed = true));
+  job.result = running.finally(() => unfinished.delete(job));
   unfinished.add(job);
   return job;
 }
@@ -105,12 +109,9 @@ async function runJob(job) {
   job.isOpen = false;
   job.valueSources = [...valueSources];
   if (job.steps.length === 0) return undefined;
-  const read = job.steps.flatMap(({ input, inputs = {}, forEach, query = [] }) => [
-    input?.step,
-    ...Object.values(inputs).map(({ step }) => step),
-    forEach?.step,
-    ...query,
-  ]);
+  traceCursors(job);
+  const appendsOnce = claimAppends(job, pipelineJob() && !workflowInfo().continuedFromExecutionRunId) || undefined;
+  const read = job.steps.flatMap(sourcesOf).map(({ step }) => step);
   const earlierJobs = read.filter((step) => step?.job && step.job !== job).map((step) => step.job.result);
   await Promise.all(earlierJobs);
   const [{ name: first }] = job.steps;
@@ -119,7 +120,8 @@ async function runJob(job) {
   const tasks = Object.assign({}, ...job.steps.map(tasksOf));
   const workflowId = `${workflowInfo().workflowId}.${first}`;
   const valuesFrom = hasUnrecordedReads || job.valueSources.length > VALUE_SOURCES_MAX ? 'many' : job.valueSources;
-  const result = await executeJob(workflowId, { ...job.fields, name: `${name.slice(0, 50)}.${first}`, partOf: name, valuesFrom, tasks });
+  const document = { ...job.fields, name: `${name.slice(0, 50)}.${first}`, partOf: name, valuesFrom, appendsOnce, tasks };
+  const result = await executeJob(workflowId, document);
   await reportSteps(workflowId, job.steps, result);
   return result;
 }
@@ -144,7 +146,7 @@ function tasksOf(step) {
     run: query ? { sql: query.map(textOf).join(' ') } : run,
     ...(input && { input: inputOf(input) }),
     ...(inputs && { inputs: Object.fromEntries(Object.entries(inputs).map(([port, source]) => [port, inputOf(source)])) }),
-    ...(givesTable && { output: tablePathOf(step) }),
+    ...(givesTable && step.cursorSteps.size === 0 && { output: tablePathOf(step) }),
     ...fields,
   };
   if (!forEach) return { [name]: task };
@@ -172,10 +174,15 @@ async function executeJob(workflowId, document) {
   }
 }
 
-/** Tells the job that runs this pipeline, if there is one. */
-async function reportSteps(jobId, steps, { tasks, warnings }) {
+/** The job that has started this workflow, if there is one. */
+function pipelineJob() {
   const { parent, memo } = workflowInfo();
-  if (!parent || memo?.[PIPELINE_MEMO]?.runId !== parent.runId) return;
+  return parent && memo?.[PIPELINE_MEMO]?.runId === parent.runId ? parent : undefined;
+}
+
+async function reportSteps(jobId, steps, { tasks, warnings }) {
+  const parent = pipelineJob();
+  if (!parent) return;
   const all = steps.map(({ name }) => name);
   const skipped = all.filter((name) => tasks[name].skipped === tasks[name].instances);
   const report = { jobId, ran: all.filter((name) => !skipped.includes(name)), skipped, warnings };

@@ -3,7 +3,8 @@
 import { and, eq, isNotNull } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import { type FileVersion, isStepTable } from '../../fuxi/inputs-contract.ts';
-import type { Output, Run } from '../contract.ts';
+import { BATCH_COLUMN } from '../../fuxi/tables-contract.ts';
+import { LineageError, type Output, type Run } from '../contract.ts';
 import { areOverlapping, belongsTo, rootOf } from '../core/locations.ts';
 import { distinctReads, type LineageChange, type ReadInput, type StepFailure } from '../publish-contract.ts';
 import type { Snapshot } from '../snapshot.ts';
@@ -62,4 +63,14 @@ export function withFailedSteps(change: LineageChange, failed: readonly StoredSt
     untracked: [...output.untracked, ...failed.flatMap(({ failure }) => failure!.untracked)],
   }));
   return { ...change, outputs, fileLists: Object.assign({}, change.fileLists, ...failed.map(({ fileLists }) => fileLists)) };
+}
+
+/** Another run would read the batch that it replaces. Within one job, the planner refuses that. Errors: InvalidTarget. */
+export function refuseSelfAppend({ outputs }: LineageChange, earlier: readonly StoredStep[]): void {
+  for (const { location, partition } of outputs.map(({ output }) => output))
+    if (partition?.[BATCH_COLUMN] && earlier.some(({ reads }) => reads.some(({ source }) => rootOf(source) === location)))
+      throw new LineageError(
+        'InvalidTarget',
+        `an earlier step has read ${location}, so another run could append other rows in place of these; use "key", or read it after the append`,
+      );
 }

@@ -280,6 +280,7 @@ export const jobSchema = z.strictObject({
     'A workflow of your own, which the job runs as its child. `tasks` is then empty. Another `version` makes earlier days stale, unless `codeVersion` is the same and their steps have read no changed file. Written by `feitian pipeline`.',
   ),
   partOf: optional(nameSchema, 'The name of the pipeline that has started this job. Written by `feitian/pipeline`.'),
+  appendsOnce: optional(z.literal(true), 'No other job of that run appends to the same tables. Written by `feitian/pipeline`.'),
   valuesFrom: optional(
     z.union([z.array(z.string().startsWith(`${STEP_TABLES_DIRECTORY}/`)).max(100), z.literal('many')]),
     'The step tables whose rows that pipeline has read. Lineage records them as inputs; with `many`, freshness is unknown.',

@@ -48,6 +48,7 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
   job: [
     [fields('trial'), feature('a pipeline', ({ fields }) => fields.pipeline ?? fields.partOf), 'is not for pipelines, whose steps read what the earlier ones have published'],
     [fields('trial'), field('promotes'), 'must be left out of a document with "promotes"'],
+    [fields('appendsOnce'), no(field('partOf')), 'is for the steps of a pipeline'],
     [fields('project'), no(field('programs')), 'is sent by "feitian job submit"; other clients put their programs into "files" or a "package"'],
   ],
   task: [
@@ -94,7 +95,8 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
     [outputFields('partition'), field('output.path'), PARTITION_OF_PATH],
     [fields('output.key', 'output.append', 'output.newColumns'), field('output.path'), 'is for a "table"'],
     [fields('output.append'), field('output.key'), 'can\'t be combined with "key", which adds the rows with new keys anyway'],
-    [fields('output.append'), TASK.inPipeline, 'is not for pipelines, whose steps could append twice in a second run; use "key" or "partition"'],
+    [fields('output.append'), TASK.inOlderPipeline, 'needs a newer feitian/pipeline, which appends only once in a run; upgrade it, and deploy again'],
+    [fields('output.append'), both(TASK.inPipeline, TASK.export), 'is not for the exports of a pipeline, which a repair could repeat; use "key"'],
     [outputFields('files', 'overwrite', 'parts', 'partition'), TASK.export, 'is not for a "connection"'],
     [outputFields('files'), no(PROGRAM.process), FILES_NEED_PROCESS],
     [outputFields('format', 'parts', 'key', 'append', 'newColumns', 'partition'), field('output.files'), 'is not for "files", which are published as they are'],

@@ -24,26 +24,30 @@ export const needsAllColumns = ({ input, run }: TaskSpec, { key }: RowChanges): 
 export function periodOfRows(document: JsonObject, date: string): string {
   const timetable = timetableOf(document);
   if (timetable.cron) return timetable.periodOf(date);
-  if (!mentionsDate(document)) return date.replace('T00:00', '');
+  if (document.appendsOnce || !mentionsDate(document)) return date.replace('T00:00', '');
   if (/\{(date|hour)[^{}]*mm/.test(JSON.stringify(document))) return date;
   return date.slice(0, (mentionsHour(document) ? 'yyyy-MM-ddTHH' : 'yyyy-MM-dd').length);
 }
 
 /** Such a date may be only the time of submission, and two runs in one minute must not replace each other's rows. */
 export const hasVaguePeriod = (document: JsonObject, date: string): boolean =>
-  !timetableOf(document).cron && !mentionsDate(document) && date.length > 'yyyy-MM-dd'.length;
+  !timetableOf(document).cron &&
+  (document.appendsOnce ? periodOfRows(document, date).includes('T') : !mentionsDate(document) && date.length > 'yyyy-MM-dd'.length);
 
 export function refuseVagueAppend(job: Job, { name, load, program }: Task, refuse: ReportProblem): void {
   const { append }: RowChanges = isExport(program) ? (program.to as RowChanges) : (load ?? {});
   if (append && job.hasVaguePeriod && batchOf(job, name))
     refuse(
       `tasks.${name.split('.')[0]}.output.append`,
-      'happens once for each period and parameters, but this job has no period; give it a "schedule", use {date} or {hour}, or give a day such as --date 2026-01-31. A job without "timezone", "parameters" and other fields of dates appends in every run',
+      job.partOf
+        ? 'happens once for each period and parameters, but this pipeline has no period; give it a "schedule" with "cron", or a day such as --date 2026-01-31'
+        : 'happens once for each period and parameters, but this job has no period; give it a "schedule", use {date} or {hour}, or give a day such as --date 2026-01-31. A job without "timezone", "parameters" and other fields of dates appends in every run',
     );
 }
 
-/** Names the runs that write the same rows. */
-export function seriesOf({ name, quotaGroup, parameters = {} }: Job): string {
+/** Names the runs that write the same rows. The name of a pipeline's job varies with its branches, so appends and cursors belong to the pipeline. */
+export function seriesOf({ name: ownName, partOf, tasks, quotaGroup, parameters = {} }: Job): string {
+  const name = partOf && Object.values(tasks).some(({ load, program }) => load?.append || hasCursor(program)) ? partOf : ownName;
   const values = Object.keys(parameters)
     .sort()
     .map((key) => `${key}=${JSON.stringify(parameters[key])}`);

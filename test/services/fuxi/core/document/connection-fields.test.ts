@@ -21,6 +21,7 @@ it.each([
   [{ mayFail: 1 }, 'never reads again'],
   [{ output: { path: '/orders', key: ['id'] } }, 'is for a "table"'],
   [{ output: { table: 't', key: ['id'], append: true } }, "can't be combined"],
+  [{ inputs: { a: { path: '/a', format: 'lines' } } }, 'inputs.a.format: must be that of a table'],
   [{ cursor: true }, 'is for functions'],
   [{ input: { table: 't', since: 'at' } }, 'needs a "connection"'],
   [{ input: { connection: 'lake', path: 'a', since: 'at' } }, 'is for a database'],
@@ -49,4 +50,22 @@ it.each([
   expect(
     link({ a: { run: { sql }, output: { table: 't', append: true } } }, { date: '2026-01-31T02:15', ...more }).tasks.a!.load!.batch,
   ).toBe(batch);
+});
+
+it("gives a step's append the batch of its pipeline, whatever its text looks like", () => {
+  const tasks = { a: { run: { sql: "select '{hour}'" }, output: { table: 't', append: true } } };
+  const batch = (more: object) =>
+    link(tasks, { partOf: 'daily', appendsOnce: true, date: '2026-01-31T02:15', ...more }).tasks.a!.load!.batch;
+  expect(batch({ date: '2026-01-31T00:00' })).toBe('2026-01-31 daily');
+  expect(batch({ schedule: { cron: '15 * * * *' } })).toBe('2026-01-31T02 daily');
+  expect(() => batch({})).toThrow('this pipeline has no period');
+  expect(() => batch({ appendsOnce: undefined })).toThrow('needs a newer feitian/pipeline');
+});
+
+it.each([
+  [' SELECT *\nFROM input ; ', ['a']],
+  ['select* from input', ['a.read', 'a']],
+  ['from input; select 1', ['a.read', 'a']],
+])('keeps the released tasks for the query %j', (sql, order) => {
+  expect(link({ a: { run: { sql }, input } }).order).toEqual(order);
 });
