@@ -15,10 +15,10 @@ export interface Feature<Facts> {
 }
 
 export interface TaskFacts<Fields = TaskSpec> {
-  /** Those of the task or input, as the document has them. */
+  /** The fields of the task or input, as the document has them. */
   fields: Fields;
   document: UsableDocument;
-  /** As `run` names it. That of `task` may have been rewritten. */
+  /** The program that `run` names. That of `task` may have been rewritten. */
   program: Program;
   task: Task;
 }

@@ -22,7 +22,7 @@ import { NO_TABLE_OUTPUT, type Task } from './job.ts';
 /** In `why`, `<task>` and `<cursor>` stand for their names. */
 export type Refusal<Facts> = [refused: Feature<Facts>[], together: Feature<Facts>, why: string];
 
-/** Of a task that gets rows from a cursor. */
+/** The facts about a task that gets rows from a cursor. */
 interface CursorFacts {
   task: Task;
   cursor: string;
