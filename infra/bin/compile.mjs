@@ -13,6 +13,7 @@
  */
 import { createHash } from 'node:crypto';
 import { accessSync, constants, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { homedir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -29,7 +30,7 @@ const PROGRAMS = { main: 'infra/cli/main.ts', runner: 'services/fuxi/runner/main
  */
 const NOT_COMPILED = [
   '@aws-sdk/*',
-  '@duckdb/*',
+  '@duckdb/node-bindings',
   'esbuild',
   'webpack',
   '@swc/*',
@@ -111,6 +112,15 @@ async function findOrBuild(sources, programs) {
   }
 }
 
+/** Whether compiled programs can load this package. */
+export function isInstalled(name) {
+  try {
+    return Boolean(createRequire(import.meta.url).resolve(`${name}/package.json`));
+  } catch {
+    return false;
+  }
+}
+
 function isReadable(directory) {
   try {
     accessSync(directory, constants.R_OK | constants.X_OK);
@@ -130,12 +140,12 @@ function isWritable(directory) {
   }
 }
 
-/** Hash of the names, sizes and times of all sources and of npm's list of installed packages. Takes a few milliseconds. */
+/** Hash of the names, sizes and times of all sources and of npm's list of installed packages. */
 function fingerprint(sources, programs, root = ROOT) {
   const hash = createHash('sha256').update(root).update(process.version).update(JSON.stringify(programs));
   const walk = (folder) => {
     for (const entry of readdirSync(folder, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1))) {
-      const path = join(folder, entry.name);
+      const path = `${folder}/${entry.name}`; // `join` would take as long as `stat`
       if (entry.isDirectory()) walk(path);
       else if (/\.(m?ts|mjs)$/.test(entry.name)) {
         const { size, mtimeMs } = statSync(path);
@@ -174,7 +184,7 @@ async function build(directory, programs) {
       outdir: temporary,
       absWorkingDir: ROOT,
       bundle: true,
-      external: NOT_COMPILED,
+      external: [...NOT_COMPILED, ...(isInstalled('@duckdb/node-bindings') ? [] : ['@duckdb/node-api'])],
       platform: 'node',
       format: 'cjs',
       target: 'node20',

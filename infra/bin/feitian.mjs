@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 /** The `feitian` command: runs infra/cli/main.ts, compiled (see compile.mjs), or through tsx if no directory for the compiled program is writable. */
-import module, { createRequire } from 'node:module';
+import module from 'node:module';
 import { dirname } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { compiledMain } from './compile.mjs';
+import { compiledMain, isInstalled } from './compile.mjs';
 
 module.enableCompileCache?.(); // Node 22 and later
 
@@ -34,11 +34,3 @@ try {
   main = new URL('../cli/main.ts', import.meta.url).href;
 }
 await import(main);
-
-function isInstalled(name) {
-  try {
-    return Boolean(createRequire(import.meta.url).resolve(`${name}/package.json`));
-  } catch {
-    return false;
-  }
-}

@@ -4,22 +4,30 @@
  * 0.92 s. Node 22 can do this itself (`module.enableCompileCache`), Node 20 cannot.
  */
 const { createHash } = require('node:crypto');
-const { readFileSync, renameSync, rmSync, writeFileSync } = require('node:fs');
+const { accessSync, constants, readFileSync, renameSync, rmSync, writeFileSync } = require('node:fs');
 const { createRequire, findSourceMap } = require('node:module');
-const { join } = require('node:path');
+const { dirname, join } = require('node:path');
 const { Script } = require('node:vm');
 
 /** When the code cache is written. By then a process has run most of its startup code, and even a short-lived container process is still alive. */
 const SAVE_AFTER_MS = 1_000;
 
+/** Frequent commands have their own code caches, since the shared one has only what its first process ran, usually `up`. */
+const OWN_CACHE = /^(job submit|job|sql|fs) /;
+
 /** Runs `<name>.code.js` of `directory`: a CommonJS module that is already wrapped in Node's module function. */
 module.exports = function start(directory, name) {
   const filename = join(directory, `${name}.code.js`);
   const cacheFile = join(directory, `${name}-${flagsHash()}.v8`);
-  const cachedData = readIfExists(cacheFile);
+  const command = OWN_CACHE.exec(process.argv.slice(2).join(' '))?.[1];
+  const ownFile = command && join(directory, `${command.replace(' ', '-')}-${flagsHash()}.v8`);
+  const ownData = ownFile && readIfExists(ownFile);
+  const cachedData = ownData ?? readIfExists(cacheFile);
   // The program is pure ASCII.
   const script = new Script(readFileSync(filename, 'latin1'), { filename, cachedData });
-  if (!cachedData || script.cachedDataRejected) saveCodeCache(script, cacheFile);
+  if (!cachedData || script.cachedDataRejected) saveSoon(script, cacheFile);
+  if (ownFile && (!ownData || script.cachedDataRejected) && !process.argv.includes('--help'))
+    process.once('exit', (code) => code === 0 && saveCodeCache(script, ownFile));
   mapStackTraces(filename);
   const module = { exports: {} };
   // Packages are resolved from this file, wherever the compiled program is stored.
@@ -35,21 +43,26 @@ function flagsHash() {
   return createHash('sha256').update(kind).digest('hex').slice(0, 12);
 }
 
-function saveCodeCache(script, file) {
+function saveSoon(script, file) {
   const keep = () => {
     clearTimeout(timer);
     process.off('exit', keep);
-    const temporary = `${file}.${process.pid}`;
-    try {
-      writeFileSync(temporary, script.createCachedData());
-      renameSync(temporary, file);
-    } catch {
-      // No space or not writable. The next process compiles for itself.
-      rmSync(temporary, { force: true });
-    }
+    saveCodeCache(script, file);
   };
   const timer = setTimeout(keep, SAVE_AFTER_MS).unref();
   process.once('exit', keep);
+}
+
+function saveCodeCache(script, file) {
+  const temporary = `${file}.${process.pid}`;
+  try {
+    accessSync(dirname(file), constants.W_OK); // before the work of creating the cache
+    writeFileSync(temporary, script.createCachedData());
+    renameSync(temporary, file);
+  } catch {
+    // No space or not writable. The next process compiles for itself.
+    rmSync(temporary, { force: true });
+  }
 }
 
 function readIfExists(file) {

@@ -1,7 +1,8 @@
 /** What a command does differently for a member of a team. */
 import { ignoreCodes } from '../../services/base/errors.ts';
 import { claimApplications, dayuTeamsOf } from '../../services/dayu/claim.ts';
-import { allows, OwnerCache } from '../../services/zhongkui/client.ts';
+import { allows } from '../../services/zhongkui/core/ownership.ts';
+import { OwnerCache } from '../../services/zhongkui/owners.ts';
 import { type ClusterConnection, hasTeamRights, withClusterConnection } from './cluster.ts';
 import type { CommandPrincipal } from './principal.ts';
 

@@ -48,6 +48,8 @@ export function lastProgress<Progress>(handle: WorkflowHandle): Promise<Progress
 
 interface FollowOptions {
   intervalMs?: number;
+  /** Polling an ended workflow may need a replay of its history. @default true */
+  pollsAtEnd?: boolean;
   signal?: AbortSignal | undefined;
 }
 
@@ -55,7 +57,7 @@ interface FollowOptions {
 export async function followWorkflow(
   handle: WorkflowHandle,
   poll: () => Promise<boolean | undefined>,
-  { intervalMs = INTERVAL_MS, signal }: FollowOptions = {},
+  { intervalMs = INTERVAL_MS, pollsAtEnd = true, signal }: FollowOptions = {},
 ): Promise<boolean> {
   const { ended, stop } = awaitEnd(handle);
   signal?.addEventListener('abort', stop);
@@ -64,6 +66,7 @@ export async function followWorkflow(
       // Waits first, because a query right after the start delays short jobs by two seconds.
       const isOver = await Promise.race([ended, delay(intervalMs, false, { ref: false, signal }).catch(() => false)]);
       if (signal?.aborted) return false;
+      if (isOver && !pollsAtEnd) return true;
       if ((await poll()) || isOver) return isOver;
     }
   } finally {

@@ -31,6 +31,21 @@ it('a compiled program restores the names of classes, leaves closures alone, and
   expect(stdout).toContain(`, at ${source}\n`);
 });
 
+it('a frequent command gets its own code cache from its first success', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'feitian-start-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const [program, start] = [join(directory, 'main.js'), fileURLToPath(new URL('../../infra/bin/start.cjs', import.meta.url))];
+  writeFileSync(program, `require(${JSON.stringify(start)})(__dirname, 'main')`);
+  writeFileSync(join(directory, 'main.code.js'), "(() => { process.exitCode = Number(process.argv.includes('bad')); })");
+  for (const [file, caches] of [
+    ['bad', 0],
+    ['good', 1],
+  ] as const) {
+    await run(program, 'job', 'submit', file);
+    expect(readdirSync(directory).filter((name) => name.startsWith('job-submit-'))).toHaveLength(caches);
+  }
+});
+
 it('a copy of the build reads the files of the copied installation', async () => {
   const root = resolve(fileURLToPath(new URL('../..', import.meta.url)));
   const copy = mkdtempSync(join(tmpdir(), 'feitian copy #é-'));

@@ -26,7 +26,7 @@ const waitAndReport: WaitStrategy['waitAndReport'] = async (handle, { id, runId 
   const interrupted = await untilInterrupted(async (signal) => {
     await watchJob(handle, {
       signal,
-      ...(watch ? { output: { client, dir, runId } } : { intervalMs: WAIT_INTERVAL_MS, display: QUIET_DISPLAY }),
+      ...(watch ? { output: { client, dir, runId } } : { intervalMs: WAIT_INTERVAL_MS, pollsAtEnd: false, display: QUIET_DISPLAY }),
     });
     return signal.aborted;
   });

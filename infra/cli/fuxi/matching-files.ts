@@ -1,7 +1,7 @@
 import { readdirSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasCode, tryOr } from '../../../services/base/errors.ts';
-import { globMatcher } from '../../../services/pangu/client.ts';
+import { globMatcher } from '../../../services/pangu/core/glob-match.ts';
 import { hasWildcard } from './mentioned-patterns.ts';
 
 /** Hidden files can hold secrets, such as `.env` and the keys in `.feitian`. Python's caches change whenever a program is run. */

@@ -15,6 +15,8 @@ export type JobDisplay = ProgressDisplay<JobProgress>;
 export interface WatchOptions {
   /** Time between two queries. @default 300 */
   intervalMs?: number;
+  /** Whether the final progress is shown too. @default true */
+  pollsAtEnd?: boolean;
   /** Where to draw the progress. @default standard error */
   display?: JobDisplay;
   /** Called with the result of every progress query. */
