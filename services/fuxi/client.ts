@@ -4,6 +4,7 @@ export { valueKind } from './core/columns/function-values.ts';
 export { queryTasks } from './core/document/query-tasks.ts';
 export { inputBytesFor, instancesFor, workBytes } from './core/plan/capacity.ts';
 export { balancedRanges } from './core/plan/stage-shares.ts';
+export { countCores } from './count-cores.ts';
 export { listJournal, readJournalIndex } from './files/journal-file.ts';
 export { type QueryLimit, queryLimit } from './query-limit.ts';
 export { toJavaScript } from './runner/module/without-types.ts';

@@ -118,6 +118,8 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
             memoryMiBUsed: z.number(),
             containers: z.number().int(),
             coreLimits: z.record(z.string(), z.number()).optional(),
+            /** A container may use more threads than it has CPUs. */
+            lendsCores: z.boolean().optional(),
             /** Resources that services use on the node. */
             services: z.object({ cpu: z.number(), memoryMiB: z.number() }).optional(),
             /** Why the node currently gets no new containers. */

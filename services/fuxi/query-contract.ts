@@ -11,6 +11,9 @@ export const QUERIES_DIRECTORY = '/.odps/queries';
 /** The label of nodes that know all fields of a plan, and read CSV files in ranges. Those of releases before 0.3 would give wrong rows. */
 export const STAGES_NODE_LABEL = { 'feitian.stages': 'on' } as const;
 
+/** The memory that a container needs for each thread of an `unsplit` stage, so that DuckDB can spill. */
+export const UNSPLIT_THREAD_MIB = 512;
+
 /** The plan, stored as a file in Pangu that all stages read. Only services write it, so the file paths in it are trusted. */
 export interface QueryPlan {
   tables: Record<string, QueryTablePlan>;
@@ -72,6 +75,8 @@ export interface QueryStage {
   divisible?: string[];
   /** For the first step of an aggregation: a query that passes each row on as a group of its own, and one for the hash of each row's group. */
   unaggregated?: { sql: string; groups: string };
+  /** Set if this stage is a whole query that would otherwise be split. Its threads may exceed its container's CPUs. */
+  unsplit?: { threads: number };
   /** Instead of `sql`, each instance does ODPS's `work` on its files. It writes a SQL table's files below `directory`, and its output lists them. */
   writes?: { directory: string; work: unknown };
 }

@@ -32,6 +32,8 @@ export interface Capacity {
   slotMiB: number;
   /** The largest container that is free now. */
   largest: ContainerSize;
+  /** If all nodes share the same cores and lend them: how many are free for the threads of one container. */
+  sharedCores?: number;
 }
 
 /** The query of a task, with its input and side inputs. */

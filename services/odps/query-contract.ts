@@ -12,6 +12,8 @@ export type PlannedQuery = z.output<typeof plannedQuerySchema>;
 
 export const sqlTextSchema = z.string().max(2 ** 20, 'a statement has at most 1048576 characters; put long lists of values into a file');
 
+export const INSTANCE_MIB = 512;
+
 export const queryDocumentSchema = z.strictObject({
   sql: sqlTextSchema.regex(/\S/, 'must be a query'),
   /** For filtering in the Web UI. */
@@ -24,7 +26,7 @@ export const queryDocumentSchema = z.strictObject({
     .int()
     .min(256)
     .max(1 << 20)
-    .default(512),
+    .default(INSTANCE_MIB),
   /** A Pangu directory or an OSS prefix that receives the result files. */
   destination: z.string().regex(/^(pangu|oss):\/\/[^/]+\/./, 'must be a directory such as pangu://local/out/sales or oss://bucket/sales'),
   format: z.enum(TABLE_FORMATS).default('parquet'),

@@ -6,7 +6,7 @@ import { createLogger, type Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import { createMetrics } from '../base/metrics.ts';
 import { connectObjects } from '../datasets/client.ts';
-import { queryLimit } from '../fuxi/client.ts';
+import { countCores, queryLimit } from '../fuxi/client.ts';
 import { implement } from '../kuafu/server.ts';
 import { OSS_SERVICE } from '../oss/contract.ts';
 import { ossFilesService } from '../oss/files-contract.ts';
@@ -98,6 +98,7 @@ export function startOdps(
       threads: availableParallelism(),
       inputBytesMax: inputMiB * 2 ** 20,
       limitOf: (group) => queryLimit(nuwa, group),
+      countCores: (size) => countCores(nuwa, size),
       workflows: config.workflows!,
       identity: config.identity,
     });

@@ -52,7 +52,8 @@ export async function cutTask(
   const capacity = found && {
     ...found,
     slots: Math.min(found.slots, task.atOnce ?? found.slots),
-    ...(!isUnsized && { largest: resources }),
+    largest: { ...found.largest, memoryMiB: Math.min(found.largest.memoryMiB, task.memoryMiBMax ?? found.largest.memoryMiB) },
+    ...(!isUnsized && { largest: resources, sharedCores: undefined }),
   };
   if (planned.instances > 1 && planned.instances >= (capacity?.slots ?? 0)) return { notes: [] };
   const query: TaskQuery = {

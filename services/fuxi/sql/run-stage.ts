@@ -16,7 +16,7 @@ import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import type { AttemptCounts } from '../batch-contract.ts';
 import { attemptPath, FuxiError, type OneOutput, outputsOf, type QueryProgram } from '../contract.ts';
 import { partOfTable, shareOf, tablesOfStage } from '../core/plan/stage-part.ts';
-import type { QueryPlan, QueryStage } from '../query-contract.ts';
+import { type QueryPlan, type QueryStage, UNSPLIT_THREAD_MIB } from '../query-contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import { storageFailure } from '../runner/failures.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
@@ -28,6 +28,9 @@ import { serveFunctionCalls } from '../sql-functions/call-functions.ts';
 import { deliverResult } from './deliver-result.ts';
 import { sendPartitions, storePartitions, writeSettings } from './send-rows.ts';
 import { makeStageTables } from './stage-tables.ts';
+
+/** This optimiser turns a filter on `row_number` into an aggregate that can't spill. */
+const SPILL_SETTINGS = { disabled_optimizers: 'top_n_window_elimination' };
 
 /** The context of one instance of a stage. `order` is the attempt's assignment. */
 export interface StageRun {
@@ -57,11 +60,11 @@ export async function runStage(
   const memoryMiB = Math.floor(assignment.resources.memoryMiB * MEMORY_SHARE);
   const database = await openDatabase({
     // The instances that share a partition must compute the same rows from its other reads.
-    threads: isLast && !shareOf(stage, assignment.instance).slice ? Math.max(1, Math.floor(assignment.resources.cpu)) : 1,
+    threads: isLast && !shareOf(stage, assignment.instance).slice ? threadsOf(stage, assignment) : 1,
     memoryMiB,
     directories: [directory],
     spillDirectory: join(directory, 'spills'),
-    settings: stage.writes ? {} : writeSettings(memoryMiB, plan.partitions),
+    settings: stage.writes ? {} : { ...writeSettings(memoryMiB, plan.partitions), ...(stage.unsplit && SPILL_SETTINGS) },
   });
   const { connection } = database;
   const functions = await serveFunctionCalls(connection, plan.functions ?? [], services, log, directory);
@@ -87,6 +90,11 @@ export async function runStage(
     await Promise.allSettled(files.map((file) => file.abort())); // Best effort: the original error matters more.
     throw error;
   }
+}
+
+/** A container may have less memory than was planned, for example because of its quota group. */
+function threadsOf({ unsplit }: QueryStage, { resources }: AttemptAssignment): number {
+  return Math.floor(Math.max(1, resources.cpu, Math.min(unsplit?.threads ?? 1, resources.memoryMiB / UNSPLIT_THREAD_MIB)));
 }
 
 async function writeTableFiles(

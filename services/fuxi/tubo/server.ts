@@ -267,7 +267,7 @@ export async function startTubo(
           ...NODE_LABEL_0_4,
           ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}),
         };
-        const attributes = { cpu, memoryMiB, enforcesSlots: true, ...attributesOf(virtual, labels) };
+        const attributes = { cpu, memoryMiB, enforcesSlots: true, lendsCores: !sandbox, ...attributesOf(virtual, labels) };
         const coreLimits = await readCoreLimits();
         const info = {
           address,

@@ -1,10 +1,10 @@
 /**
- * Size classes of a query, by bytes read. A small query runs in the ODPS process. A middle one runs as a job with a single task near its files, which
- * avoids a shuffle. A large one is split into stages with many instances.
+ * Size classes of a query, by bytes read. A small query runs in the ODPS process. A middle one runs as a job with a single task near its files,
+ * unless stages gain enough cores. A large one is split into stages with many instances.
  */
 export type QuerySize = 'small' | 'middle' | 'large';
 
-/** A query is large above this multiple of `smallBytesMax`. From there on, the CPUs of several nodes save more time than stages cost. */
+/** A query is large above this multiple of `smallBytesMax`. From there on, it needs the memory of several instances. */
 const MIDDLE_FACTOR = 2;
 
 /** @param smallBytesMax the most that a query may read in the ODPS process */

@@ -6,7 +6,7 @@ import type { Identity } from '../../kuafu/guard-contract.ts';
 import { compactTable } from '../compaction/compact-table.ts';
 import type { QueryPort } from '../query-contract.ts';
 import type { QueryPlanner, SqlEngine } from '../session-contract.ts';
-import { createStageRunner } from '../stages/run-stages.ts';
+import { createStageRunner, type StageServices } from '../stages/run-stages.ts';
 import type { TableStore } from '../store/table-store.ts';
 import { checkMayWrite } from './check-rights.ts';
 import { sqlErrorOf } from './errors.ts';
@@ -35,6 +35,7 @@ export interface EngineOptions {
   /** Runs queries that are too large for this process. */
   workflows(): Promise<QueryPort>;
   identity?: Pick<Identity, 'present'> | undefined;
+  countCores?: StageServices['countCores'];
 }
 
 /** Share of the disk space free at startup that is used to cache parts of files. */
@@ -54,7 +55,7 @@ export interface Engine extends SqlEngine, QueryPlanner {
 
 /** Creates the engine, which runs queries in one in-process DuckDB. DuckDB is loaded on the first query. */
 export async function createSqlEngine(options: EngineOptions): Promise<Engine> {
-  const { memoryMiB, threads, spillMiB, workflows, identity, ...others } = options;
+  const { memoryMiB, threads, spillMiB, workflows, identity, countCores, ...others } = options;
   await rm(options.scratchDirectory, { recursive: true, force: true });
   const directory = (name: string): string => join(options.scratchDirectory, name);
   for (const name of ['files', 'plans', 'results']) await mkdir(directory(name), { recursive: true, mode: 0o700 });
@@ -63,7 +64,7 @@ export async function createSqlEngine(options: EngineOptions): Promise<Engine> {
     openDatabase({ threads, memoryMiB, spillMiB, directories: [options.scratchDirectory], spillDirectory: directory('spills') }),
   );
   const planner = lazyDatabase(() => openPlanner(directory('plans')));
-  const stages = createStageRunner({ cluster: options.cluster, pangu: options.storage.pangu, workflows, identity });
+  const stages = createStageRunner({ cluster: options.cluster, pangu: options.storage.pangu, workflows, identity, countCores });
   const { freeBytes } = await measureDisk(options.scratchDirectory);
   const local = new LocalFiles(directory('files'), FILE_CACHE_SHARE * freeBytes);
   const results = new ResultCache(directory('results'));

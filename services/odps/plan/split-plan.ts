@@ -9,6 +9,7 @@
 
 import { quotedName } from '../../datasets/client.ts';
 import type { QueryStage } from '../../fuxi/query-contract.ts';
+import { canSpill } from './can-spill.ts';
 import { CannotSplit } from './cannot-split.ts';
 import type { Fragment, StageDraft } from './fragment.ts';
 import { mergeStages } from './merge-stages.ts';
@@ -40,6 +41,8 @@ export interface SplitQuery {
   stages: QueryStage[];
   /** Notices about the parts that run in a single instance, and why. */
   notes: string[];
+  /** The whole query is known to run in less memory than its data needs. */
+  canSpill?: boolean;
 }
 
 /** Splits `plan`, the output of DuckDB's `json_serialize_plan`. `query.partitions` is the number of instances of a parallel stage. */
@@ -57,7 +60,7 @@ export function splitPlan(plan: string, query: PlannedQuery): SplitQuery {
     const sortedByRanges = query.result === 'many' ? finalOrder(root) : undefined;
     const result = splitOperator(root, { needed, partitions: query.partitions, stages, tableOf, notes, ctes: new Map(), sortedByRanges });
     const last = lastStage(query.result === 'one' && result.spread.kind !== 'whole' ? stages.broadcast(result) : result, query, stages);
-    return { stages: mergeStages([...stages.drafts, last]).map(stageOf), notes: [...notes] };
+    return { stages: mergeStages([...stages.drafts, last]).map(stageOf), notes: [...notes], canSpill: canSpill(root) };
   } catch (error) {
     if (!(error instanceof CannotSplit)) throw error;
     return { stages: [singleStage(query)], notes: [`the whole query: one instance runs it, because ${error.message}`] };

@@ -8,14 +8,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { analyzeWithViews, bindQuery, LocalFiles, openPlanner, type Planner, type Storage } from '../../datasets/client.ts';
-import { balancedRanges, declareFunctions, inputBytesFor, instancesFor, workBytes } from '../../fuxi/client.ts';
+import { balancedRanges, declareFunctions, instancesFor, workBytes } from '../../fuxi/client.ts';
 import type { CutTask, TaskQuery, TaskStages } from '../../fuxi/sql-contract.ts';
 import { PARTITIONS_MAX } from '../core/query-size.ts';
 import { bytesRead, pruneInput } from '../engine/fill-tables.ts';
 import { openSource, type QueryTable, type SourceServices, separateEmpty } from '../engine/open-source.ts';
 import { dependsOnOrder } from './depends-on-order.ts';
 import { inlineViews } from './inline-views.ts';
-import { containerFor, isFasterInOne } from './query-resources.ts';
+import { chooseLayout, containerFor } from './query-resources.ts';
 import { type StagedQuery, splitQuery } from './split-query.ts';
 
 /** Lets a later stage have more instances than the scan, and helps to balance them. */
@@ -91,12 +91,17 @@ async function cutTask(services: SourceServices, planner: Planner, request: Task
   });
   if (instances === 1) return inOne();
 
-  const { plan, notes } = await split(capacity ? Math.min(PARTITIONS_MAX, PARTITIONS_PER_INSTANCE * instances) : instances);
+  const { plan, notes, canSpill } = await split(capacity ? Math.min(PARTITIONS_MAX, PARTITIONS_PER_INSTANCE * instances) : instances);
   if (plan.stages.every((stage) => stage.instances === 'one')) return inOne(notes);
   plan.partBytes = partBytes;
   if (!capacity || !size) return { plan, notes };
-  const fitsInOne = bytes <= Math.max(partBytes, inputBytesFor(size));
-  if (fitsInOne && isFasterInOne(plan, bytes, Math.min(instances, capacity.slots), isThreaded ? size.cpu : 1)) return inOne();
+  const layout = chooseLayout({ plan, bytes, partBytes, instances, isThreaded, canSpill }, size, capacity);
+  if (layout.kind === 'one') return inOne();
+  if (layout.kind === 'unsplit') {
+    const whole = (await split(1)).plan;
+    whole.stages[0]!.unsplit = { threads: layout.threads };
+    return { plan: whole, size, notes: [] };
+  }
   const shares = balancedRanges(Array(plan.partitions).fill(1), plan.partitions / instances);
   for (const stage of plan.stages) if (stage.instances === 'all' && stage.sends !== 'own') stage.shares = shares;
   return { plan, notes, size: containerFor(bytes / instances, { cpu: 1, memoryMiB: capacity.slotMiB }) };

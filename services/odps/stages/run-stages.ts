@@ -11,6 +11,7 @@ import { queryTasks, signedJob } from '../../fuxi/client.ts';
 import { partName } from '../../fuxi/contract.ts';
 import type { JobProgress } from '../../fuxi/progress-contract.ts';
 import { QUERIES_DIRECTORY, type QueryPlan } from '../../fuxi/query-contract.ts';
+import type { ContainerSize } from '../../fuxi/sql-contract.ts';
 import type { Identity } from '../../kuafu/guard-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { StageProgress } from '../contract.ts';
@@ -18,10 +19,13 @@ import { LARGE_PARTITIONS_MIN, PART_BYTES, partitionsFor } from '../core/query-s
 import type { WrittenFiles } from '../engine/changes/rewrite-file.ts';
 import type { OpenQuery } from '../engine/open-query.ts';
 import { notesOf, RESULT_TABLE } from '../engine/run-query.ts';
-import { type PlannedQuery, type QueryDocument, type QueryPort, queryDocumentSchema, stagesId } from '../query-contract.ts';
+import { INSTANCE_MIB, type PlannedQuery, type QueryDocument, type QueryPort, queryDocumentSchema, stagesId } from '../query-contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
+import { dependsOnOrder } from './depends-on-order.ts';
 import { toResultTypes, toStoredTypes } from './exact-result.ts';
 import { inlineParameters } from './inline-parameters.ts';
+import { inlineViews } from './inline-views.ts';
+import { isFasterInOne } from './query-resources.ts';
 import { type RewriteRequest, rewriteInTasks } from './rewrite-in-tasks.ts';
 import { type StagedQuery, splitQuery } from './split-query.ts';
 
@@ -31,6 +35,8 @@ export interface StageServices {
   workflows(): Promise<QueryPort>;
   /** Signs jobs, since a cluster can require that. Absent in clusters without keys. */
   identity: Pick<Identity, 'present'> | undefined;
+  /** How many such containers compute at once. @default 1 */
+  countCores?(size: ContainerSize): Promise<number>;
 }
 
 export interface QueryRequest {
@@ -61,15 +67,26 @@ interface JobOptions {
   isReadHere?: true;
 }
 
-/** Instances per stage. A `middle`-sized query gets one, to avoid a shuffle. A small one gets here only for user-defined functions or memory. */
-async function partitionsOf(query: OpenQuery): Promise<number> {
-  if (query.functions.length > 0) return partitionsFor(await query.bytes());
-  return (await query.size()) === 'middle' ? 1 : partitionsFor(await query.bytes(), LARGE_PARTITIONS_MIN);
+/** Instances per stage. A `middle`-sized query gets one, unless a shuffle pays. A small one gets here only for user-defined functions or memory. */
+async function partitionsOf(query: OpenQuery, countCores: StageServices['countCores']): Promise<number> {
+  const bytes = await query.bytes();
+  if (query.functions.length > 0) return partitionsFor(bytes);
+  const partitions = partitionsFor(bytes, LARGE_PARTITIONS_MIN);
+  if ((await query.size()) !== 'middle') return partitions;
+  return (await isFasterInStages(query, partitions, countCores).catch(() => false)) ? partitions : 1;
+}
+
+async function isFasterInStages(query: OpenQuery, partitions: number, countCores: StageServices['countCores']): Promise<boolean> {
+  const cores = (await countCores?.({ cpu: 1, memoryMiB: INSTANCE_MIB })) ?? 1;
+  if (cores === 1 || (await dependsOnOrder(query.connection, inlineViews(query.sql, query.views)))) return false;
+  const { plan } = await splitQuery(query, partitions);
+  const isSplit = plan.stages.some(({ instances }) => instances === 'all');
+  return isSplit && !isFasterInOne(plan, await query.bytes(), Math.min(partitions, cores), 1);
 }
 
 const newDirectory = (): string => `${QUERIES_DIRECTORY}/${newId()}`;
 
-export function createStageRunner({ cluster, pangu, workflows, identity }: StageServices): StageRunner {
+export function createStageRunner({ cluster, pangu, workflows, identity, countCores }: StageServices): StageRunner {
   const planJob = async (
     query: OpenQuery,
     wanted: QueryDocument,
@@ -129,7 +146,7 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
   };
 
   return {
-    describe: async (query) => splitQuery(query, await partitionsOf(query)),
+    describe: async (query) => splitQuery(query, await partitionsOf(query, countCores)),
     rewrite(query, request, signal) {
       const [id, directory] = [newId('query'), newDirectory()];
       const destination = `pangu://${cluster}${directory}/result`;
@@ -147,7 +164,7 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
       return (await planJob(query, wanted, { id, directory: newDirectory(), partitions: partitionsFor(await query.bytes()) })).planned;
     },
     async run(query, request, signal) {
-      const partitions = await partitionsOf(query);
+      const partitions = await partitionsOf(query, countCores);
       await runJob(query, request, partitions, signal).catch(async (error) => {
         // A single instance ran out of memory: retry with several, each of which holds only part of the data.
         if (partitions > 1 || !messageOf(error).includes('Out of Memory')) throw error;

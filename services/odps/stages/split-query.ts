@@ -2,17 +2,13 @@ import type { QueryPlan, SqlFunction } from '../../fuxi/query-contract.ts';
 import type { OpenQuery } from '../engine/open-query.ts';
 import { isOtsTable } from '../engine/open-source.ts';
 import { cannotBeJob } from '../ots/refusals.ts';
-import { planStages } from '../plan/plan-stages.ts';
+import { type PlannedStages, planStages } from '../plan/plan-stages.ts';
 import type { ResultParts } from '../plan/split-plan.ts';
-import type { ResultColumn } from '../session-contract.ts';
 import { inlineViews } from './inline-views.ts';
 import { assignTables } from './table-plans.ts';
 
-export interface StagedQuery {
+export interface StagedQuery extends Omit<PlannedStages, 'stages'> {
   plan: QueryPlan;
-  /** Notices about the parts that run in a single instance, and why. */
-  notes: string[];
-  columns: ResultColumn[];
 }
 
 /** Splits a query into stages of up to `partitions` instances, and assigns the tables' data to them. */
@@ -31,7 +27,7 @@ export async function splitQuery(
   const otsTable = tables.find(isOtsTable);
   if (otsTable) throw cannotBeJob(otsTable.name);
   const assigned = await assignTables(tables, await needed(), partitions);
-  const { stages, notes, columns } = await planStages(await planner(), {
+  const { stages, ...planned } = await planStages(await planner(), {
     sql: inlineViews(sql, views),
     partitions,
     result,
@@ -42,5 +38,5 @@ export async function splitQuery(
     }),
   });
   const plans = Object.fromEntries([...assigned].map(([name, { plan }]) => [name, plan]));
-  return { plan: { stages, partitions, tables: plans, ...(functions.length > 0 ? { functions } : {}) }, notes, columns };
+  return { plan: { stages, partitions, tables: plans, ...(functions.length > 0 ? { functions } : {}) }, ...planned };
 }

@@ -1,13 +1,16 @@
 import { strictEqual } from 'node:assert';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { memoryOfProcess } from '../../../services/base/process.ts';
-import { openCluster } from '../../helpers/cluster.ts';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
+import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
+import { feitian } from '../../infra/feitian.ts';
 import { untilQuiet } from '../host-load.ts';
 import type { BenchOptions, Row } from '../main.ts';
 import { median } from '../nuwa/rounds.ts';
 import { startPythonPeers } from '../peers/python-peers.ts';
-import { localFile, QUERIES, runJob, storeTables, withTables } from './work.ts';
+import { describeTasks, localFile, QUERIES, runJob, storeTables, withTables } from './work.ts';
 
 async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   await untilQuiet();
@@ -16,9 +19,28 @@ async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   return (performance.now() - startedMs) / 1_000;
 }
 
-/** The host is one node, as after `feitian init`. The peers read and write local files. */
+/** Times the whole command of a job that writes the query's result to a directory. */
+async function submit({ dir, pangu }: TestCluster, query: string, scale: number, say: BenchOptions['say']) {
+  const [file, output] = [join(dir, 'job.json'), '/out/result'];
+  const sql = withTables(QUERIES[query]!, (table) => `'/data/${table}-${scale}.parquet'`);
+  await writeFile(file, JSON.stringify({ name: 'bench', tasks: { q: { run: { sql }, output } } }));
+  await untilQuiet();
+  const startedMs = performance.now();
+  const { code, stdout, stderr } = await feitian(['job', 'submit', file, '--fresh', '--wait', '--json', '--dir', dir]);
+  const seconds = (performance.now() - startedMs) / 1_000;
+  strictEqual(code, 0, stderr);
+  const { tasks } = JSON.parse(stdout).progress as JobProgress;
+  const inTasksMs = tasks.q!.finishedAtMs! - Math.min(...Object.values(tasks).map((task) => task.startedAtMs!));
+  say(
+    `${query}: ${seconds.toFixed(1)} s, of which ${(seconds - inTasksMs / 1_000).toFixed(1)} s outside its tasks (${describeTasks(tasks)})`,
+  );
+  await pangu.rm(output, { recursive: true, skipTrash: true });
+  return { seconds, rows: tasks.q!.recordsOut };
+}
+
+/** The cluster has the nodes and processes of a plain `feitian up`. The peers read and write local files. */
 export async function besidePeers({ rounds, scale, say, peers: directory }: Required<BenchOptions>): Promise<Row[]> {
-  const test = await openCluster({ nodes: 1 });
+  const test = await openCluster({ nuwaServers: undefined, together: undefined });
   const duckdb = await (await DuckDBInstance.create()).connect();
   const { peers } = await startPythonPeers(
     directory,
@@ -31,7 +53,7 @@ export async function besidePeers({ rounds, scale, say, peers: directory }: Requ
     for (const [query, sql] of Object.entries(QUERIES)) {
       const times: Record<string, number[]> = { Feitian: [], DuckDB: [] };
       for (let round = 0; round < rounds; round++) {
-        const { seconds, rows } = await runJob(test, query, scale, say);
+        const { seconds, rows } = await submit(test, query, scale, say);
         const copy = `copy (${withTables(sql, (table) => `'${localFile(table, scale)}'`)}) to '${join(test.dir, 'result.parquet')}'`;
         times.Feitian!.push(seconds);
         times.DuckDB!.push(await secondsOf(async () => strictEqual((await duckdb.run(copy)).rowsChanged, rows)));

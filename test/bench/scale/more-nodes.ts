@@ -1,7 +1,10 @@
 /** Two cores stand in for many hosts: cgroups hold each node, and the worker, to the same small share of a core. It needs root on Linux. */
 import { existsSync } from 'node:fs';
 import { mkdir, rmdir, writeFile } from 'node:fs/promises';
-import { openCluster } from '../../helpers/cluster.ts';
+import { setTimeout as delay } from 'node:timers/promises';
+import { FUXI_MASTER_SERVICE } from '../../../services/fuxi/contract.ts';
+import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
+import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
 import type { BenchOptions, Row } from '../main.ts';
 import { median } from '../nuwa/rounds.ts';
 import { runJob, storeTables } from './work.ts';
@@ -19,6 +22,11 @@ export async function moreNodes(options: Required<BenchOptions>): Promise<Row[]>
   }));
 }
 
+async function untilQuotasAreReported({ kuafu }: TestCluster): Promise<void> {
+  const master = kuafu.service(fuxiMasterService, `nuwa://local/${FUXI_MASTER_SERVICE}/`);
+  while ((await master.nodes({})).nodes.some(({ coreLimits = {} }) => Math.min(...Object.values(coreLimits)) >= 1)) await delay(1_000);
+}
+
 async function secondsOn(nodes: number, { rounds, scale, say }: Required<BenchOptions>): Promise<number[]> {
   const test = await openCluster({ nodes, cpuPerNode: 1, memoryMiBPerNode: 2_048, together: false });
   const groups = new Set<string>();
@@ -32,6 +40,7 @@ async function secondsOn(nodes: number, { rounds, scale, say }: Required<BenchOp
       await writeFile(`${group}/${IS_V1 ? 'cpu.cfs_quota_us' : 'cpu.max'}`, `${QUOTA_MICROSECONDS}`);
       await writeFile(`${group}/cgroup.procs`, `${pid}`);
     }
+    await untilQuotasAreReported(test);
     const times = QUERIES.map((): number[] => []);
     for (let round = 0; round < rounds; round++)
       for (const [i, query] of QUERIES.entries()) times[i]!.push((await runJob(test, query, scale, say)).seconds);

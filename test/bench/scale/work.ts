@@ -4,6 +4,7 @@ import { mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { DuckDBInstance } from '@duckdb/node-api';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { untilQuiet } from '../host-load.ts';
 import { figuresOf, msByPart } from '../parts-of-cluster.ts';
@@ -50,6 +51,14 @@ export async function storeTables({ pangu }: TestCluster, scale: number, tables 
   connection.closeSync();
 }
 
+export const describeTasks = (tasks: JobProgress['tasks']): string =>
+  Object.entries(tasks)
+    .map(
+      ([task, each]) =>
+        `${task} ${each.instances}× ${each.finishedAtMs! - each.startedAtMs!} ms${each.failedAttempts ? `, ${each.failedAttempts} failed` : ''}`,
+    )
+    .join('; ');
+
 let jobs = 0;
 
 /** Stores the result in a new SQL table. The job has a new name, so nothing is skipped. */
@@ -67,11 +76,7 @@ export async function runJob(
     const startedMs = performance.now();
     const { tables, tasks } = await resultOf(await test.submit({ name, tasks: { q: { run: { sql }, output: { table: name } } } }));
     Object.assign(measured, { seconds: (performance.now() - startedMs) / 1_000, rows: tables![0]!.rows });
-    const stages = Object.entries(tasks).map(
-      ([task, each]) =>
-        `${task} ${each.instances}× ${each.finishedAtMs! - each.startedAtMs!} ms${each.failedAttempts ? `, ${each.failedAttempts} failed` : ''}`,
-    );
-    say(`${query}: ${measured.seconds.toFixed(1)} s (${stages.join('; ')})`);
+    say(`${query}: ${measured.seconds.toFixed(1)} s (${describeTasks(tasks)})`);
   });
   say(
     `  ${Object.entries(figuresOf('CPU', parts))

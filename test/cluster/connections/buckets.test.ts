@@ -103,7 +103,14 @@ describe.skipIf(lacksSeaweedFs() || lacksFirewall())('a job that reads a bucket'
   test('runs a query in stages', async () => {
     for (const name of ['a', 'b']) await weed.put(`wide/${name}.csv`, `k,v,text\n${`1,2,${'x'.repeat(200)}\n3,4,y\n`.repeat(200_000)}`);
     const input = lake('wide');
-    const handle = await submit(jobOf('wide', { input, run: { sql: 'select k, sum(v) as n from input group by k' }, output: csv('wide') }));
+    const handle = await submit(
+      jobOf('wide', {
+        input,
+        run: { sql: 'select k, sum(v) as n from input group by k' },
+        resources: { memoryMiB: 256 },
+        output: csv('wide'),
+      }),
+    );
     await handle.result();
     expect(Object.keys((await progressOf(handle)).tasks).length).toBeGreaterThan(1);
     expect([...new Set(await lines('wide'))]).toEqual(['1,800000', '3,1600000', 'k,n']);

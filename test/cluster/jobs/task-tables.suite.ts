@@ -165,7 +165,11 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
     it('a large query over an earlier task runs in stages, and a filter prunes a large table', async () => {
       const { values, tasks } = await run({
         large: { run: { sql: 'select range as id, md5(range::text) as text from range(9000000)' }, resources: { memoryMiB: 1024 } },
-        grouped: { run: { sql: 'select count(distinct left(text, 2)) as groups, max(length(text)) as length from large' }, result: true },
+        grouped: {
+          run: { sql: 'select count(distinct left(text, 2)) as groups, max(length(text)) as length from large' },
+          resources: { memoryMiB: 512 },
+          result: true,
+        },
         one: { run: { sql: 'select text from large where id = 7' }, result: true },
       });
       expect(values).toEqual({ grouped: [{ groups: 256, length: 32 }], one: [{ text: '8f14e45fceea167a5a36dedd4bea2543' }] });

@@ -75,6 +75,13 @@ describe('a SQL table', () => {
   });
 });
 
+it('a grouping needs no stages on nodes that share their cores', async () => {
+  const rows = `select left(token, 2) as prefix, count(*) as n from ${EVENTS} group by all`;
+  const { tasks } = await run({ rows: query(rows, { output: { table: 'grouped' } }) });
+  expect(Object.keys(tasks)).toEqual(['rows']);
+  await expectRows('grouped', rows);
+});
+
 it('a directory keeps its one file, and a note says so', async () => {
   expect(await notes({ rows: query(`from ${EVENTS}`, { output: '/out/one' }) })).toContain('"parts": true');
   expect(await test.pangu.glob('/out/one/*')).toHaveLength(1);

@@ -6,6 +6,7 @@ export interface NodeUse extends ContainerSize {
   cpuUsed: number;
   memoryMiBUsed: number;
   coreLimits?: CoreLimits;
+  lendsCores?: boolean;
 }
 
 export const NO_CAPACITY: Capacity = { slots: 1, cores: 1, slotMiB: 0, largest: { cpu: 1, memoryMiB: 0 } };
@@ -24,6 +25,7 @@ export function capacityOf(nodes: readonly NodeUse[], size: ContainerSize): Capa
     cores: coresOf(nodes, size),
     slotMiB: Math.min(...nodes.map((node) => node.memoryMiB / Math.max(1, node.cpu))),
     largest: largest!,
+    sharedCores: sharedCoresOf(nodes),
   };
 }
 
@@ -43,6 +45,13 @@ function coresOf(nodes: readonly NodeUse[], size: ContainerSize): number {
     containers += taken / alone;
   }
   return Math.max(1, Math.round(containers));
+}
+
+function sharedCoresOf(nodes: readonly NodeUse[]): number | undefined {
+  const limits = nodes[0]!.coreLimits ?? {};
+  if (!nodes.every((node) => node.lendsCores && JSON.stringify(node.coreLimits) === JSON.stringify(limits))) return undefined;
+  const freeCpu = nodes.reduce((sum, node) => sum + node.cpu - node.cpuUsed, 0);
+  return Math.floor(Math.min(freeCpu, ...Object.values(limits)));
 }
 
 /** Parquet can store a row in a few bits, which still takes time to process. */

@@ -76,7 +76,7 @@ export function nodeOfRegistration({ instance, node, rack, attributes }: TuboReg
     capacity: capacityForJobs(nodeTotal, services),
     ...(services.memoryMiB > 0 ? { services: { ...services, nodeTotal } } : {}),
     labels,
-    ...(Object.keys(coreLimits).length > 0 ? { coreLimits } : {}),
+    ...(Object.keys(coreLimits).length > 0 ? { coreLimits, lendsCores: attributes.lendsCores === true } : {}),
     leaving: leaving === true,
     ...(typeof problem === 'string' ? { problem } : {}),
   };

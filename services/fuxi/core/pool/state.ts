@@ -33,6 +33,7 @@ export interface PoolNode {
   labels?: Labels;
   /** Absent for a Tubo of 0.4.0 or earlier. */
   coreLimits?: CoreLimits;
+  lendsCores?: boolean;
   /** The node is being removed: its containers may finish, and no new ones are granted. @default false */
   leaving?: boolean;
   /** Why the node gets no new work, as reported by its Tubo. */

@@ -8,24 +8,26 @@ import type { FuxiMaster } from '../master.ts';
  */
 export function createListNodes({ pool }: FuxiMaster) {
   return async () => {
-    const nodes = [...pool.nodes.values()].map(({ id, rack, capacity, services, containers, problem, reservedFor, coreLimits }) => {
-      const used = sumResources([...containers.values()].map((container) => container.resources));
-      const { cpu, memoryMiB } = services?.nodeTotal ?? capacity;
-      return {
-        id,
-        rack,
-        cpu,
-        memoryMiB,
-        cpuUsed: used.cpu + (services?.cpu ?? 0),
-        memoryMiBUsed: used.memoryMiB + (services?.memoryMiB ?? 0),
-        containers: containers.size,
-        ...(coreLimits ? { coreLimits } : {}),
-        ...(services ? { services: { cpu: services.cpu, memoryMiB: services.memoryMiB } } : {}),
-        ...(problem ? { problem } : {}),
-        ...(pool.drained.has(id) ? { isDrained: true } : {}),
-        ...(reservedFor.length > 0 ? { reservedFor: [...reservedFor] } : {}),
-      };
-    });
+    const nodes = [...pool.nodes.values()].map(
+      ({ id, rack, capacity, services, containers, problem, reservedFor, coreLimits, lendsCores }) => {
+        const used = sumResources([...containers.values()].map((container) => container.resources));
+        const { cpu, memoryMiB } = services?.nodeTotal ?? capacity;
+        return {
+          id,
+          rack,
+          cpu,
+          memoryMiB,
+          cpuUsed: used.cpu + (services?.cpu ?? 0),
+          memoryMiBUsed: used.memoryMiB + (services?.memoryMiB ?? 0),
+          containers: containers.size,
+          ...(coreLimits ? { coreLimits, lendsCores } : {}),
+          ...(services ? { services: { cpu: services.cpu, memoryMiB: services.memoryMiB } } : {}),
+          ...(problem ? { problem } : {}),
+          ...(pool.drained.has(id) ? { isDrained: true } : {}),
+          ...(reservedFor.length > 0 ? { reservedFor: [...reservedFor] } : {}),
+        };
+      },
+    );
     nodes.sort((a, b) => (a.id < b.id ? -1 : 1));
     return { nodes, waiting: listWaitingRequests(pool) };
   };

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { queryLimit } from '../../../../services/fuxi/client.ts';
 import { FUXI_MASTER_SERVICE, TUBO_SERVICE } from '../../../../services/fuxi/contract.ts';
+import { countCores } from '../../../../services/fuxi/count-cores.ts';
 import { startFuxiMaster } from '../../../../services/fuxi/master/server.ts';
 import {
   type ContainersLostSignal,
@@ -201,6 +202,7 @@ describe('FuxiMaster over a real Nuwa', () => {
       attributes: { cpu: 4, memoryMiB: 1024, 'cores.host': 2, 'cores.unknown': 0 },
     });
     await expect.poll(async () => (await master.nodes({})).nodes[0]!.coreLimits).toEqual({ host: 2 });
+    expect(await countCores(client, { cpu: 1, memoryMiB: 256 })).toBe(2);
   });
 
   test('a drained node gets no containers, also after a restart, until that is ended', async () => {

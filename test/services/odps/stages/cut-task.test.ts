@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Capacity } from '../../../../services/fuxi/sql-contract.ts';
 import { createTaskCutter } from '../../../../services/odps/client.ts';
 import { type PanguCluster, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
 
@@ -9,11 +10,11 @@ beforeAll(async () => {
 afterAll(() => cluster?.stop());
 
 /** Over 1 GiB of lines. They are not read. */
-async function cut(sql: string) {
+async function cut(sql: string, capacity?: Capacity) {
   const cutTask = createTaskCutter({ pangu: cluster.pangu, objects: () => Promise.reject(new Error('no objects')) }, []);
   const reading = { columns: [{ name: 'line', type: 'VARCHAR' }] };
   const input = { name: 'input', format: 'lines' as const, files: [{ path: 'pangu://test/log', size: 1 << 30 }], reading };
-  const { plan, notes } = await cutTask({ sql, tables: [input], partBytes: 256 << 20 });
+  const { plan, notes } = await cutTask({ sql, tables: [input], partBytes: 256 << 20, capacity });
   return { stages: plan?.stages.map(({ instances }) => (instances === 'all' ? plan.partitions : 1)), notes };
 }
 
@@ -40,4 +41,16 @@ test.each([
   ['select sum(random()) from input', 'random'],
 ])('%s stays one instance, and says why', async (sql, reason) => {
   expect(await cut(sql)).toEqual({ stages: undefined, notes: [expect.stringContaining(reason)] });
+});
+
+test.each([
+  ['select line, count(*), avg(length(line)) from input group by line', 1],
+  ['from input a join input b using (line)', 1],
+  ['select rank() over (partition by line order by length(line)) from input', 1],
+  ['select list(line order by line) from input group by length(line)', 8],
+  ['select max(line) from input group by hash(line)', 8],
+  ['select median(length(line)) from input group by line', 8],
+])('on four nodes with one core, %s has %i partitions, by its need for memory', async (sql, partitions) => {
+  const { stages } = await cut(sql, { slots: 4, cores: 1, slotMiB: 2048, largest: { cpu: 1, memoryMiB: 2048 } });
+  expect(stages![0]).toBe(partitions);
 });
