@@ -4,22 +4,17 @@ import { describeProblem } from '../../../services/base/problems.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
-import { sqlProblems } from '../../../services/fuxi/sql/check-job.ts';
-import { linkQueries } from '../../../services/fuxi/sql/link-queries.ts';
-import type { NameTables } from '../../../services/fuxi/sql-contract.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { teamDirectory } from '../../security/teams.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { readDocument } from '../shared/read-document.ts';
+import { checkQueries } from './check-queries.ts';
 import type { JsonObject } from './job-values.ts';
 import { packPrograms } from './local-programs.ts';
 import type { PackedPrograms } from './packing.ts';
 
 export type DocumentTransform = (document: JsonObject) => JsonObject;
-
-/** Imported lazily, since most commands need none of ODPS. */
-const nameTables: NameTables = async (...args) => (await import('../../../services/odps/stages/name-job-tables.ts')).nameJobTables(...args);
 
 /** Reads a job document from a file, or from standard input for `-`, packs the programs next to it, validates it and links its queries. Errors: UsageError. */
 export async function readJobDocument(
@@ -36,10 +31,9 @@ export async function readJobDocument(
     { home: team && teamDirectory(team), source: file === '-' ? 'stdin' : undefined },
   );
   const parsed = parseJob(packed.document);
-  const linked = parsed.ok ? await linkQueries(parsed.job, nameTables) : parsed;
-  const problems = linked.ok ? await sqlProblems(linked.job) : linked.problems;
-  if (linked.ok && problems.length === 0) return { ...packed, job: linked.job };
-  const lines = problems.map((problem) => `  ${describeProblem(problem)}`);
+  const linked = parsed.ok ? await checkQueries(parsed.job, packed.document as JsonObject) : parsed;
+  if (linked.ok) return { ...packed, job: linked.job };
+  const lines = linked.problems.map((problem) => `  ${describeProblem(problem)}`);
   throw new UsageError(`InvalidJob: ${name} has ${lines.length === 1 ? 'a problem' : `${lines.length} problems`}\n${lines.join('\n')}`);
 }
 

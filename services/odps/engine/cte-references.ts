@@ -5,19 +5,22 @@ import type { Node } from '../../datasets/client.ts';
  * body of its query. It sees itself only in the recursive half of its `union`.
  * @param scope the names of the enclosing CTEs, in lower case
  */
-export function cteReferences(part: unknown, scope: readonly string[] = []): Node[] {
-  if (typeof part !== 'object' || part === null) return [];
-  const { cte_map: ctes, ...node } = part as Node;
-  if (node.type === 'BASE_TABLE' && !node.schema_name && scope.includes(String(node.table_name).toLowerCase())) return [part as Node];
-  const visible = [...scope];
-  const found: Node[] = [];
-  for (const { key, value } of ((ctes as Node | undefined)?.map ?? []) as { key: string; value: Node }[]) {
-    found.push(...cteReferences(value, visible));
-    visible.push(key.toLowerCase());
+export function cteReferences(part: unknown, scope: readonly string[] = [], found: Node[] = []): Node[] {
+  if (typeof part !== 'object' || part === null) return found;
+  const node = part as Node;
+  if (node.type === 'BASE_TABLE' && !node.schema_name && scope.includes(String(node.table_name).toLowerCase())) {
+    found.push(node);
+    return found;
   }
-  for (const [field, value] of Object.entries(node)) {
+  let visible = scope;
+  for (const { key, value } of ((node.cte_map as Node | undefined)?.map ?? []) as { key: string; value: Node }[]) {
+    cteReferences(value, visible, found);
+    visible = [...visible, key.toLowerCase()];
+  }
+  for (const field in node) {
+    if (field === 'cte_map') continue;
     const isRecursive = node.type === 'RECURSIVE_CTE_NODE' && field === 'right';
-    found.push(...cteReferences(value, isRecursive ? [...visible, String(node.cte_name).toLowerCase()] : visible));
+    cteReferences(node[field], isRecursive ? [...visible, String(node.cte_name).toLowerCase()] : visible, found);
   }
   return found;
 }

@@ -1,0 +1,28 @@
+import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
+import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
+import type { SqlProgram } from '../../../services/fuxi/query-contract.ts';
+import { sqlProblems } from '../../../services/fuxi/sql/check-job.ts';
+import { linkQueries } from '../../../services/fuxi/sql/link-queries.ts';
+import type { LinkedJob, NameTables } from '../../../services/fuxi/sql-contract.ts';
+import type { JsonObject } from './job-values.ts';
+
+/** Links and validates a job's queries. Those of built-in checks are long, valid, and read only their task, so they are not parsed. */
+export async function checkQueries(job: Job, document: JsonObject): Promise<LinkedJob> {
+  const isBuiltInCheck = ({ checksOf }: Task): boolean => {
+    const spec = checksOf !== undefined && isObject(document.tasks) && document.tasks[checksOf];
+    return isObject(spec) && isObject(spec.checks) && spec.checks.sql === undefined;
+  };
+  const checks = Object.values(job.tasks).filter(isBuiltInCheck);
+  const tableByQuery = new Map(checks.map(({ program, checksOf }) => [(program as SqlProgram).sql, checksOf!.toLowerCase()]));
+  const nameTables: NameTables = async (connection, sql) => {
+    const name = tableByQuery.get(sql);
+    if (name !== undefined) return { tables: { [name]: { name, table: name } } };
+    // Imported lazily, since most commands need none of ODPS.
+    return (await import('../../../services/odps/stages/name-job-tables.ts')).nameJobTables(connection, sql);
+  };
+  const linked = await linkQueries(job, nameTables);
+  if (!linked.ok) return linked;
+  const written = Object.entries(linked.job.tasks).filter(([, task]) => !isBuiltInCheck(task));
+  const problems = await sqlProblems({ ...linked.job, tasks: Object.fromEntries(written) });
+  return problems.length > 0 ? { ok: false, problems } : linked;
+}
