@@ -47,7 +47,7 @@ test.each([
   ['select line, count(*), avg(length(line)) from input group by line', 1],
   ['from input a join input b using (line)', 1],
   ['select rank() over (partition by line order by length(line)) from input', 1],
-  ['select list(line order by line) from input group by length(line)', 8],
+  ['select string_agg(line, chr(10) order by line) from input group by length(line)', 8],
   ['select max(line) from input group by hash(line)', 8],
   ['select median(length(line)) from input group by line', 8],
 ])('on four nodes with one core, %s has %i partitions, by its need for memory', async (sql, partitions) => {
