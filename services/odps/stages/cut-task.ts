@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { analyzeWithViews, bindQuery, LocalFiles, openPlanner, type Planner, type Storage } from '../../datasets/client.ts';
-import { balancedRanges, declareFunctions, instancesFor, workBytes } from '../../fuxi/client.ts';
+import { balancedRanges, declareFunctions, inputBytesFor, instancesFor, workBytes } from '../../fuxi/client.ts';
 import type { CutTask, TaskQuery, TaskStages } from '../../fuxi/sql-contract.ts';
 import { PARTITIONS_MAX } from '../core/query-size.ts';
 import { bytesRead, pruneInput } from '../engine/fill-tables.ts';
@@ -100,7 +100,9 @@ async function cutTask(services: SourceServices, planner: Planner, request: Task
   if (layout.kind === 'unsplit') {
     const whole = (await split(1)).plan;
     whole.stages[0]!.unsplit = { threads: layout.threads };
-    return { plan: whole, size, notes: [] };
+    // A join that spills takes twice as long, so the memory of a large query is not rounded down.
+    const memoryMiB = bytes > inputBytesFor(size) ? Math.floor(capacity.largest.memoryMiB) : size.memoryMiB;
+    return { plan: whole, size: { ...size, memoryMiB }, notes: [] };
   }
   const shares = balancedRanges(Array(plan.partitions).fill(1), plan.partitions / instances);
   for (const stage of plan.stages) if (stage.instances === 'all' && stage.sends !== 'own') stage.shares = shares;
