@@ -38,7 +38,7 @@ export const records = lineage.table(
     task: text('task').notNull(),
     programs: jsonb('programs').$type<LineageRecord['programs']>().notNull(),
     untracked: jsonb('untracked').$type<string[]>().notNull(),
-    /** All outputs of the publication, and those with which its pipeline's run has later replaced one of its inputs. */
+    /** The outputs of the publication, and of its pipeline's later steps, that overlap its inputs. Releases before 0.4 list the others too. */
     publishedWith: jsonb('published_with').$type<Output[]>().notNull(),
   },
   (row) => [

@@ -4,7 +4,7 @@ import { and, eq, inArray, sql } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import { isStepTable } from '../../fuxi/inputs-contract.ts';
 import { LineageError, type Output } from '../contract.ts';
-import { isPath, outputName, rootOf } from '../core/locations.ts';
+import { areOverlapping, isPath, outputName, rootOf } from '../core/locations.ts';
 import type { LineageChange } from '../publish-contract.ts';
 import { overlaps, readRecords } from '../read-records.ts';
 import type { Storage } from '../storage-contract.ts';
@@ -14,18 +14,20 @@ import { hashFileList, recordId, tableVersions, withoutBatch } from '../versions
 /** Errors: OutputChanged. */
 export async function writeRecords(storage: Storage, tx: Queryable, change: LineageChange): Promise<void> {
   const { run, outputs } = change;
-  const publishedWith = outputs.map(({ output }) => withoutBatch(output));
+  const published = outputs.map(({ output }) => withoutBatch(output));
   const ids = outputs.map(({ output }) => recordId(output));
   const added: (typeof records.$inferInsert)[] = [];
-  for (const [i, { output, keptVersion, isRemoved, inputs: _, ...fields }] of outputs.entries()) {
+  for (const [i, { output, keptVersion, isRemoved, inputs: reads, ...fields }] of outputs.entries()) {
     const version = await publishedVersion(storage, tx, output);
     const isReplacedTwice = ids.indexOf(ids[i]!) !== ids.lastIndexOf(ids[i]!);
     if (version === undefined || (keptVersion !== undefined && (version !== keptVersion || isReplacedTwice)))
       throw new LineageError('OutputChanged', `${outputName(output)} was changed while the job published it`);
+    const roots = [...new Set(reads.map(({ source }) => rootOf(source)))];
+    const publishedWith = published.filter(({ location }) => roots.some((root) => areOverlapping(root, location)));
     if (!isRemoved) added.push({ id: ids[i]!, ...output, ...run, ...fields, version, publishedWith });
   }
   await tx.delete(records).where(inArray(records.id, ids));
-  if (run.parentRunId !== undefined) await addToEarlierSteps(tx, run.parentRunId, publishedWith);
+  if (run.parentRunId !== undefined) await addToEarlierSteps(tx, run.parentRunId, published);
   await tx.insert(records).values(added);
   await insertInputs(tx, { ...change, outputs: outputs.filter(({ isRemoved }) => !isRemoved) });
 }
