@@ -124,8 +124,15 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
 
 /** The file's columns, before any statistics are added. */
 async function emptyColumns(declared: string | undefined, footerBytes: Buffer, describe: DescribeFooter): Promise<PartColumn[]> {
-  const columns: DeclaredColumn[] = declared === undefined ? await describe(footerBytes) : JSON.parse(declared);
+  const columns: DeclaredColumn[] = declared === undefined ? await describe(footerBytes) : JSON.parse(declared, checkedType);
   return columns.map((column) => ({ ...column, hasOnlyNulls: true, magnitude: 0 }));
+}
+
+/** A program writes its own footer, and the worker puts these parts of a type into SQL without quotes. */
+function checkedType(_key: string, value: Record<string, unknown> | null): unknown {
+  const parts = [value?.kind === 'scalar' && value.name, value?.width, value?.scale, value?.size];
+  if (parts.some((part) => !/^[\w ]+$/.test(String(part)))) throw new SyntaxError('it declares an invalid type');
+  return value;
 }
 
 async function describeFooter(connection: DuckDBConnection, footerBytes: Buffer, scratch: string): Promise<DeclaredColumn[]> {
