@@ -34,6 +34,8 @@ export interface Capacity {
   largest: ContainerSize;
   /** If all nodes share the same cores and lend them: how many are free for the threads of one container. */
   sharedCores?: number;
+  /** Labels or a quota group may deny the task the `largest` container. It then gets that of its document. */
+  mayGetLess?: boolean;
 }
 
 /** The query of a task, with its input and side inputs. */

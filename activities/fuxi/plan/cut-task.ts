@@ -1,7 +1,6 @@
 import { readSplits } from '../../../services/datasets/client.ts';
 import type { InputFormat, Splits } from '../../../services/datasets/contract.ts';
 import { outputsOf, taskDirectory } from '../../../services/fuxi/contract.ts';
-import { TASKS_MAX } from '../../../services/fuxi/core/document/build-job.ts';
 import type { OneDestination, Task } from '../../../services/fuxi/core/document/job.ts';
 import { allowsParts } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -11,12 +10,14 @@ import type { TaskQuery, TaskStages } from '../../../services/fuxi/sql-contract.
 import { PART_BYTES } from '../../../services/odps/core/query-size.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import type { FuxiServices } from '../services.ts';
-import { findCapacity } from './find-capacity.ts';
+import { findCapacity, hasGroupLimits } from './find-capacity.ts';
 import type { TaskToPlan } from './plan-task.ts';
 import { writeUniqueFile } from './store-plan.ts';
 
 /** From this size on, a query is planned: for its instances, and to fetch only the row groups and columns that it needs of Parquet tables. */
 const PLANNED_BYTES_MIN = 16 << 20;
+
+const STAGES_MAX = 100;
 
 const LINES_TABLE = { columns: [{ name: 'line', type: 'VARCHAR' }] };
 
@@ -53,7 +54,9 @@ export async function cutTask(
     ...found,
     slots: Math.min(found.slots, task.atOnce ?? found.slots),
     largest: { ...found.largest, memoryMiB: Math.min(found.largest.memoryMiB, task.memoryMiBMax ?? found.largest.memoryMiB) },
-    ...(!isUnsized && { largest: resources, sharedCores: undefined }),
+    ...(isUnsized
+      ? { mayGetLess: task.labels !== undefined || (await hasGroupLimits(services)) }
+      : { largest: resources, sharedCores: undefined }),
   };
   if (planned.instances > 1 && planned.instances >= (capacity?.slots ?? 0)) return { notes: [] };
   const query: TaskQuery = {
@@ -68,7 +71,7 @@ export async function cutTask(
   if (planned.instances > 1 && plan?.stages[0]?.instances !== 'all') return { notes: [] };
   const sized = isUnsized && size && { size };
   if (!plan) return { notes, ...sized };
-  if (plan.stages.length > TASKS_MAX) return { notes: [`one instance runs the whole query, because it has ${plan.stages.length} stages`] };
+  if (plan.stages.length > STAGES_MAX) return { notes: [`one instance runs the whole query, because it has ${plan.stages.length} stages`] };
   const named = withTaskNames(task.name, plan);
   const path = await writeUniqueFile(services.pangu, `${taskDirectory(runId, task.name)}/stages`, JSON.stringify(named));
   return {

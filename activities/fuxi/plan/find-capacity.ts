@@ -15,3 +15,10 @@ export async function findCapacity({ fuxiMaster }: Pick<FuxiServices, 'fuxiMaste
     return NO_CAPACITY;
   }
 }
+
+/** Whether any quota group has a maximum, or nodes of its own. */
+export const hasGroupLimits = ({ fuxiMaster }: Pick<FuxiServices, 'fuxiMaster'>): Promise<boolean> =>
+  fuxiMaster.groups({}, { timeoutMs: 5_000 }).then(
+    ({ groups }) => groups.some(({ settings }) => Object.keys({ ...settings.max, ...settings.nodes }).length > 0),
+    () => true,
+  );

@@ -43,7 +43,7 @@ type Layout = { kind: 'one' | 'stages' } | { kind: 'unsplit'; threads: number };
  * Stages gain the memory of all slots, but only the cores that these don't share. So shared cores count against stages only if the query is sure to
  * do with the memory of one container, which has this `size`.
  */
-export function chooseLayout(work: QueryWork, size: ContainerSize, { slots, cores, sharedCores = 1 }: Capacity): Layout {
+export function chooseLayout(work: QueryWork, size: ContainerSize, { slots, cores, sharedCores = 1, mayGetLess }: Capacity): Layout {
   const { plan, bytes, partBytes, instances, isThreaded, canSpill } = work;
   const ownThreads = isThreaded ? size.cpu : 1;
   const threads = isThreaded ? Math.max(size.cpu, Math.min(sharedCores, Math.floor(size.memoryMiB / UNSPLIT_THREAD_MIB))) : 1;
@@ -54,6 +54,6 @@ export function chooseLayout(work: QueryWork, size: ContainerSize, { slots, core
   const spills = canSpill && size.memoryMiB >= threads * UNSPLIT_THREAD_MIB;
   // Heavy spilling pays only if stages gain no core at all.
   const bytesMax = spills ? inputBytesFor(size) * (threads >= width ? SPILL_FACTOR : 1) : (size.memoryMiB * 2 ** 20) / MEMORY_FACTOR;
-  if (bytes <= bytesMax && isFasterInOne(plan, bytes, width, threads)) return { kind: 'unsplit', threads };
+  if (!mayGetLess && bytes <= bytesMax && isFasterInOne(plan, bytes, width, threads)) return { kind: 'unsplit', threads };
   return { kind: suitsOne ? 'one' : 'stages' };
 }

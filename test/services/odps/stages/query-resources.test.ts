@@ -38,3 +38,9 @@ it.each([
   const work = { plan: { stages } as QueryPlan, bytes, partBytes: PART_BYTES, instances, isThreaded: true, canSpill };
   expect(chooseLayout(work, containerFor(bytes, capacity.largest), capacity)).toEqual(layout);
 });
+
+it('keeps the stages of a task that may be denied a large container', () => {
+  const [bytes, capacity] = [JOIN.mib * 2 ** 20, capacityOf(nodes(4), { cpu: 1, memoryMiB: 256 })];
+  const work = { plan: JOIN as unknown as QueryPlan, bytes, partBytes: PART_BYTES, instances: 4, isThreaded: true, canSpill: true };
+  expect(chooseLayout(work, containerFor(bytes, capacity.largest), { ...capacity, mayGetLess: true })).toEqual(STAGES);
+});
