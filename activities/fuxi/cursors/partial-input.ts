@@ -3,6 +3,7 @@
  * plausible and would replace the right one, so it is refused, unless the query reads other tables too and may be right.
  */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { asWarnings, type Notes } from '../../../services/base/notes.ts';
 import { quoted, quotedName } from '../../../services/base/sql-quote.ts';
 import { type RowMapping, SOURCE_ROWS, type TracedRows, UNKNOWN_ROWS } from '../../../services/datasets/row-mapping-contract.ts';
@@ -81,10 +82,12 @@ export async function partialInputNotes(services: Services, job: Job, task: Task
  */
 export async function linkTotalsChecks(services: Services, job: Job, links: JobLinks): Promise<JobLinks> {
   const [changed, known]: [JobLinks, Map<string, RowMapping>] = [{}, new Map()];
-  for (const task of Object.values(job.tasks).filter((each) => isStored(job, each) && readsOnlyChanges(job, each))) {
+  for (const task of Object.values(job.tasks)) {
+    await nextTurn();
+    if (!isStored(job, task) || !readsOnlyChanges(job, task)) continue;
     const source = cursorsBefore(job, task)[0]!.name;
-    const checks = Object.values(job.tasks).find(({ checksOf }) => checksOf && upstreamOf(job.tasks, checksOf).includes(task));
     for (const columns of (await mappingOf(services, job, task, known)).totals) {
+      const checks = Object.values(job.tasks).find(({ checksOf }) => checksOf && upstreamOf(job.tasks, checksOf).includes(task));
       if (!checks || !('sql' in checks.program) || columns.length === 0) continue;
       const { sql = checks.program.sql, ...link } = changed[checks.name] ?? links[checks.name] ?? { tables: {} };
       const table = `changes/${source}`;

@@ -18,8 +18,9 @@ export const loadsInto = ({ sqlTable, at }: SqlTableSource, loads: readonly Load
 
 /** @param task resolved. Only checks have pending loads. */
 export function pendingLoadsOf({ tasks }: Job, task: Task): Load[] {
+  if (task.checksOf === undefined || sqlTablesOf(task).length === 0) return [];
   const loads = Object.values(tasks).flatMap(({ name, load }) => (load ? { task: name, ...load } : []));
-  return task.checksOf === undefined ? [] : [...new Set(sqlTablesOf(task).flatMap(([, source]) => loadsInto(source, loads)))];
+  return [...new Set(sqlTablesOf(task).flatMap(([, source]) => loadsInto(source, loads)))];
 }
 
 /** Replaces each such table by a view over its present rows and the tables of the tasks that load it. Failures: InvalidJob. */

@@ -1,5 +1,6 @@
 /** Finds out what the names in a job's queries mean: an input of a pipe, an earlier task, files, or a SQL table, in this order. */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import type { Problem } from '../../base/problems.ts';
@@ -20,6 +21,8 @@ export async function linkQueries(job: Job, nameTables: NameTables, connect = co
   const links: JobLinks = {};
   const problems: Problem[] = [];
   for (const task of database ? queries : []) {
+    // With cached syntax trees, this loop would not yield.
+    await nextTurn();
     try {
       const { tables: named, sql, mayOpenFiles } = await nameTables(database!.connection, (task.program as { sql: string }).sql);
       const tables: Record<string, TableSource> = {};

@@ -14,6 +14,7 @@ import { completeCopy, parseCopy } from './copy-task.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import type { TaskFacts } from './features.ts';
 import type { Job, ParsedJob, Task } from './job.ts';
+import { hasCursor } from './job.ts';
 import { splitPartitions } from './partition-task.ts';
 import { refuseCombinations } from './refusals.ts';
 import { expandShortForms, inputsOf } from './short-forms.ts';
@@ -22,7 +23,9 @@ import { checkStage, parseStage } from './stage-task.ts';
 import { orderTasks } from './task-graph.ts';
 import { taskOptionsOf } from './task-options.ts';
 
-export const TASKS_MAX = 1_000;
+const TASKS_MAX = 1_000;
+/** Reading, merging and exporting are further tasks, which add about 40 events to the history. */
+const CONNECTED_TASKS_MAX = 100;
 
 /** The parsed job is passed to the planner, and a payload has at most 2 MiB. */
 const INLINE_MIB_MAX = 1;
@@ -40,6 +43,16 @@ export function buildJob(document: UsableDocument): ParsedJob {
   connectPipes(document, tasks, refuse);
   expandShortForms(document, tasks, refuse);
   expandTasks(document, tasks, refuse);
+  const connected = new Set(
+    Object.values(tasks).flatMap(({ name, program, load }) =>
+      'connection' in program || hasCursor(program) || load?.key ? name.split('.', 1) : [],
+    ),
+  );
+  if (connected.size > CONNECTED_TASKS_MAX)
+    refuse(
+      'tasks',
+      `holds ${connected.size} tasks with a database, an export, a cursor or a "key"; at most ${CONNECTED_TASKS_MAX} are allowed, so divide the job`,
+    );
   refuseClashingOutputs(document, tasks, refuse);
   refuseCombinations('job', { fields: document }, '', refuse);
   for (const { name, program } of written) checkTask({ document, fields: document.tasks[name]!, program, task: tasks[name]! }, refuse);

@@ -4,11 +4,13 @@
 export function topologicalOrder(names: readonly string[], after: (name: string) => readonly string[]): string[] {
   const order: string[] = [];
   const placed = new Set<string>();
+  const edges = new Map(names.map((name) => [name, after(name)]));
   let moved = true;
   while (moved) {
     moved = false;
-    for (const name of names) {
-      if (placed.has(name) || !after(name).every((earlier) => placed.has(earlier))) continue;
+    for (const [name, earlier] of edges) {
+      if (!earlier.every((each) => placed.has(each))) continue;
+      edges.delete(name);
       placed.add(name);
       order.push(name);
       moved = true;
@@ -39,4 +41,15 @@ export function findCycle(names: readonly string[], after: (name: string) => rea
     if (cycle) return cycle;
   }
   return undefined;
+}
+
+/** Groups names that are in topological order, so that each is in a later level than those of `after` that precede it. */
+export function levelsOf(order: readonly string[], after: (name: string) => readonly string[]): string[][] {
+  const [depths, levels] = [new Map<string, number>(), [] as string[][]];
+  for (const name of order) {
+    const depth = 1 + Math.max(-1, ...after(name).map((earlier) => depths.get(earlier) ?? -1));
+    depths.set(name, depth);
+    (levels[depth] ??= []).push(name);
+  }
+  return levels;
 }

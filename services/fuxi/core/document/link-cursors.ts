@@ -8,7 +8,7 @@ import { describeExport } from './connection-fields.ts';
 import { isExport, isExtract, type Job, publishedOutput, type Task } from './job.ts';
 import { refuseCombinations } from './refusals.ts';
 import { type RowChanges, seriesOf } from './row-changes.ts';
-import { upstreamOf } from './task-graph.ts';
+import { downstreamOf, upstreamOf } from './task-graph.ts';
 
 /** Names the runs whose rows the load goes on from. A merge begins anew in each partition. */
 export const writerOf = (job: Job, task: string, { append, partition = {} }: TableDestination): string =>
@@ -22,8 +22,8 @@ function targetOf(job: Job, task: string, load: TableDestination): CursorTarget 
 
 /** The tasks that make the tables and exports which get rows of `source`. */
 export function tasksOfCursor({ tasks, order }: Job, source: Task): Task[] {
-  const paths = Object.values(tasks).flatMap(({ name, load, program }) => (load || isExport(program) ? [upstreamOf(tasks, name)] : []));
-  const found = new Set(paths.filter((path) => path.includes(source)).flat());
+  const writers = downstreamOf(tasks, source.name).flatMap(({ name, load, program }) => (load || isExport(program) ? name : []));
+  const found = new Set(upstreamOf(tasks, ...writers));
   return order.map((name) => tasks[name]!).filter((task) => found.has(task));
 }
 
@@ -31,7 +31,7 @@ export function tasksOfCursor({ tasks, order }: Job, source: Task): Task[] {
 export function cursorOf(job: Job, source: Task, refuse: ReportProblem): TaskCursor {
   const owner = ({ name }: Task): string => name.split('.')[0]!;
   const cursor = `"${isExtract(source.program) ? 'since' : 'cursor'}" of ${owner(source)}`;
-  const downstream = Object.values(job.tasks).filter(({ name }) => upstreamOf(job.tasks, name).includes(source));
+  const downstream = downstreamOf(job.tasks, source.name);
   const tables = downstream.flatMap(({ load }) => load?.table ?? []).sort();
   const exports = downstream.flatMap(({ program }) => (isExport(program) ? describeExport(program) : [])).sort();
   // Only a single SQL table changes in the same transaction as the cursor, and is emptied together with it.

@@ -40,13 +40,14 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
   orderTasks(tasks, refuse);
   if (problems.length > 0) return { ok: false, problems };
 
+  const hasCursors = Object.values(tasks).some(({ program }) => hasCursor(program));
   for (const task of Object.values(tasks)) {
     refuseVagueAppend({ ...job, tasks }, task, refuse);
     const batch = task.load?.append && batchOf({ ...job, tasks }, task.name);
     if (batch) task.load = { ...task.load!, batch, ...supersededBatches({ ...job, tasks }, task.name) };
     const clearedMs = Object.entries(job.cleared ?? {}).flatMap(([period, at]) => (batch?.startsWith(period) ? Date.parse(at) : []));
     if (clearedMs.length > 0) task.load!.clearedAtMs = Math.max(...clearedMs);
-    if (task.load && upstreamOf(tasks, task.name).some(({ program }) => hasCursor(program)))
+    if (hasCursors && task.load && upstreamOf(tasks, task.name).some(({ program }) => hasCursor(program)))
       task.load = { ...task.load, writer: writerOf(job, task.name, task.load) };
     if (hasCursor(task.program)) task.cursor = cursorOf({ ...job, tasks }, task, refuse);
     if (task.cursor || connectionsOf(task).length > 0) task.labels = { ...task.labels, ...FILES_NODE_LABEL };
@@ -107,15 +108,19 @@ function addTableOutput(task: Task): void {
 /** Makes a task wait for the checks of its predecessors, unless those checks themselves depend on the task. */
 function waitForChecks(tasks: Record<string, Task>, task: Task): void {
   if (task.when) return;
+  const needsTask = (checks: string): boolean =>
+    predecessorsOf(tasks[checks]!).some((name) => name !== tasks[checks]!.checksOf) && ancestorsOf(tasks, checks).has(task.name);
   for (const checks of predecessorsOf(task).map(checksNameOf))
-    if (Object.hasOwn(tasks, checks) && checks !== task.name && !ancestorsOf(tasks, checks).has(task.name))
+    if (Object.hasOwn(tasks, checks) && checks !== task.name && !needsTask(checks))
       task.afterChecks = [...(task.afterChecks ?? []), checks];
 }
 
 /** The task that a name in the query of `reader` means. After publishing, and in a task's own query, such a name means a SQL table instead. */
 export function tasksNamed(job: Job, reader: Task, name: string): string[] {
   if (reader.when) return [];
-  return Object.keys(job.tasks).filter((each) => each !== reader.name && !each.includes('.') && each.toLowerCase() === name);
+  return job.order.filter(
+    (each) => each.length === name.length && each.toLowerCase() === name && each !== reader.name && !each.includes('.'),
+  );
 }
 
 /** Where the document has a task's query. */

@@ -40,11 +40,21 @@ export function ancestorsOf(tasks: Tasks, name: string): Set<string> {
   return ancestors;
 }
 
-/** A task, and those from whose rows or files its own are made. */
-export function upstreamOf(tasks: Tasks, name: string): Task[] {
-  const found = new Set([tasks[name]!]);
+/** These tasks, and those from whose rows or files their own are made. */
+export function upstreamOf(tasks: Tasks, ...names: string[]): Task[] {
+  const found = new Set(names.map((name) => tasks[name]!));
   for (const task of found) for (const source of sourcesOf(task)) found.add(tasks[source]!);
   return [...found];
+}
+
+/** A task, and those whose rows or files are made from its own, in the order of the document. */
+export function downstreamOf(tasks: Tasks, name: string): Task[] {
+  const readers = new Map<string, string[]>();
+  for (const task of Object.values(tasks))
+    for (const source of sourcesOf(task)) readers.get(source)?.push(task.name) ?? readers.set(source, [task.name]);
+  const found = new Set([name]);
+  for (const each of found) for (const reader of readers.get(each) ?? []) found.add(reader);
+  return Object.values(tasks).filter((task) => found.has(task.name));
 }
 
 /** Returns the names in topological order, and reports dependencies that can't be met. */

@@ -4,16 +4,22 @@ import { fileSourcesOf, type Job } from '../document/job.ts';
 export const withoutCluster = (path: string): string => path.replace(/^pangu:\/\/[^/]*/, '');
 
 /** Whether the directory may contain input files of the job, in which case overwriting it could be a mistake. */
-export function holdsInput({ tasks }: Job, directory: string): boolean {
+export function holdsInput(job: Job, directory: string): boolean {
   const prefix = `${withoutCluster(directory)}/`;
-  return Object.values(tasks)
+  if (!inputStarts.has(job)) inputStarts.set(job, inputStartsOf(job));
+  return inputStarts.get(job)!.some((start) => prefix.startsWith(start) || start.startsWith(prefix));
+}
+
+/** Each of a job's outputs is compared with them. */
+const inputStarts = new WeakMap<Job, string[]>();
+
+const inputStartsOf = ({ tasks }: Job): string[] =>
+  Object.values(tasks)
     .filter(({ when }) => when === undefined)
     .flatMap(fileSourcesOf)
-    .some(({ filePattern }) => {
+    .map(({ filePattern }) => {
       const pattern = withoutCluster(filePattern);
       const fixed = pattern.replace(/[*?[{\\].*$/s, '');
       // A pattern without wildcards or escapes may name a directory, and then covers all files in it.
-      const start = fixed === pattern ? `${fixed.replace(/\/+$/, '')}/` : fixed;
-      return prefix.startsWith(start) || start.startsWith(prefix);
+      return fixed === pattern ? `${fixed.replace(/\/+$/, '')}/` : fixed;
     });
-}

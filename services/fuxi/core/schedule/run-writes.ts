@@ -44,9 +44,8 @@ function isCumulative(document: JsonObject, job: Job): boolean {
     return tableWriteOf(writer)?.mode !== 'append' && !tasks.some((task) => task.mayFail || mayReadDate(task));
   };
   const work = [document.tasks, document.pipes, document.files];
-  const hasOtherWork = Object.values(job.tasks).some(
-    (task) => !task.when && mayReadDate(task) && !writers.some(({ name }) => upstreamOf(job.tasks, name).includes(task)),
-  );
+  const written = new Set(upstreamOf(job.tasks, ...writers.map(({ name }) => name)));
+  const hasOtherWork = Object.values(job.tasks).some((task) => !task.when && mayReadDate(task) && !written.has(task));
   return writers.length > 0 && !mentionsDate(work) && writers.every(bringsAllRows) && !hasOtherWork && !mayReadOwnOutput(job);
 }
 
