@@ -1,4 +1,5 @@
 import type { NodeCapabilities } from '../services/ecs/keeper-contract.ts';
+import { withVersionedNames } from '../services/fuxi/activities-contract.ts';
 import { createPlanBuild } from './ace/plan-build.ts';
 import { createPlanCron } from './ace/plan-cron.ts';
 import { createMeasureBuild, createRegisterBuild } from './ace/register-build.ts';
@@ -37,35 +38,16 @@ import { createSetDraining } from './dayu/set-draining.ts';
 import { createSplitRequests } from './dayu/split-requests.ts';
 import { createEcsActivities } from './ecs/index.ts';
 import type { EcsServices } from './ecs/services.ts';
-import { createCleanupJob } from './fuxi/clean-up/cleanup-job.ts';
 import { createRecordJob } from './fuxi/clean-up/record-job.ts';
-import { withMaskedFailures } from './fuxi/mask-secrets.ts';
-import { createPlanDeferredTask } from './fuxi/plan/plan-deferred-task.ts';
-import { createSizeExtract } from './fuxi/plan/plan-extract.ts';
-import { createPlanFailureTasks, createPlanJob } from './fuxi/plan/plan-job.ts';
-import { createSizeStage } from './fuxi/plan/size-stage.ts';
-import { createCompareLoads } from './fuxi/publish/compare-loads.ts';
-import { createFindEmptied } from './fuxi/publish/find-emptied.ts';
-import { createFindLoadNotes } from './fuxi/publish/find-load-notes.ts';
-import { createFindOutputWarnings } from './fuxi/publish/find-output-warnings.ts';
-import { createBeginMerge, createFinishLoad, createLoadTaskTable } from './fuxi/publish/load-task-table.ts';
-import { createMoveCursor } from './fuxi/publish/move-cursors.ts';
-import { createPrepareTable } from './fuxi/publish/prepare-table.ts';
-import { createPublishJob } from './fuxi/publish/publish-job.ts';
+import { createEarlierActivities } from './fuxi/earlier/activities.ts';
+import { createJobActivities } from './fuxi/job-activities.ts';
 import { createForecastJob } from './fuxi/reuse/forecast-job.ts';
-import { createIndexOutputs } from './fuxi/reuse/keep-outputs.ts';
-import { createExchange } from './fuxi/run/exchange.ts';
-import { createReadFacts } from './fuxi/run/read-facts.ts';
-import { createReadRows } from './fuxi/run/read-rows.ts';
 import type { createResumeBatch, createRunBatch } from './fuxi/run/run-batch.ts';
-import { createCheckAfter } from './fuxi/schedule/check-after.ts';
 import { createTriggerActivities } from './fuxi/schedule/input-changes.ts';
 import { type BackfillServices, createPlanBackfill } from './fuxi/schedule/plan-backfill.ts';
-import { createScheduleActivities, type ScheduleServices } from './fuxi/schedule/read-schedule.ts';
+import type { ScheduleServices } from './fuxi/schedule/read-schedule.ts';
 import type { FuxiServices } from './fuxi/services.ts';
-import { createHoldTrial } from './fuxi/trials/hold-trial.ts';
 import { createPlanDiff } from './fuxi/trials/plan-diff.ts';
-import { createPromotion } from './fuxi/trials/promote-trial.ts';
 import { createUndo } from './fuxi/trials/undo-run.ts';
 import { createUpgradeActivities } from './hosts/index.ts';
 import type { UpgradeServices } from './hosts/services.ts';
@@ -102,55 +84,15 @@ export function createActivities(
     RemedyServices &
     UpgradeServices,
 ) {
-  const planDeferredTask = withMaskedFailures(services, createPlanDeferredTask(services), ({ secrets }) => secrets);
+  const jobActivities = createJobActivities(services);
   return {
-    planJob: createPlanJob(services),
-    readFacts: createReadFacts(services),
-    exchange: createExchange(services),
-    // The same, under the names that the Web UI shows (workflows/fuxi/short-steps.ts).
-    requestContainers: createExchange(services),
-    returnContainers: createExchange(services),
-    // Older workers lack these names, so they can't plan a job whose fields they would ignore.
-    planTableJob: createPlanJob(services),
-    planConnectedJob: createPlanJob(services),
-    planImageJob: createPlanJob(services),
+    ...withVersionedNames(jobActivities),
+    ...createEarlierActivities(services, jobActivities),
     forecastJob: createForecastJob(services),
     planBackfill: createPlanBackfill(services),
-    indexOutputs: createIndexOutputs(services),
-    sizeStage: createSizeStage(services),
-    planDeferredTask,
-    planConnectedTask: planDeferredTask,
-    planFailureTasks: createPlanFailureTasks(services),
-    readRows: withMaskedFailures(services, createReadRows(services), ({ secrets }) => secrets),
-    findLoadNotes: withMaskedFailures(services, createFindLoadNotes(services), ({ table }) => table.secrets),
-    findOutputWarnings: createFindOutputWarnings(services),
-    findEmptied: createFindEmptied(services),
-    compareLoads: createCompareLoads(services),
-    loadTaskTable: withMaskedFailures(services, createLoadTaskTable(services), ({ table }) => table.secrets),
-    finishLoad: createFinishLoad(services),
-    prepareTable: withMaskedFailures(services, createPrepareTable(services), ({ load }) => load.table.secrets),
-    // Workers without this name would ignore `supersedes`, and so repeat a period.
-    prepareCorrection: withMaskedFailures(services, createPrepareTable(services), ({ load }) => load.table.secrets),
-    publishJob: createPublishJob(services),
-    // The same under a name that older workers don't know. They would ignore `tables` and `ending`.
-    publishOutputs: createPublishJob(services),
-    // Workers without this name would publish the manifests of a tree.
-    publishTrees: createPublishJob(services),
-    // Workers without this name would replace the table of a merge, and ignore cursors.
-    publishChanges: createPublishJob(services),
-    beginMerge: createBeginMerge(services),
-    // Workers without this name would ignore `looseColumns`, and so repeat keys.
-    beginLooseMerge: createBeginMerge(services),
-    moveCursor: createMoveCursor(services),
-    sizeExtract: createSizeExtract(services),
-    holdTrial: createHoldTrial(services),
-    ...createPromotion(services),
     planDiff: createPlanDiff(services),
     ...createUndo(services),
-    cleanupJob: createCleanupJob(services),
-    checkAfter: createCheckAfter(services),
     recordJob: createRecordJob(services),
-    ...createScheduleActivities(services),
     ...createTriggerActivities(services),
     checkExpand: createCheckExpand(services),
     applicationsOn: createApplicationsOn(services),

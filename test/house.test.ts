@@ -204,6 +204,13 @@ describe('imports', () => {
     expect(upward).toEqual([]);
   });
 
+  test('reach the code for earlier runs only from its entry points', () => {
+    const importers = sources.filter(
+      (from) => !from.includes('/earlier/') && importsByFile.get(from)!.some(({ specifier }) => specifier.includes('/earlier/')),
+    );
+    expect(importers.sort()).toEqual(['activities/index.ts', 'workflows/fuxi/fuxi-job.ts']);
+  });
+
   test('form no cycle', () => {
     expect(cycles()).toEqual([]);
   });

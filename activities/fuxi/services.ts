@@ -18,6 +18,9 @@ import type { shennongService } from '../../services/shennong/contract.ts';
 import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import type { Submitters } from './admit/check-submitter.ts';
 
+/** How many of a job's tasks one activity works on at once. Most of that work waits for Pangu or Postgres. */
+export const TASKS_AT_ONCE = 8;
+
 /** Dependencies of Fuxi's activities on the task queue `feitian`. */
 export interface FuxiServices {
   pangu: PanguClient;

@@ -2,9 +2,9 @@
 import { accessKeyActor, type FindKey, isAccessKeyId, KeyWatch } from '../../services/access-keys/client.ts';
 import { type Actor, type AuditLog, callerActor, LOGIN } from '../../services/audit/contract.ts';
 import { hasCode, messageOf } from '../../services/base/errors.ts';
+import { GenerationCache } from '../../services/base/generation-cache.ts';
 import type { Caller, Challenge, Credentials, Guard } from '../../services/kuafu/guard-contract.ts';
 import { decodeToken } from '../../services/zhongkui/client.ts';
-import { GenerationCache } from '../../services/zhongkui/generations.ts';
 import { ADMIN } from '../../services/zhongkui/key-directory.ts';
 import type { Stamp } from '../../workflows/rights/stamp.ts';
 import { STATUS } from '../errors.ts';

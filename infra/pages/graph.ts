@@ -1,7 +1,7 @@
 /** Draws a directed graph as SVG. Dagre computes the layout. */
 import { Graph, layout, type Point } from '@dagrejs/dagre';
+import { GenerationCache } from '../../services/base/generation-cache.ts';
 import { quantity } from '../../services/base/units.ts';
-import { GenerationCache } from '../../services/zhongkui/generations.ts';
 import { type Html, html } from './html.ts';
 import { hint, type State, SYMBOLS, scrolling, shorten } from './widgets.ts';
 

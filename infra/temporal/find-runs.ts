@@ -3,7 +3,7 @@
 import type { Client } from '@temporalio/client';
 import type { Payload } from '@temporalio/common';
 import { tryOr } from '../../services/base/errors.ts';
-import { GenerationCache } from '../../services/zhongkui/generations.ts';
+import { GenerationCache } from '../../services/base/generation-cache.ts';
 import { payloadConverter } from '../../workflows/payload-converter.ts';
 import type { Workflow } from '../../workflows/rights/decide.ts';
 import { STAMP_HEADER, type Stamp } from '../../workflows/rights/stamp.ts';

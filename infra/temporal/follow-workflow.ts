@@ -56,7 +56,7 @@ interface FollowOptions {
 /** Calls `poll` until the workflow has ended, then once more. Stops early if `poll` returns true or on abort. @returns whether the workflow ended */
 export async function followWorkflow(
   handle: WorkflowHandle,
-  poll: () => Promise<boolean | undefined>,
+  poll: (isOver: boolean) => Promise<boolean | undefined>,
   { intervalMs = INTERVAL_MS, pollsAtEnd = true, signal }: FollowOptions = {},
 ): Promise<boolean> {
   const { ended, stop } = awaitEnd(handle);
@@ -67,7 +67,7 @@ export async function followWorkflow(
       const isOver = await Promise.race([ended, delay(intervalMs, false, { ref: false, signal }).catch(() => false)]);
       if (signal?.aborted) return false;
       if (isOver && !pollsAtEnd) return true;
-      if ((await poll()) || isOver) return isOver;
+      if ((await poll(isOver)) || isOver) return isOver;
     }
   } finally {
     signal?.removeEventListener('abort', stop);

@@ -21,6 +21,7 @@ export function createGuards(access: WorkflowAccess) {
     },
     describeWorkflowExecution: ({ execution }, send) => access.assertOnRun('see', SEE, execution).then(send),
     getWorkflowExecutionHistory: ({ execution }, send) => access.assertOnRun('see', SEE, execution).then(send),
+    getWorkflowExecutionHistoryReverse: ({ execution }, send) => access.assertOnRun('see', SEE, execution).then(send),
     queryWorkflow: ({ execution, query }, send) =>
       access.assertOnRun('see', { kind: 'query', name: query!.queryType! }, execution).then(send),
     updateWorkflowExecution: ({ workflowExecution, request }, send) =>

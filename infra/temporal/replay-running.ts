@@ -7,6 +7,7 @@ import { DefaultLogger, Runtime, Worker } from '@temporalio/worker';
 import { messageOf } from '../../services/base/errors.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
+import { LARGE_PAYLOADS } from './large-payloads.ts';
 import { OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';
 import { workflowBundle } from './workflow-bundle.ts';
 
@@ -20,7 +21,10 @@ export interface ReplayReport {
 export async function replayRunning(client: Client, signal: AbortSignal): Promise<ReplayReport> {
   Runtime.install({ logger: new DefaultLogger('ERROR', () => {}) }); // the caller reports the errors
   const replayed: ReplayReport = { workflows: 0, failures: [] };
-  const results = Worker.runReplayHistories({ workflowBundle: await workflowBundle(silentLogger) }, histories(client, signal));
+  const results = Worker.runReplayHistories(
+    { workflowBundle: await workflowBundle(silentLogger), dataConverter: { payloadCodecs: [LARGE_PAYLOADS] } },
+    histories(client, signal),
+  );
   for await (const { workflowId, runId, error } of results) {
     replayed.workflows++;
     if (error) replayed.failures.push({ workflowId, runId, reason: messageOf(error) });

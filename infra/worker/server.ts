@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { PatchActivationCallback } from '@temporalio/worker';
 import { type InjectedSinks, type NativeConnection, Worker } from '@temporalio/worker';
 import { createActivities } from '../../activities/index.ts';
 import { findRights, keyOfOwner } from '../../services/access-keys/client.ts';
@@ -49,6 +50,7 @@ import { storageWithBuckets } from '../roles/lineage-buckets.ts';
 import { lineageStorage } from '../roles/lineage-storage.ts';
 import { connectClient } from '../temporal/connect.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
+import { LARGE_PAYLOADS } from '../temporal/large-payloads.ts';
 import { runUntilStopped } from '../temporal/run-worker.ts';
 import { isRunning, runStatus } from '../temporal/running-workflows.ts';
 import { prepareRuntime } from '../temporal/runtime.ts';
@@ -66,6 +68,7 @@ import { startDatabaseMaintenance } from './background/maintain-databases.ts';
 import { startGuestMaintenance } from './background/maintain-guests.ts';
 import { startRemedies } from './background/start-remedies.ts';
 import { startWatchingInputs } from './background/watch-inputs.ts';
+import { startWatchingUpgrade } from './background/watch-upgrade.ts';
 import { batchSinks } from './batch-sinks.ts';
 import { createHostNodeProvider, createNodeProvider } from './node-provider.ts';
 import { createOtherRuns } from './other-runs.ts';
@@ -169,6 +172,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     keyOfUser: (name) => keyOfOwner(keyStore(), name),
   };
   const pagesUrl = (config.settings?.pagesUrl as string | undefined) ?? (config.isSecure ? PAGES_ROUTE : undefined);
+  const upgrade = await startWatchingUpgrade({ nuwa: clusterConnection.nuwa, log });
   const worker = await createWorker(
     connection,
     temporal.namespace,
@@ -176,11 +180,13 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     createActivities(services),
     keys,
     batchSinks(clusterConnection.kuafu, cluster),
+    upgrade.allowsPatch,
   );
   const running = runUntilStopped(worker, log);
   const repairs = startWantedRepairs({ panguMaster: nodeServices.panguMaster, client, log });
   const backups = startReportingBackups({ nuwa: clusterConnection.nuwa, client, log });
   const loops = [
+    upgrade,
     startDatabaseMaintenance({ nuwa: clusterConnection.nuwa, kuafu: clusterConnection.kuafu, pangu, client, log }),
     startGuestMaintenance({ nuwa: clusterConnection.nuwa, kuafu: clusterConnection.kuafu, dayuMaster, client, log }),
     startForgettingRemovedHosts({ ...clusterConnection, client, log }, nodeServices.panguMaster),
@@ -217,6 +223,7 @@ function createWorker(
   activities: object,
   keys: KeySources,
   sinks: InjectedSinks<BatchSinks>,
+  patchActivationCallback: PatchActivationCallback,
 ): Promise<Worker> {
   return Worker.create({
     connection,
@@ -225,6 +232,8 @@ function createWorker(
     workflowBundle,
     activities,
     sinks,
+    patchActivationCallback,
+    dataConverter: { payloadCodecs: [LARGE_PAYLOADS] },
     interceptors: { activity: [traceActivities, shortHeartbeats, checkStamp(keys)] },
     // Two of these pollers take new workflows, and the others poll the sticky queue of workflows that already run here, so in a burst the first jobs
     // end before the last ones begin. There must be more executions than pollers, because a waiting poll occupies a slot.
@@ -237,5 +246,7 @@ function createWorker(
     // How long a workflow waits for its worker, which may be dead. Any shorter, and workflows of a busy worker would be replayed elsewhere.
     stickyQueueScheduleToStartTimeout: '5 seconds',
     shutdownGraceTime: '5 seconds',
+    // The SDK's types hide this option. After its 5 s, which a large job can take on a busy host, interrupting a workflow makes Node exit.
+    ...{ isolateExecutionTimeout: '1 minute' },
   });
 }

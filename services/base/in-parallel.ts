@@ -27,3 +27,17 @@ export async function inParallelUntilFailure<T>(items: Iterable<T>, concurrency:
   );
   if (errors.length > 0) throw errors[0];
 }
+
+/** Like `inParallelUntilFailure`, with the results in the order of the items. Of several failures it gives that of the first item, as a loop would. */
+export async function mapInParallel<T, Result>(
+  items: readonly T[],
+  concurrency: number,
+  work: (item: T) => Promise<Result>,
+): Promise<Result[]> {
+  const started: Promise<Result>[] = [];
+  await inParallelUntilFailure(items.entries(), concurrency, async ([i, item]) => {
+    started[i] = Promise.resolve(item).then(work);
+    await started[i];
+  }).catch(() => {});
+  return Promise.all(started);
+}

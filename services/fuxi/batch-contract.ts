@@ -1,7 +1,7 @@
 /** The activity `runBatch`: what a TaskMaster asks of a container, and what its attempts report. */
 
 import type { LooseColumn } from '../connections/keys-contract.ts';
-import type { TableReading, TypeSuggestion } from '../datasets/contract.ts';
+import type { SplitsFile, TableReading, TypeSuggestion } from '../datasets/contract.ts';
 import type { LibraryRequest } from '../libraries/contract.ts';
 import type { Container, FuxiCode, InstanceValues, Program, Resources, SideInputs, TaskInput, TaskOutput } from './contract.ts';
 import type { InputRight } from './debug-contract.ts';
@@ -48,6 +48,7 @@ export interface BatchRequest extends FileSettings {
   valueTypes?: Record<string, string>;
   /** An attempt that runs longer is killed. */
   timeoutMs?: number;
+  checks?: OwnChecks;
   /** Set for a gang of `size` instances. Each restart of the gang is a new `round`. */
   gang?: { size: number; round: number };
   input: TaskInput;
@@ -58,6 +59,12 @@ export interface BatchRequest extends FileSettings {
   isLast?: boolean;
   /** When the batch has run this long, attempts that have not started are returned to the TaskMaster by a `partial` signal. The running attempt continues. */
   budgetMs: number;
+}
+
+/** The query of a task's checks, and its names for the task's table. A node may ignore it, since the checks then run as a task. */
+export interface OwnChecks {
+  sql: string;
+  tables: string[];
 }
 
 export interface AttemptCounts {
@@ -73,7 +80,18 @@ export interface WrittenTable {
   id: string;
   size: number;
   reading: TableReading;
+  /** Absent if a node of a release before 0.4 wrote it. */
+  version?: string | undefined;
+  hasPassedChecks?: boolean;
 }
+
+export const splitsOfTable = (path: string, { id, size, reading }: WrittenTable): SplitsFile => ({
+  files: [path],
+  versions: [id],
+  instances: [[[0, 0, size]]],
+  decompress: false,
+  table: reading,
+});
 
 /** What instance 0 of a task with a connection or a cursor tells its job. */
 export interface AttemptReport {

@@ -68,8 +68,6 @@ export type At = string | string[];
 
 export const pathsOf = (at: At): string[] => [at].flat().map((path) => path.replace(/\/$/, ''));
 
-export { isWithin } from '../base/is-within.ts';
-
 export interface FixedInput {
   at: At;
   /** The last part of the path in `files`, which shows whether that names one file. */

@@ -128,14 +128,17 @@ export interface LoadedTable {
   directory: string;
   /** Set if the task's own files become the table's: the directory to which the commit moves them. */
   movesTo?: string;
+  /** Sorts before the names that they get there. */
+  namesAfter?: string;
   /** For a merge: how many rows of the table or partition it does not replace. */
   keptRows?: number | undefined;
 }
 
-export interface LargeLoadOptions {
+export interface LoadOptions {
   /** The files belong to this run, so the table may take them. */
   mayMove: boolean;
-  instances: number;
+  /** How many instances of a task write the files otherwise. @default the worker writes them */
+  instances?: number;
 }
 
 /** What a trial would do to a table. `files` counts those that it would remove, and add. */
@@ -160,13 +163,8 @@ export interface SqlTables {
   confirmProgram(destination: TableDestination, rows: TableRows, version: number): Promise<void>;
   /** Checks the rows and writes them as the table's new files, below `directory`. The caller removes that directory in the end. */
   load(load: TableLoad, directory: string, signal: AbortSignal): Promise<LoadedTable>;
-  /** Like `load`, without reading a row. If it returns a `plan`, run that, and give `finishLoad` the outputs of its instances. */
-  beginLoad(
-    load: TableLoad,
-    directory: string,
-    options: LargeLoadOptions,
-    signal: AbortSignal,
-  ): Promise<LoadedTable & { plan?: QueryPlan }>;
+  /** Like `load`, but takes the files as they are if it can. If it returns a `plan`, run that, and give `finishLoad` the outputs of its instances. */
+  beginLoad(load: TableLoad, directory: string, options: LoadOptions, signal: AbortSignal): Promise<LoadedTable & { plan?: QueryPlan }>;
   finishLoad(load: LoadedTable, outputs: readonly string[]): Promise<LoadedTable>;
   /** For a finished load with a `key`: a plan that removes the rows which it replaces, if there can be any. Then call `finishLoad` again. */
   beginMerge(

@@ -143,9 +143,8 @@ class Client implements PanguClient {
     return { path: this.#pathWithoutSlash(path), ...(await this.#masters.stat({ path: canonical })) };
   }
 
-  async *readdir(path: string): AsyncIterable<FileStat> {
+  async *readdir(path: string, { after }: { after?: string | undefined } = {}): AsyncIterable<FileStat> {
     const canonical = this.#path(path);
-    let after: string | undefined;
     for (;;) {
       const { entries, more } = await this.#masters.readdir({ path: canonical, after, limit: READDIR_PAGE });
       for (const { name, ...stat } of entries) yield { path: childPath(this.#pathWithoutSlash(path), name), ...stat };

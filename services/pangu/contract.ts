@@ -255,8 +255,8 @@ export interface PanguClient {
   readFile(path: string): Promise<Buffer>;
   writeFile(path: string, bytes: Uint8Array | string, options?: WriteOptions & { mode?: 'w' | 'wx' }): Promise<FileStat>;
   stat(path: string): Promise<FileStat>;
-  /** Entries ordered by name (bytewise), fetched page by page. */
-  readdir(path: string): AsyncIterable<FileStat>;
+  /** Entries ordered by name (bytewise), fetched page by page. With `after`, only those after that name. */
+  readdir(path: string, options?: { after?: string | undefined }): AsyncIterable<FileStat>;
   mkdir(path: string, options?: { recursive?: boolean }): Promise<void>;
   /**
    * Creates `to` with the bytes of a random-access file, copy-on-write, atomically. `from` is the path of a closed file, or the handle of its writer.

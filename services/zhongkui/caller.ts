@@ -7,6 +7,7 @@
  */
 import { processResource } from '../audit/contract.ts';
 import type { Clock } from '../base/clock.ts';
+import { GenerationCache } from '../base/generation-cache.ts';
 import type { Caller } from '../kuafu/guard-contract.ts';
 import type { Grant } from './contract.ts';
 import { coveringCapability } from './core/capability.ts';
@@ -14,7 +15,6 @@ import { acceptedUntilMs, type ChainLink, type Refusal, timeRefusal } from './co
 import { ownerResourceOf, teamOf } from './core/ownership.ts';
 import { resourceProblem, truncate } from './core/resource.ts';
 import { earliestRevocation } from './core/revocation.ts';
-import { GenerationCache } from './generations.ts';
 import type { Trust } from './keys/trust-file.ts';
 import { type Allowance, allowancesForUnnamed, type Limiter, type LimitRefusal } from './limiter.ts';
 import type { Owners } from './owners-contract.ts';

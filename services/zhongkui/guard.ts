@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { type AuditLog, callerActor, LOGIN } from '../audit/contract.ts';
 import { type Clock, systemClock } from '../base/clock.ts';
+import { GenerationCache } from '../base/generation-cache.ts';
 import { type Challenge, type Credentials, type Guard, NOBODY } from '../kuafu/guard-contract.ts';
 import { type Audit, NO_AUDIT } from './audit.ts';
 import { GuardedCaller } from './caller.ts';
 import { TOKEN_BYTES_MAX, ZhongkuiError } from './contract.ts';
-import { GenerationCache } from './generations.ts';
 import { type PublicKey, publicKeyFromX } from './keys/key-pair.ts';
 import type { Trust } from './keys/trust-file.ts';
 import { Limiter } from './limiter.ts';

@@ -1,12 +1,14 @@
 import { ApplicationFailure, activityInfo, Context } from '@temporalio/activity';
 import { TestWorkflowEnvironment } from '@temporalio/testing';
 import { Worker } from '@temporalio/worker';
+import { packOverview } from '../../activities/fuxi/clean-up/pack-overview.ts';
 import type { Activities } from '../../activities/index.ts';
 import { ensureTemporalCli } from '../../infra/setup/temporal.ts';
 import { workflowBundle } from '../../infra/temporal/workflow-bundle.ts';
 import { DYNAMIC_CONFIG } from '../../infra/temporal-server/dev-server.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { DAYU_SEARCH_ATTRIBUTES } from '../../services/dayu/contract.ts';
+import { withVersionedNames } from '../../services/fuxi/activities-contract.ts';
 import type { AttemptResult, BatchRequest, BatchResult } from '../../services/fuxi/batch-contract.ts';
 import { type Container, FEITIAN_QUEUE, SEARCH_ATTRIBUTES, SIGNALS, tuboQueue } from '../../services/fuxi/contract.ts';
 import type { FinishedTasks, PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
@@ -23,7 +25,7 @@ export interface Stage {
   close(): Promise<void>;
 }
 
-type JobActivities = Pick<Activities, 'planJob' | 'readFacts' | 'publishJob' | 'cleanupJob' | 'exchange'>;
+type JobActivities = Pick<Activities, 'planJob' | 'readFacts' | 'publishJob' | 'cleanupJob' | 'exchange' | 'packOverview'>;
 
 export type RunBatch = (request: BatchRequest, signal: AbortSignal) => Promise<BatchResult> | BatchResult;
 
@@ -72,6 +74,7 @@ export async function play<T>(
       trace.cleaned.push(runId);
       if (finished) trace.kept.push(finished);
     },
+    packOverview,
     readFacts: async ({ indexes }) => ({ bytes: indexes.map(() => 64 << 20), preferred: indexes.map((i) => [i % 3]), nodes }),
     exchange: async (words) => {
       trace.exchanges.push(words);
@@ -99,10 +102,10 @@ export async function play<T>(
     },
   };
 
-  stage.steps = activities;
+  stage.steps = { ...activities, ...more };
   const { nativeConnection: connection } = environment;
   const workers = await Promise.all([
-    Worker.create({ connection, taskQueue: FEITIAN_QUEUE, activities: { ...activities, ...more } }),
+    Worker.create({ connection, taskQueue: FEITIAN_QUEUE, activities: withVersionedNames(stage.steps) }),
     ...nodes.map((node) =>
       Worker.create({
         connection,

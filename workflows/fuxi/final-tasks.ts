@@ -1,9 +1,9 @@
 /** Runs the tasks with `when`: those that follow the publication of a job's outputs, and those that follow its failure. */
 
-import { isCancellation, proxyActivities, workflowInfo } from '@temporalio/workflow';
-import type { Activities } from '../../activities/index.ts';
+import { isCancellation, workflowInfo } from '@temporalio/workflow';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { rootCauseOf } from '../root-cause.ts';
+import { jobActivities } from './job-activities.ts';
 import { cursorsOf, moveExportedCursors } from './job-connections.ts';
 import { exportToDatabases } from './job-exports.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
@@ -11,7 +11,7 @@ import { runTasks } from './run-tasks.ts';
 import { failedTaskOf } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 
-const { planFailureTasks } = proxyActivities<Activities>(PLAN_OPTIONS);
+const activities = jobActivities(PLAN_OPTIONS);
 
 /** Maximum length of the failure message that a program gets in its environment. */
 const FAILURE_TEXT_MAX = 8_192;
@@ -35,7 +35,8 @@ export async function runOnFailure(run: JobRun, masters: TaskMasters, failure: u
   masters.releaseContainers();
   try {
     const request = { runId: workflowInfo().runId, job: run.parsedJob };
-    if (!run.planned) run.usePlan(await planFailureTasks.executeWithOptions({ summary: 'plan the tasks that run on failure' }, [request]));
+    if (!run.planned)
+      run.usePlan(await activities.planFailureTasks.executeWithOptions({ summary: 'plan the tasks that run on failure' }, [request]));
     run.enter('running');
     await runTasks(run, masters, 'failed');
   } catch (error) {

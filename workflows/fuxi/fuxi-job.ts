@@ -5,26 +5,31 @@
 import { CancellationScope, continueAsNew, isCancellation } from '@temporalio/workflow';
 import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
 import type { JobResult } from '../../services/fuxi/progress-contract.ts';
+import { EARLIER_PATH } from './earlier/path.ts';
 import { hasTasksFor, runAfterPublishing, runOnFailure } from './final-tasks.ts';
-import { cleanUp, jobFailureOf } from './job-end.ts';
+import { cleanUp, jobFailureOf, recordOverview } from './job-end.ts';
 import { checkExports } from './job-exports.ts';
 import { setJobHandlers } from './job-handlers.ts';
 import { plan } from './job-plan.ts';
 import { publish } from './job-publish.ts';
 import { documentForRestart, recordConflict } from './job-restart.ts';
+import type { JobPath } from './job-run.ts';
 import { endAsDuplicate, resolveJobStart, validate } from './job-start.ts';
 import { beginCountingJob } from './metrics.ts';
 import { runPipeline } from './run-pipeline.ts';
+import { startTasks } from './run-task.ts';
 import { runTasks } from './run-tasks.ts';
 import { TaskMasters } from './task-masters.ts';
-import { decideVersion } from './version.ts';
+import { decideVersion, has } from './version.ts';
+
+const CURRENT_PATH: JobPath = { plan, startTasks, publish, recordOverview };
 
 /** @param controls pause and priority settings, carried over when the job restarts itself (continue-as-new) */
 export async function fuxiJob(document: unknown, controls?: JobControls): Promise<JobResult> {
   decideVersion(document);
   beginCountingJob();
   const start = await resolveJobStart(document, { isRestart: controls !== undefined });
-  const run = validate(start, controls);
+  const run = validate(start, controls, has('one-plan') ? CURRENT_PATH : EARLIER_PATH);
   const masters = new TaskMasters(run);
   setJobHandlers(run, masters);
   if (start.duplicateOf !== undefined) return endAsDuplicate(run, start.duplicateOf);
@@ -32,11 +37,11 @@ export async function fuxiJob(document: unknown, controls?: JobControls): Promis
   let failure: unknown;
   let restartDocument: unknown;
   try {
-    await plan(run);
+    await run.path.plan(run);
     run.enter('running');
     const returned = await (run.job.pipeline ? runPipeline(run) : runTasks(run, masters));
     await checkExports(run, masters);
-    await publish(run, masters);
+    await run.path.publish(run, masters);
     if (hasTasksFor(run, 'published')) await runAfterPublishing(run, masters);
     run.state.markDone(Date.now());
     run.enter('done');

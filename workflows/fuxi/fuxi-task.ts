@@ -73,13 +73,14 @@ class ParentJob implements TaskOwner {
   report(master: TaskMaster, ended: boolean): number {
     const { parent } = workflowInfo();
     const { progress } = master;
-    const { task, shard, shards = 1 } = this.#input;
+    const { task, shard, shards = 1, reportPace = 1 } = this.#input;
     setCurrentDetails(taskDetails(task.name, progress));
     const counts = JSON.stringify(progress);
     const nothingNew = counts === this.#lastReportJson || (progress.containers === 0 && progress.waits === undefined);
     if (ended || !parent || nothingNew) return Number.POSITIVE_INFINITY;
     const nowMs = Date.now();
-    const dueAtMs = this.#reportedAtMs + Math.min(shards, SHARDS_AT_ONCE) * progressIntervalMs(nowMs - (progress.startedAtMs ?? nowMs));
+    const pace = Math.min(shards, SHARDS_AT_ONCE) * (reportPace > 1 && has('paced-reports') ? reportPace : 1);
+    const dueAtMs = this.#reportedAtMs + pace * progressIntervalMs(nowMs - (progress.startedAtMs ?? nowMs));
     if (nowMs < dueAtMs) return dueAtMs;
     this.#reportedAtMs = nowMs;
     this.#lastReportJson = counts;

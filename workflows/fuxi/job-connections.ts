@@ -1,4 +1,4 @@
-import { proxyActivities, workflowInfo } from '@temporalio/workflow';
+import { workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { formatBytes, quantity } from '../../services/base/units.ts';
 import { type ExportProgram, type Publication, READER_BYTES_MIN, sizeTaskOf } from '../../services/fuxi/connections-contract.ts';
@@ -7,11 +7,12 @@ import { batchOf, type RowChanges, seriesOf } from '../../services/fuxi/core/doc
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import type { ExportTask } from '../../services/fuxi/core/plan/export-groups.ts';
 import { winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
+import { jobActivities } from './job-activities.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import type { TaskMasters } from './task-masters.ts';
 
 /** What the workflow decides for the tasks that read or write outside: the readers of a large table, and the identity of an export. */
-const { moveCursor, sizeExtract } = proxyActivities<Activities>(PLAN_OPTIONS);
+const activities = jobActivities(PLAN_OPTIONS);
 
 export const isLargeExtract = ({ state }: JobRun, { name }: Task): boolean =>
   (state.reportOf(sizeTaskOf(name)).bytes ?? 0) >= 2 * READER_BYTES_MIN;
@@ -23,7 +24,7 @@ export async function withReaders(run: JobRun, masters: TaskMasters, task: Task)
   await Promise.all(masters.pendingReleases);
   const [{ user, quotaGroup, priority }, { name }] = [run.job, task];
   const bytes = run.state.reportOf(sizeTaskOf(name)).bytes!;
-  const instances = await sizeExtract.executeWithOptions({ summary: `plan ${name}: its instances` }, [
+  const instances = await activities.sizeExtract.executeWithOptions({ summary: `plan ${name}: its instances` }, [
     { user, quotaGroup, priority, task, bytes },
   ]);
   run.state.note(
@@ -61,7 +62,7 @@ export const cursorsOf = ({ linkedJob, state }: JobRun): Parameters<Activities['
 
 export async function moveExportedCursors(run: JobRun): Promise<void> {
   for (const cursor of cursorsOf(run).filter(({ isExported }) => isExported))
-    await moveCursor.executeWithOptions({ summary: `move the cursor of ${cursor.task}` }, [
+    await activities.moveCursor.executeWithOptions({ summary: `move the cursor of ${cursor.task}` }, [
       { runId: workflowInfo().runId, publishedBy: run.publication!.runId, cursor },
     ]);
 }

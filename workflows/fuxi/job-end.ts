@@ -14,7 +14,7 @@ import { isConflict } from './job-restart.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { jobRecordOf, startReport } from './job-times.ts';
 import { countMetric } from './metrics.ts';
-import { runStep } from './short-steps.ts';
+import { isShortFor, runStep } from './short-steps.ts';
 import { failedTaskOf } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
@@ -82,11 +82,17 @@ export async function cleanUp(
       ? 'record the trial'
       : `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
   const cleaned = await runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {
-    isLocal: has('short-steps'),
+    isLocal: has('short-steps') && isShortFor(run.job),
   });
   if (cleaned?.notKept !== undefined) noteNotKept(run, cleaned.notKept);
   await Promise.all(masters.pendingReleases);
   if (cleaned?.isUnrecorded) await startReport(record, ParentClosePolicy.ABANDON);
+  if (!willRestart && run.path.recordOverview) await run.path.recordOverview(run);
+}
+
+/** Ends the history with the answer to the query `overview`, which a worker could otherwise give only after a replay. */
+export async function recordOverview({ state }: JobRun): Promise<void> {
+  await runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.packOverview(state.overview()));
 }
 
 /** The finished tasks to keep for a retry. Without any, the others may still have saved work. */

@@ -31,7 +31,7 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
   setHandler(progressQuery, () => run.state.progress(), { description: DESCRIPTIONS.progress });
   setHandler(planQuery, () => run.state.plan ?? null, { description: DESCRIPTIONS.plan });
   setHandler(whyQuery, () => run.state.decisions, { description: DESCRIPTIONS.why });
-  setHandler(overviewQuery, () => ({ progress: run.state.progress(), plan: run.state.plan, decisions: run.state.decisions }), {
+  setHandler(overviewQuery, () => run.state.overview(), {
     description: 'The answers of progress, plan and why together.',
   });
   setHandler(taskProgressSignal, ({ task, shard, progress, decisions }) => {

@@ -8,14 +8,19 @@ import type { PlannedTask } from '../../services/fuxi/core/plan/planned-job.ts';
 import type { IndexedOutputs, IndexRequest, TaskToKeep } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { hasShuffle } from '../../services/fuxi/core/reuse/skipping.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
-import { runStep } from './short-steps.ts';
+import { isShortFor, runStep } from './short-steps.ts';
 
 /** Records the finished tasks' files in the job's indexes of kept outputs. Call it before publishing. Failures: StorageFailed, KeptOutputLost. */
-export async function indexOutputs(run: JobRun): Promise<void> {
-  const request = outputsToIndex(run);
+export async function indexOutputs(run: JobRun, request = outputsToIndex(run)): Promise<void> {
   if (!request) return;
   const summary = 'list the outputs that later runs can reuse';
-  recordIndexed(run, request, await runStep(PLAN_OPTIONS, (steps) => steps.indexOutputs.executeWithOptions({ summary }, [request])));
+  recordIndexed(
+    run,
+    request,
+    await runStep(PLAN_OPTIONS, (steps) => steps.indexOutputs.executeWithOptions({ summary }, [request]), {
+      isLocal: isShortFor(run.job),
+    }),
+  );
 }
 
 export function outputsToIndex(run: JobRun): IndexRequest | undefined {
@@ -31,9 +36,9 @@ export function recordIndexed(run: JobRun, request: IndexRequest, indexed: Index
   if (indexed.problem !== undefined) noteNotKept(run, indexed.problem);
 }
 
-function tasksToKeep({ planned, state, linkedJob }: JobRun): TaskToKeep[] {
+function tasksToKeep({ planned, state, linkedJob, smallTables }: JobRun): TaskToKeep[] {
   return Object.entries(state.finishedTasks()).flatMap(([task, { winners, failed, used, report, progress }]) => {
-    const { skipping = {} } = planned!.tasks[task]!;
+    const { skipping = {}, hasPassed } = planned!.tasks[task]!;
     const { key, reuse, calls } = skipping;
     if (!key) return [];
     const outputs = outputsOf<OneDestination>(linkedJob.tasks[task]!.output).map((output) =>
@@ -43,6 +48,7 @@ function tasksToKeep({ planned, state, linkedJob }: JobRun): TaskToKeep[] {
     const optional = {
       ...(reuse && { reuse }),
       ...(calls && { calls }),
+      ...(outputs.length === 1 && { written: smallTables.get(task), hasPassed }),
       ...joinNotes(skipping, asWarnings(report?.warnings)),
       ...(failed && { failed: failed.map(({ instance }) => instance) }),
     };
@@ -67,11 +73,13 @@ export function directoriesToKeep(run: JobRun): { keep?: { directory: string; ta
  * The tasks whose private directories move to the kept directory. After publishing, only tasks with a table or attachments still have files to keep. After a
  * failure, tasks with a shuffle stay in place for the retry.
  */
-function tasksToMove({ indexed, linkedJob, state }: JobRun): string[] {
+function tasksToMove({ indexed, indexRequest, linkedJob, planned, state }: JobRun): string[] {
+  const movedToTables = new Set(indexRequest?.tasks.flatMap(({ task, outputs }) => (outputs.some((output) => output?.after) ? task : [])));
   return Object.keys(indexed?.files ?? {}).filter((name) => {
     const task = linkedJob.tasks[name]!;
+    if (planned!.tasks[name]!.hasPassed) return false;
     return state.isPublished || linkedJob.trial
-      ? tablePositionOf(task) >= 0 || task.batchFiles || publishedOutput(task)?.isTree
+      ? (tablePositionOf(task) >= 0 && !movedToTables.has(name)) || task.batchFiles || publishedOutput(task)?.isTree
       : !hasShuffle(task);
   });
 }
@@ -79,7 +87,8 @@ function tasksToMove({ indexed, linkedJob, state }: JobRun): string[] {
 /** Marks the moved tasks as reused in a failed run's plans, so that its retry finds their files in the kept directory. */
 export function withKeptFiles(run: JobRun, planned: Record<string, PlannedTask>): Record<string, PlannedTask> {
   const { workflowId, runId } = workflowInfo();
-  const moved = tasksToKeep(run).filter(({ task }) => tasksToMove(run).includes(task));
+  const toMove = new Set(tasksToMove(run));
+  const moved = tasksToKeep(run).filter(({ task }) => toMove.has(task));
   const plans = moved.map(({ task, counts }): [string, PlannedTask] => {
     const reuse = { files: run.indexed!.files[task]!, counts, madeBy: { workflowId, runId }, toRun: [], empty: [] };
     return [task, { ...planned[task]!, skipping: { ...planned[task]!.skipping, reuse } }];

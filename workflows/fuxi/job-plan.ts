@@ -2,30 +2,30 @@
 
 import { workflowInfo } from '@temporalio/workflow';
 import { pullsImages } from '../../services/fuxi/core/document/job.ts';
-import { hasConnectionFields } from '../../services/fuxi/core/document/task-connections.ts';
-import { needsNewNodes } from '../../services/fuxi/core/plan/node-version.ts';
 import type { PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
 import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
 import { maySkip } from '../../services/fuxi/core/reuse/skipping.ts';
+import type { JobActivities } from './job-activities.ts';
 import { conflictedRunOf } from './job-restart.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { waitForPrerequisites, watchDeadline } from './job-times.ts';
 import { promote } from './job-trial.ts';
-import { plannerOf, runStep } from './short-steps.ts';
-import { has, plansAgainAfter, readEarlyVersion } from './version.ts';
+import { isShortFor, runStep } from './short-steps.ts';
+import { plansAgainAfter } from './version.ts';
 
-/** Waits for the job's `after` first. In a retry, the tasks that the plan takes over from the failed run count as finished. */
+type Planner = (run: JobRun) => Promise<PlannedJob>;
+
 export async function plan(run: JobRun): Promise<void> {
   // Nobody can see the phase `planning` if the plan is made within this workflow task.
-  run.enter('planning', { updatesSearchAttribute: !has('quick-steps') || run.job.due !== undefined });
-  readEarlyVersion();
-  // The marker makes a rollback wait for this run.
-  if (hasConnectionFields(run.job)) has('connections');
-  if (needsNewNodes(run.job)) has('new-nodes');
-  const { trial, promotes, keepReplacedMs } = run.job;
-  if (trial || promotes || keepReplacedMs !== undefined) has('trials');
-  if (promotes) await promote(run, promotes);
-  run.maySkipTasks = maySkip(run.job) && has('skips-unchanged');
+  run.enter('planning', { updatesSearchAttribute: run.job.due !== undefined });
+  if (run.job.promotes) await promote(run, run.job.promotes);
+  run.maySkipTasks = maySkip(run.job);
+  await waitAndPlan(run, requestPlan);
+}
+
+/** Waits for the job's `after` first. In a retry, the tasks that the plan takes over from the failed run count as finished. */
+export async function waitAndPlan(run: JobRun, planner: Planner): Promise<void> {
+  const { trial, promotes } = run.job;
   if (run.job.due && !trial && !promotes) await watchDeadline(run.job, run.document);
   if (run.job.after && !promotes) {
     run.enter('waiting');
@@ -33,7 +33,7 @@ export async function plan(run: JobRun): Promise<void> {
     run.timeoutStartMs = Date.now();
     run.enter('planning');
   }
-  const planned = await planForThisRun(run);
+  const planned = await planForThisRun(run, planner);
   run.usePlan(planned);
   const retryOf = conflictedRunOf(run) ?? run.job.retryOf ?? promotes;
   if (retryOf !== undefined) run.state.recordRetryOf(retryOf, planned.finished?.done ?? {}, Date.now());
@@ -41,10 +41,10 @@ export async function plan(run: JobRun): Promise<void> {
 }
 
 /** If a user has reset the workflow in Temporal, its history has the plans of one or more earlier runs, so it plans again. */
-async function planForThisRun(run: JobRun): Promise<PlannedJob> {
+async function planForThisRun(run: JobRun, planner: Planner): Promise<PlannedJob> {
   const { runId } = workflowInfo();
   for (let resets = 0; ; resets++) {
-    const planned = await requestPlan(run);
+    const planned = await planner(run);
     run.plannedAtEvent = workflowInfo().historyLength + 1;
     run.inheritsPlan = planned.runId !== undefined && planned.runId !== runId;
     // Use the id of the run that made the plan, so that a further reset replays the same child workflow ids.
@@ -53,7 +53,14 @@ async function planForThisRun(run: JobRun): Promise<PlannedJob> {
   }
 }
 
-function requestPlan(run: JobRun): Promise<PlannedJob> {
+const requestPlan: Planner = (run) =>
+  runStep(PLAN_OPTIONS, (steps) => callPlanner(steps.planJob, run), {
+    // A registry may take longer to answer than a local activity has.
+    isLocal: !pullsImages(run.job) && isShortFor(run.job),
+    onFallback: () => run.enter('planning'),
+  });
+
+export function callPlanner(planJob: JobActivities['planJob'], run: JobRun): Promise<PlannedJob> {
   const skips = run.maySkipTasks && { skips: run.state.skipsNothing ? ('nothing' as const) : ('unchanged' as const) };
   const input = {
     runId: workflowInfo().runId,
@@ -65,9 +72,5 @@ function requestPlan(run: JobRun): Promise<PlannedJob> {
     unsized: run.parsedJob.order.filter((name) => hintsOf(run.document, name).isUnsized),
   };
   const summary = `plan ${run.job.name}: inputs, splits, destinations`;
-  return runStep(PLAN_OPTIONS, (steps) => plannerOf(steps, run.parsedJob).executeWithOptions({ summary }, [input]), {
-    // A registry may take longer to answer than a local activity has.
-    isLocal: has('short-steps') && !pullsImages(run.job),
-    onFallback: () => has('quick-steps') && run.enter('planning'),
-  });
+  return planJob.executeWithOptions({ summary }, [input]);
 }

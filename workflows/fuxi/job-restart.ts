@@ -9,12 +9,13 @@
 import { ApplicationFailure, CancellationScope, CancelledFailure, isCancellation, workflowInfo } from '@temporalio/workflow';
 import type { TypeSuggestion } from '../../services/datasets/contract.ts';
 import { withPipeTypes, withTaskTypes } from '../../services/datasets/core/type-mismatch.ts';
+import { tableSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { DEFINITION } from '../../services/fuxi/core/reuse/task-definition.ts';
-import { factsOfOldFailure } from '../../services/fuxi/core/task-master/failure-facts.ts';
+import { factsOfOldFailure } from '../../services/fuxi/core/task-master/old-failure-messages.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import type { JobRun } from './job-run.ts';
-import { mentionsKeptOutput } from './old-histories.ts';
 import { failedTaskOf } from './task-master-runner.ts';
+import { has } from './version.ts';
 
 /** One of several conflicting jobs wins in each round. More rounds would not help against a steady writer. */
 const RUNS_MAX = 5;
@@ -27,12 +28,23 @@ export function documentForRestart(run: JobRun, error: unknown): unknown {
   const failed = failedTaskOf(error);
   const facts = failed?.task === undefined ? {} : (failed.facts ?? factsOfOldFailure(cause.message));
   const isLost = facts.isKeptOutputLost || (cause as ApplicationFailure).type === 'KeptOutputLost';
-  if (run.maySkipTasks && !run.state.skipsNothing && (isLost || mentionsKeptOutput(cause))) {
+  if (
+    run.maySkipTasks &&
+    !run.state.skipsNothing &&
+    (isLost || mayHaveLostTable(run, failed?.task, cause) || run.path.mentionsKeptOutput?.(cause))
+  ) {
     run.state.skipsNothing = true;
     return run.document;
   }
   // A correction would break the signature of a signed job.
   return facts.suggestion && !run.job.submitter ? withCorrectedTypes(run, failed!.task.split('.')[0]!, facts.suggestion) : undefined;
+}
+
+/** The output of a skipped task may be among the files of its SQL table, which a runner can't tell from other input. */
+function mayHaveLostTable({ linkedJob: { tasks }, state }: JobRun, reader: string | undefined, cause: Error): boolean {
+  const task = reader === undefined ? undefined : (tasks[reader] ?? tasks[reader.split('.')[0]!]);
+  if (!task || !has('one-plan') || !['InputNotFound', 'StorageFailed'].includes((cause as ApplicationFailure).type!)) return false;
+  return tableSourcesOf(task).some((source) => tasks[source]!.load && state.reusedBy(source).reused);
 }
 
 function withCorrectedTypes({ document, planned, state }: JobRun, task: string, suggestion: TypeSuggestion): unknown {

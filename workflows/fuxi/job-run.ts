@@ -1,13 +1,14 @@
 import { setCurrentDetails, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
 import type { WrittenTable } from '../../services/fuxi/batch-contract.ts';
 import type { Publication } from '../../services/fuxi/connections-contract.ts';
-import type { Job } from '../../services/fuxi/core/document/job.ts';
-import { tablePositionOf } from '../../services/fuxi/core/document/job.ts';
+import type { Job, Task } from '../../services/fuxi/core/document/job.ts';
+import { isDivided, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
 import { linkTables } from '../../services/fuxi/core/document/link-tables.ts';
 import { jobDetails } from '../../services/fuxi/core/job-master/details.ts';
 import { JobState } from '../../services/fuxi/core/job-master/job-state.ts';
-import { loadProgramOf } from '../../services/fuxi/core/plan/load-program.ts';
-import type { PlannedJob, TaskPlan, TaskTable } from '../../services/fuxi/core/plan/planned-job.ts';
+import { loadPrograms } from '../../services/fuxi/core/plan/load-program.ts';
+import { needsNewNodes } from '../../services/fuxi/core/plan/node-version.ts';
+import type { JobSecrets, PlannedJob, TaskPlan, TaskTable } from '../../services/fuxi/core/plan/planned-job.ts';
 import { historyWeightOf, INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/plan/shards.ts';
 import type { NeededMemory } from '../../services/fuxi/core/plan/start-resources.ts';
 import { type SharedFiles, sharedFilesOf } from '../../services/fuxi/core/plan/task-settings.ts';
@@ -16,10 +17,12 @@ import type { IndexedOutputs, IndexRequest } from '../../services/fuxi/core/reus
 import { withFresh } from '../../services/fuxi/core/reuse/skipping.ts';
 import { withoutUnaskedBackups } from '../../services/fuxi/core/task-master/backup.ts';
 import type { JobPhase } from '../../services/fuxi/progress-contract.ts';
+import type { LoadProgram } from '../../services/fuxi/tables-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { pageUrlOf } from '../page-links.ts';
 import type { ShuffleLostSignal } from './messages.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
+import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
 
 /** Activity options for planning, publishing and clean-up. */
@@ -32,8 +35,23 @@ export const JOB_ACTIVITY_OPTIONS = {
 /** Planning has a time limit, because a plan that crashes its worker must not be retried forever. Nothing is lost if planning fails. */
 export const PLAN_OPTIONS = { ...JOB_ACTIVITY_OPTIONS, scheduleToCloseTimeout: '15 minutes' } as const;
 
+/** Publishing writes a table's files again if the table has changed meanwhile, so it can take as long as loading. */
+export const PUBLISH_OPTIONS = { ...JOB_ACTIVITY_OPTIONS, startToCloseTimeout: '1 day' } as const;
+
+/** The steps that runs of earlier versions take differently (`earlier/`). */
+export interface JobPath {
+  plan(run: JobRun): Promise<void>;
+  /** Starts each of the tasks, which are in topological order, when its predecessors among them are done. */
+  startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Task[]): Promise<void>[];
+  publish(run: JobRun, masters: TaskMasters): Promise<void>;
+  /** For failures that lack typed facts. */
+  mentionsKeptOutput?(failure: Error): boolean;
+  recordOverview?(run: JobRun): Promise<void>;
+}
+
 /** The state of one run of `fuxiJob`, which the parts of the workflow share. */
 export class JobRun {
+  readonly path: JobPath;
   readonly state: JobState;
   /** The job as it was parsed, which is what its submitter has signed. */
   readonly parsedJob: Job;
@@ -46,6 +64,10 @@ export class JobRun {
   readonly document: unknown;
   readonly sharedFiles: SharedFiles;
   planned: PlannedJob | undefined;
+  /** All secrets of the job's programs, whose values are masked in the rows that get into its history. Set with the plan, like the next two. */
+  secrets!: JobSecrets;
+  needsNewNodes = false;
+  loadProgramOf!: (task: string) => LoadProgram;
   /** Set once the outputs of its finished tasks are listed for later runs. */
   indexed: IndexedOutputs | undefined;
   indexRequest: IndexRequest | undefined;
@@ -78,7 +100,8 @@ export class JobRun {
   /** The job has tasks that are skipped if their programs and inputs are unchanged. */
   maySkipTasks = false;
 
-  constructor(job: Job, document: unknown) {
+  constructor(job: Job, document: unknown, path: JobPath) {
+    this.path = path;
     this.parsedJob = job;
     this.sharedFiles = sharedFilesOf(workflowInfo().runId, job);
     this.linkedJob = job;
@@ -94,18 +117,29 @@ export class JobRun {
     if (!linked.ok) throw invalidDocument('InvalidJob', linked.problems);
     this.linkedJob = withoutUnaskedBackups(withFresh(linked.job, this.state.rereads), this.document);
     this.#recordPlan(planned);
+    this.secrets = jobSecretsOf(this.linkedJob, planned);
+    this.needsNewNodes = needsNewNodes(this.linkedJob);
+    this.loadProgramOf = loadPrograms(this.document, this.linkedJob, planned.tasks);
     this.hasInlineTaskMasters = has('tasks-in-job') && this.#inlineInstances() <= INSTANCES_IN_JOB_MAX;
   }
 
   /** Adds the plan of a deferred task. */
   addPlan({ tasks, stages }: TaskPlan): void {
-    const earlier = this.planned!;
-    this.#recordPlan({ ...earlier, tasks: { ...earlier.tasks, ...tasks }, stages: { ...earlier.stages, ...stages } });
+    const planned = this.planned!;
+    Object.assign(planned.tasks, tasks);
+    if (stages) this.#recordPlan({ ...planned, stages: { ...planned.stages, ...stages } });
+    if (Object.keys(tasks).every((name) => this.#isAlwaysInline(name))) return;
     if (this.#inlineInstances() > INSTANCES_IN_JOB_MAX) for (const name of Object.keys(tasks)) this.#childTasks.add(name);
   }
 
   runsInline(task: string): boolean {
-    return this.hasInlineTaskMasters && !this.#childTasks.has(task);
+    return this.#isAlwaysInline(task) || (this.hasInlineTaskMasters && !this.#childTasks.has(task));
+  }
+
+  /** A child workflow would add more to the history than a single instance does. */
+  #isAlwaysInline(name: string): boolean {
+    const task = this.job.tasks[name];
+    return has('one-plan') && this.planned!.tasks[name]!.instances <= 1 && !(task && (isDivided(task) || historyWeightOf(task) > 1));
   }
 
   #recordPlan(planned: PlannedJob): void {
@@ -119,7 +153,10 @@ export class JobRun {
     const weightOf = (name: string): number => (this.job.tasks[name] ? historyWeightOf(this.job.tasks[name]) : 1);
     return Object.entries(this.planned!.tasks).reduce(
       (sum, [name, { instances, skipping }]) =>
-        sum + (this.#childTasks.has(name) ? 0 : (instances - (skipping?.reuse?.counts.instances ?? 0)) * weightOf(name)),
+        sum +
+        (this.#childTasks.has(name) || this.#isAlwaysInline(name)
+          ? 0
+          : (instances - (skipping?.reuse?.counts.instances ?? 0)) * weightOf(name)),
       0,
     );
   }
@@ -147,23 +184,19 @@ export class JobRun {
   }
 }
 
-/** The retry of a run that has failed after publishing has nothing to prepare. */
-export const preparesTables = ({ state, planned }: JobRun): boolean =>
-  has('job-version-7') && state.loads().length > 0 && !planned!.finished?.isPublished;
-
 export const tableOf = (run: JobRun, task: string, winners = run.state.winners(task)): TaskTable => ({
   task,
   position: tablePositionOf(run.linkedJob.tasks[task]!),
   winners,
   ...run.state.reusedBy(task),
-  secrets: secretsOf(run),
-  ...(run.linkedJob.tasks[task]!.load && { program: loadProgramOf(run.document, run.linkedJob, run.planned!.tasks, task) }),
+  written: run.smallTables.get(task),
+  secrets: run.secrets,
+  ...(run.linkedJob.tasks[task]!.load && { program: run.loadProgramOf(task) }),
 });
 
-/** All secrets of the job's programs, whose values are masked in the rows that get into its history. */
-export function secretsOf({ linkedJob, planned }: JobRun): { group: string; names: string[] } {
+function jobSecretsOf(linkedJob: Job, planned: PlannedJob): JobSecrets {
   const names = linkedJob.order
     .filter((name) => !('connection' in linkedJob.tasks[name]!.program))
-    .flatMap((name) => Object.values({ ...planned!.tasks[name]!.bound?.secrets, ...linkedJob.tasks[name]!.secrets }));
+    .flatMap((name) => Object.values({ ...planned.tasks[name]!.bound?.secrets, ...linkedJob.tasks[name]!.secrets }));
   return { group: linkedJob.quotaGroup, names: [...new Set(names)] };
 }

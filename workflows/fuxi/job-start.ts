@@ -21,6 +21,7 @@ import {
 } from '../../services/fuxi/core/schedule/start-checks.ts';
 import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
+import type { JobPath } from './job-run.ts';
 import { JobRun } from './job-run.ts';
 import { plannedStartMs, runStart } from './job-times.ts';
 import { countMetric } from './metrics.ts';
@@ -49,14 +50,14 @@ export async function resolveJobStart(given: unknown, { isRestart }: { isRestart
 }
 
 /** Failures: InvalidJob. */
-export function validate({ document, problems, notes }: JobStart, controls: JobControls | undefined): JobRun {
+export function validate({ document, problems, notes }: JobStart, controls: JobControls | undefined, path: JobPath): JobRun {
   const parsed: ParsedJob = problems.length > 0 ? { ok: false, problems } : readDocument(document);
   if (!parsed.ok) {
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'failed' }]);
     if (!(document as JsonObject | null)?.trial) countMetric('jobs', 1, { outcome: 'failed' });
     throw invalidDocument('InvalidJob', parsed.problems);
   }
-  const run = new JobRun(parsed.job, document);
+  const run = new JobRun(parsed.job, document, path);
   if (run.job.partOf === undefined) {
     run.state.startNotes = notes.notes ?? [];
     run.state.startWarnings = notes.warnings ?? [];

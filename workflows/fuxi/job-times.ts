@@ -1,15 +1,6 @@
 /** The time-related parts of a job: its scheduled start, the wait for other jobs and files, and the check of its deadline. */
 import { defineSearchAttributeKey } from '@temporalio/common';
-import {
-  ApplicationFailure,
-  isCancellation,
-  ParentClosePolicy,
-  proxyActivities,
-  startChild,
-  TimeoutFailure,
-  workflowInfo,
-} from '@temporalio/workflow';
-import type { Activities } from '../../activities/index.ts';
+import { ApplicationFailure, isCancellation, ParentClosePolicy, startChild, TimeoutFailure, workflowInfo } from '@temporalio/workflow';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { dueMsOf } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { identityOf, type RunStart } from '../../services/fuxi/core/schedule/run-identity.ts';
@@ -17,6 +8,7 @@ import type { EarlierRun } from '../../services/fuxi/progress-contract.ts';
 import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import { fuxiReport } from './fuxi-report.ts';
+import { jobActivities } from './job-activities.ts';
 
 /** Temporal sets this search attribute on workflows that a schedule starts, including catch-up runs. */
 const SCHEDULED = defineSearchAttributeKey('TemporalScheduledStartTime', 'DATETIME');
@@ -30,7 +22,7 @@ export function plannedStartMs(): number {
 /** Waits for the jobs and files in the job's `after`. Failures: TimedOut, and those of `checkAfter`. */
 export async function waitForPrerequisites(job: Job): Promise<EarlierRun[]> {
   const { timeoutMs } = job.after!;
-  const { checkAfter } = proxyActivities<Activities>({
+  const { checkAfter } = jobActivities({
     startToCloseTimeout: '1 minute',
     heartbeatTimeout: '15 seconds',
     scheduleToCloseTimeout: timeoutMs,

@@ -1,19 +1,20 @@
 /** A trial stores the requests with which it would publish and end. A promotion carries them out before it plans, and so has no task left to run. */
 
-import { CancellationScope, proxyActivities, workflowInfo } from '@temporalio/workflow';
+import { CancellationScope, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { shellWord } from '../../services/base/shell-words.ts';
 import type { TaskSpec } from '../../services/fuxi/core/document/document-schema.ts';
 import { publishedOutput } from '../../services/fuxi/core/document/job.ts';
 import { TRIAL_DAYS } from '../../services/fuxi/trials-contract.ts';
+import { jobActivities } from './job-activities.ts';
 import { cursorsOf } from './job-connections.ts';
 import { finishedTasks } from './job-end.ts';
 import { directoriesToKeep } from './job-kept.ts';
 import { lineageOf } from './job-lineage.ts';
-import { JOB_ACTIVITY_OPTIONS, type JobRun, PLAN_OPTIONS } from './job-run.ts';
+import { type JobRun, PLAN_OPTIONS, PUBLISH_OPTIONS } from './job-run.ts';
 
-const { admitPromotion } = proxyActivities<Activities>(PLAN_OPTIONS);
-const { holdTrial, publishTrial, endTrial } = proxyActivities<Activities>({ ...JOB_ACTIVITY_OPTIONS, startToCloseTimeout: '1 day' });
+const planning = jobActivities(PLAN_OPTIONS);
+const publishing = jobActivities(PUBLISH_OPTIONS);
 
 export async function hold(run: JobRun, publish: Parameters<Activities['holdTrial']>[0]['publish']): Promise<void> {
   const { runId, workflowId } = workflowInfo();
@@ -26,7 +27,7 @@ export async function hold(run: JobRun, publish: Parameters<Activities['holdTria
     .filter(({ task }) => run.state.reportOf(task).isIncremental)
     .map(({ task }) => `${task} has read only what is new since its cursor`);
   const cleanup = { ...finishedTasks(run), ...directoriesToKeep(run), shared: run.sharedFiles };
-  await holdTrial.executeWithOptions({ summary: 'keep the outputs for a promotion' }, [
+  await publishing.holdTrial.executeWithOptions({ summary: 'keep the outputs for a promotion' }, [
     { publish, cleanup, notes, index: run.indexRequest, rows: Object.fromEntries(rows) },
   ]);
   const table = run.state.loads()[0]?.destination.table;
@@ -39,14 +40,17 @@ export async function hold(run: JobRun, publish: Parameters<Activities['holdTria
 
 export async function promote(run: JobRun, trialRunId: string): Promise<void> {
   run.enter('publishing');
-  const admitted = await admitPromotion.executeWithOptions({ summary: 'see whether the inputs and targets of the trial are unchanged' }, [
-    run.parsedJob,
-  ]);
+  const admitted = await planning.admitPromotion.executeWithOptions(
+    { summary: 'see whether the inputs and targets of the trial are unchanged' },
+    [run.parsedJob],
+  );
   if (!admitted) return;
   await CancellationScope.nonCancellable(async () => {
-    await publishTrial.executeWithOptions({ summary: 'publish the outputs of the trial' }, [{ trialRunId, run: lineageOf(run).run }]);
+    await publishing.publishTrial.executeWithOptions({ summary: 'publish the outputs of the trial' }, [
+      { trialRunId, run: lineageOf(run).run },
+    ]);
     run.state.markPublished(Date.now());
-    await endTrial.executeWithOptions({ summary: 'take over the finished tasks of the trial' }, [admitted]);
+    await publishing.endTrial.executeWithOptions({ summary: 'take over the finished tasks of the trial' }, [admitted]);
   });
   run.state.startNotes = [`it has published the outputs of the trial with the run id ${trialRunId}`];
 }

@@ -1,8 +1,8 @@
-import { ApplicationFailure, CancellationScope, condition, sleep } from '@temporalio/workflow';
+import { ApplicationFailure, CancellationScope, condition, isCancellation, sleep } from '@temporalio/workflow';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { predecessorsOf } from '../../services/fuxi/core/document/task-graph.ts';
 import type { JobRun } from './job-run.ts';
 import { repairLoop } from './repair-shuffles.ts';
-import { startTasks } from './run-task.ts';
 import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
 
@@ -23,7 +23,7 @@ export async function runTaskList(run: JobRun, masters: TaskMasters, tasks: read
   if (when) run.lostOutputs.length = 0;
   const scope = new CancellationScope();
   await scope.run(async () => {
-    const started = startTasks(run, masters, tasks);
+    const started = run.path.startTasks(run, masters, tasks);
     const repairing = new Map<string, Promise<void>>();
     const repairs = repairLoop(run, masters, repairing);
     try {
@@ -54,4 +54,16 @@ export function deadline(run: JobRun): Promise<never>[] {
     });
   };
   return [late()];
+}
+
+/** Starts each of the tasks, which are in topological order, when its predecessors among them are done. */
+export function startInOrder(run: JobRun, tasks: readonly Task[], runTask: (task: Task) => Promise<void>): Promise<void>[] {
+  const started = new Map<string, Promise<void>>();
+  for (const task of tasks) {
+    const predecessors = predecessorsOf(task).map((earlier) => started.get(earlier));
+    const running = Promise.all(predecessors).then(() => runTask(task));
+    started.set(task.name, running);
+    running.catch((error) => isCancellation(error) || (run.state.failedTask ??= task.name));
+  }
+  return [...started.values()];
 }

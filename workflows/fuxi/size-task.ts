@@ -1,26 +1,18 @@
 /** Sizes a stage just before it runs, and tells the user about sizes that the document did not choose. */
-import { proxyActivities, workflowInfo } from '@temporalio/workflow';
-import type { Activities } from '../../activities/index.ts';
+import { workflowInfo } from '@temporalio/workflow';
 import { formatBytes, quantity } from '../../services/base/units.ts';
 import type { QueryProgram, TaskInput } from '../../services/fuxi/contract.ts';
 import { allowsParts, type Task } from '../../services/fuxi/core/document/job.ts';
 import { startResources } from '../../services/fuxi/core/plan/start-resources.ts';
 import type { TaskProgress } from '../../services/fuxi/progress-contract.ts';
-import { STAGES_NODE_LABEL } from '../../services/fuxi/query-contract.ts';
+import { jobActivities } from './job-activities.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import type { TaskMasters } from './task-masters.ts';
-import { has } from './version.ts';
 
-const { sizeStage } = proxyActivities<Activities>(PLAN_OPTIONS);
+const activities = jobActivities(PLAN_OPTIONS);
 
 /** One instance needs several seconds to write this. */
 const LARGE_FILE_BYTES = 64 << 20;
-
-/** Each task that needs the nodes of this release records the marker, so that a rollback does not leave it waiting for them. */
-export const waitsForSize = (run: JobRun, { name, labels = {} }: Task): boolean =>
-  Object.keys(STAGES_NODE_LABEL).some((label) => label in labels) &&
-  has('sized-by-cluster') &&
-  run.planned!.tasks[name]!.isSizedLate === true;
 
 export async function sizeByInput(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
   const { from } = masters.inputOf(task) as TaskInput & { kind: 'shuffle' };
@@ -30,7 +22,7 @@ export async function sizeByInput(run: JobRun, masters: TaskMasters, task: Task)
     resources: startResources(task, run.planned!),
     from,
   };
-  const { sized, decisions } = await sizeStage.executeWithOptions({ summary: `plan ${task.name}: its instances` }, [request]);
+  const { sized, decisions } = await activities.sizeStage.executeWithOptions({ summary: `plan ${task.name}: its instances` }, [request]);
   for (const { rule, because } of decisions) run.state.note(task.name, rule, because, Date.now());
   if (sized) run.addPlan({ tasks: { [task.name]: { ...run.planned!.tasks[task.name]!, facts: undefined, ...sized } } });
   // The stage before has left its containers to the first exchange of this one, which a child workflow can't take over.

@@ -1,6 +1,6 @@
 /** A large result whose files don't have the form of its SQL table is converted by one more task, `<task>.load`. `<task>.merge` removes replaced rows. */
 
-import { proxyActivities, workflowInfo } from '@temporalio/workflow';
+import { workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { asWarnings, notesAbout } from '../../services/base/notes.ts';
 import { followLooseColumns } from '../../services/connections/core/merge-keys.ts';
@@ -11,12 +11,12 @@ import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { keptRowsWarning } from '../../services/fuxi/core/reuse/row-counts.ts';
 import { NODE_LABEL_0_4 } from '../../services/fuxi/labels-contract.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
+import type { JobActivities } from './job-activities.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { runTasks } from './run-tasks.ts';
+import { runStep } from './short-steps.ts';
 import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
-
-const { beginLooseMerge, beginMerge, finishLoad } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
 
 export function writerOf({ linkedJob, state }: JobRun, source: string, step = 'load'): Task {
   const task = linkedJob.tasks[source]!;
@@ -45,14 +45,23 @@ export function looseKeyOf({ linkedJob: { tasks }, state, planned }: JobRun, nam
   return columns;
 }
 
-export async function runMerge(run: JobRun, masters: TaskMasters, source: string, loaded: LoadedTable): Promise<LoadedTable> {
+/** Chooses the activity that begins a merge. */
+export type Merger = (call: (begin: JobActivities['beginMerge']) => Promise<BegunLoad>, isLoose: boolean) => Promise<BegunLoad>;
+
+const asShortStep: Merger = (call) => runStep(JOB_ACTIVITY_OPTIONS, (steps) => call(steps.beginMerge));
+
+export async function runMerge(
+  run: JobRun,
+  masters: TaskMasters,
+  source: string,
+  loaded: LoadedTable,
+  merger = asShortStep,
+): Promise<LoadedTable> {
   const request = { runId: workflowInfo().runId, loaded, writer: writerOf(run, source, 'merge'), looseColumns: looseKeyOf(run, source) };
   const isLoose = request.looseColumns.length > 0 && has('loose-keys');
   if (isLoose) request.writer.labels = { ...request.writer.labels, ...NODE_LABEL_0_4 };
-  const begun = await (isLoose ? beginLooseMerge : beginMerge).executeWithOptions(
-    { summary: `find the files of ${loaded.table} that may have the same keys` },
-    [request],
-  );
+  const summary = `find the files of ${loaded.table} that may have the same keys`;
+  const begun = await merger((begin) => begin.executeWithOptions({ summary }, [request]), isLoose);
   const merged = begun.writing ? await runWriter(run, masters, source, begun) : begun;
   run.state.addNotes(keptRowsWarning(run.linkedJob, source, merged.keptRows, (name) => run.state.reportOf(name).isIncremental));
   return merged;
@@ -73,7 +82,8 @@ export async function runWriter(
   if (masters.holdsIdleContainers) masters.releaseContainers();
   run.enter('publishing');
   const written = { task: task.name, position: 0, winners: run.state.winners(task.name) };
-  return finishLoad.executeWithOptions({ summary: `list the new files of the table ${loaded.table}` }, [
-    { runId: workflowInfo().runId, loaded, written },
-  ]);
+  const [summary, request] = [`list the new files of the table ${loaded.table}`, { runId: workflowInfo().runId, loaded, written }];
+  return runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.finishLoad.executeWithOptions({ summary }, [request]), {
+    isLocal: has('one-plan'),
+  });
 }

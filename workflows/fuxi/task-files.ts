@@ -26,7 +26,7 @@ export function withFiles(run: JobRun, task: Task, input: TaskMasterRunnerInput)
       'InvalidJob',
     );
   // Inline TaskMasters share one history.
-  const sharing = run.runsInline(task.name) ? Object.values(run.job.tasks).filter(isDivided).length : 1;
+  const sharing = isDivided(task) && run.runsInline(task.name) ? Object.values(run.job.tasks).filter(isDivided).length : 1;
   return {
     ...input,
     task: { ...input.task, labels: { ...input.task.labels, ...FILES_NODE_LABEL } },

@@ -57,6 +57,8 @@ export interface TaskMasterRunnerInput {
   shard: number;
   /** Number of TaskMasters of this task. @default 1 */
   shards?: number;
+  /** For a child workflow: see `reportPaceOf`. @default 1 */
+  reportPace?: number;
   /** Instance numbers, with their input sizes and preferred nodes in parallel arrays. Large arrays are in the Pangu file `facts` instead. */
   instances: InstanceInputs & { indexes: number[]; facts?: string };
   firstAttempt: number;

@@ -1,15 +1,15 @@
 import { CancellationScope, ParentClosePolicy, startChild, workflowInfo } from '@temporalio/workflow';
 import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
-import { withNodeVersion } from '../../services/fuxi/core/plan/node-version.ts';
+import { onNewNodes } from '../../services/fuxi/core/plan/node-version.ts';
 import { memoryKeyOf, startResources } from '../../services/fuxi/core/plan/start-resources.ts';
 import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/plan/task-io.ts';
 import { taskSettingsOf, taskToRun } from '../../services/fuxi/core/plan/task-settings.ts';
+import { reportPaceOf } from '../../services/fuxi/core/task-master/progress.ts';
 import { failuresAllowed } from '../../services/fuxi/core/task-master/task-limits.ts';
 import type { Exchange } from '../../services/fuxi/master-contract.ts';
 import { fuxiTask } from './fuxi-task.ts';
 import type { JobRun } from './job-run.ts';
-import { secretsOf } from './job-run.ts';
 import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal } from './messages.ts';
 import { beginCountingTask } from './metrics.ts';
 import { exchangeOf, runStep } from './short-steps.ts';
@@ -59,8 +59,8 @@ export class TaskMasters {
   readonly #ended: string[] = [];
   /** How many of them the last exchange has listed. */
   #endedListed = 0;
-  /** The container that the next task may inherit. Any exchange releases it. */
-  #spare: SpareContainer | undefined;
+  /** The containers that the next tasks may inherit. Any exchange releases them. */
+  readonly #spares: SpareContainer[] = [];
   #exchanges = 0;
 
   constructor(run: JobRun) {
@@ -80,7 +80,7 @@ export class TaskMasters {
     const planned = this.#run.planned!.tasks[task.name]!;
     const { bytes, preferred, nodes, facts, sideInputs } = planned;
     // A task with `when: failed` reads no rows of other tasks, and must run even if their secrets caused the failure.
-    const jobSecrets = task.when === 'failed' ? [] : secretsOf(this.#run).names;
+    const jobSecrets = task.when === 'failed' ? [] : this.#run.secrets.names;
     const settings = taskSettingsOf(runId, this.#run.job, task, planned, jobSecrets);
     if (task.when === 'failed') settings.env = { ...settings.env, ...this.#run.failureVariables };
     const resources = startResources(task, this.#run.planned!);
@@ -94,7 +94,10 @@ export class TaskMasters {
         priority: this.#run.state.priority,
         startedAtMs: startTime.getTime(),
       },
-      task: taskToRun({ ...withNodeVersion(this.#run.job, task), program: planned.query ?? task.program, resources }, settings),
+      task: taskToRun(
+        { ...(this.#run.needsNewNodes ? onNewNodes(task) : task), program: planned.query ?? task.program, resources },
+        settings,
+      ),
       ...(resources !== task.resources && { declared: task.resources }),
       ...(Object.keys(settings).length > 0 ? { settings } : {}),
       ...(atOnce === undefined ? {} : { atOnce }),
@@ -164,10 +167,11 @@ export class TaskMasters {
     } finally {
       this.inline.delete(name);
       this.running.delete(running);
-      this.#dropSpare();
+      if (!has('one-plan')) this.#dropSpares();
       if (inherited && holder === name) this.#ended.push(inherited.holder);
       const container = has('quick-steps') && runner.master.spare;
-      if (container) this.#spare = { container, holder, shape: shapeOf(input), grantedAtMs: runner.grantedAtMs ?? inherited!.grantedAtMs };
+      if (container)
+        this.#spares.push({ container, holder, shape: shapeOf(input), grantedAtMs: runner.grantedAtMs ?? inherited!.grantedAtMs });
       else this.#ended.push(holder);
       // Other jobs may wait for the slots, and the next task may be sized by the free ones.
       if (input.task.resources.slots) {
@@ -177,38 +181,35 @@ export class TaskMasters {
     }
   }
 
-  /** Whether the job holds one idle container and no other, so that it can wait for the next task. */
+  /** Whether the job has idle containers, and the next tasks may inherit all of them. */
   get hasOnlySpare(): boolean {
-    return this.#spare !== undefined && this.#endedListed === this.#ended.length;
+    return this.#spares.length > 0 && this.#endedListed === this.#ended.length;
   }
 
   #takeSpare(input: TaskMasterRunnerInput): SpareContainer | undefined {
-    const spare = this.#spare;
-    if (!this.hasOnlySpare || !canInherit(input, spare!, Date.now())) return undefined;
-    this.#spare = undefined;
-    return spare;
+    const index = this.hasOnlySpare ? this.#spares.findLastIndex((spare) => canInherit(input, spare, Date.now())) : -1;
+    return index < 0 ? undefined : this.#spares.splice(index, 1)[0];
   }
 
-  #dropSpare(): void {
-    if (this.#spare) this.#ended.push(this.#spare.holder);
-    this.#spare = undefined;
+  #dropSpares(): void {
+    for (const { holder } of this.#spares.splice(0)) this.#ended.push(holder);
   }
 
   #listEnded(): string[] {
-    this.#dropSpare();
+    this.#dropSpares();
     this.#endedListed = this.#ended.length;
     return [...this.#ended];
   }
 
   async #runAsChild(name: string, input: TaskMasterRunnerInput): Promise<TaskRunResult> {
     const { task, shard, shards = 1, firstAttempt, instances } = input;
-    if (this.#spare) this.releaseContainers();
+    if (this.#spares.length > 0) this.releaseContainers();
     const count = instances.indexes.length;
     const part = shards > 1 ? `, part ${shard + 1} of ${shards}` : '';
     const handle = await startChild(fuxiTask, {
       workflowId: `${workflowInfo().workflowId}/${name}${this.#run.childSuffix}`,
       taskQueue: FEITIAN_QUEUE,
-      args: [{ ...input, ...taskVersion() }],
+      args: [{ ...input, ...taskVersion(), reportPace: reportPaceOf(this.#run.linkedJob.order.length) }],
       parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,
       staticSummary: `${task.name}: ${count} ${count === 1 ? 'instance' : 'instances'}${part}${firstAttempt > 1 ? ', run again' : ''}`,
     });
@@ -271,17 +272,17 @@ export class TaskMasters {
 
   /** Whether a task has ended since the last exchange. */
   get holdsIdleContainers(): boolean {
-    return this.#spare !== undefined || this.#endedListed < this.#ended.length;
+    return this.#spares.length > 0 || this.#endedListed < this.#ended.length;
   }
 
   /** Call with containers that are lost or preempted. */
   releaseSpareAmong(containers: readonly string[]): void {
-    if (this.#spare && containers.includes(this.#spare.container.id)) this.releaseContainers();
+    if (this.#spares.some(({ container }) => containers.includes(container.id))) this.releaseContainers();
   }
 
   /** Reports all containers to a FuxiMaster that has restarted and waits for them. A job without inline TaskMasters sends an empty exchange. */
   async resync(epoch: string): Promise<void> {
-    if (this.#spare) this.releaseContainers();
+    if (this.#spares.length > 0) this.releaseContainers();
     for (const task of this.inline.values()) task.resync(epoch);
     if (this.inline.size === 0) await this.#sendEmptyExchange({ epoch });
   }

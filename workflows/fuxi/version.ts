@@ -1,6 +1,6 @@
 /**
  * The version of a run. A run must replay with the commands that it has recorded, so it keeps the behaviour of the release that started it. A job
- * decides its version once, and records it as one patch marker. All other files ask `has`, and what only old runs do is in old-histories.ts.
+ * decides its version once, and records it as one patch marker. What only earlier runs do is in `earlier/`, and the code that both share asks `has`.
  */
 import { patched } from '@temporalio/workflow';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
@@ -14,6 +14,7 @@ const VERSIONS = [
   'one-marker', // Exchanges have names that say what they do.
   'quick-steps', // Tasks inherit containers, the workflow plans simple tasks itself, and search attributes are written together.
   'job-version-7', // One activity prepares each SQL table, and the empty result of checks is not read.
+  'one-plan', // The run takes the current path.
 ] as const;
 type Version = (typeof VERSIONS)[number];
 
@@ -40,16 +41,17 @@ const PATCHES = {
   'typed-failures': 'job-version-7',
   'backfill-is-checked': undefined,
   'backfill-is-planned': undefined,
-  connections: undefined,
-  'exact-values': undefined,
-  'exports-together': undefined,
-  'loose-keys': undefined,
-  'lost-batches-are-left': undefined,
-  'new-nodes': undefined,
-  'output-warnings': undefined,
-  'sized-by-cluster': undefined,
-  'tasks-on-files': undefined,
-  trials: undefined,
+  connections: 'one-plan',
+  'exact-values': 'one-plan',
+  'exports-together': 'one-plan',
+  'loose-keys': 'one-plan',
+  'lost-batches-are-left': 'one-plan',
+  'new-nodes': 'one-plan',
+  'output-warnings': 'one-plan',
+  'paced-reports': 'one-plan',
+  'sized-by-cluster': 'one-plan',
+  'tasks-on-files': 'one-plan',
+  trials: 'one-plan',
 } as const satisfies Record<string, Version | undefined>;
 type Patch = keyof typeof PATCHES;
 
@@ -64,16 +66,20 @@ const firstPatched = (...markers: Version[]): Version | undefined => markers.fin
 export const has = (change: Version | Patch): boolean =>
   isPatch(change) ? isAtLeast(PATCHES[change]) || patched(change) : isAtLeast(change);
 
-/** Call this first. An older release can't continue a run with a newer marker, which delays a rollback. So only the jobs that it changes get one. */
-export function decideVersion(document: unknown): void {
-  version = (hasChecksOrTable(document) && firstPatched('job-version-7')) || firstPatched('quick-steps', 'one-marker');
-}
+/** The releases before 0.4 refuse more. */
+const EARLIER_TASKS_MAX = 100;
 
-/** The document is not validated yet. */
-const hasChecksOrTable = (document: unknown): boolean =>
-  Object.values<JsonObject | null>(Object((document as JsonObject | null)?.tasks)).some(
-    (task) => task?.checks || (task?.output as JsonObject | null)?.table,
-  );
+/**
+ * Call this first. During an upgrade, workers decline `one-plan` (infra/worker/background/watch-upgrade.ts). A run then gets the oldest version that
+ * suits its document, so that it does not delay a rollback.
+ */
+export function decideVersion(document: unknown): void {
+  // The document is not validated yet.
+  const tasks = Object.values<JsonObject | null>(Object((document as JsonObject | null)?.tasks));
+  const hasChecksOrTable = tasks.some((task) => task?.checks || (task?.output as JsonObject | null)?.table);
+  if (patched('one-plan') || (tasks.length > EARLIER_TASKS_MAX && patched('many-tasks'))) version = 'one-plan';
+  else version = (hasChecksOrTable && firstPatched('job-version-7')) || firstPatched('quick-steps', 'one-marker');
+}
 
 /** The first four versions recorded their marker later, when planning began. */
 export function readEarlyVersion(): void {

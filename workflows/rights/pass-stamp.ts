@@ -1,6 +1,7 @@
 /** Interceptors that pass a workflow's stamp on. They add no commands to the history, so histories replay with and without them. */
 import { defaultPayloadConverter, type Headers, type WorkflowInterceptors, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
+import { versionedName } from '../../services/fuxi/activities-contract.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../fuxi/search-attributes.ts';
 import { STAMP_HEADER, type Stamp } from './stamp.ts';
 
@@ -29,7 +30,7 @@ export function passStamp(): Required<Pick<WorkflowInterceptors, 'inbound' | 'ou
   const stamped = <Input extends { headers: Headers }>(input: Input, more?: Partial<Stamp>): Input =>
     stamp ? { ...input, headers: { ...input.headers, [STAMP_HEADER]: defaultPayloadConverter.toPayload({ ...stamp, ...more }) } } : input;
   const forActivity = <Input extends { headers: Headers; activityType: string }>(input: Input): Input =>
-    CHECKING_ACTIVITIES.includes(input.activityType) ? stamped(input) : input;
+    CHECKING_ACTIVITIES.some((name) => [name, versionedName(name)].includes(input.activityType)) ? stamped(input) : input;
   return {
     inbound: [
       {

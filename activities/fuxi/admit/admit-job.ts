@@ -5,6 +5,7 @@ import { describeProblems, type Problem } from '../../../services/base/problems.
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { type JobLinks, linkTables } from '../../../services/fuxi/core/document/link-tables.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
+import { lineageProblems } from '../../../services/fuxi/core/job-master/task-origins.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { linkTotalsChecks } from '../cursors/partial-input.ts';
@@ -41,7 +42,7 @@ export async function admitJob(services: FuxiServices, signed: Job, wanted: Job,
   checkCaller(resolved);
   if (!linked.ok) throw invalidJob(linked.problems);
 
-  assertNoProblems(selfAppendProblems(resolved));
+  assertNoProblems([...lineageProblems(resolved), ...selfAppendProblems(resolved)]);
   const links: JobLinks = { ...linked.links, ...(await linkTotalsChecks(services, linked.job, linked.links)) };
   for (const [name, task] of Object.entries(linked.job.tasks)) {
     const pendingLoads = pendingLoadsOf(resolved, resolved.tasks[name]!);

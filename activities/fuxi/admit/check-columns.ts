@@ -3,31 +3,37 @@
  * fails the job before anything runs. The columns that a function or a command gives are known only when it has run.
  */
 
+import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import type { Problem } from '../../../services/base/problems.ts';
 import type { TableColumn } from '../../../services/datasets/contract.ts';
 import { refusedColumn } from '../../../services/fuxi/core/columns/column-support.ts';
 import { inlineValues } from '../../../services/fuxi/core/columns/sql-values.ts';
+import { levelsOf } from '../../../services/fuxi/core/document/dag.ts';
 import { countOf, valueNamesProblem, valuesOf } from '../../../services/fuxi/core/document/for-each.ts';
 import { type Job, sqlTablesOf, type Task, tablePositionOf } from '../../../services/fuxi/core/document/job.ts';
 import { queryPathOf } from '../../../services/fuxi/core/document/link-tables.ts';
-import { ancestorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { REJECTED_COLUMNS } from '../../../services/fuxi/files-contract.ts';
 import { findTableFiles, readTableFiles } from '../inputs/find-tables.ts';
 import { type ResolvedTask, resolveTask, tryResolveTask } from '../inputs/resolve-task.ts';
 import type { FuxiServices } from '../services.ts';
+import { TASKS_AT_ONCE } from '../services.ts';
 
 type Columns = readonly TableColumn[] | undefined;
 
 /** @param names the tasks that are still to run, in topological order. Failures: those of reading a table. */
 export async function columnProblems(services: FuxiServices, job: Job, names: readonly string[]): Promise<Problem[]> {
-  const problems: Problem[] = [];
+  const problems = new Map(names.map((name): [string, Problem[]] => [name, []]));
   const known = new Map<string, Columns>();
-  const report = (path: string, message: string | undefined): void => void (message === undefined || problems.push({ path, message }));
-  for (const linked of names.map((name) => job.tasks[name]!)) {
-    const isSettled = !mayFindNewInput(job, linked) && !linked.pendingLoads;
+  const mayFindNewInput = tasksWithNewInput(job);
+  const check = async (name: string): Promise<void> => {
+    const report = (path: string, message: string | undefined): void =>
+      void (message === undefined || problems.get(name)!.push({ path, message }));
+    const linked = job.tasks[name]!;
+    const isSettled = !mayFindNewInput.has(name) && !linked.pendingLoads;
     const resolved = await (isSettled ? resolveTask : tryResolveTask)(services, linked);
     const { task } = resolved;
-    const { name, program, forEach, load } = task;
+    const { program, forEach, load } = task;
     const inputs = await inputColumns(services, resolved, known, { isSettled });
     if (inputs.input) report(`tasks.${name}.input`, refusedColumn(inputs.input, program));
     if (forEach && 'task' in forEach)
@@ -40,9 +46,10 @@ export async function columnProblems(services: FuxiServices, job: Job, names: re
     report(queryPathOf(task), problem);
     if (columns && tablePositionOf(task) >= 0) report(queryPathOf(task), refusedColumn(columns, 'table'));
     known.set(name, columns);
-    if (load && !mayFindNewInput(job, task)) report(`tasks.${name}.output`, await services.sqlTables.loadProblem(load, columns));
-  }
-  return problems;
+    if (load && !mayFindNewInput.has(name)) report(`tasks.${name}.output`, await services.sqlTables.loadProblem(load, columns));
+  };
+  for (const level of levelsOf(names, (name) => predecessorsOf(job.tasks[name]!))) await mapInParallel(level, TASKS_AT_ONCE, check);
+  return [...problems.values()].flat();
 }
 
 /** The query of a task that reads or gives tables, and has no pipes from files or shuffles. With `forEach`, it has the first instance's values. */
@@ -72,6 +79,10 @@ async function inputColumns(
   return inputs;
 }
 
-/** Whether the job itself may create or change the task's files and SQL tables first: by publishing, or by a task that is named in `needs`. */
-const mayFindNewInput = ({ tasks }: Job, { name, when }: Task): boolean =>
-  when !== undefined || [name, ...ancestorsOf(tasks, name)].some((each) => tasks[each]!.needs !== undefined);
+/** The tasks whose files and SQL tables the job itself may create or change first: by publishing, or by a task that is named in `needs`. */
+function tasksWithNewInput({ tasks, order }: Job): Set<string> {
+  const found = new Set<string>();
+  for (const task of order.map((name) => tasks[name]!))
+    if (task.when || task.needs || predecessorsOf(task).some((earlier) => found.has(earlier))) found.add(task.name);
+  return found;
+}

@@ -2,6 +2,7 @@ import { ignoreCodes } from '../../../services/base/errors.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { PanguError } from '../../../services/pangu/contract.ts';
 import type { JobRecord } from '../../../services/shennong/jobs-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -64,15 +65,24 @@ export function createCleanupJob(services: FuxiServices) {
     // Leftover files in an unreachable directory are harmless, and the job must end.
     for (const directory of copies) await sharedFiles.endCopies(directory, runId).catch(() => {});
     if (memory) await writeNeededMemory(pangu, memory);
-    const notKept = keep && (await keepDirectories(pangu, runId, keep.directory, keep.tasks));
-    if (failed) {
-      await keepFinished(pangu, runId, finished, shared).catch((error) => {
-        // Pangu's errors, such as full disks, are ignored, because the job must still end.
-        if (!(error instanceof PanguError)) throw error;
-      });
-    }
-    if (!isHeld) await pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
+    const notKept = isHeld ? undefined : await removePrivateFiles(pangu, { runId, keep, finished, shared }, { mayBeContinued: failed });
     return notKept === undefined ? recording : { ...(await recording), notKept };
   }
   return (request: Cleanup): Promise<CleanupResult | undefined> => withHeartbeats(() => cleanUp(request));
+}
+
+/** Keeps what later runs can reuse first. `mayBeContinued`: by a retry or a promotion. @returns why outputs could not be kept */
+export async function removePrivateFiles(
+  pangu: PanguClient,
+  { runId, keep, finished, shared }: Pick<Cleanup, 'runId' | 'keep' | 'finished' | 'shared'>,
+  { mayBeContinued = false },
+): Promise<string | undefined> {
+  const notKept = keep && (await keepDirectories(pangu, runId, keep.directory, keep.tasks));
+  if (mayBeContinued)
+    await keepFinished(pangu, runId, finished, shared).catch((error) => {
+      // Pangu's errors, such as full disks, are ignored, because the job must still end.
+      if (!(error instanceof PanguError)) throw error;
+    });
+  await pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
+  return notKept;
 }

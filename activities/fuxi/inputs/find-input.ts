@@ -102,7 +102,12 @@ async function findInPangu(pangu: PanguClient, pattern: string, { withNodes, asR
   return withNodes ? locateFiles(pangu, found) : found.map((file) => plannedFileOf(file, []));
 }
 
-const plannedFileOf = ({ path, id, version, size, modifiedAtMs, chunkBytes }: FileStat, chunks: PlannedFile['chunks']): PlannedFile => ({
+export type ListedFile = Pick<FileStat, 'path' | 'id' | 'size'> & Partial<FileStat>;
+
+export const plannedFileOf = (
+  { path, id, version, size, modifiedAtMs, chunkBytes = CHUNK_BYTES_DEFAULT }: ListedFile,
+  chunks: PlannedFile['chunks'],
+): PlannedFile => ({
   path,
   size,
   splitBytes: chunkBytes,
@@ -113,7 +118,7 @@ const plannedFileOf = ({ path, id, version, size, modifiedAtMs, chunkBytes }: Fi
 });
 
 /** Adds the nodes that store each file. */
-export async function locateFiles(pangu: PanguClient, found: readonly FileStat[]): Promise<PlannedFile[]> {
+export async function locateFiles(pangu: PanguClient, found: readonly ListedFile[]): Promise<PlannedFile[]> {
   const files: PlannedFile[] = [];
   await inParallel(found.entries(), LOCATE_CONCURRENCY, async ([i, file]) => {
     files[i] = plannedFileOf(file, file.size > 0 ? await locateChunks(pangu, file.path) : []);

@@ -17,8 +17,8 @@ import { unfilledReading } from '../../../services/odps/core/provisional-columns
 import { CHUNK_BYTES_DEFAULT } from '../../../services/pangu/contract.ts';
 import { asReadFailure, refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
-import { findInput, type InputServices, locateFiles, type PlannedFile, versionsOf } from './find-input.ts';
-import { outputFiles, rejectedFiles, reusedFiles } from './output-files.ts';
+import { findInput, type InputServices, locateFiles, type PlannedFile, plannedFileOf, versionsOf } from './find-input.ts';
+import { rejectedFiles, reusedFiles, tableFiles } from './output-files.ts';
 import { loadsInto } from './pending-tables.ts';
 import type { ResolvedTask } from './resolve-task.ts';
 
@@ -95,17 +95,16 @@ export async function findTaskTable(
   runId: string,
   table: TaskTable,
 ): Promise<FoundTable> {
-  const files = await locateFiles(pangu, await outputFiles(pangu, runId, table)).catch(async (error) => {
+  const [listed, { written }] = [await tableFiles(pangu, runId, table), table];
+  try {
+    const files = written ? listed.map((file) => plannedFileOf(file, [])) : await locateFiles(pangu, listed);
+    const reading = written?.reading ?? (await sql.readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat()));
+    return { files, reading, format: 'parquet', program: table.program, ...joinNotes(reading) };
+  } catch (error) {
     // This fails with KeptOutputLost if a kept file was removed since it was listed.
     await reusedFiles(pangu, runId, table);
-    throw error;
-  });
-  const reading = await sql
-    .readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat())
-    .catch((error) => {
-      throw asReadFailure(error, `the table of ${table.task}: `);
-    });
-  return { files, reading, format: 'parquet', program: table.program, ...joinNotes(reading) };
+    throw asReadFailure(error, `the table of ${table.task}: `);
+  }
 }
 
 export const rowsToLoad = ({ files, reading: { columns, isEmpty }, program }: FoundTable): TableRows => ({

@@ -13,6 +13,7 @@ import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts'
 import { refuse } from '../failures.ts';
 import { hashOf } from '../hash.ts';
 import { readStored } from '../plan/store-plan.ts';
+import type { ListedFile } from './find-input.ts';
 
 export interface OutputFile extends FileStat {
   instance: number;
@@ -20,13 +21,30 @@ export interface OutputFile extends FileStat {
 
 const LIST_CONCURRENCY = 16;
 
+/** An activity often needs a table several times. Its request has one object for it. */
+const listed = new WeakMap<TaskTable, Promise<TaskFile[]>>();
+
+export type TaskFile = ListedFile & { instance: number };
+
+/** Like `outputFiles`, for the output that is the task's table. */
+export async function tableFiles(pangu: PanguClient, runId: string, table: TaskTable): Promise<TaskFile[]> {
+  const { task, position, winners, written } = table;
+  // The path never comes from the runner, because the next attempt gets the right to read it.
+  if (written?.version)
+    return [{ ...written, instance: 0, path: attemptPath(outputDirectory(runId, task, position), 0, winningAttempt(winners, 0)) }];
+  if (!listed.has(table)) listed.set(table, outputFiles(pangu, runId, table));
+  return listed.get(table)!;
+}
+
 /** Lists one output of a task, ordered by instance. An instance may have no file. Failures: StorageFailed, KeptOutputLost. */
 export async function outputFiles(pangu: PanguClient, runId: string, table: TaskTable): Promise<OutputFile[]> {
   const { task, position, winners } = table;
   const reused = await reusedFiles(pangu, runId, table);
-  const written = await listFiles(pangu, outputDirectory(runId, task, position));
+  const instances = [...Array(winners.instances).keys()];
+  const hasWritten = instances.some((instance) => !reused.has(instance) && winningAttempt(winners, instance) !== NO_WINNER);
+  const written = hasWritten ? await listFiles(pangu, outputDirectory(runId, task, position)) : [];
   const byName = new Map(written.map((file) => [file.path.slice(file.path.lastIndexOf('/')), file]));
-  return Array.from({ length: winners.instances }, (_, instance): OutputFile[] => {
+  return instances.flatMap((instance): OutputFile[] => {
     const attempt = winningAttempt(winners, instance);
     const file = reused.has(instance)
       ? reused.get(instance)
@@ -35,7 +53,7 @@ export async function outputFiles(pangu: PanguClient, runId: string, table: Task
         : byName.get(attemptPath('', instance, attempt));
     if (file === undefined) throw refuse('StorageFailed', `${task} has lost the output of instance ${instance}; run the job again`);
     return file ? [{ ...file, instance }] : [];
-  }).flat();
+  });
 }
 
 /** The tables of rejected rows. An instance that has one is never skipped, so all are of this run or of the one that it retries. */
@@ -68,14 +86,17 @@ export async function reusedFiles(
 
 /** Looks for kept files by their versions. The result lacks the instances whose files are gone. */
 export async function findKeptFiles(pangu: PanguClient, kept: KeptFiles, position: number): Promise<Map<number, FileStat | null>> {
-  const { versions, destination } = kept.outputs[position]!;
+  const { versions, destination, after } = kept.outputs[position]!;
   const directories = kept.directories.map((directory) => `${directory}${outputSubdirectory(position)}`);
-  if (destination !== undefined && !isOssPath(destination)) directories.push(destination);
   const byVersion = new Map<string | undefined, FileStat[]>();
-  const search = async (directory: string): Promise<void> => {
-    for (const file of await listFiles(pangu, directory)) byVersion.get(file.version)?.push(file) ?? byVersion.set(file.version, [file]);
+  const search = async (directory: string, from?: string): Promise<void> => {
+    for (const file of await listFiles(pangu, directory, from))
+      byVersion.get(file.version)?.push(file) ?? byVersion.set(file.version, [file]);
   };
-  await inParallel(directories, LIST_CONCURRENCY, search);
+  if (destination !== undefined && !isOssPath(destination)) await search(destination, after);
+  const wanted = versions.filter((version) => typeof version === 'string');
+  if (new Set(wanted).size < wanted.length || wanted.some((version) => !byVersion.has(version)))
+    await inParallel(directories, LIST_CONCURRENCY, search);
   const found = new Map<number, FileStat | null>();
   for (const [instance, version] of versions.entries()) {
     // Instances with equal output each get a file of their own, because publishing moves it.
@@ -89,5 +110,5 @@ export async function findKeptFiles(pangu: PanguClient, kept: KeptFiles, positio
 export const contentHashOf = (files: readonly { instance: number; version?: string | undefined }[]): string | undefined =>
   files.every(({ version }) => version !== undefined) ? hashOf(files.map(({ instance, version }) => [instance, version])) : undefined;
 
-const listFiles = async (pangu: PanguClient, directory: string): Promise<FileStat[]> =>
-  (await entriesOf(pangu, directory)).filter(({ type }) => type === 'file');
+const listFiles = async (pangu: PanguClient, directory: string, after?: string): Promise<FileStat[]> =>
+  (await entriesOf(pangu, directory, after)).filter(({ type }) => type === 'file');

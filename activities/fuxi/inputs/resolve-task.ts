@@ -2,13 +2,16 @@
 
 import { ApplicationFailure } from '@temporalio/activity';
 import { hasCode } from '../../../services/base/errors.ts';
+import { GenerationCache } from '../../../services/base/generation-cache.ts';
+import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import { textsOf } from '../../../services/datasets/core/query-texts.ts';
 import { filesSourceOf } from '../../../services/fuxi/core/document/files-source.ts';
 import { type Job, sqlTablesOf, type Task } from '../../../services/fuxi/core/document/job.ts';
-import type { ResolvedQuery, StoredRows } from '../../../services/fuxi/tables-contract.ts';
+import type { ResolvedQuery, SqlTables, StoredRows } from '../../../services/fuxi/tables-contract.ts';
 import { functionAt } from '../../../services/odps/core/table-name.ts';
 import { asReadFailure } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
+import { TASKS_AT_ONCE } from '../services.ts';
 
 export interface ResolvedTask extends Pick<ResolvedQuery, 'definitions'> {
   /** The task with the tables and files of its views in place of these. */
@@ -42,6 +45,15 @@ export async function resolveTask({ sqlTables }: Services, task: Task, { without
   }
 }
 
+/** For one plan, whose steps each resolve the same queries. Those that read SQL tables are still looked up each time. */
+export function withCachedFunctions(services: FuxiServices): FuxiServices {
+  const known = new GenerationCache<ResolvedQuery>(Number.POSITIVE_INFINITY);
+  const { sqlTables } = services;
+  const resolve: SqlTables['resolve'] = (query) =>
+    Object.keys(query.tables).length > 0 ? sqlTables.resolve(query) : known.orCompute(query.sql, () => sqlTables.resolve(query));
+  return { ...services, sqlTables: { ...sqlTables, resolve } };
+}
+
 const unresolved = (task: Task): ResolvedTask => ({ task, stored: {}, definitions: {} });
 
 /** Looks ahead, without listing files. A mistake is left to the planning of the task, by when an earlier task may have corrected it. */
@@ -59,9 +71,10 @@ export function withViews({ task, definitions }: ResolvedTask): Task {
 
 /** A linked job with all that its tasks would read now, directly or through views. */
 export async function resolveJob(services: Services, job: Job): Promise<Job> {
-  const tasks: Job['tasks'] = {};
-  for (const task of Object.values(job.tasks)) tasks[task.name] = withViews(await tryResolveTask(services, task));
-  return { ...job, tasks };
+  const tasks = await mapInParallel(Object.values(job.tasks), TASKS_AT_ONCE, async (task) =>
+    withViews(await tryResolveTask(services, task)),
+  );
+  return { ...job, tasks: Object.fromEntries(tasks.map((task) => [task.name, task])) };
 }
 
 /** Whether the task's `input` has turned out to be a view, although the task needs files to read or to divide. */

@@ -1,9 +1,10 @@
+import { GenerationCache } from '../../../services/base/generation-cache.ts';
 import { joinNotes } from '../../../services/base/notes.ts';
 import { shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { TaskHints } from '../../../services/fuxi/core/plan/task-hints.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
-import type { KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { KeptIndex, KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
 import { keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts';
@@ -15,6 +16,8 @@ import type { JobSecrets } from '../run/read-rows.ts';
 import type { FuxiServices } from '../services.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
 import { planTask, type TaskToPlan } from './plan-task.ts';
+
+const RUNS_CACHED = 8;
 
 interface DeferredTask {
   runId: string;
@@ -43,6 +46,8 @@ async function programsOf(
 
 /** Plans a task whose predecessors are done. `planJob` has checked the submitter's rights. Idempotent. Failures: those of `planTask`. */
 export function createPlanDeferredTask(services: FuxiServices) {
+  // An index lists all tasks of its job, and is never wrong when it is out of date. So a run reads it once.
+  const indexes = new GenerationCache<KeptIndex[]>(RUNS_CACHED);
   return ({ runId, task, deferred, shuffleSources, tables, secrets, shared = {}, hints, kept }: DeferredTask): Promise<TaskPlan> =>
     withHeartbeats(async () => {
       try {
@@ -58,7 +63,7 @@ export function createPlanDeferredTask(services: FuxiServices) {
                 tables,
                 ranIn: kept.ranIn,
               }),
-              keptRuns: keptRunsOf(await readIndexes(services.pangu, kept), task.name),
+              keptRuns: keptRunsOf(await indexes.orCompute(runId, () => readIndexes(services.pangu, kept)), task.name),
               isFresh: deferred.skipping!.isFresh,
             })
           : await planTask(services, request);

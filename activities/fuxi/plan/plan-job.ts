@@ -1,4 +1,4 @@
-import { heartbeat } from '@temporalio/activity';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { newId } from '../../../services/base/ids.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { asWarnings, joinNotes } from '../../../services/base/notes.ts';
@@ -9,12 +9,15 @@ import { countOf } from '../../../services/fuxi/core/document/for-each.ts';
 import { type Job, shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { plannedSourcesOf, waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { JobControls } from '../../../services/fuxi/core/job-master/job-state.ts';
+import { NO_CAPACITY } from '../../../services/fuxi/core/plan/capacity.ts';
 import { onlySourceOf, readsStorage } from '../../../services/fuxi/core/plan/plan-step.ts';
 import type { FinishedTasks, PlannedJob, PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { SMALL_QUERIES_MIN } from '../../../services/fuxi/core/plan/small-tasks.ts';
 import type { KeptIndex } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isFresh, withFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
 import { admitJob, admittedInputs, admittedPrograms, assertNoProblems, assertQueriesAreValid } from '../admit/admit-job.ts';
 import { columnProblems } from '../admit/check-columns.ts';
 import { assertDestinationIsFree } from '../admit/check-destination.ts';
@@ -22,6 +25,7 @@ import { planInputRights } from '../admit/input-rights.ts';
 import { planCode, writeCode } from '../cursors/cursor-code.ts';
 import { partialInputNotes } from '../cursors/partial-input.ts';
 import { asJobFailure } from '../failures.ts';
+import { withCachedFunctions } from '../inputs/resolve-task.ts';
 import { continueFailedRun } from '../reuse/finished-tasks.ts';
 import { findKeptScope, keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts';
 import { readNeededMemory } from '../reuse/needed-memory.ts';
@@ -31,6 +35,8 @@ import { skipTasks, type Verdict } from '../reuse/skip-tasks.ts';
 import { examineTask } from '../reuse/task-key.ts';
 import { ownOutputNotes } from '../schedule/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';
+import { TASKS_AT_ONCE } from '../services.ts';
+import { findCapacity } from './find-capacity.ts';
 import { pinImages } from './pin-images.ts';
 import { planSecrets } from './plan-secrets.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
@@ -38,8 +44,6 @@ import { planStages } from './plan-stages.ts';
 import { planValues } from './plan-tables.ts';
 import { makeDirectories, NO_INPUT, planTask, type TaskToPlan } from './plan-task.ts';
 import { traceKeys } from './trace-keys.ts';
-
-const DIRECTORIES_AT_ONCE = 8;
 
 interface PlanRequest {
   runId: string;
@@ -62,96 +66,104 @@ interface PlanRequest {
  * StorageFailed, InvalidJob (a mistake in a query, paths of another cluster, too many instances in a task or in a `gang`).
  */
 export function createPlanJob(services: FuxiServices) {
-  return async function planJob({
-    runId,
-    job: parsed,
-    skips,
-    continues,
-    definitions = {},
-    rereads,
-    unsized = [],
-  }: PlanRequest): Promise<PlannedJob> {
-    const { pangu } = services;
-    const admitted = await pinImages(services, await admitJob(services, parsed, parsed));
-    const { links, resolved } = admitted;
-    const linked = withFresh(admitted.job, rereads);
-    const job: Job = { ...linked, ...(skips === 'nothing' && { fresh: true }), ...(continues && { retryOf: continues }) };
-    const neededMemory = readNeededMemory(pangu, job);
-    try {
-      const programs = await admittedPrograms(pangu, admitted);
-      for (const [name, hash] of Object.entries(definitions)) programs[name]!.hashes[DEFINITION] = hash;
-      const { digest, finished } = await continueFailedRun(services, runId, { parsed, job, programs });
-      const scope = await findKeptScope(services, job);
-      const indexes = skips ? await readIndexes(pangu, scope) : [];
-      const verdicts = skips ? await skipTasks(services, { runId, job, programs, indexes, finished }) : new Map<string, Verdict>();
-      const toRun = job.order.filter((name) => !Object.hasOwn(finished?.done ?? {}, name) && verdicts.get(name)?.kind !== 'skipped');
-      if (toRun.length > 0) await assertQueriesAreValid(services, resolved);
-      const declaredStages = await planStages(pangu, Object.values(job.tasks));
-      if (!finished?.isPublished) for (const name of job.order) await assertDestinationIsFree(services, resolved, job.tasks[name]!);
-      assertNoProblems(await columnProblems(services, job, toRun));
-      await storeFiles(pangu, runId, job);
+  return (request: PlanRequest): Promise<PlannedJob> => withHeartbeats(() => planJob(withCachedFunctions(services), request));
+}
 
-      const { tasks, stages }: Required<TaskPlan> = { tasks: {}, stages: {} };
-      for (const name of job.order) {
-        const task = job.tasks[name]!;
-        // Published rows keep the code that has made them.
-        if (task.cursor && !finished?.isPublished) await writeCode(pangu, runId, name, await planCode(services, job, task, programs));
-        if (Object.hasOwn(finished?.done ?? {}, name)) {
-          tasks[name] = finished!.planned[name]!;
-          continue;
-        }
-        const secrets = await planSecrets(services, job, task);
-        const sources = (task.input.kind === 'shuffle' ? task.input.from : []).map((each) => ({
-          ...tasks[each]!,
-          name: each,
-          output: job.tasks[each]!.output,
-        }));
-        const signed = admittedInputs(services, resolved, name);
-        const request = {
-          runId,
-          task,
-          isFresh: isFresh(linked, name),
-          isUnsized: unsized.includes(name.split('.')[0]!),
-          ...signed,
-          stage: declaredStages.get(name),
-          shuffleInstances: fixedInstances(task, finished),
-        };
-        const plan = await planOrDefer(services, request, sources, { verdict: verdicts.get(name), programs: programs[name]!, indexes });
-        Object.assign(tasks, plan.tasks);
-        Object.assign(stages, plan.stages);
-        const notes = joinNotes(
-          tasks[name],
-          ownOutputNotes(resolved, name),
-          await partialInputNotes(services, job, task),
-          outdatedNotes(name, finished),
-        );
-        tasks[name] = { ...tasks[name]!, programs: programs[name]!.hashes, ...secrets, ...signed, ...notes };
-        if (toRun.includes(name)) Object.assign(tasks[name], await planInputRights(pangu, runId, resolved, name));
-        heartbeat(name);
+async function planJob(
+  services: FuxiServices,
+  { runId, job: parsed, skips, continues, definitions = {}, rereads, unsized = [] }: PlanRequest,
+): Promise<PlannedJob> {
+  const { pangu } = services;
+  const admitted = await pinImages(services, await admitJob(services, parsed, parsed));
+  const { links, resolved } = admitted;
+  const linked = withFresh(admitted.job, rereads);
+  const job: Job = { ...linked, ...(skips === 'nothing' && { fresh: true }), ...(continues && { retryOf: continues }) };
+  const neededMemory = readNeededMemory(pangu, job);
+  try {
+    const programs = await admittedPrograms(pangu, admitted);
+    for (const [name, hash] of Object.entries(definitions)) programs[name]!.hashes[DEFINITION] = hash;
+    const { digest, finished } = await continueFailedRun(services, runId, { parsed, job, programs });
+    const scope = await findKeptScope(services, job);
+    const indexes = skips ? await readIndexes(pangu, scope) : [];
+    const verdicts = skips ? await skipTasks(services, { runId, job, programs, indexes, finished }) : new Map<string, Verdict>();
+    const toRun = job.order.filter((name) => !Object.hasOwn(finished?.done ?? {}, name) && verdicts.get(name)?.kind !== 'skipped');
+    if (toRun.length > 0) await assertQueriesAreValid(services, resolved);
+    const declaredStages = await planStages(pangu, Object.values(job.tasks));
+    if (!finished?.isPublished) for (const name of job.order) await assertDestinationIsFree(services, resolved, job.tasks[name]!);
+    assertNoProblems(await columnProblems(services, job, toRun));
+    await storeFiles(pangu, runId, job);
+
+    const { tasks, stages }: Required<TaskPlan> = { tasks: {}, stages: {} };
+    for (const name of job.order) {
+      // A deferred task needs no I/O here, so thousands of them would block the worker.
+      await nextTurn();
+      const task = job.tasks[name]!;
+      // Published rows keep the code that has made them.
+      if (task.cursor && !finished?.isPublished) await writeCode(pangu, runId, name, await planCode(services, job, task, programs));
+      if (Object.hasOwn(finished?.done ?? {}, name)) {
+        tasks[name] = finished!.planned[name]!;
+        continue;
       }
-      const steps = toRun.filter((name) => tasks[name]!.stepAfter !== undefined);
-      await inParallel(steps, DIRECTORIES_AT_ONCE, (name) => makeDirectories(pangu, runId, job.tasks[name]!));
-      const { done, repairs, isPublished, publication, warnings } = finished ?? {};
-      const jobNotes = isPublished
-        ? asWarnings(warnings)
-        : joinNotes(trialNotes(resolved), asWarnings(await services.otherRuns?.replacedOutputNotes(job)));
-      const keys = await traceKeys(services, job);
-      return {
-        ...(keys && { keys }),
+      const secrets = await planSecrets(services, job, task);
+      const sources = (task.input.kind === 'shuffle' ? task.input.from : []).map((each) => ({
+        ...tasks[each]!,
+        name: each,
+        output: job.tasks[each]!.output,
+      }));
+      const signed = admittedInputs(services, resolved, name);
+      const request = {
         runId,
-        tasks,
-        digest,
-        neededMemory: await neededMemory,
-        ...jobNotes,
-        ...(Object.keys(links).length > 0 ? { links } : {}),
-        ...(Object.keys(stages).length > 0 ? { stages } : {}),
-        ...(Object.values(tasks).some((task) => task.skipping) ? { kept: scope } : {}),
-        ...(done ? { finished: { done, repairs: repairs!, ...(isPublished ? { isPublished, publication } : {}) } } : {}),
+        task,
+        isFresh: isFresh(linked, name),
+        isUnsized: unsized.includes(name.split('.')[0]!),
+        ...signed,
+        stage: declaredStages.get(name),
+        shuffleInstances: fixedInstances(task, finished),
       };
-    } catch (error) {
-      throw asJobFailure(error, 'planning');
+      const plan = await planOrDefer(services, request, sources, { verdict: verdicts.get(name), programs: programs[name]!, indexes });
+      Object.assign(tasks, plan.tasks);
+      Object.assign(stages, plan.stages);
+      const notes = joinNotes(
+        tasks[name],
+        ownOutputNotes(resolved, name),
+        await partialInputNotes(services, job, task),
+        outdatedNotes(name, finished),
+      );
+      tasks[name] = { ...tasks[name]!, programs: programs[name]!.hashes, ...secrets, ...signed, ...notes };
+      if (toRun.includes(name)) Object.assign(tasks[name], await planInputRights(pangu, runId, resolved, name));
     }
-  };
+    const steps = toRun.filter((name) => tasks[name]!.stepAfter !== undefined);
+    await inParallel(steps, TASKS_AT_ONCE, (name) => makeDirectories(pangu, runId, job.tasks[name]!));
+    const { done, repairs, isPublished, publication, warnings } = finished ?? {};
+    const jobNotes = isPublished
+      ? asWarnings(warnings)
+      : joinNotes(trialNotes(resolved), asWarnings(await services.otherRuns?.replacedOutputNotes(job)));
+    const keys = await traceKeys(services, job);
+    return {
+      ...(keys && { keys }),
+      runId,
+      tasks,
+      digest,
+      neededMemory: await neededMemory,
+      cores: await coresForQueries(
+        services,
+        toRun.map((name) => job.tasks[name]!),
+      ),
+      ...jobNotes,
+      ...(Object.keys(links).length > 0 ? { links } : {}),
+      ...(Object.keys(stages).length > 0 ? { stages } : {}),
+      ...(Object.values(tasks).some((task) => task.skipping) ? { kept: scope } : {}),
+      ...(done ? { finished: { done, repairs: repairs!, ...(isPublished ? { isPublished, publication } : {}) } } : {}),
+    };
+  } catch (error) {
+    throw asJobFailure(error, 'planning');
+  }
+}
+
+async function coresForQueries(services: FuxiServices, tasks: readonly Task[]): Promise<number | undefined> {
+  if (tasks.filter(({ program }) => 'sql' in program).length <= SMALL_QUERIES_MIN) return undefined;
+  const capacity = await findCapacity(services, { cpu: 1, memoryMiB: 1, virtual: {} });
+  return capacity === NO_CAPACITY ? undefined : capacity.cores;
 }
 
 /** @param sources the tasks whose shuffles it reads */

@@ -30,7 +30,7 @@ import { type PlannedFile, versionsOf } from '../inputs/find-input.ts';
 import { type FoundTable, findRejectedTable, findTaskTable, optionsOf, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
 import { storeInputVersions } from '../inputs/input-versions.ts';
 import { withPendingLoads } from '../inputs/pending-tables.ts';
-import { findTaskInputs, hiddenFileNotes, type TaskInputs } from '../inputs/task-inputs.ts';
+import { allFilesOf, findTaskInputs, hiddenFileNotes, type TaskInputs } from '../inputs/task-inputs.ts';
 import type { KeptCalls } from '../reuse/kept-calls.ts';
 import type { JobSecrets } from '../run/read-rows.ts';
 import type { FuxiServices } from '../services.ts';
@@ -70,20 +70,20 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   const { runId, stage, earlier } = request;
   const { name, forEach } = request.task;
   const directory = taskDirectory(runId, name);
-  await makeDirectories(pangu, runId, request.task);
   const found = request.found ?? (await findTaskInputs(services, request.task));
   checkAdmitted(found, request.admitted);
+  const versions = { fingerprints: found.fingerprints, inputs: await storeInputVersions(pangu, runId, found) };
+  const passed: TaskPlan = { tasks: { [name]: { ...NO_INPUT, instances: 1, hasPassed: true, ...versions } } };
+  // The attempt has run the query without the catalogue's functions.
+  if (request.hasPassedInAttempt && isDeepStrictEqual(found.task.program, request.task.program)) return passed;
   const opened = await openTables(services, request, found);
   const { input, ...tables } = opened.tables;
-  const origin = {
-    fingerprints: found.fingerprints,
-    inputs: await storeInputVersions(pangu, runId, found),
-    sourceTypes: sourceTypesOf(found.task, opened.tables, found.definitions),
-  };
+  const origin = { ...versions, sourceTypes: sourceTypesOf(found.task, opened.tables, found.definitions) };
   const task = request.checks
     ? await withoutPassedChecks(services, opened.task, request.checks, Object.values(opened.tables))
     : opened.task;
-  if (!task) return { tasks: { [name]: { ...NO_INPUT, instances: 1, hasPassed: true, ...origin } } };
+  if (!task) return passed;
+  await makeDirectories(pangu, runId, request.task);
   const { sideInputs, ...sideNotes } = await planSideInputs(services, directory, task, found.sideInputs, tables);
   const source = forEach && 'task' in forEach ? await findTaskTable(services, runId, earlier!.tables[forEach.task]!) : undefined;
   const values = forEach && (await planValues(services, task, source && { table: source, secrets: earlier!.secrets }));
@@ -94,7 +94,9 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
     ...(task.fileInputs && (await withHeartbeats(() => planFiles(services, request, found)))),
     ...(values ? { instances: values.length, instanceValues: await storeIfLarge(pangu, `${directory}/values`, values) } : {}),
     ...(source ? planValueTypes(task, source) : {}),
-    ...(sideInputs ? { sideInputs } : {}),
+    ...(sideInputs
+      ? { sideInputs, tableBytes: allFilesOf({ ...found, tables: opened.tables }).reduce((sum, { size }) => sum + size, 0) }
+      : {}),
     ...('sql' in task.program && !isDeepStrictEqual(task.program, request.task.program) && { query: task.program }),
   };
   if (task.gang && planned.instances > INSTANCES_IN_JOB_MAX)

@@ -10,7 +10,7 @@ import { hashOf } from '../hash.ts';
 import { LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
 import { findTaskTable } from '../inputs/find-tables.ts';
 import { hasReplicas } from '../inputs/has-replicas.ts';
-import { contentHashOf, outputFiles } from '../inputs/output-files.ts';
+import { contentHashOf, tableFiles } from '../inputs/output-files.ts';
 import type { FuxiServices } from '../services.ts';
 
 export interface ComparedLoad {
@@ -46,7 +46,7 @@ export function createCompareLoads(services: Pick<FuxiServices, 'pangu' | 'findU
   async function compare(runId: string, { table, destination }: Load): Promise<ComparedLoad> {
     const { task } = table;
     if (destination.supersedes || (destination.append && destination.batch === undefined)) return { task };
-    const filesHash = contentHashOf(await outputFiles(pangu, runId, table));
+    const filesHash = contentHashOf(await tableFiles(pangu, runId, table));
     const defaults = await usedDefaults(runId, { table, destination });
     if (filesHash === undefined || !defaults) return { task };
     const content = hashOf([destination, filesHash, defaults]);

@@ -32,11 +32,6 @@ export function inspectLoad(services: FuxiServices, { runId, table, destination 
   }).catch((error) => Promise.reject(asLoadFailure(error, `loading ${destination.table}`)));
 }
 
-/** The activity for workflows of releases before 0.3. */
-export function createFindLoadNotes(services: FuxiServices) {
-  return async (request: LoadNotesRequest): Promise<string[]> => loadNotes(request, await inspectLoad(services, request)).notes;
-}
-
 /** Workflows of earlier releases need `notes` even if it is empty. */
 export type LoadNotes = Notes & { notes: string[] };
 

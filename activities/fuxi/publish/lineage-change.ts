@@ -1,6 +1,7 @@
 /** Builds the part of a publication that records its lineage. */
 
 import { BUILDS_DIRECTORY } from '../../../services/ace/contract.ts';
+import { isWithin } from '../../../services/base/is-within.ts';
 import { findFiles } from '../../../services/datasets/client.ts';
 import type { TaskOrigin } from '../../../services/fuxi/core/job-master/task-origins.ts';
 import type { Fingerprints, TaskPublication } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -11,7 +12,7 @@ import type { TableDestination } from '../../../services/fuxi/tables-contract.ts
 import { recordedPartition } from '../../../services/fuxi/tables-contract.ts';
 import { hashFileList, packFileList } from '../../../services/lineage/client.ts';
 import type { Run } from '../../../services/lineage/contract.ts';
-import { isWithin, plainPath } from '../../../services/lineage/core/locations.ts';
+import { plainPath } from '../../../services/lineage/core/locations.ts';
 import {
   distinctReads,
   type LineageChange,

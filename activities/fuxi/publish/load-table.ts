@@ -2,7 +2,7 @@ import { Context } from '@temporalio/activity';
 import { newId } from '../../../services/base/ids.ts';
 import { DatasetError } from '../../../services/datasets/contract.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
-import type { LargeLoadOptions, SqlTables, TableLoad } from '../../../services/fuxi/tables-contract.ts';
+import type { LoadOptions, SqlTables, TableLoad } from '../../../services/fuxi/tables-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure, refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
@@ -22,14 +22,14 @@ type Services = Pick<FuxiServices, 'pangu' | 'sqlTables'>;
 export function loadTable(
   { pangu, sqlTables }: Services,
   { runId, task, ...load }: LoadRequest,
-  large?: LargeLoadOptions,
+  options?: LoadOptions,
 ): ReturnType<SqlTables['beginLoad']> {
   // No task has the name `.loads`, so a failed run does not keep these files for its retry.
   const directory = `${jobDirectory(runId)}/.loads/${newId(task)}`;
   return withHeartbeats(async ({ check }) => {
     try {
       const signal = Context.current().cancellationSignal;
-      return await (large ? sqlTables.beginLoad(load, directory, large, signal) : sqlTables.load(load, directory, signal));
+      return await (options ? sqlTables.beginLoad(load, directory, options, signal) : sqlTables.load(load, directory, signal));
     } catch (error) {
       // If this fails too, the job's cleanup removes the files.
       await pangu.rm(directory, { recursive: true, force: true, skipTrash: true }).catch(() => {});

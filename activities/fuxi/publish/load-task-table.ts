@@ -5,7 +5,8 @@ import type { PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/pl
 import { tasksOfStages, withTaskNames } from '../../../services/fuxi/core/plan/task-stages.ts';
 import type { QueryPlan } from '../../../services/fuxi/query-contract.ts';
 import type { Capacity } from '../../../services/fuxi/sql-contract.ts';
-import type { LoadedTable, TableLoad } from '../../../services/fuxi/tables-contract.ts';
+import type { LoadedTable, TableLoad, TableRows } from '../../../services/fuxi/tables-contract.ts';
+import { replacesAll } from '../../../services/fuxi/tables-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
@@ -22,6 +23,9 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   table: TaskTable;
   /** The settings for a task that writes the files. Workflows of releases before 0.3 can run none. */
   writer?: Task;
+  isOfQuery?: boolean;
+  /** Load the rows even if the table has them already. */
+  isForced?: boolean;
 }
 
 export interface BegunLoad extends LoadedTable {
@@ -40,21 +44,31 @@ const WRITER_MIB = 2_048;
 
 /** Writes the table of a finished task as new files of a SQL table, for `publishJob`. Failures: those of `loadTable`. */
 export function createLoadTaskTable(services: FuxiServices) {
-  return async function loadTaskTable({ runId, table, writer, ...load }: TaskLoad): Promise<BegunLoad> {
-    const found = await findTaskTable(services, runId, table).catch((error) => {
-      throw asJobFailure(error, `reading the rows of ${table.task}`);
+  return async function loadTaskTable(load: TaskLoad): Promise<BegunLoad> {
+    const found = await findTaskTable(services, load.runId, load.table).catch((error) => {
+      throw asJobFailure(error, `reading the rows of ${load.table.task}`);
     });
-    const rows = rowsToLoad(found);
-    const request = { runId, task: table.task, rows, ...load };
-    const bytes = rows.files.reduce((sum, { size }) => sum + size, 0);
-    if (!writer || rows.isEmpty || bytes <= WORKER_BYTES_MAX) return loadTable(services, request);
-    const capacity = await findCapacity(services, writer.resources);
-    const { plan, ...loaded } = await loadTable(services, request, {
-      mayMove: !table.reused,
-      instances: instancesFor(bytes, PART_BYTES, capacity.slots),
-    });
-    return plan ? { ...loaded, writing: await planWriter(services.pangu, { runId, loaded, writer }, plan, capacity) } : loaded;
+    return loadRows(services, load, rowsToLoad(found));
   };
+}
+
+export async function loadRows(
+  services: FuxiServices,
+  { runId, table, writer, isOfQuery = false, ...load }: TaskLoad,
+  rows: TableRows,
+): Promise<BegunLoad> {
+  const request = { runId, task: table.task, rows, ...load };
+  const bytes = rows.files.reduce((sum, { size }) => sum + size, 0);
+  if (!writer || rows.isEmpty) return loadTable(services, request);
+  // A task can't be skipped once its table has lost the file. Other loads are soon compacted, and other programs may cost much to repeat.
+  if (bytes <= WORKER_BYTES_MAX)
+    return loadTable(services, request, { mayMove: isOfQuery && !table.reused && replacesAll(load.destination) });
+  const capacity = await findCapacity(services, writer.resources);
+  const { plan, ...loaded } = await loadTable(services, request, {
+    mayMove: !table.reused,
+    instances: instancesFor(bytes, PART_BYTES, capacity.slots),
+  });
+  return plan ? { ...loaded, writing: await planWriter(services.pangu, { runId, loaded, writer }, plan, capacity) } : loaded;
 }
 
 interface WriterRequest {

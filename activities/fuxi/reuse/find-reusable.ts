@@ -56,7 +56,7 @@ export async function reuseInstances(
   earlier: readonly KeptTask[],
   keys: readonly string[],
   programs: TaskPrograms,
-): Promise<Reuse | undefined> {
+): Promise<{ reuse: Reuse; kept: KeptTask } | undefined> {
   const wanted = new Set(keys);
   const matchCount = ({ key }: KeptTask): number => (key.instances ?? []).filter((each) => wanted.has(each)).length;
   const [kept] = earlier
@@ -81,7 +81,7 @@ export async function reuseInstances(
     recordsOut: files.reduce((sum, [file]) => sum + (file ? recordsOfVersion(file.version!) : 0), 0),
   };
   const toRun = rangesOf(keptInstances.flatMap((keptInstance, instance) => (keptInstance === undefined ? [instance] : [])));
-  return storeReuse(pangu, runId, task, { ...kept.files, outputs }, { ...originOf(kept, programs), counts, toRun });
+  return { kept, reuse: await storeReuse(pangu, runId, task, { ...kept.files, outputs }, { ...originOf(kept, programs), counts, toRun }) };
 }
 
 async function storeReuse(

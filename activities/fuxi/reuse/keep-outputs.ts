@@ -21,7 +21,7 @@ import { entriesOf } from '../../../services/pangu/client.ts';
 import { type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
-import { outputFiles } from '../inputs/output-files.ts';
+import { tableFiles } from '../inputs/output-files.ts';
 import { readStored, storeIfLarge } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
 import { updateIndexes } from './kept-indexes.ts';
@@ -48,7 +48,9 @@ export function createIndexOutputs({ pangu }: Pick<FuxiServices, 'pangu'>) {
       await inParallel(tasks, CONCURRENCY, describe).catch((error) => Promise.reject(asJobFailure(error, 'listing outputs')));
       try {
         await updateIndexes(pangu, scope, entries);
-        const used = Object.values(entries).flatMap((entry) => entry.files.directories);
+        const used = Object.entries(entries).flatMap(([task, { files }]) =>
+          files.directories.filter((each) => each !== keptTaskDirectory(scope.directory, runId, task)),
+        );
         await inParallel(used, CONCURRENCY, (directory) => markUsed(pangu, directory));
         return { files };
       } catch (error) {
@@ -66,7 +68,7 @@ async function entryOf(
   finished: TaskToKeep,
   shared?: SharedFiles,
 ): Promise<KeptTask | undefined> {
-  const { task, key, reuse, calls, winners, outputs, used, ...facts } = finished;
+  const { task, key, reuse, calls, winners, outputs, used, written, hasPassed, ...facts } = finished;
   const instances = key.instances && (await readStored<string[]>(pangu, key.instances));
   const entry = {
     ...facts,
@@ -80,11 +82,11 @@ async function entryOf(
   if (isSkipped(finished)) return { ...entry, madeBy: reuse!.madeBy, files: earlier! };
 
   const files: KeptFiles = { directories: [], outputs: [] };
-  const directories = new Set([keptTaskDirectory(scope.directory, runId, task), ...(calls?.directories ?? [])]);
+  const directories = new Set(hasPassed ? [] : [keptTaskDirectory(scope.directory, runId, task), ...(calls?.directories ?? [])]);
   for (const [position, output] of outputs.entries()) {
     const versions: (string | null)[] = Array(winners.instances).fill(null);
     for (const { instance, version, path } of output
-      ? await outputFiles(pangu, runId, { task, position, winners, reused: reuse?.files })
+      ? await tableFiles(pangu, runId, { task, position, winners, written, reused: reuse?.files })
       : []) {
       if (version === undefined) return undefined;
       versions[instance] = version;
@@ -110,7 +112,7 @@ export async function keepDirectories(
 ): Promise<string | undefined> {
   let problem: string | undefined;
   const saved = new Set((await entriesOf(pangu, `${jobDirectory(runId)}/${SAVED_DIRECTORY}`)).map(({ path }) => path));
-  for (const task of tasks) {
+  await inParallel(tasks, CONCURRENCY, async (task) => {
     try {
       if (saved.has(savedDirectory(runId, task)))
         await pangu
@@ -122,6 +124,6 @@ export async function keepDirectories(
       if (!(error instanceof PanguError)) throw error;
       problem = error.reason;
     }
-  }
+  });
   return problem;
 }

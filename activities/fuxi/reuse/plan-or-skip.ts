@@ -57,12 +57,12 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
   const keys = skipsByInstance(task) && !plan.stages ? await instanceKeys(services.pangu, found.task, planned, examined) : undefined;
   if (!keys) return plan;
   skipping.key.instances = await storeIfLarge(services.pangu, keysPath(runId, task), keys);
-  const reuse = mayReuse ? await reuseInstances(services.pangu, runId, task.name, keptRuns, keys, examined.programs) : undefined;
-  if (reuse) {
+  const partial = mayReuse ? await reuseInstances(services.pangu, runId, task.name, keptRuns, keys, examined.programs) : undefined;
+  if (partial) {
+    const { reuse } = partial;
     skipping.reuse = reuse;
-    const { key } = keptRuns.find(({ madeBy }) => madeBy === reuse.madeBy)!;
     for (const each of [plan.tasks[task.name]!, skipping])
-      Object.assign(each, joinNotes(each, notesOnTimes(task, key.versions, examined.programs)));
+      Object.assign(each, joinNotes(each, notesOnTimes(task, partial.kept.key.versions, examined.programs)));
     // A file or a value may only have been removed.
     const reason = reuse.toRun.length > 0 ? `${because}; ` : '';
     skipping.because = `${reason}${reuse.counts.instances} of ${quantity(keys.length, 'instance')} skipped: unchanged since ${reuse.madeBy.workflowId}`;

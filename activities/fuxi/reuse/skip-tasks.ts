@@ -4,6 +4,8 @@
  */
 
 import { heartbeat } from '@temporalio/activity';
+import { mapInParallel } from '../../../services/base/in-parallel.ts';
+import { levelsOf } from '../../../services/fuxi/core/document/dag.ts';
 import { type Job, type Task, tablePositionOf } from '../../../services/fuxi/core/document/job.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { FinishedTasks, PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -11,6 +13,7 @@ import { type KeptIndex, type KeptTask, lastRunOf, winnersOfReuse } from '../../
 import { isFresh, shuffleGroupOf, whyNeverSkipped } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { isRepeatableQuery, tryResolveTask } from '../inputs/resolve-task.ts';
 import type { FuxiServices } from '../services.ts';
+import { TASKS_AT_ONCE } from '../services.ts';
 import { findUnchanged } from './find-reusable.ts';
 import { keptRunsOf } from './kept-indexes.ts';
 import { planSkipped } from './plan-or-skip.ts';
@@ -46,17 +49,20 @@ export async function skipTasks(services: FuxiServices, request: SkipRequest): P
   for (const [name, { winners }] of Object.entries(finished?.done ?? {})) markDone(job.tasks[name]!, finished!.planned[name]!, winners);
 
   const isDone = (name: string): boolean => Object.hasOwn(done.ranIn, name);
-  for (const name of job.order) {
+  const decide = async (name: string): Promise<void> => {
     const group = shuffleGroupOf(job, name);
     // Tasks that shuffles connect are decided together at the last of them, when all their predecessors have a verdict.
-    if (name !== group.at(-1)) continue;
+    if (name !== group.at(-1)) return;
     const tasks = group.filter((each) => !isDone(each)).map((each) => job.tasks[each]!);
     for (const [task, verdict] of await decideGroup(services, request, tasks, done, { isPartlyDone: tasks.length < group.length })) {
       verdicts.set(task.name, verdict);
       if (verdict.kind === 'skipped') markDone(task, verdict.plan, winnersOfReuse(verdict.plan));
     }
     heartbeat(name);
-  }
+  };
+  // Each task of a group waits for those before it, and so does every task that follows one of the group.
+  const after = (name: string): string[] => [name, ...predecessorsOf(job.tasks[name]!)].flatMap((each) => shuffleGroupOf(job, each));
+  for (const level of levelsOf(job.order, after)) await mapInParallel(level, TASKS_AT_ONCE, decide);
   return verdicts;
 }
 

@@ -20,7 +20,8 @@ import { isManifest } from '../../../services/fuxi/project-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
 import type { InputServices } from '../inputs/find-input.ts';
-import { contentHashOf, type OutputFile, outputFiles, rejectedFiles } from '../inputs/output-files.ts';
+import type { TaskFile } from '../inputs/output-files.ts';
+import { contentHashOf, outputFiles, rejectedFiles, tableFiles } from '../inputs/output-files.ts';
 import { findTaskInputs, type TaskInputs } from '../inputs/task-inputs.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { changesSince, type TaskPrograms, unhashedScripts, withoutFiles } from './program-hashes.ts';
@@ -36,7 +37,7 @@ export interface Predecessors {
 export interface ExaminedTask {
   found: TaskInputs;
   /** The files of the earlier tasks' tables. */
-  sources: Record<string, OutputFile[]>;
+  sources: Record<string, TaskFile[]>;
   versions: Fingerprints;
   programs: TaskPrograms;
   /** Inputs that may have changed although their version has not. */
@@ -72,13 +73,13 @@ export async function examineTask(
   const sources: ExaminedTask['sources'] = {};
   if (!predecessors) return { found, sources, versions, programs, unversioned };
   const { tables, ranIn } = predecessors;
-  const add = (name: string, files: OutputFile[]): void => {
+  const add = (name: string, files: TaskFile[]): void => {
     const content = contentHashOf(files);
     if (content === undefined) unversioned.push(name);
     else versions[name] = content;
   };
   for (const source of new Set(tableSourcesOf(task)))
-    add(outputName(source), (sources[source] = await outputFiles(services.pangu, runId, tables[source]!)));
+    add(outputName(source), (sources[source] = await tableFiles(services.pangu, runId, tables[source]!)));
   for (const source of treeSourcesOf(task))
     add(treeName(source), await outputFiles(services.pangu, runId, { ...tables[source]!, position: 0 }));
   for (const source of rejectersOf(task)) add(rejectedNameOf(source), await rejectedFiles(services.pangu, runId, tables[source]!));

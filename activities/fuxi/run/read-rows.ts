@@ -11,7 +11,7 @@ import { type FoundTable, findTaskTable } from '../inputs/find-tables.ts';
 import { maskOf } from '../mask-secrets.ts';
 import type { FuxiServices } from '../services.ts';
 
-/** A job's result holds the values of up to 100 tasks, and a payload has at most 2 MiB. */
+/** The values of 100 tasks fit a job's result, which has at most 2 MiB. */
 const RESULT_BYTES_MAX = 16 * 1024;
 const RESULT_ROWS_MAX = 1_000;
 /** Maximum length of a failed check's message, which includes an example row. */

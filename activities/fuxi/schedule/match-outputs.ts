@@ -77,6 +77,7 @@ export const changingInputs = (job: Job, task: Task): DeclaredInput[] =>
 /** Tells of a task that reads what its job is about to replace. That is intended if the new rows are made from it. @param job resolved */
 export function ownOutputNotes(job: Job, name: string): Notes {
   const inputs = job.tasks[name] ? changingInputs(job, job.tasks[name]) : [];
+  if (inputs.length === 0) return {};
   const notes = declaredOutputs(job).map((declared) => {
     const output = outputOf(declared);
     if (!inputs.some((input) => mayRead(input, output))) return [];

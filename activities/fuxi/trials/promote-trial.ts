@@ -1,4 +1,4 @@
-/** The three activities of a promotion. Afterwards the trial is like a run that has failed after publishing, and the job takes it over as a retry would. */
+/** The three activities of a promotion. Afterwards the trial is a run that has published, whose finished tasks the job takes over. */
 
 import type { Publication } from '../../../services/fuxi/connections-contract.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
@@ -6,7 +6,7 @@ import { undoableMsOf } from '../../../services/fuxi/trials-contract.ts';
 import type { Run } from '../../../services/lineage/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { admitJob } from '../admit/admit-job.ts';
-import { createCleanupJob } from '../clean-up/cleanup-job.ts';
+import { removePrivateFiles } from '../clean-up/cleanup-job.ts';
 import { refuse } from '../failures.ts';
 import { planSecrets } from '../plan/plan-secrets.ts';
 import { createPublishJob } from '../publish/publish-job.ts';
@@ -64,13 +64,8 @@ export function createPromotion(services: FuxiServices) {
     async endTrial({ publication, digest }: AdmittedPromotion): Promise<void> {
       const { runId } = publication;
       const { cleanup } = (await readTrial(pangu, runId)) ?? {};
-      if (cleanup)
-        await createCleanupJob(services)({
-          ...cleanup,
-          runId,
-          failed: true,
-          finished: { ...cleanup.finished!, digest, isPublished: true, publication },
-        });
+      const finished = cleanup && { ...cleanup.finished!, digest, isPublished: true as const, publication };
+      if (finished) await withHeartbeats(() => removePrivateFiles(pangu, { ...cleanup, runId, finished }, { mayBeContinued: true }));
       await removeTrial(services, runId);
     },
   };

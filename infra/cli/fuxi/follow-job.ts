@@ -7,8 +7,9 @@ import { workflowRunUrl } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { requireJob } from '../../operations/existing-job.ts';
 import { describeFailure, explainFailure, type JobFailure } from '../../temporal/failure.ts';
-import { lastProgress, queryProgress } from '../../temporal/follow-workflow.ts';
+import { queryProgress } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
+import { finalProgress } from '../../temporal/stored-overview.ts';
 import { print, printJson, SilentFailure, withNpxPrefix } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { readDocument } from '../shared/read-document.ts';
@@ -38,7 +39,7 @@ const waitAndReport: WaitStrategy['waitAndReport'] = async (handle, { id, runId 
     );
     return;
   }
-  const status = await jobStatus(client, cluster, id, lastProgress);
+  const status = await jobStatus(client, cluster, id);
   if (json) printStatusAsJson(status);
   else print(describeStatus({ ...status, failure: undefined }, Date.now()));
   if (status.status === 'COMPLETED') return;
@@ -67,17 +68,12 @@ async function filesLeftBehind(failure: JobFailure, source: JobSource | undefine
 }
 
 /** The status of a job, with its progress (if a worker answers the query) and, if it has ended without success, the reason. */
-export async function jobStatus(
-  client: Client,
-  cluster: ClusterInfo,
-  id: string,
-  getProgress = queryProgress<JobProgress>,
-): Promise<JobStatus> {
+export async function jobStatus(client: Client, cluster: ClusterInfo, id: string): Promise<JobStatus> {
   const { runId, status, startTime, closeTime, memo } = await requireJob(client, id);
   const handle = client.workflow.getHandle(id, runId);
   const closed = hasEnded(status.name);
   const [progress, failure, result] = await Promise.all([
-    getProgress(handle),
+    closed ? finalProgress(handle, runId) : queryProgress<JobProgress>(handle),
     closed && status.name !== 'COMPLETED' ? handle.result().then(() => undefined, explainFailure) : undefined,
     status.name === 'COMPLETED' ? (handle.result() as Promise<JobResult>) : undefined,
   ]);

@@ -3,7 +3,8 @@ import { shellWord } from '../../../services/base/shell-words.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { plainNotes, splitNote } from '../../../services/fuxi/core/job-master/warnings.ts';
 import type { JobProgress, TaskProgress } from '../../../services/fuxi/progress-contract.ts';
-import { followProgress } from '../../temporal/follow-workflow.ts';
+import { followProgress, followWorkflow, queryProgress } from '../../temporal/follow-workflow.ts';
+import { finalProgress } from '../../temporal/stored-overview.ts';
 import { type Bar, createDisplay, type ProgressDisplay } from '../../terminal/progress-display.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { formatBytes, formatMs, quantity } from '../../terminal/units.ts';
@@ -45,7 +46,11 @@ export async function watchJob(handle: WorkflowHandle, options: WatchOptions = {
     for (const line of waitLines(progress.tasks)) sayOnce(line);
     onProgress?.(progress);
   };
-  await followProgress(handle, handleProgress, followOptions)
+  const poll = async (isOver: boolean): Promise<undefined> => {
+    const progress = await (isOver ? finalProgress(handle) : queryProgress<JobProgress>(handle));
+    return progress && handleProgress(progress);
+  };
+  await followWorkflow(handle, poll, followOptions)
     .finally(showRest)
     .finally(() => display.stop());
 }

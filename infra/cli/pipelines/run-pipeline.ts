@@ -10,7 +10,6 @@ import { commandPrincipal } from '../../connect/principal.ts';
 import { pageUrlInWebUi, temporalConfig, withTemporal } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { describeFailure } from '../../temporal/failure.ts';
-import { lastProgress } from '../../temporal/follow-workflow.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
 import { print, SilentFailure, say } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
@@ -41,7 +40,7 @@ export async function runHere(entry: string, options: RunOptions): Promise<void>
       const handle = await startRun(client, cluster, { document, source });
       if (!json) printStarted(startedWorkflowOf(cluster, handle), options);
       const output = options.watch ? { client, dir } : undefined;
-      return (await watchOrCancel(handle, output)) ? jobStatus(client, cluster, handle.workflowId, lastProgress) : undefined;
+      return (await watchOrCancel(handle, output)) ? jobStatus(client, cluster, handle.workflowId) : undefined;
     }),
   );
   if (!status) return;

@@ -1,9 +1,8 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
-import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { requireJob } from '../../operations/existing-job.ts';
 import { submittedJob, whyNoRetry } from '../../operations/rerun-job.ts';
 import { submitJob } from '../../operations/submit-job.ts';
-import { lastProgress } from '../../temporal/follow-workflow.ts';
+import { finalProgress } from '../../temporal/stored-overview.ts';
 import { taskState } from '../job/task-state.ts';
 import { command, hint, lines } from '../widgets.ts';
 import type { Action } from './contract.ts';
@@ -21,7 +20,7 @@ export const retry: Action = async (actor, { id = '', run: runId }) => ({
     if (refusal) throw new Error(refusal);
     const { document, wasFresh } = await submittedJob(client, run);
     actor.assertMayControl(id, document);
-    const progress = await lastProgress<JobProgress>(client.workflow.getHandle(id, runId));
+    const progress = await finalProgress(client.workflow.getHandle(id, runId), runId);
     const unfinished = Object.keys(progress?.tasks ?? {}).filter(
       (name) => !['done', 'skipped'].includes(taskState(progress!, name, false)[0]),
     );

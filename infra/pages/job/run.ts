@@ -1,14 +1,15 @@
 /** Reads the run of a job for the sections of its page. */
 
 import type { WorkflowExecutionDescription } from '@temporalio/client';
+import { GenerationCache } from '../../../services/base/generation-cache.ts';
 import type { PageQuery } from '../../../services/base/page-links.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import type { JobOverview } from '../../../services/fuxi/progress-contract.ts';
-import { GenerationCache } from '../../../services/zhongkui/generations.ts';
 import { tryQuery } from '../../temporal/follow-workflow.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
 import { ignoreNotFound } from '../../temporal/paused-work.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
+import { storedOverview } from '../../temporal/stored-overview.ts';
 import type { Query, Render, Viewer } from '../contract.ts';
 import type { Content, Html } from '../html.ts';
 import { badge, LIVE, type State } from '../widgets.ts';
@@ -24,7 +25,7 @@ export interface Run {
 
 const QUERY_TIMEOUT_MS = 15_000;
 
-/** A worker replays the whole history of an ended run to answer. The answer changes only with the history. */
+/** The answer changes only with the history. */
 const overviews = new GenerationCache<Promise<JobOverview | undefined> | undefined>(32);
 
 /** Makes a section that follows its run until that ends. `whenMissing` is for the one section that says why there is no run. */
@@ -43,10 +44,13 @@ export function ofRun(render: (viewer: Viewer, run: Run, query: Query) => Promis
 
 async function overviewOf(
   { client }: Viewer,
-  { workflowId, runId, historyLength }: WorkflowExecutionDescription,
+  { workflowId, runId, historyLength, status }: WorkflowExecutionDescription,
 ): Promise<JobOverview | undefined> {
   const key = `${runId} ${historyLength}`;
-  const asking = overviews.get(key) ?? tryQuery<JobOverview>(client.workflow.getHandle(workflowId, runId), 'overview', QUERY_TIMEOUT_MS);
+  const handle = client.workflow.getHandle(workflowId, runId);
+  const ask = async (): Promise<JobOverview | undefined> =>
+    (hasEnded(status.name) && (await storedOverview(handle, runId))) || tryQuery(handle, 'overview', QUERY_TIMEOUT_MS);
+  const asking = overviews.get(key) ?? ask();
   overviews.set(key, asking);
   if (!(await asking)) overviews.set(key, undefined);
   return await asking;

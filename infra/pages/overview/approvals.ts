@@ -6,10 +6,10 @@
 import type { WorkflowExecutionInfo, WorkflowHandle } from '@temporalio/client';
 import { tsToMs } from '@temporalio/common';
 import type { temporal } from '@temporalio/proto';
+import { GenerationCache } from '../../../services/base/generation-cache.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { PIPELINE_MEMO } from '../../../services/fuxi/core/job-master/pipelines.ts';
-import { GenerationCache } from '../../../services/zhongkui/generations.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import { tryQuery } from '../../temporal/follow-workflow.ts';
 import { OPEN_WORKFLOWS_QUERY } from '../../temporal/running-workflows.ts';

@@ -1,7 +1,7 @@
+import { GenerationCache } from '../../../services/base/generation-cache.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { DAY_MS } from '../../../services/base/units.ts';
 import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
-import { GenerationCache } from '../../../services/zhongkui/generations.ts';
 import { fuxiMasterOf } from '../../connect/fuxi.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { workflowsUrl } from '../../connect/temporal.ts';

@@ -11,27 +11,31 @@ import { type Node, nodesIn, parseSql } from './syntax-tree.ts';
 export interface QueryAnalysis {
   /** Referenced column names, in lowercase. */
   columns: ReadonlySet<string>;
-  isRowByRow: boolean;
   /** The query reads all columns, as `select *` does. */
   isStar: boolean;
 }
 
-/** Only the query itself can read a task's `input`, so its views don't matter for `isRowByRow`. */
 export async function analyzeWithViews(connection: DuckDBConnection, query: QueryText): Promise<QueryAnalysis> {
   const all = await Promise.all(textsOf(query).map((sql) => analyzeQuery(connection, sql)));
-  return { ...all[0]!, columns: new Set(all.flatMap(({ columns }) => [...columns])), isStar: all.some(({ isStar }) => isStar) };
+  return { columns: new Set(all.flatMap(({ columns }) => [...columns])), isStar: all.some(({ isStar }) => isStar) };
 }
 
 export async function analyzeQuery(connection: DuckDBConnection, sql: string): Promise<QueryAnalysis> {
   const { statements } = await parseSql(connection, sql);
   // DuckDB can't serialise a pivot.
-  if (statements?.length !== 1) return { columns: new Set(), isRowByRow: false, isStar: true };
+  if (statements?.length !== 1) return { columns: new Set(), isStar: true };
   const { node } = statements[0]!;
   const columns = new Set<string>();
   for (const { class: kind, column_names: names, using_columns: shared } of nodesIn(node))
     for (const name of ((kind === 'COLUMN_REF' ? names : shared) ?? []) as string[]) columns.add(name.toLowerCase());
   const isStar = nodesIn(node).some(({ class: kind }) => kind === 'STAR');
-  return { columns, isStar, isRowByRow: dependenceOfQuery(node, new Map(), await aggregates(connection)) === 'each' };
+  return { columns, isStar };
+}
+
+/** Only the query itself can read a task's `input`, so its views don't matter. */
+export async function isRowByRow(connection: DuckDBConnection, sql: string): Promise<boolean> {
+  const { statements } = await parseSql(connection, sql);
+  return statements?.length === 1 && dependenceOfQuery(statements[0]!.node, new Map(), await aggregates(connection)) === 'each';
 }
 
 let cachedAggregates: Promise<ReadonlySet<string>> | undefined;

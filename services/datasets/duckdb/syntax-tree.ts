@@ -1,4 +1,5 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { GenerationCache } from '../../base/generation-cache.ts';
 import { quoted } from '../../base/sql-quote.ts';
 
 /** A node of DuckDB's syntax tree or plan. */
@@ -25,9 +26,18 @@ export interface ParsedSql {
   statements?: { node: Node }[];
 }
 
+/** Planning and running a query parse it about eight times. The two limits keep this below 64 MB. */
+const trees = new GenerationCache<string>(1_000);
+const CACHED_LENGTH_MAX = 32_000;
+
 /** Returns the syntax tree as JSON text, for edits that must keep large integers exact. */
-export const serializeSql = async (connection: DuckDBConnection, sql: string): Promise<string> =>
-  String((await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`)).getRows()[0]![0]);
+export async function serializeSql(connection: DuckDBConnection, sql: string): Promise<string> {
+  const known = trees.get(sql);
+  if (known !== undefined) return known;
+  const tree = String((await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`)).getRows()[0]![0]);
+  if (sql.length + tree.length <= CACHED_LENGTH_MAX) trees.set(sql, tree);
+  return tree;
+}
 
 export const deserializeSql = async (connection: DuckDBConnection, json: string): Promise<string> =>
   String((await connection.runAndReadAll(`select json_deserialize_sql(${quoted(json)}::json)`)).getRows()[0]![0]);

@@ -37,7 +37,7 @@ export const sideSources = (
   );
 
 /** The analysis for a program that reads every column. */
-export const ALL_COLUMNS: QueryAnalysis = { columns: new Set(), isRowByRow: false, isStar: true };
+export const ALL_COLUMNS: QueryAnalysis = { columns: new Set(), isStar: true };
 
 /** Whether the input is empty and nothing shows its columns. Parquet files have their own, also if the plan lacks them. */
 export const hasUnknownColumns = ({ plan, ranges, isParquet }: PlannedInput): boolean =>

@@ -5,6 +5,7 @@
 
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import type { AttemptCounts, WrittenTable } from '../batch-contract.ts';
+import { splitsOfTable } from '../batch-contract.ts';
 import {
   type CopyProgram,
   type OneOutput,
@@ -23,7 +24,6 @@ import type { AttemptLog } from './attempt-log.ts';
 import { prepareCommand } from './command/prepare-command.ts';
 import { fetchShuffleInput } from './input/input-shuffle.ts';
 import { storeSideInputs } from './input/side-inputs.ts';
-import { keepTable } from './last-table.ts';
 import type { AttemptAssignment } from './messages.ts';
 import { prepareModule } from './module/prepare-module.ts';
 import { prepareCopy } from './operators/run-copy.ts';
@@ -36,6 +36,7 @@ import { OrderedOutput } from './output/output-ordered.ts';
 import { combineOutputs, outputPartsOf } from './output/output-several.ts';
 import { ShuffleOutput } from './output/output-shuffle.ts';
 import type { PreparedProgram, ProgramOutcome, RunnerServices } from './runner-services.ts';
+import { keepTable } from './small-tables.ts';
 
 /**
  * The share of a container's memory for records that wait to be sorted or merged, on either side of a shuffle. The rest is for the process itself (about 90
@@ -103,7 +104,7 @@ async function runProgram(
       // An attempt has all its output files or none, and a tree has a manifest.
       if (outcome.tree) delete outcome.hasNoFiles;
       if (!outcome.hasNoFiles && !outcome.isSlice)
-        return { ...counts, ...(await output.close()), ...outcome, ...(await smallTableOf(assignment, output)) };
+        return { ...counts, ...(await output.close()), ...outcome, ...(await smallTableOf(assignment, output, services)) };
       await output.abort();
       return { ...counts, bytesOut: 0, recordsOut: 0, ...outcome };
     } catch (error) {
@@ -113,10 +114,19 @@ async function runProgram(
   });
 }
 
-async function smallTableOf({ instance, output }: AttemptAssignment, closed: AttemptOutput): Promise<{ table?: WrittenTable }> {
+async function smallTableOf(
+  assignment: AttemptAssignment,
+  closed: AttemptOutput,
+  services: RunnerServices,
+): Promise<{ table?: WrittenTable }> {
+  const { instance, output, checks } = assignment;
   const part = outputPartsOf(closed)[outputsOf<OneOutput>(output).findLastIndex((each) => each.kind === 'files' && each.isTable)];
-  const table = instance === 0 && part instanceof FilesOutput && part.small && (await keepTable(part.small));
-  return table ? { table } : {};
+  const file = instance === 0 && part instanceof FilesOutput && part.small;
+  const table = file && (await keepTable(file));
+  if (!table) return {};
+  if (!checks) return { table };
+  const { passesChecks } = await import('../sql/check-own-table.ts');
+  return { table: { ...table, hasPassedChecks: await passesChecks(assignment, splitsOfTable(file.stat.path, table), services) } };
 }
 
 type OtherProgram = Exclude<Program, QueryProgram>;

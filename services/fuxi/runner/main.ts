@@ -27,7 +27,6 @@ import { attemptFailure, failureFacts, storageFailure } from './failures.ts';
 import { guardGroup, killOwnGroup } from './isolation/guard.ts';
 import type { RunnerIdentity } from './isolation/identity.ts';
 import { InitialFiles } from './isolation/initial-files.ts';
-import { bytesOfLastTable } from './last-table.ts';
 import {
   type AttemptAssignment,
   type AttemptIdentity,
@@ -46,6 +45,7 @@ import { assertNoLateEmit } from './module/emit.ts';
 import { NeedsNewRunner, RunnerHistory } from './module/history.ts';
 import { readPrintedOutput } from './printed.ts';
 import type { RunnerServices } from './runner-services.ts';
+import { bytesOfSmallTable } from './small-tables.ts';
 
 guardGroup();
 process.on('disconnect', killOwnGroup);
@@ -216,7 +216,7 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
       ]);
       return connectObjects(kuafu, cluster, outsideObjectsClient(kuafu, cluster, node));
     };
-    return { pangu: createPangu({ cluster, kuafu, node }), objects, cached: bytesOfLastTable };
+    return { pangu: createPangu({ cluster, kuafu, node }), objects, cached: bytesOfSmallTable };
   };
   const inputs = new Map<string, Promise<FileInput>>();
   return {

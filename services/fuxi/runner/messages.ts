@@ -11,7 +11,18 @@ export interface AttemptAssignment
     SliceOrder,
     Pick<
       BatchRequest,
-      'job' | 'task' | 'resources' | 'program' | 'input' | 'sideInputs' | 'output' | 'variables' | 'valueTypes' | 'timeoutMs' | 'isLast'
+      | 'job'
+      | 'task'
+      | 'resources'
+      | 'program'
+      | 'input'
+      | 'sideInputs'
+      | 'output'
+      | 'variables'
+      | 'valueTypes'
+      | 'timeoutMs'
+      | 'isLast'
+      | 'checks'
     > {
   instance: number;
   attempt: number;

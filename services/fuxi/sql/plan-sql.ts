@@ -3,7 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { hasCode, ignoreCodes, tryOr } from '../../base/errors.ts';
-import { analyzeWithViews } from '../../datasets/duckdb/analyze-query.ts';
+import { GenerationCache } from '../../base/generation-cache.ts';
+import { jsonHash } from '../../base/json-hash.ts';
+import { analyzeWithViews, isRowByRow } from '../../datasets/duckdb/analyze-query.ts';
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
 import { isRepeatable } from '../../datasets/duckdb/is-repeatable.ts';
 import { mapRows } from '../../datasets/duckdb/row-mapping.ts';
@@ -16,7 +18,7 @@ import { divideCsvFiles } from '../../datasets/schema/divide-csv.ts';
 import { inferTable } from '../../datasets/schema/infer-table.ts';
 import { FuxiError } from '../contract.ts';
 import { readTableSchema } from '../functions/read-schema.ts';
-import type { NameTables, SqlPlanner } from '../sql-contract.ts';
+import type { NameTables, QueryDescription, SqlPlanner } from '../sql-contract.ts';
 import { sqlProblems } from './check-job.ts';
 import { countRows } from './count-rows.ts';
 import { describeQuery } from './describe-query.ts';
@@ -26,6 +28,8 @@ import { readValues } from './read-values.ts';
 
 /** Enough for a DuckDB that only parses queries. */
 const MEMORY_MIB = 64;
+/** A scheduled job has the same queries and columns in most runs. */
+const DESCRIPTIONS_CACHED = 2_000;
 
 /**
  * Creates the SQL analysis for planning jobs. It opens no connection and loads no DuckDB until the first job with SQL. The planner first calls
@@ -49,10 +53,12 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
     const { connection, close } = await connect();
     return use(connection).finally(close);
   };
+  const descriptions = new GenerationCache<QueryDescription>(DESCRIPTIONS_CACHED);
   const parquet = new FileInput(storage, sharedDirectories, { kind: 'parquet' });
   return {
     link: (job) => linkQueries(job, nameTables, connect),
-    describe: (query, tables) => withConnection((connection) => describeQuery(connection, query, tables)),
+    describe: (query, tables) =>
+      descriptions.orCompute(jsonHash([query, tables]), () => withConnection((connection) => describeQuery(connection, query, tables))),
     formatOf: (input) => detectFormat(asTableFiles(parquet, input)),
     async readTaskTable(input, onFile) {
       await mkdir(scratch, { recursive: true });
@@ -64,7 +70,8 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
     values: (splits, rowsMax) => readValues(parquet, splits, rowsMax),
     async analyze(query) {
       try {
-        return await analyzeWithViews((await database()).connection, query);
+        const { connection } = await database();
+        return { ...(await analyzeWithViews(connection, query)), isRowByRow: await isRowByRow(connection, query.sql) };
       } catch (error) {
         // This host has no DuckDB, but the hosts that run the containers may.
         if (hasCode(error, 'ProgramNotFound')) return { columns: new Set(), isRowByRow: false };

@@ -3,7 +3,6 @@
  * through local files, because DuckDB reads and writes these much faster than it exchanges rows with JavaScript.
  */
 
-import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { analyzeWithViews } from '../../datasets/duckdb/analyze-query.ts';
 import { bindQuery, createViews } from '../../datasets/duckdb/bind-query.ts';
@@ -12,7 +11,6 @@ import type { QueryMismatch } from '../../datasets/duckdb/needed-types.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { FuxiError, type OneOutput, outputsOf } from '../contract.ts';
 import { inlineValues } from '../core/columns/sql-values.ts';
-import { openAttemptDatabase } from '../functions/attempt-database.ts';
 import type { TableSource } from '../functions/open-input-table.ts';
 import { sideSources } from '../functions/open-input-table.ts';
 import { isFirstOfEmptyInput, type PlannedInput, planInput } from '../functions/planned-input.ts';
@@ -23,6 +21,7 @@ import type { AttemptOutput } from '../runner/output/output.ts';
 import type { PreparedProgram, RunnerServices } from '../runner/runner-services.ts';
 import { serveFunctionCalls } from '../sql-functions/call-functions.ts';
 import { deliverResult, isTable } from './deliver-result.ts';
+import { openQueryDatabase } from './query-database.ts';
 import { openQueryTables } from './query-tables.ts';
 
 export async function prepareSql(
@@ -32,9 +31,7 @@ export async function prepareSql(
   log: AttemptLog,
 ): Promise<PreparedProgram> {
   const sql = inlineValues(program.sql, assignment.values, assignment.valueTypes);
-  const directory = await mkdtemp(join(services.scratchDirectory, 'sql-'));
-  const database = await openAttemptDatabase(assignment.resources, directory, [services.workDirectory]);
-  const { connection } = database;
+  const { connection, directory, close } = await openQueryDatabase(assignment, services);
   assertNoProblem(await syntaxProblem(connection, sql));
   const analysis = await analyzeWithViews(connection, { ...program, sql });
   const functions = await serveFunctionCalls(connection, program.functions ?? [], services, log, directory);
@@ -66,8 +63,7 @@ export async function prepareSql(
       const hasResult = await query(input, output, counts, planned);
       // No `finally` is needed: after a failure, the whole container is removed.
       await functions.close();
-      database.close();
-      await rm(directory, { recursive: true });
+      await close();
       // A part of 0 bytes is not Parquet, and would keep other programs from reading its directory.
       const isParquetPart = isParquet && planned !== undefined && planned.plan.instances.length > 1;
       return !hasResult && (outputs.some(isTable) || isParquetPart) && !feedsShuffle ? { hasNoFiles: true } : undefined;

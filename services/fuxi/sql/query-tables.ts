@@ -32,10 +32,12 @@ export async function openQueryTables(
   return { tables, empty };
 }
 
+export const isQualifiedName = (name: string): boolean => /^[^./]+\.[^./]+$/.test(name);
+
 /** Lets the query write `eu.sales` for the table of that name, which DuckDB reads as a table in a schema. */
 async function addQualifiedName(connection: DuckDBConnection, { name, columns }: TypedTable): Promise<void> {
-  const [, schema, table] = /^([^./]+)\.([^./]+)$/.exec(name) ?? [];
-  if (!schema || !table) return;
+  if (!isQualifiedName(name)) return;
+  const [schema, table] = name.split('.') as [string, string];
   await connection.run(`create or replace temp view ${quotedName(name)} as select ${columns.map(nullColumnSql).join(', ') || 'null'}`);
   await connection.run(`create schema if not exists memory.${quotedName(schema)}`);
   await connection.run(`create or replace view memory.${quotedName(schema)}.${quotedName(table)} as from temp.main.${quotedName(name)}`);

@@ -16,7 +16,7 @@ export async function readValues(input: FileInput, splits: SplitsFile, rowsMax: 
   try {
     const { connection } = database;
     const files = { kind: 'files', format: { kind: 'parquet' }, pieces: input.pieces(splits, 0) } as const;
-    const table = await openTable(connection, 'rows', files, splits, { columns: new Set(), isRowByRow: false, isStar: true }, directory);
+    const table = await openTable(connection, 'rows', files, splits, { columns: new Set(), isStar: true }, directory);
     await table!.fill({ bytesIn: 0, recordsIn: 0 });
     const rows = await connection.runAndReadAll(`from rows limit ${rowsMax}`);
     return rows.convertRowObjects(await exactJson()) as InstanceValues[];

@@ -20,8 +20,6 @@ export const plainPath = (path: string): string => withoutCluster(path).replace(
 
 export const prefixBelow = (path: string): string => (path === '/' ? path : `${path}/`);
 
-export { isWithin };
-
 export const areOverlapping = (a: string, b: string): boolean => isWithin(a, b) || isWithin(b, a);
 
 /** The location itself, and the directories above it. */

@@ -26,7 +26,7 @@ export async function adoptFiles(
 ): Promise<TableFile[] | undefined> {
   const files = rows.files.filter(({ size }) => size > 0);
   const hasGoodSizes =
-    sizeOfFiles(files) >= MEAN_BYTES_MIN * files.length &&
+    (files.length === 1 || sizeOfFiles(files) >= MEAN_BYTES_MIN * files.length) &&
     files.every(({ size }) => size <= (key ? MERGED_FILE_BYTES_MAX : FILE_BYTES_MAX));
   const isPlain = layout.columns.every((column) => isOrdered(column.type) && nameInFiles(column) === column.name);
   if (!hasGoodSizes || !isPlain || partition.length < layout.partitionedBy.length) return undefined;

@@ -4,14 +4,12 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Database } from '../../base/database.ts';
 import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
+import { mapInParallel } from '../../base/in-parallel.ts';
 import { onDemand } from '../../base/on-demand.ts';
-import { Slots } from '../../base/slots.ts';
 import { openDatabase } from '../../datasets/client.ts';
 import { DatasetError } from '../../datasets/contract.ts';
 import {
@@ -31,8 +29,6 @@ import { jobTableName } from '../core/table-name.ts';
 import { countRows } from '../engine/changes/context.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
 import type { NameCatalogue } from '../engine/resolve-names.ts';
-import { interruptOn } from '../interrupt-on.ts';
-import { ownScratch } from '../own-scratch.ts';
 import { resolveJobQuery } from '../stages/resolve-job-query.ts';
 import { readCursor } from '../store/cursors.ts';
 import { createFunctionStore } from '../store/function-store.ts';
@@ -51,13 +47,13 @@ import { queryAfterLoads } from './query-after.ts';
 import { rewriteZeros, stageFiles } from './stage-files.ts';
 import { storedRows } from './table-rows.ts';
 import { forgetTrialTables, storeTrialTables } from './trial-tables.ts';
+import { createWorkspaces } from './workspaces.ts';
 
-/** Together these bound the memory that loads take in a worker. Further loads wait. */
-const LOADS_AT_ONCE = 2;
-const MEMORY_MIB = 1_024;
-const THREADS = 2;
 /** A master before 0.4 refuses a load whose table follows with other columns. The commit is then repeated until the master is upgraded. */
 const OLD_MASTER_WAIT_MS = 1_000;
+/** A master names a table's files by its own clock. If that is further behind, their task is not skipped the next time. */
+const CLOCK_SKEW_MS = 60_000;
+const MANIFESTS_AT_ONCE = 8;
 
 export interface SqlTablesOptions {
   /** Absent if the worker has no database. */
@@ -68,8 +64,7 @@ export interface SqlTablesOptions {
 }
 
 export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTables {
-  const slots = new Slots(LOADS_AT_ONCE);
-  const scratch = onDemand(() => emptyScratch(dataDir));
+  const { withPlanner, withWriter } = createWorkspaces(dataDir);
 
   function catalogue(): Database {
     if (!db) throw new DatasetError('InvalidJob', 'the worker needs the database for SQL tables; start it with FEITIAN_DATABASE_URL');
@@ -84,33 +79,28 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
   });
 
   async function plan(loads: Parameters<typeof planLoads>[1], existing: ExistingLayout | undefined): Promise<LoadPlan[]> {
-    return withWorkspace(await scratch.get(), new AbortController().signal, (workspace) => planLoads(workspace, loads, existing));
+    return withPlanner((workspace) => planLoads(workspace, loads, existing));
   }
 
-  /** @param filesIn gives the new files, or nothing if tasks have to write them */
+  /** @param source the new files, or who writes them. @returns the files, unless tasks have to write them */
   async function stage(
     request: TableLoad,
     plan: LoadPlan & Pick<StagedLoad, 'newId'>,
     to: string,
     signal: AbortSignal,
-    filesIn = (workspace: Workspace): Promise<TableFile[] | undefined> =>
-      stageFiles(pangu, workspace, { rows: request.rows, plan, to }, signal),
+    source: TableFile[] | 'worker' | 'tasks' = 'worker',
   ): Promise<TableFile[] | undefined> {
-    await slots.take(1, signal);
-    try {
-      const [before] = plan.replaces && !plan.follows ? await readTables(catalogue(), [plan.table]) : [];
-      const { files, ...zeros } = await withWorkspace(await scratch.get(), signal, async (workspace) => ({
-        files: await filesIn(workspace),
-        ...(before &&
-          isSameLayout(before, plan.replaces!) && { rewritten: await rewriteZeros(pangu, workspace, { before, plan, to }, signal) }),
-      }));
-      const manifest: Manifest = { request, staged: { ...plan, owner: request.owner, files: files ?? [], ...zeros } };
-      await pangu.mkdir(to, { recursive: true });
-      await pangu.writeFile(files ? manifestPath(to) : draftPath(to), JSON.stringify(manifest));
-      return files;
-    } finally {
-      slots.release(1);
-    }
+    const [before] = plan.replaces && !plan.follows ? await readTables(catalogue(), [plan.table]) : [];
+    const convert = (workspace: Workspace): Promise<TableFile[]> => stageFiles(pangu, workspace, { rows: request.rows, plan, to }, signal);
+    const files = source === 'worker' ? await withWriter(signal, convert) : source === 'tasks' ? undefined : source;
+    const staged: StagedLoad = { ...plan, owner: request.owner, files: files ?? [] };
+    if (before && isSameLayout(before, plan.replaces!))
+      staged.rewritten = await withWriter(signal, (workspace) => rewriteZeros(pangu, workspace, { before, plan, to }, signal));
+    signal.throwIfAborted();
+    await pangu.writeFile(files ? manifestPath(to) : draftPath(to), JSON.stringify({ request, staged } satisfies Manifest), {
+      parents: true,
+    });
+    return files;
   }
 
   async function readManifest({ directory }: LoadedTable): Promise<Manifest | undefined> {
@@ -179,10 +169,16 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
         const { rows } = request;
         const planned = (await plan([request], await findLayout(catalogue(), request.destination)))[0]!;
         const [{ table }, newId] = [planned, randomUUID()];
-        const adopt = async (workspace: Workspace) => (mayMove ? adoptFiles(pangu, workspace, rows, planned) : undefined);
-        const files = await stage(request, { ...planned, newId }, directory, signal, adopt);
+        const adopted = mayMove ? await withPlanner((workspace) => adoptFiles(pangu, workspace, rows, planned)) : undefined;
+        const files = await stage(request, { ...planned, newId }, directory, signal, adopted ?? (instances ? 'tasks' : 'worker'));
         const loaded = { table, directory, rows: countRows(files ?? []) };
-        if (files) return { ...loaded, movesTo: `${TABLES_DIRECTORY}/${(await readDefinition(catalogue(), table))?.id ?? newId}` };
+        if (adopted)
+          return {
+            ...loaded,
+            movesTo: `${TABLES_DIRECTORY}/${(await readDefinition(catalogue(), table))?.id ?? newId}`,
+            namesAfter: String(Date.now() - CLOCK_SKEW_MS),
+          };
+        if (!instances) return loaded;
         const units = rows.files.map((file) => [file]);
         return { ...loaded, plan: planTableWork({ kind: 'load', columns: rows.columns, plan: planned }, units, instances, directory) };
       }),
@@ -199,11 +195,7 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
       withJobErrors(async () => {
         const { request, staged } = (await readManifest(load))!;
         const [table] = await readTables(catalogue(), [staged.table]);
-        const candidates = table
-          ? await withWorkspace(await scratch.get(), new AbortController().signal, ({ connection }) =>
-              mergeCandidates(connection, table, staged, looseColumns),
-            )
-          : [];
+        const candidates = table ? await withPlanner(({ connection }) => mergeCandidates(connection, table, staged, looseColumns)) : [];
         staged.merged = { base: table && { id: table.id, version: table.version }, remove: [], add: [] };
         // A call that has timed out may still be running, with another version of the table.
         const directory = `${load.directory}/${newId('merge')}`;
@@ -239,13 +231,12 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
     forgetTrial: async (runId) => db && forgetTrialTables(db, runId),
 
     async change(loads) {
-      const changes: LoadChange[] = [];
-      for (const load of loads) {
+      const changes = await mapInParallel(loads, MANIFESTS_AT_ONCE, async (load): Promise<LoadChange> => {
         const manifest = await readManifest(load);
         // An older worker may have staged the load, and has kept the writer only in the request.
         const writer = manifest?.request.destination.writer;
-        changes.push({ directory: load.directory, ...(manifest && { staged: { ...manifest.staged, ...(writer && { writer }) } }) });
-      }
+        return { directory: load.directory, ...(manifest && { staged: { ...manifest.staged, ...(writer && { writer }) } }) };
+      });
       return { change: changes, destinations: changes.map(({ staged }) => staged && destinationOf(staged)) };
     },
 
@@ -280,36 +271,6 @@ function isStagedFor(staged: StagedLoad, { layout, replaces, follows }: LoadPlan
 function destinationOf({ table, layout, partition, batch, supersedes }: StagedLoad): TableDestination {
   if (partition.length === 0) return { table, batch, supersedes };
   return { table, batch, supersedes, partition: Object.fromEntries(partitionColumns(layout).map(({ name }, i) => [name, partition[i]!])) };
-}
-
-/** A killed process may have had the same process id, as in a container, and have left files. */
-async function emptyScratch(dataDir: string): Promise<string> {
-  const scratch = await ownScratch(dataDir);
-  await rm(scratch, { recursive: true, force: true });
-  await mkdir(scratch, { mode: 0o700 });
-  return scratch;
-}
-
-/** Runs `work` with a DuckDB of its own, which the signal interrupts. */
-async function withWorkspace<T>(scratch: string, signal: AbortSignal, work: (workspace: Workspace) => Promise<T>): Promise<T> {
-  const directory = await mkdtemp(join(scratch, 'load-'));
-  try {
-    const { connection, close } = await openDatabase({
-      threads: THREADS,
-      memoryMiB: MEMORY_MIB,
-      directories: [directory],
-      spillDirectory: join(directory, 'spills'),
-    });
-    const stopInterrupting = interruptOn(signal, connection);
-    try {
-      return await work({ connection, directory });
-    } finally {
-      stopInterrupting();
-      close();
-    }
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
 }
 
 async function withJobErrors<T>(work: () => Promise<T>): Promise<T> {

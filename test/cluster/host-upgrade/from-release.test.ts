@@ -35,7 +35,6 @@ test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))(
       const before = programs();
       const workload = await Workload.start(hosts.all);
       async function upgrade(...flags: string[]): Promise<void> {
-        await workload.begin();
         console.log(await first.feitian('upgrade', ...flags));
         await workload.recovery();
         console.log(`verified: ${JSON.stringify(await workload.verify())}`);
@@ -43,6 +42,8 @@ test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))(
       }
       try {
         first.program = COMMAND;
+        // Only for the upgrade: a job that begins between the two must end before the rollback.
+        await workload.begin();
         await upgrade();
         for (const program of programs()) expect(before).not.toContain(program);
         await upgrade('--rollback');

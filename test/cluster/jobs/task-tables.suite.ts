@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { failureOf, outputLines, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { stepsOf } from '../../helpers/history-steps.ts';
 import { sh, shortJobs } from '../../helpers/short-jobs.ts';
 
 export const taskTablesSuite = (cluster: () => TestCluster) =>
@@ -46,7 +47,12 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
         scheduled
           .filter(({ activityType }) => activityType!.name === name)
           .map(({ input }) => JSON.parse(String(input!.payloads![0]!.data)));
-      expect(inputsOf('planDeferredTask').map(({ task }) => task.name)).toEqual(['skippable']);
+      expect((await stepsOf(handle)).filter((name) => /Deferred|Batch/.test(name))).toEqual([
+        'runBatch',
+        'runBatch',
+        'planDeferredTask',
+        'runBatch',
+      ]);
       const [, step, skippable] = inputsOf('runBatch');
       expect(step.input).toEqual(skippable.input);
     });
@@ -197,20 +203,16 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
       );
     });
 
-    it('a job with a program, a check and a table has eight steps besides the marker of its version', async () => {
+    it('a job with a program, a check and a table takes each step once', async () => {
       const job = await start({
         rows: { run: sh('echo n; echo 1', { stdout: 'csv' }), checks: { unique: ['n'] }, output: { table: 'steps' } },
       });
       await resultOf(job);
-      const steps = (await job.fetchHistory()).events!.flatMap(
-        ({ activityTaskScheduledEventAttributes: activity, markerRecordedEventAttributes: marker }) => {
-          const local = marker?.details?.data?.payloads?.[0]?.data;
-          return activity?.activityType?.name ?? (local ? JSON.parse(Buffer.from(local).toString()).activity_type : []);
-        },
+      // On a busy cluster, containers take more exchanges.
+      const steps = (await stepsOf(job)).filter((name) => !/Containers|exchange/.test(name));
+      expect(steps.join(' ')).toBe(
+        'planJob runBatch planDeferredTask runBatch prepareLoads indexOutputs publishJob cleanupJob packOverview',
       );
-      // On a busy cluster, containers take more exchanges, and a slow local activity is repeated as a normal one.
-      const fixed = steps.filter((name, i) => name !== steps[i - 1] && !/Containers|exchange|planTableJob/.test(name));
-      expect(fixed).toEqual(['planJob', 'runBatch', 'planDeferredTask', 'runBatch', 'prepareTable', 'publishOutputs', 'cleanupJob']);
       expect(await sql('select n::int from steps')).toEqual([[1]]);
     });
 

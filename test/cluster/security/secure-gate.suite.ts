@@ -117,6 +117,9 @@ export const secureGateSuite = (cluster: () => SecureCluster) =>
       const repair = await start(ann.temporal, { job: document, only: ['stale'] }, 'viewer', 'fuxiBackfill');
       expect(await failureOf(repair)).toMatchObject({ type: 'JobsFailed' });
       expect((await failureOf(ann.temporal.workflow.getHandle('viewer-2026-01-01T00:00'))).message).toContain('tables/private:read');
+      // So many tasks are planned in a normal activity instead of a local one.
+      const tasks = Object.fromEntries(Array.from({ length: 101 }, (_, i) => [`t${i}`, { run: { sql: 'from sales.window' } }]));
+      expect((await failureOf(await start(ann.temporal, { ...document, tasks }, 'many-viewers'))).message).toContain('tables/private:read');
     });
 
     it("a member's odpsQuery reads and writes only what she may", async () => {

@@ -20,7 +20,6 @@ describe('forEach over many values', () => {
     const { client } = stage.environment;
     const workflowId = newId('each');
     const { result } = await play(stage, { plan, runBatch, containers: 4 }, (): Promise<JobResult> => {
-      Object.assign(stage.steps, { planTableJob: stage.steps.planJob });
       return client.workflow.execute('fuxiJob', { taskQueue: FEITIAN_QUEUE, workflowId, args: [{ name: 'each', tasks: { each: task } }] });
     });
     const history = await largestHistory(client, workflowId);

@@ -74,7 +74,6 @@ beforeAll(async () => {
   };
   await new Promise<void>((begun) => {
     playing = play(stage, { plan, runBatch: succeed, containers: 4, more }, () => {
-      Object.assign(stage.steps, more);
       begun();
       return new Promise<void>((resolve) => {
         endPlay = resolve;

@@ -22,6 +22,7 @@ interface Step {
   instances?: number;
   memoryMiB?: number;
   isDeferred?: true;
+  isQuery?: true;
 }
 
 /** The real scheduler, with room for one container on each node. */
@@ -76,8 +77,10 @@ async function runSteps(workflowId: string, steps: Record<string, Step>, disturb
   const scheduler = new Scheduler(workflowId);
   const byTask = <T>(of: (step: Step) => T) => Object.fromEntries(Object.entries(steps).map(([name, step]) => [name, of(step)]));
   const planOf = ({ instances = 1 }: Step) => ({ instances, bytes: [], preferred: [], nodes: [], inputBytes: 0, inputFiles: 0 });
-  const tasks = byTask(({ needs, instances, memoryMiB }) => ({
-    run: { command: ['x'] },
+  const tasks = byTask(({ needs, instances, memoryMiB, isQuery, isDeferred }) => ({
+    // Such a task is planned in a normal activity, during which signals arrive.
+    ...(isDeferred && !isQuery && { input: '/in' }),
+    run: isQuery ? { sql: 'select 1' } : { command: ['x'] },
     needs,
     instances,
     resources: { memoryMiB },
@@ -99,9 +102,8 @@ async function runSteps(workflowId: string, steps: Record<string, Step>, disturb
     await disturb(scheduler, { task: name, runId });
     return { tasks: { [name]: planOf(steps[name]!) } };
   };
-  const plan = { tasks: byTask((step) => ({ ...planOf(step), isDeferred: step.isDeferred })) };
+  const plan = { cores: 2, tasks: byTask((step) => ({ ...planOf(step), isDeferred: step.isDeferred })) };
   const { result: history, trace } = await play(stage, { plan, runBatch, more: { planDeferredTask } }, async () => {
-    Object.assign(stage.steps, { planTableJob: stage.steps.planJob });
     stage.steps.exchange = (words) => {
       if (words.want > 0) asked.push(words.task);
       return createExchange(scheduler.master, () => {})(exchangeSchema.parse(words));
@@ -126,6 +128,22 @@ it('a chain asks for a container once, and again for a task of another size', as
   expect(asked).toEqual(['a', 'e']);
 });
 
+const queries: Record<string, Step> = Object.fromEntries([...'abcdefgh'].map((name) => [name, { isQuery: true }]));
+
+it('small queries that are ready together follow each other in two containers', async () => {
+  const { asked, batches } = await runSteps('queries', queries);
+  expect([[...new Set(asked)], batches.length]).toEqual([['a', 'b'], 8]);
+});
+
+it('paused queries hold up no others', async () => {
+  const update = (name: string) =>
+    Promise.all(['c', 'd'].map((task) => stage.environment.client.workflow.getHandle('paused').executeUpdate(name, { args: [task] })));
+  let pausing: Promise<unknown> | undefined;
+  const { batches } = await runSteps('paused', queries, (_, { task }) => (task === 'h' ? update('resume') : (pausing ??= update('pause'))));
+  const ran = batches.map(({ task }) => task);
+  expect(Math.min(ran.indexOf('c'), ran.indexOf('d'))).toBeGreaterThan(ran.indexOf('h'));
+});
+
 it.each(['b', 'c'])('a chain leaves a node that is drained during %s', async (during) => {
   let first: string | undefined;
   const { batches } = await runSteps(`drained-${during}`, chain, (scheduler, { task, node }) => {
@@ -148,6 +166,7 @@ it('only the running task of a chain runs again when its node is lost', async ()
 it('a random graph runs each instance once, only in booked containers, while the scheduler restarts and drains, and replays', async () => {
   const random = seededRandom(RUN_SEED);
   const stepOf = (i: number): Step => ({
+    ...(i >= 25 && { isQuery: true }),
     ...(i > 0 && { needs: [...new Set([1 + random.int(2), 1].slice(0, 1 + random.int(2)).map((back) => `t${Math.max(0, i - back)}`))] }),
     ...[{ instances: 2 }, { memoryMiB: 2048 }, { isDeferred: true as const }, { isDeferred: true as const }][random.int(10)],
   });

@@ -1,7 +1,8 @@
 /** Parses `at`, the paths in the working directory at which a program expects an input or leaves its output. */
 
+import { isWithin } from '../../../base/is-within.ts';
 import type { ReportProblem } from '../../../base/problems.ts';
-import { type At, isWithin, pathsOf } from '../../files-contract.ts';
+import { type At, pathsOf } from '../../files-contract.ts';
 import { mentionsDate, NO_DATE } from '../schedule/job-dates.ts';
 import type { TaskSpec } from './document-schema.ts';
 import type { Task } from './job.ts';

@@ -6,7 +6,16 @@
 import { joinNotes, type Notes, notesAbout } from '../../../base/notes.ts';
 import type { AttemptReport, UsedFiles } from '../../batch-contract.ts';
 import { FuxiError, NO_WINNER, type Winners } from '../../contract.ts';
-import type { Decision, EarlierRun, JobPhase, JobPlan, JobProgress, JobResult, TaskProgress } from '../../progress-contract.ts';
+import type {
+  Decision,
+  EarlierRun,
+  JobOverview,
+  JobPhase,
+  JobPlan,
+  JobProgress,
+  JobResult,
+  TaskProgress,
+} from '../../progress-contract.ts';
 import type { TableDestination } from '../../tables-contract.ts';
 import { describeExport } from '../document/connection-fields.ts';
 import { isExport, type Job, publishedOutput } from '../document/job.ts';
@@ -44,7 +53,6 @@ export class JobState {
   phase: JobPhase = 'planning';
   paused = false;
   priority: number;
-  plan: JobPlan | undefined;
   /** The runs of other jobs that this job waited for (`after` in its document). */
   cameAfter: EarlierRun[] = [];
   /** Notes for the user about how the job was started. */
@@ -61,7 +69,6 @@ export class JobState {
   readonly decisions: Decision[] = [];
   readonly busy = new BusyTime();
   readonly stepWarnings = new StepWarnings();
-  #taskNotes: Notes = {};
   /** Those of the `endNotes` that are warnings. */
   readonly #endWarnings = new Set<string>();
   #planned: PlannedJob | undefined;
@@ -73,7 +80,7 @@ export class JobState {
   readonly #startedAtMs: number;
   /** When planning began, after any wait for other jobs. */
   #planningAtMs: number;
-  /** The latest progress of each TaskMaster, by task and shard. Shard -1 is a placeholder with the counts of the plan. */
+  /** The latest progress of each TaskMaster, by task and shard. */
   readonly #reports = new Map<string, Map<number, TaskProgress>>();
   readonly #winners = new Map<string, Winners>();
   readonly #outcomes = new Map<string, Omit<TaskOutcome, 'winners'>>();
@@ -101,19 +108,24 @@ export class JobState {
     this.#planningAtMs = nowMs;
   }
 
-  /** Call again whenever a deferred task has been planned. `linkedJob` has the tables that its queries name, and no stages. */
+  /** Call again when a task gets stages. Other plans of deferred tasks are added to `planned` in place. `linkedJob` has the tables that its queries name, and no stages. */
   recordPlan(linkedJob: Job, planned: PlannedJob, nowMs: number): void {
     this.#plannedAtMs ??= nowMs;
     this.#declaredJob = linkedJob;
     this.#job = withStages(linkedJob, planned.stages);
+    this.#planned = planned;
+  }
+
+  get plan(): JobPlan | undefined {
+    const planned = this.#planned;
+    if (!planned) return undefined;
     const tasks: JobPlan['tasks'] = {};
     for (const name of this.#job.order) {
       const task = this.#job.tasks[name]!;
       const { instances, inputBytes, inputFiles } = planned.tasks[name]!;
-      const declared = linkedJob.tasks[name];
+      const declared = this.#declaredJob.tasks[name];
       const after = [...new Set([...predecessorsOf(task), ...(declared ? predecessorsOf(declared) : [])])];
       tasks[name] = { instances, after, inputBytes, inputFiles, program: describeProgram(task), resources: startResources(task, planned) };
-      this.#reports.set(name, (this.#reports.get(name) ?? new Map()).set(-1, noProgress(instances, inputBytes)));
     }
     const tables = this.loads().map(({ task, destination }) => ({ task, table: describeDestination(destination) }));
     const outputs = this.#outputs().map(({ task, directory, overwrite, isTree }) => ({
@@ -122,14 +134,16 @@ export class JobState {
       overwrite: overwrite !== false,
       ...(isTree && { isTree }),
     }));
-    this.plan = { tasks, order: this.#job.order, outputs, ...(tables.length > 0 ? { tables } : {}) };
-    this.#planned = planned;
+    return { tasks, order: this.#job.order, outputs, ...(tables.length > 0 ? { tables } : {}) };
+  }
+
+  #taskNotes(planned: PlannedJob): Notes {
     const notes = this.#job.order.map((name) => {
       const { skipping } = planned.tasks[name]!;
       const because = Object.hasOwn(planned.finished?.done ?? {}, name) ? undefined : skipping?.because;
       return notesAbout(name, joinNotes(because === undefined ? [] : [because], planned.tasks[name]));
     });
-    this.#taskNotes = joinNotes(...notes);
+    return joinNotes(...notes);
   }
 
   /** Adds to the `endNotes` what they don't have yet. A note about one task begins with its name (`notesAbout`). */
@@ -173,8 +187,7 @@ export class JobState {
   finishTask(task: string, { winners, ...outcome }: TaskOutcome, nowMs: number): void {
     this.#winners.set(task, winners);
     this.#outcomes.set(task, outcome);
-    const isOrdinary = (name: string): boolean => this.#job.tasks[name]!.when === undefined;
-    if (isOrdinary(task) && this.#job.order.filter(isOrdinary).every((name) => this.#winners.has(name))) this.#publishingAtMs = nowMs;
+    if (!this.#job.tasks[task]!.when) this.#publishingAtMs = nowMs;
   }
 
   /** Records that this run retries the failed run `from`, and takes over its finished tasks. */
@@ -204,9 +217,11 @@ export class JobState {
   /** The finished tasks that a retry can take over if this run fails. */
   finishedTasks(): FinishedTasks['done'] {
     // SQL stages are excluded, because a retry plans the query again and may get different stages.
-    const kept = [...this.#winners].filter(([task]) => this.#declaredJob.order.includes(task) && this.#job.tasks[task]!.when !== 'failed');
+    const kept = [...this.#winners].filter(
+      ([task]) => Object.hasOwn(this.#declaredJob.tasks, task) && this.#job.tasks[task]!.when !== 'failed',
+    );
     return Object.fromEntries(
-      kept.map(([task, winners]) => [task, { winners, ...this.#outcomes.get(task), progress: this.#taskProgress(task) }]),
+      kept.map(([task, winners]) => [task, { winners, ...this.#outcomes.get(task), progress: this.taskProgress(task) }]),
     );
   }
 
@@ -304,15 +319,6 @@ export class JobState {
 
   // ---- answers to queries ----
 
-  /** The tasks that can start now that `task` has finished, without waiting for the job to publish or fail. */
-  unblockedBy(task: string): string[] {
-    return this.#job.order.filter((other) => {
-      const after = predecessorsOf(this.#job.tasks[other]!);
-      const isSamePhase = this.#job.tasks[other]!.when === this.#job.tasks[task]!.when;
-      return isSamePhase && after.includes(task) && after.every((earlier) => this.#winners.has(earlier));
-    });
-  }
-
   loads(): { task: string; destination: TableDestination }[] {
     return Object.values(this.#declaredJob.tasks).flatMap(({ name, load }) => (load ? [{ task: name, destination: load }] : []));
   }
@@ -336,7 +342,15 @@ export class JobState {
     const restarts = [...new Set(this.conflicts)].map((conflict) => `${conflict}, so the job has started again`);
     const start = { notes: this.startNotes, warnings: this.startWarnings };
     const end = { notes: this.endNotes, warnings: [...this.#endWarnings] };
-    return joinNotes(start, this.#planned, restarts, this.#taskNotes, ...outcomes, end, this.stepWarnings.notes());
+    return joinNotes(
+      start,
+      this.#planned,
+      restarts,
+      this.#planned && this.#taskNotes(this.#planned),
+      ...outcomes,
+      end,
+      this.stepWarnings.notes(),
+    );
   }
 
   progress(): JobProgress {
@@ -345,7 +359,7 @@ export class JobState {
       ...jobNotesOf(this.#notes(), this.#job.order),
       phase: this.phase,
       paused: this.paused,
-      tasks: Object.fromEntries(this.#job.order.map((name) => [name, this.#taskProgress(name)])),
+      tasks: Object.fromEntries(this.#job.order.map((name) => [name, this.taskProgress(name)])),
       outputs: this.#outputs().map((output) => output.directory),
       startedAtMs: this.#startedAtMs,
     };
@@ -353,7 +367,8 @@ export class JobState {
     if (date !== undefined) progress.date = date;
     if (after && this.phase === 'waiting') progress.waitsFor = [...after.jobs.map(describeAwaitedJob), ...after.files];
     if (this.cameAfter.length > 0) progress.after = this.cameAfter;
-    if (this.plan?.tables) progress.tables = this.plan.tables.map(({ table }) => table);
+    const tables = this.loads().map(({ destination }) => describeDestination(destination));
+    if (this.#planned && tables.length > 0) progress.tables = tables;
     const exports = Object.values(this.#declaredJob.tasks).flatMap(({ name, program }) =>
       isExport(program) ? { to: describeExport(program), isDone: this.isFinished(name) } : [],
     );
@@ -364,9 +379,14 @@ export class JobState {
     if (this.failedTask !== undefined) progress.failedTask = this.failedTask;
     if (this.#finishedAtMs !== undefined) progress.finishedAtMs = this.#finishedAtMs;
     if (this.#plannedAtMs !== undefined) progress.planMs = this.#plannedAtMs - this.#planningAtMs;
-    if (this.#publishingAtMs !== undefined && this.#finishedAtMs !== undefined)
+    const hasRunAll = this.#job.order.every((name) => this.#job.tasks[name]!.when || this.isFinished(name));
+    if (hasRunAll && this.#publishingAtMs !== undefined && this.#finishedAtMs !== undefined)
       progress.publishMs = (this.#publishedAtMs ?? this.#finishedAtMs) - this.#publishingAtMs;
     return progress;
+  }
+
+  overview(): JobOverview {
+    return { progress: this.progress(), plan: this.plan, decisions: this.decisions };
   }
 
   result(): JobResult {
@@ -410,7 +430,7 @@ export class JobState {
 
   assertCanRetry(task: unknown, instance: unknown): void {
     this.#assertUnfinished(task);
-    const instances = this.plan?.tasks[task as string]?.instances ?? 0;
+    const instances = this.#planned?.tasks[task as string]?.instances ?? 0;
     if (!Number.isInteger(instance) || (instance as number) < 0 || (instance as number) >= instances)
       throw new FuxiError('InvalidJob', `${task} has the instances 0 to ${instances - 1}, not ${JSON.stringify(instance)}`);
   }
@@ -442,13 +462,12 @@ export class JobState {
     if (this.#finishedAtMs !== undefined) throw new FuxiError('InvalidJob', `the job is ${this.phase}`);
   }
 
-  #taskProgress(task: string): TaskProgress {
+  taskProgress(task: string): TaskProgress {
     const reports = this.#reports.get(task) ?? new Map<number, TaskProgress>();
-    const shards = [...reports].filter(([shard]) => shard >= 0 && shard < RERUN_SHARD);
+    const shards = [...reports].filter(([shard]) => shard < RERUN_SHARD);
     const reruns = [...reports].filter(([shard]) => shard >= RERUN_SHARD).map(([, progress]) => progress);
-    // Until a TaskMaster has reported, use the counts of the plan.
-    const progress = shards.length > 0 ? sumProgress(shards.map(([, report]) => report)) : (reports.get(-1) ?? noProgress(0, 0));
-    const planned = this.plan?.tasks[task];
+    const progress = shards.length > 0 ? sumProgress(shards.map(([, report]) => report)) : noProgress(0, 0);
+    const planned = this.#planned?.tasks[task];
     if (planned) {
       progress.instances = planned.instances;
       if (planned.inputBytes > 0) progress.bytesInTotal = planned.inputBytes;

@@ -1,9 +1,10 @@
 /** Collects from a job's plan what lineage records about its tasks. */
 
+import type { Problem } from '../../../base/problems.ts';
 import type { ExtractProgram } from '../../connections-contract.ts';
 import type { Job } from '../document/job.ts';
-import { isExtract } from '../document/job.ts';
-import { predecessorsOf } from '../document/task-graph.ts';
+import { isExtract, publishedOutput } from '../document/job.ts';
+import { ancestorsOf, predecessorsOf } from '../document/task-graph.ts';
 import type { FinishedTasks, PlannedTask, TaskOutcome } from '../plan/planned-job.ts';
 import { whyNeverSkipped } from '../reuse/skipping.ts';
 
@@ -45,3 +46,21 @@ export function taskOrigins(
 
 const databasePath = (group: string, { connection, source }: ExtractProgram): string =>
   `database://${connection}@${encodeURIComponent(group)}/${source.table ?? 'query'}`;
+
+/** The record of an output lists all tasks before it. This many entries take about half of what one commit can carry. */
+const RECORDED_TASKS_MAX = 200_000;
+
+export function lineageProblems({ tasks }: Job): Problem[] {
+  let recorded = 0;
+  for (const task of Object.values(tasks)) {
+    if (task.load ?? publishedOutput(task)) recorded += ancestorsOf(tasks, task.name).size;
+    if (recorded > RECORDED_TASKS_MAX)
+      return [
+        {
+          path: 'tasks',
+          message: `form such long chains that the lineage of their outputs would list more than ${RECORDED_TASKS_MAX} tasks; give fewer of them an "output", or divide the job`,
+        },
+      ];
+  }
+  return [];
+}

@@ -8,7 +8,7 @@ import { keepsRows, type LoadProgram } from '../../tables-contract.ts';
 import type { TaskSpec } from '../document/document-schema.ts';
 import { isExtract, type Job, type Task } from '../document/job.ts';
 import { isObject, withQueryFiles } from '../document/query-files.ts';
-import { upstreamOf } from '../document/task-graph.ts';
+import { sourcesOf } from '../document/task-graph.ts';
 import { STEP_TABLES_DIRECTORY } from '../job-master/pipelines.ts';
 import { definitionOf } from '../reuse/task-definition.ts';
 import type { PlannedTask } from './planned-job.ts';
@@ -18,21 +18,36 @@ type Plan = Pick<PlannedTask, 'programs' | 'sourceTypes'>;
 /** Pipelines and outside schedulers have no placeholders. They write dates, and the directory of a run's steps, into the document. */
 const OF_ONE_RUN = new RegExp(String.raw`${STEP_TABLES_DIRECTORY}/[\w.~/-]+/|\d{4}[-/]\d\d[-/]\d\d(T[\d:.]+)?`, 'g');
 
-/** @param document the job as it was submitted, with its placeholders. @param job linked to its tables */
-export function loadProgramOf(document: unknown, job: Job, planned: Record<string, Plan>, name: string): LoadProgram {
+const hashOf = (value: unknown): string => textHash(JSON.stringify(value, withSortedKeys).replace(OF_ONE_RUN, ''));
+
+/**
+ * @param document the job as it was submitted, with its placeholders. @param job linked to its tables
+ * @returns a function for the tasks whose plans are final. It hashes each task once, however many loads follow it.
+ */
+export function loadPrograms(document: unknown, job: Job, planned: Record<string, Plan>): (task: string) => LoadProgram {
   const specs = (withQueryFiles(document).document as { tasks: Record<string, Partial<TaskSpec>> }).tasks;
-  const upstream = upstreamOf(job.tasks, name);
-  const parts = upstream.map((task) => {
-    const { run, input, inputs, types, env, requirements } = specs[task.name] ?? {};
-    const { programs = {}, sourceTypes } = planned[task.name]!;
+  const known = new Map<string, LoadProgram>();
+
+  function programOf(name: string): LoadProgram {
+    if (known.has(name)) return known.get(name)!;
+    const task = job.tasks[name]!;
+    const upstream = sourcesOf(task).map(programOf);
+    const { run, input, inputs, types, env, requirements } = specs[name] ?? {};
+    const { programs = {}, sourceTypes } = planned[name]!;
     // The plan's hashes of the definition depend on the date. Those of files and packages don't.
     const definition = definitionOf(task, false);
     const files = Object.entries(programs).filter(([part]) => !Object.hasOwn(definition, part));
     const columns = Object.entries(sourceTypes?.tasks ?? {}).filter(([source]) => isExtract(job.tasks[source]!.program));
-    return [run, input, inputs, types, env, requirements, files, sourceTypes?.stored, columns.map(([, hash]) => hash)];
-  });
-  const text = JSON.stringify([parts, job.parameters, keepsRows(job.tasks[name]!.load!)], withSortedKeys);
-  return { hash: textHash(text.replace(OF_ONE_RUN, '')), isTyped: upstream.every((task) => declaresColumns(task, planned[task.name]!)) };
+    const parts = [run, input, inputs, types, env, requirements, files, sourceTypes?.stored, columns.map(([, hash]) => hash)];
+    const isTyped = declaresColumns(task, planned[name]!) && upstream.every((each) => each.isTyped);
+    known.set(name, { hash: hashOf([parts, upstream.map(({ hash }) => hash)]), isTyped });
+    return known.get(name)!;
+  }
+
+  return (name) => {
+    const { hash, isTyped } = programOf(name);
+    return { hash: hashOf([hash, job.parameters, keepsRows(job.tasks[name]!.load!)]), isTyped };
+  };
 }
 
 /** Whether the task's columns follow from its program and from the types of its sources, whatever the rows are. */

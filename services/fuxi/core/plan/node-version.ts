@@ -19,5 +19,4 @@ export const needsNewNodes = ({ tasks }: Job): boolean =>
   );
 
 /** All tasks of such a job get the label, because only tasks with equal labels inherit each other's containers. */
-export const withNodeVersion = (job: Job, task: Task): Task =>
-  needsNewNodes(job) ? { ...task, labels: { ...NODE_LABEL_0_4, ...task.labels } } : task;
+export const onNewNodes = (task: Task): Task => ({ ...task, labels: { ...NODE_LABEL_0_4, ...task.labels } });

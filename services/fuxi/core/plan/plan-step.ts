@@ -2,6 +2,7 @@
 
 import { joinNotes } from '../../../base/notes.ts';
 import type { WrittenTable } from '../../batch-contract.ts';
+import { splitsOfTable } from '../../batch-contract.ts';
 import { refusedColumn } from '../columns/column-support.ts';
 import { hasCursor, isExtract, programFiles, type Task } from '../document/job.ts';
 import { engineFingerprint } from '../reuse/task-definition.ts';
@@ -31,12 +32,13 @@ export function onlySourceOf(task: Task): string | undefined {
 }
 
 /** Gives the same plan as the activity `planDeferredTask`. Undefined if the task can't read the table, which that activity then reports. */
-export function planStep(task: Task, deferred: PlannedTask, path: string, { id, size, reading }: WrittenTable): PlannedTask | undefined {
+export function planStep(task: Task, deferred: PlannedTask, path: string, table: WrittenTable): PlannedTask | undefined {
+  const { size, reading } = table;
   if (refusedColumn(reading.columns, task.program)) return undefined;
   const { isDeferred: _, stepAfter: __, ...planned } = deferred;
   return {
     ...planned,
-    splits: { files: [path], versions: [id], instances: [[[0, 0, size]]], decompress: false, table: reading },
+    splits: splitsOfTable(path, table),
     table: { format: { kind: 'parquet' }, isWhole: true },
     ...joinNotes(reading, planned),
     inputBytes: size,

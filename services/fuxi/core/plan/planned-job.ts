@@ -2,7 +2,7 @@
 
 import type { Notes } from '../../../base/notes.ts';
 import type { Splits } from '../../../datasets/contract.ts';
-import type { AttemptReport, BatchRequest, UsedFiles } from '../../batch-contract.ts';
+import type { AttemptReport, BatchRequest, UsedFiles, WrittenTable } from '../../batch-contract.ts';
 import type { KeyColumn, Publication } from '../../connections-contract.ts';
 import type { InstanceValues, QueryProgram, SideInputs, TaskInput, Winners } from '../../contract.ts';
 import type { PlannedFiles } from '../../files-contract.ts';
@@ -40,7 +40,7 @@ export interface PlannedTask extends InstanceInputs, Notes {
   fileInputs?: PlannedFiles;
   /** Replaces the task's program: a query with its views and functions, or a stage with its shares. */
   query?: SqlProgram | QueryProgram;
-  /** Checks that need no attempt, because the counts in the files of their task have passed them. */
+  /** Checks that need no attempt, because their task's attempt, or the counts in its files, have passed them. */
   hasPassed?: true;
   /** Some splits begin within a CSV file. */
   dividesCsv?: true;
@@ -63,6 +63,8 @@ export interface PlannedTask extends InstanceInputs, Notes {
   bound?: { env: Record<string, string>; secrets: Record<string, string> };
   inputBytes: number;
   inputFiles: number;
+  /** The size of the main input together with the other tables. */
+  tableBytes?: number;
   /** Identify the inputs as they were when the job was planned. Plans of older versions have none. */
   fingerprints?: Fingerprints;
   /** The versions of the files and SQL tables that the task reads, for lineage. Plans of older versions have none. */
@@ -84,6 +86,8 @@ export interface PlannedJob extends Notes {
   /** Hash of the document's tasks. A failed run keeps its files for a retry only if its plan has a digest. */
   digest?: string;
   links?: JobLinks;
+  /** For a job with many queries: how many of them the cluster computes at once. */
+  cores?: number | undefined;
   neededMemory?: NeededMemory;
   /** Set if the output of any task is kept for later runs. */
   kept?: KeptScope;
@@ -113,6 +117,8 @@ export interface TaskTable extends EarlierOutput {
   task: string;
   position: number;
   winners: Winners;
+  /** Set if its only attempt has described it, which saves listing and opening the file. */
+  written?: WrittenTable | undefined;
   /** The secrets whose values the rows may hold. */
   secrets?: JobSecrets;
   /** Set if the task loads a SQL table. */

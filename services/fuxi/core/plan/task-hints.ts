@@ -8,6 +8,8 @@ export interface TaskHints {
   isUnsized: boolean;
   /** For the task that runs them. */
   checks?: Checks | undefined;
+  /** The attempt that wrote the rows has run this task's query, and found no problem. */
+  hasPassedInAttempt?: boolean | undefined;
 }
 
 type Specs = Record<string, ({ resources?: { cpu?: number; memoryMiB?: number } } & Pick<TaskSpec, 'checks' | 'output'>) | undefined>;

@@ -4,8 +4,9 @@ import type { BatchRequest } from '../../batch-contract.ts';
 import { CURRENT_NODE_LABEL, inlineFilesPath } from '../../contract.ts';
 import type { FileSettings } from '../../files-contract.ts';
 import { isManifest, PROJECTS_NODE_LABEL } from '../../project-contract.ts';
-import { type Job, needsFiles, publishedOutput, type Task, tablePositionOf } from '../document/job.ts';
+import { type Job, needsFiles, type Task, tablePositionOf } from '../document/job.ts';
 import type { PlannedTask } from './planned-job.ts';
+import { ownChecksOf } from './small-tasks.ts';
 
 /** The fields of a batch that a Tubo of version 0.1 would ignore. */
 export type TaskSettings = Pick<
@@ -19,6 +20,7 @@ export type TaskSettings = Pick<
   | 'valueTypes'
   | 'inputRights'
   | 'timeoutMs'
+  | 'checks'
   | keyof FileSettings
 >;
 
@@ -38,6 +40,7 @@ export function taskSettingsOf(runId: string, job: Job, task: Task, planned: Pla
     valueTypes,
     inputRights,
     timeoutMs: task.timeoutMs,
+    checks: ownChecksOf(job, task, planned),
   };
   return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
 }
@@ -67,13 +70,3 @@ export const sharedFilesOf = (runId: string, { tasks, files }: Job): SharedFiles
   programs: Object.values(tasks).find(({ programs }) => programs !== undefined)?.programs,
   inline: files && inlineFilesPath(runId),
 });
-
-/** Whether a worker of version 0.1 would plan or publish this job wrongly. */
-export const needsCurrentWorker = ({ files, fresh, tasks }: Job): boolean =>
-  (files ?? fresh) !== undefined ||
-  Object.values(tasks).some((task) => {
-    const { tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, program } = task;
-    const { overwrite, ending } = publishedOutput(task) ?? {};
-    const fields = [tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, ending, task.fileInputs];
-    return fields.some((field) => field !== undefined) || overwrite === 'parts' || 'function' in program || 'stdout' in program;
-  });

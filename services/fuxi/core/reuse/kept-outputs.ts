@@ -7,8 +7,10 @@
 import { FeitianError } from '../../../base/errors.ts';
 import { escapeSegment } from '../../../base/escape-segment.ts';
 import type { Notes } from '../../../base/notes.ts';
+import type { WrittenTable } from '../../batch-contract.ts';
 import { JOBS_DIRECTORY, NO_WINNER, type Winners } from '../../contract.ts';
 import type { EarlierRun, TaskProgress } from '../../progress-contract.ts';
+import type { LoadedTable } from '../../tables-contract.ts';
 import type { Job } from '../document/job.ts';
 import { numbersIn } from '../plan/instance-ranges.ts';
 import type { Fingerprints, PlannedTask, TaskOutcome, TaskTable } from '../plan/planned-job.ts';
@@ -52,6 +54,8 @@ export type KeptVersion = string | null | false;
 /** Where an output's files are published, or those that its manifests list. */
 interface KeptPlace {
   destination?: string;
+  /** In the directory of a SQL table, which has all its past versions too: a name that sorts before those of the files. */
+  after?: string | undefined;
   tree?: string;
 }
 
@@ -137,6 +141,10 @@ export interface TaskToKeep
   key: TaskKey;
   winners: Winners;
   outputs: (KeptPlace | null)[];
+  /** Set if its only output is a table that its attempt has described. */
+  written?: WrittenTable | undefined;
+  /** Checks without an attempt have no directory. */
+  hasPassed?: true | undefined;
 }
 
 export interface IndexRequest {
@@ -146,11 +154,15 @@ export interface IndexRequest {
   shared?: SharedFiles;
 }
 
-/** Records that publishing moves the files of a task's table to `destination`, so that later runs look for them there. */
-export const withMovedTable = (request: IndexRequest, { task, position }: TaskTable, destination: string): IndexRequest => ({
+/** Records that publishing moves the files of a task's table to a SQL table, so that later runs look for them there. */
+export const withMovedTable = (
+  request: IndexRequest,
+  { task, position }: TaskTable,
+  { movesTo: destination, namesAfter: after }: LoadedTable,
+): IndexRequest => ({
   ...request,
   tasks: request.tasks.map((each) =>
-    each.task === task ? { ...each, outputs: each.outputs.map((output, i) => (i === position ? { destination } : output)) } : each,
+    each.task === task ? { ...each, outputs: each.outputs.map((output, i) => (i === position ? { destination, after } : output)) } : each,
   ),
 });
 

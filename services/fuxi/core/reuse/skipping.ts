@@ -51,7 +51,7 @@ export function shuffleGroupOf({ tasks, order }: Job, name: string): string[] {
     for (const source of input.kind === 'shuffle' ? input.from : []) group.add(source);
     for (const one of outputsOf<OneDestination>(output)) if (one.kind === 'shuffle') group.add(one.to);
   }
-  return order.filter((each) => group.has(each));
+  return group.size === 1 ? [name] : order.filter((each) => group.has(each));
 }
 
 /** Whether each file, or each value of `forEach`, has its own instance, which is skipped by itself. A query can't depend on its instance's number. */

@@ -43,3 +43,6 @@ export function sumProgress(parts: readonly TaskProgress[]): TaskProgress {
 export function progressIntervalMs(elapsedMs: number): number {
   return Math.max(2_000, elapsedMs / 50);
 }
+
+/** How many times longer the intervals are in a job with many tasks, which share its 10,000 signals. */
+export const reportPaceOf = (tasks: number): number => (tasks <= 100 ? 1 : Math.ceil(tasks / 10));

@@ -4,7 +4,7 @@ import type { Hash } from 'node:crypto';
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../../datasets/core/bytes.ts';
 import { allocate } from '../../../datasets/core/memory.ts';
 import type { PanguFile } from '../../../pangu/contract.ts';
-import type { SmallFile } from '../last-table.ts';
+import type { SmallFile } from '../small-tables.ts';
 import { type AttemptOutput, type OutputCounts, withWriteErrors } from './output.ts';
 
 const BLOCK_BYTES = 1 << 20;

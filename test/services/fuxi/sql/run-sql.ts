@@ -53,6 +53,8 @@ export async function runSql(
   const output = !isFiles ? pairsOutput : new FilesOutput(file as unknown as PanguFile);
   const kind = isFiles ? 'files' : to === 'none' ? to : 'shuffle';
   const order = {
+    job: { runId: 'run' },
+    program: { sql },
     resources: { cpu: 1, memoryMiB, virtual: {} },
     instance: 0,
     input: plan && input.kind === 'files' ? { kind: 'files', format: input.format, splits: plan } : { kind: 'none' },

@@ -1,12 +1,13 @@
-/** Steps that only runs of earlier versions take (version.ts). They are here so that those histories replay. Don't change their commands. */
+/** The steps and rules in which the earlier versions differ among themselves. */
 import { ApplicationFailure, proxyActivities, workflowInfo } from '@temporalio/workflow';
-import type { Activities } from '../../activities/index.ts';
-import type { Winners } from '../../services/fuxi/contract.ts';
-import type { Task } from '../../services/fuxi/core/document/job.ts';
-import { factsOfOldFailure } from '../../services/fuxi/core/task-master/failure-facts.ts';
-import { JOB_ACTIVITY_OPTIONS, type JobRun, PLAN_OPTIONS, tableOf } from './job-run.ts';
-import { runStep } from './short-steps.ts';
-import { has } from './version.ts';
+import type { Activities } from '../../../activities/index.ts';
+import type { Winners } from '../../../services/fuxi/contract.ts';
+import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
+import { publishedOutput } from '../../../services/fuxi/core/document/job.ts';
+import { factsOfOldFailure } from '../../../services/fuxi/core/task-master/old-failure-messages.ts';
+import { JOB_ACTIVITY_OPTIONS, type JobRun, PLAN_OPTIONS, tableOf } from '../job-run.ts';
+import { runStep } from '../short-steps.ts';
+import { has } from '../version.ts';
 
 const { findLoadNotes } = proxyActivities<Activities>(PLAN_OPTIONS);
 
@@ -32,3 +33,17 @@ export const publishLocally: Activities['publishJob'] = (request) =>
 
 export const mentionsKeptOutput = (failure: Error): boolean =>
   failure instanceof ApplicationFailure && factsOfOldFailure(failure.message).isKeptOutputLost === true && !has('typed-failures');
+
+/** Whether a worker of version 0.1 would plan or publish this job wrongly. */
+export const needsCurrentWorker = ({ files, fresh, tasks }: Job): boolean =>
+  (files ?? fresh) !== undefined ||
+  Object.values(tasks).some((task) => {
+    const { tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, program } = task;
+    const { overwrite, ending } = publishedOutput(task) ?? {};
+    const fields = [tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, ending, task.fileInputs];
+    return fields.some((field) => field !== undefined) || overwrite === 'parts' || 'function' in program || 'stdout' in program;
+  });
+
+/** The retry of a run that has failed after publishing has nothing to prepare. */
+export const preparesTables = ({ state, planned }: JobRun): boolean =>
+  has('job-version-7') && state.loads().length > 0 && !planned!.finished?.isPublished;

@@ -16,6 +16,13 @@ export class GenerationCache<T> {
     return old;
   }
 
+  /** Caches only what `compute` has given without an error. */
+  async orCompute(key: string, compute: () => Promise<T>): Promise<T> {
+    const value = this.get(key) ?? (await compute());
+    if (!this.#young.has(key)) this.set(key, value);
+    return value;
+  }
+
   set(key: string, value: T): void {
     if (this.#young.size >= this.#max) {
       this.#old = this.#young;

@@ -1,0 +1,15 @@
+/** The last activity of a job returns its overview, so clients find it at the end of the history. Packed, it has a tenth of its size. */
+
+import { gunzipSync, gzipSync } from 'node:zlib';
+import type { JobOverview } from '../../../services/fuxi/progress-contract.ts';
+
+export interface PackedOverview {
+  packedOverview: string;
+}
+
+export const packOverview = async (overview: JobOverview): Promise<PackedOverview> => ({
+  packedOverview: gzipSync(JSON.stringify(overview)).toString('base64'),
+});
+
+export const unpackOverview = ({ packedOverview }: PackedOverview): JobOverview =>
+  JSON.parse(String(gunzipSync(Buffer.from(packedOverview, 'base64'))));

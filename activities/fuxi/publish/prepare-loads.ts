@@ -1,0 +1,35 @@
+import { mapInParallel } from '../../../services/base/in-parallel.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
+import type { FuxiServices } from '../services.ts';
+import { TASKS_AT_ONCE } from '../services.ts';
+import { assertNotRestored, withoutExpiredClearance } from './check-restored.ts';
+import type { ComparedLoad } from './compare-loads.ts';
+import { createCompareLoads } from './compare-loads.ts';
+import type { LoadNotes } from './find-load-notes.ts';
+import { inspectLoad, loadNotes } from './find-load-notes.ts';
+import type { BegunLoad, TaskLoad } from './load-task-table.ts';
+import { loadRows } from './load-task-table.ts';
+
+export interface PreparedLoad extends LoadNotes {
+  compared: ComparedLoad;
+  /** Absent if the table has these rows already. */
+  loaded: BegunLoad | undefined;
+}
+
+/** All steps between a job's last task and its commit, for some of its SQL tables. None makes anything visible. Idempotent. Failures: those of the steps. */
+export function createPrepareLoads(services: FuxiServices) {
+  return (loads: TaskLoad[]): Promise<PreparedLoad[]> =>
+    withHeartbeats(() => mapInParallel(loads, TASKS_AT_ONCE, (load) => prepareLoad(services, load)));
+}
+
+export async function prepareLoad(services: FuxiServices, { isForced, ...given }: TaskLoad): Promise<PreparedLoad> {
+  const load = { ...given, destination: await withoutExpiredClearance(services, given.destination) };
+  const inspected = await inspectLoad(services, load);
+  const { target, rows, columnChanges } = inspected;
+  if (target) await assertNotRestored(services, load.destination, target);
+  const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [load] }))[0]!;
+  // An earlier program may have loaded the same rows into other columns.
+  if (isForced || columnChanges.length > 0) compared.unchanged = undefined;
+  if (compared.unchanged && target) await services.sqlTables.confirmProgram(load.destination, rows, target.version);
+  return { ...loadNotes(load, inspected), compared, loaded: compared.unchanged ? undefined : await loadRows(services, load, rows) };
+}

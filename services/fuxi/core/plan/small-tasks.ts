@@ -1,0 +1,27 @@
+/** A task is small if it takes less time to run than a container takes to start. Its size never changes its result. */
+
+import type { OwnChecks } from '../../batch-contract.ts';
+import type { TaskProgress } from '../../progress-contract.ts';
+import { checksNameOf } from '../document/checks.ts';
+import type { Job, Task } from '../document/job.ts';
+import { needsFiles } from '../document/job.ts';
+import type { PlannedTask } from './planned-job.ts';
+
+export const SMALL_BYTES_MAX = 8 << 20;
+/** Planning reads the footer of each file. */
+const SMALL_FILES_MAX = 8;
+/** A job may always run this many at once, so that one is planned while another computes. */
+export const SMALL_QUERIES_MIN = 2;
+
+export const isSmallOutput = ({ bytesOut, instances }: TaskProgress): boolean =>
+  bytesOut <= SMALL_BYTES_MAX && instances <= SMALL_FILES_MAX;
+
+/** The checks that a query can run in its own attempt, because they read nothing but its rows. They would count against its `timeout`. */
+export function ownChecksOf({ tasks, files }: Job, { name, program, timeoutMs }: Task, { instances }: PlannedTask): OwnChecks | undefined {
+  const checks = tasks[checksNameOf(name)];
+  if (!checks || !('sql' in program && 'sql' in checks.program) || instances !== 1 || timeoutMs !== undefined) return undefined;
+  const tables = Object.entries(checks.tables ?? {});
+  const mayOpenFiles = needsFiles(checks) && (checks.package ?? checks.programs ?? files) !== undefined;
+  const readsOnlyOwn = tables.every(([, source]) => 'task' in source && source.task === name && !source.isRejected);
+  return readsOnlyOwn && !mayOpenFiles ? { sql: checks.program.sql, tables: tables.map(([table]) => table) } : undefined;
+}

@@ -1,0 +1,62 @@
+/** Looks for outputs that are probably wrong, before they are published. */
+
+import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
+import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
+import { jobActivities } from './job-activities.ts';
+import type { ComparedLoads } from './job-loads.ts';
+import { type JobRun, PUBLISH_OPTIONS, tableOf } from './job-run.ts';
+import { has } from './version.ts';
+
+const activities = jobActivities(PUBLISH_OPTIONS);
+
+type DoubtfulOutputs = Parameters<Activities['findOutputWarnings']>[0]['outputs'];
+
+/** A table without rows is a usual result. No files, or no text from a command, more often mean that the program has written elsewhere. */
+export function doubtfulOutputs(run: JobRun): DoubtfulOutputs {
+  if (run.planned!.finished?.isPublished) return [];
+  const { tasks } = run.state.progress();
+  return run.state.publications().flatMap((output) => {
+    const [{ program, fixedPaths }, { recordsOut, bytesOut }] = [run.job.tasks[output.task]!, tasks[output.task]!];
+    const isEmpty = output.isTree ? recordsOut === 0 : 'command' in program && !program.stdout && bytesOut === 0;
+    return (isEmpty ? output.overwrite : fixedPaths?.output) ? { ...output, isEmpty, at: fixedPaths?.output } : [];
+  });
+}
+
+export async function warnOfOutputs({ state }: JobRun, outputs: DoubtfulOutputs): Promise<void> {
+  const request = { runId: workflowInfo().runId, outputs };
+  state.addNotes(await activities.findOutputWarnings.executeWithOptions({ summary: 'look for empty or stale outputs' }, [request]));
+}
+
+/** A repair can't always tell deleted input from corrected input in advance. The result tells. */
+export async function assertRowsAreKept(run: JobRun, compared: ComparedLoads): Promise<void> {
+  const { runId, memo } = workflowInfo();
+  const change = memo?.[KEEPS_ROWS_MEMO];
+  if (change === undefined || !has('repair-keeps-rows')) return;
+  const { tasks } = run.state.progress();
+  const directories = run.state
+    .publications()
+    .map((output) => ({ ...output, rows: tasks[output.task]!.recordsOut }))
+    .filter(({ directory, rows }) => rows <= 1 && !isStepTable(directory));
+  const loads = run.state
+    .loads()
+    .flatMap(({ task, destination }, i) => (compared[i]!.unchanged ? [] : { table: tableOf(run, task), destination }));
+  const emptied = await activities.findEmptied.executeWithOptions({ summary: 'see whether the repair would empty an output' }, [
+    { runId, directories, loads },
+  ]);
+  if (emptied)
+    throw ApplicationFailure.nonRetryable(
+      `${change}, and the repair would leave ${emptied} with no rows or only zeros, so nothing is published. If that result is right, backfill this date without --only`,
+      'InputNotFound',
+    );
+}
+
+/** Just below Temporal's limit for a payload. */
+const RESULT_BYTES_MAX = 2_080_000;
+
+/** Otherwise Temporal would fail the job after it has published. */
+export function assertResultFits({ state }: JobRun): void {
+  if (new TextEncoder().encode(JSON.stringify(state.result())).length > RESULT_BYTES_MAX)
+    throw ApplicationFailure.nonRetryable(`the job's result would exceed 2 MiB; give tasks an "output" instead of "result"`, 'InvalidJob');
+}

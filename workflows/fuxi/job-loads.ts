@@ -1,0 +1,64 @@
+/** Prepares the new files of a job's SQL tables, which stay invisible until the commit. */
+
+import { workflowInfo } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { describeDestination } from '../../services/fuxi/core/job-master/describe-job.ts';
+import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
+import { isSmallOutput } from '../../services/fuxi/core/plan/small-tasks.ts';
+import { withMovedTable } from '../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
+import { indexOutputs, outputsToIndex } from './job-kept.ts';
+import { type JobRun, PUBLISH_OPTIONS, tableOf } from './job-run.ts';
+import { runStep } from './short-steps.ts';
+import { runMerge, runWriter, writerOf } from './table-writer.ts';
+import type { TaskMasters } from './task-masters.ts';
+
+/** Bounds the size of a request, and the work that a retry repeats. */
+const LOADS_IN_ACTIVITY_MAX = 100;
+/** This many small loads fit the time of a local activity. */
+const LOCAL_LOADS_MAX = 4;
+
+export type TaskLoad = Parameters<Activities['prepareLoads']>[0][number];
+export type ComparedLoads = Awaited<ReturnType<Activities['prepareLoads']>>[number]['compared'][];
+
+/** @returns each load, and the tables that don't have their rows already. It also lists the outputs that later runs can reuse. */
+export async function prepareLoads(run: JobRun, masters: TaskMasters, { isRepeated = false }): Promise<[ComparedLoads, LoadedTable[]]> {
+  const [compared, tables]: [ComparedLoads, LoadedTable[]] = [[], []];
+  let index = outputsToIndex(run);
+  for (const waiting = run.state.loads(); waiting.length > 0; ) {
+    const loads = taskLoadsOf(run, waiting.splice(0, LOADS_IN_ACTIVITY_MAX)).map((load) => ({
+      ...load,
+      isForced: isRepeated && sharesTable(run, load),
+    }));
+    const isLocal = loads.length <= LOCAL_LOADS_MAX && loads.every(({ table }) => isSmallOutput(run.state.taskProgress(table.task)));
+    const summary = describeLoads(loads);
+    const all = await runStep(PUBLISH_OPTIONS, (steps) => steps.prepareLoads.executeWithOptions({ summary }, [loads]), { isLocal });
+    for (const [i, { loaded, ...prepared }] of all.entries()) {
+      const { table, destination } = loads[i]!;
+      if (index && loaded?.movesTo) index = withMovedTable(index, table, loaded);
+      const written = loaded?.writing ? await runWriter(run, masters, table.task, loaded) : loaded;
+      if (written) tables.push(destination.key ? await runMerge(run, masters, table.task, written) : written);
+      compared.push(prepared.compared);
+      run.state.addNotes(prepared);
+    }
+  }
+  await indexOutputs(run, index);
+  return [compared, tables];
+}
+
+/** Such loads may replace each other's rows, which the commit explains only if it gets both. A name may leave out its schema. */
+const sharesTable = ({ linkedJob: { order, tasks } }: JobRun, { table, destination }: TaskLoad): boolean =>
+  order.some((name) => name !== table.task && tasks[name]!.load?.table.split('.').at(-1) === destination.table.split('.').at(-1));
+
+export const taskLoadsOf = (run: JobRun, loads = run.state.loads()): TaskLoad[] =>
+  loads.map(({ task, destination }) => ({
+    runId: workflowInfo().runId,
+    table: tableOf(run, task),
+    destination,
+    owner: run.job.user,
+    writer: writerOf(run, task),
+    isOfQuery: 'sql' in run.linkedJob.tasks[task]!.program,
+  }));
+
+export const describeLoads = (loads: readonly TaskLoad[]): string =>
+  `prepare the rows for ${briefly(loads.map(({ destination }) => describeDestination(destination)))}`;

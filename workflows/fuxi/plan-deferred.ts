@@ -1,0 +1,77 @@
+/** Plans a task whose predecessors are done, in the cheapest way that its inputs allow. */
+
+import { workflowInfo } from '@temporalio/workflow';
+import { attemptPath, outputDirectory } from '../../services/fuxi/contract.ts';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { plannedSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { planStep, readsStorage } from '../../services/fuxi/core/plan/plan-step.ts';
+import type { TaskPlan } from '../../services/fuxi/core/plan/planned-job.ts';
+import { isSmallOutput, SMALL_BYTES_MAX } from '../../services/fuxi/core/plan/small-tasks.ts';
+import type { TaskHints } from '../../services/fuxi/core/plan/task-hints.ts';
+import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
+import { lastRunOf } from '../../services/fuxi/core/reuse/kept-outputs.ts';
+import { isFresh } from '../../services/fuxi/core/reuse/skipping.ts';
+import { winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
+import type { JobActivities } from './job-activities.ts';
+import { type JobRun, PLAN_OPTIONS, tableOf } from './job-run.ts';
+import { runStep } from './short-steps.ts';
+
+export async function planDeferred(run: JobRun, task: Task): Promise<TaskPlan> {
+  const plan = planFromSmallTable(run, task);
+  if (plan) return plan;
+  const hasPassedInAttempt = task.checksOf !== undefined && run.smallTables.get(task.checksOf)?.hasPassedChecks;
+  return runStep(PLAN_OPTIONS, (steps) => callTaskPlanner(steps.planDeferredTask, run, task, { hasPassedInAttempt }), {
+    isLocal: hasSmallInput(run, task),
+  });
+}
+
+/** False if the size is not known yet. */
+export function hasSmallInput({ planned, state }: JobRun, task: Task): boolean {
+  const { isDeferred, inputBytes, tableBytes = inputBytes } = planned!.tasks[task.name]!;
+  if (task.input.kind === 'shuffle' || task.forEach || (isDeferred && readsStorage(task))) return false;
+  return isDeferred ? plannedSourcesOf(task).every((name) => isSmallOutput(state.taskProgress(name))) : tableBytes <= SMALL_BYTES_MAX;
+}
+
+export function planFromSmallTable(run: JobRun, task: Task): TaskPlan | undefined {
+  const deferred = run.planned!.tasks[task.name]!;
+  const table = deferred.stepAfter !== undefined && run.smallTables.get(deferred.stepAfter);
+  if (!table) return undefined;
+  // The path never comes from the runner, because the next attempt gets the right to read it.
+  const { task: source, position, winners } = tableOf(run, deferred.stepAfter!);
+  const path = attemptPath(outputDirectory(workflowInfo().runId, source, position), 0, winningAttempt(winners, 0));
+  const planned = planStep(task, deferred, path, table);
+  return planned ? { tasks: { [task.name]: planned } } : undefined;
+}
+
+export function callTaskPlanner(
+  planner: JobActivities['planDeferredTask'],
+  run: JobRun,
+  task: Task,
+  hints: Partial<TaskHints>,
+): Promise<TaskPlan> {
+  const { tasks: planned, kept } = run.planned!;
+  const ranIn = (name: string): [string, string] => [name, lastRunOf(planned[name]!.skipping, workflowInfo().runId)];
+  const sources = (task.input.kind === 'shuffle' ? task.input.from : []).map((name) => ({
+    name,
+    output: run.job.tasks[name]!.output,
+    ...planned[name]!,
+  }));
+  return planner.executeWithOptions({ summary: `plan ${task.name}: its inputs and instances` }, [
+    {
+      runId: workflowInfo().runId,
+      task,
+      deferred: planned[task.name]!,
+      shuffleSources: sources.map(({ name, output, instances, inputBytes }) => ({ name, output, instances, inputBytes })),
+      tables: Object.fromEntries(plannedSourcesOf(task).map((name) => [name, tableOf(run, name)])),
+      secrets: run.secrets,
+      shared: run.sharedFiles,
+      hints: {
+        ...hintsOf(run.document, task.name),
+        // The check of an export is no task of the document.
+        isFresh: Object.hasOwn(run.linkedJob.tasks, task.name) && isFresh(run.linkedJob, task.name),
+        ...hints,
+      },
+      ...(planned[task.name]!.skipping ? { kept: { ...kept!, ranIn: Object.fromEntries((task.needs ?? []).map(ranIn)) } } : {}),
+    },
+  ]);
+}

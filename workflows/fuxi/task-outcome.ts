@@ -1,0 +1,74 @@
+/** What a task has produced: its winners, with those that it takes from an earlier run, and the rows of checks and of `result`. */
+
+import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
+import type { InstanceValues, Winners } from '../../services/fuxi/contract.ts';
+import { NO_WINNER } from '../../services/fuxi/contract.ts';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { numbersIn } from '../../services/fuxi/core/plan/instance-ranges.ts';
+import type { TaskOutcome } from '../../services/fuxi/core/plan/planned-job.ts';
+import { winnersOfReuse } from '../../services/fuxi/core/reuse/kept-outputs.ts';
+import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
+import { noProgress } from '../../services/fuxi/core/task-master/progress.ts';
+import { joinFailures, whyTooManyRejected } from '../../services/fuxi/core/task-master/task-limits.ts';
+import { joinWinners, replaceWinners } from '../../services/fuxi/core/task-master/winners.ts';
+import { jobActivities } from './job-activities.ts';
+import { type JobRun, PLAN_OPTIONS, tableOf } from './job-run.ts';
+import { explainResources } from './size-task.ts';
+import type { TaskRunResult } from './task-master-runner.ts';
+
+const activities = jobActivities(PLAN_OPTIONS);
+
+/** Records why and how the task runs. @returns the instances that are not skipped */
+export function beginTask(run: JobRun, task: Task): number[] {
+  explainResources(run, task);
+  const { skipping, instances } = run.planned!.tasks[task.name]!;
+  if (skipping) run.state.recordSkipping(task.name, skipping, Date.now());
+  return numbersIn(skipping?.reuse?.toRun ?? [[0, instances]]);
+}
+
+/** @param indexes the instances that have run. Failures: ProgramFailed. */
+export function outcomeOf(run: JobRun, task: Task, indexes: number[], results: TaskRunResult[]): TaskOutcome {
+  const planned = run.planned!.tasks[task.name]!;
+  const { skipping } = planned;
+  const newWinners = joinWinners(results.map((result) => result.winners));
+  const winners = skipping?.reuse ? replaceWinners(winnersOfReuse(planned), newWinners, indexes) : newWinners;
+  const failed = joinFailures(results.map((result) => result.failed ?? []));
+  // Skipped instances are taken to have as many rows as the others.
+  const recordsIn = results.reduce((sum, { progress }) => sum + progress.recordsIn, 0) * (planned.instances / indexes.length);
+  const tooMany = whyTooManyRejected(task, failed, { instances: planned.instances, recordsIn });
+  if (tooMany) throw ApplicationFailure.nonRetryable(`${task.name}: ${tooMany}`, 'ProgramFailed');
+  const used = joinUsedFiles([...results, skipping?.reuse ?? skipping?.calls ?? []].flat().map((each) => each.used));
+  const outcome: TaskOutcome = { winners, used, ...(failed.length > 0 ? { failed } : {}) };
+  if (results[0]?.report) outcome.report = results[0].report;
+  const table = planned.instances === 1 ? results[0]?.table : undefined;
+  if (table) run.smallTables.set(task.name, table);
+  return outcome;
+}
+
+export function passWithoutAttempt({ state }: JobRun, { name }: Task): TaskRunResult {
+  const atMs = Date.now();
+  const progress = { ...noProgress(1, 0), done: 1, startedAtMs: atMs, finishedAtMs: atMs };
+  const decisions = [{ atMs, task: name, rule: 'checks', because: 'passed: the rows were checked while they were written' }];
+  state.report(name, 0, progress, decisions, atMs);
+  return { winners: { instances: 1, first: 1, exceptions: { 0: NO_WINNER } }, progress, decisions };
+}
+
+export function rowsOf(run: JobRun, { name, checksOf }: Task, winners: Winners): Promise<InstanceValues[]> {
+  const summary = checksOf === undefined ? `read the result of ${name}` : `see whether the checks of ${checksOf} have passed`;
+  const request = {
+    runId: workflowInfo().runId,
+    table: tableOf(run, name, winners),
+    secrets: run.secrets,
+    isChecks: checksOf !== undefined,
+  };
+  return activities.readRows.executeWithOptions({ summary }, [request]);
+}
+
+export async function assertChecksPass(run: JobRun, task: Task, winners: Winners): Promise<void> {
+  const problems = (await rowsOf(run, task, winners)).map(({ problem }) => problem).sort();
+  if (problems.length > 0)
+    throw ApplicationFailure.nonRetryable(`${task.checksOf} has failed its checks: ${problems.join('\n')}`, 'CheckFailed', {
+      task: task.checksOf,
+      facts: {},
+    });
+}
