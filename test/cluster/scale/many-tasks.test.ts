@@ -18,9 +18,8 @@ it('1,000 models with checks run, and are then skipped, in histories below 10,00
   for (const expected of [0, 2 * MODELS]) {
     const job = await test.submit(modelsJob(MODELS, '/orders.csv'));
     const { tasks } = await resultOf(job);
-    const { historyLength, historySize, runId } = await job.describe();
-    const { startedAtMs, finishedAtMs, planMs, publishMs } = (await storedOverview(job, runId))!.progress;
-    console.log({ ms: finishedAtMs! - startedAtMs, planMs, publishMs, historyLength, historySize });
+    const { historyLength, runId } = await job.describe();
+    expect((await storedOverview(job, runId))!.progress.phase).toBe('done');
     expect(Object.values(tasks).filter(({ skipped }) => skipped)).toHaveLength(expected);
     expect(historyLength).toBeLessThan(10_000);
   }
