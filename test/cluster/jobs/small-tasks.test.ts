@@ -5,9 +5,13 @@ import { DuckDBInstance } from '@duckdb/node-api';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { traceJob } from '../../../infra/operations/job-trace.ts';
 import { storedOverview } from '../../../infra/temporal/stored-overview.ts';
+import { FUXI_MASTER_SERVICE } from '../../../services/fuxi/contract.ts';
+import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
 import { UPGRADE_PATH } from '../../../services/hosts/upgrade-contract.ts';
 import { changeUpgradeRecord } from '../../../services/hosts/upgrade-record.ts';
 import { ensureNode } from '../../../services/nuwa/client.ts';
+import { TABLES_DIRECTORY } from '../../../services/odps/store/store-files.ts';
+import { entriesOf } from '../../../services/pangu/client.ts';
 import { failureOf, openCluster, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { stepsOf } from '../../helpers/history-steps.ts';
 import { replayErrors } from '../../helpers/replay.ts';
@@ -104,6 +108,28 @@ it('a query sees nothing that the one before it has left in their container', as
     c: query('select list(view_name) as views from duckdb_views(), b where not internal', { result: true }),
   });
   expect(values!.c).toEqual([{ views: ['b'] }]);
+});
+
+it("a job starts again if a skipped query's file vanishes from its table", async () => {
+  const tasks = (n: number) => ({
+    moved: query('select 1 as n', { output: { table: 'moved' } }),
+    reader: query(`select n + ${n} as n from moved`, { result: true }),
+  });
+  const directories = async () => (await entriesOf(test.pangu, TABLES_DIRECTORY)).map(({ path }) => path);
+  const master = test.kuafu.service(fuxiMasterService, `nuwa://local/${FUXI_MASTER_SERVICE}/`);
+  const drain = (reason: string | null) => Promise.all([1, 2, 3].map((i) => master.drain({ node: `node-${i}`, reason })));
+  const before = await directories();
+  await run(tasks(1));
+  await drain('a test');
+  const job = await start(tasks(2));
+  const { runId } = await job.describe();
+  await expect.poll(async () => (await stepsOf(job)).join(), { timeout: 60_000 }).toMatch(/Containers|exchange/);
+  const directory = (await directories()).find((path) => !before.includes(path))!;
+  for (const { path } of await entriesOf(test.pangu, directory)) await test.pangu.rm(path, { skipTrash: true });
+  await drain(null);
+  expect((await resultOf(job)).values).toEqual({ reader: [{ n: 3 }] });
+  expect((await job.describe()).runId).not.toBe(runId);
+  expect(await sql('from moved')).toEqual([[1]]);
 });
 
 it('the history of an ended job has what its worker would answer', async () => {
