@@ -16,9 +16,8 @@ type DoubtfulOutputs = Parameters<Activities['findOutputWarnings']>[0]['outputs'
 /** A table without rows is a usual result. No files, or no text from a command, more often mean that the program has written elsewhere. */
 export function doubtfulOutputs(run: JobRun): DoubtfulOutputs {
   if (run.planned!.finished?.isPublished) return [];
-  const { tasks } = run.state.progress();
   return run.state.publications().flatMap((output) => {
-    const [{ program, fixedPaths }, { recordsOut, bytesOut }] = [run.job.tasks[output.task]!, tasks[output.task]!];
+    const [{ program, fixedPaths }, { recordsOut, bytesOut }] = [run.job.tasks[output.task]!, run.state.taskProgress(output.task)];
     const isEmpty = output.isTree ? recordsOut === 0 : 'command' in program && !program.stdout && bytesOut === 0;
     return (isEmpty ? output.overwrite : fixedPaths?.output) ? { ...output, isEmpty, at: fixedPaths?.output } : [];
   });
@@ -34,10 +33,9 @@ export async function assertRowsAreKept(run: JobRun, compared: ComparedLoads): P
   const { runId, memo } = workflowInfo();
   const change = memo?.[KEEPS_ROWS_MEMO];
   if (change === undefined || !has('repair-keeps-rows')) return;
-  const { tasks } = run.state.progress();
   const directories = run.state
     .publications()
-    .map((output) => ({ ...output, rows: tasks[output.task]!.recordsOut }))
+    .map((output) => ({ ...output, rows: run.state.taskProgress(output.task).recordsOut }))
     .filter(({ directory, rows }) => rows <= 1 && !isStepTable(directory));
   const loads = run.state
     .loads()

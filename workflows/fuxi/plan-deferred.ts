@@ -1,17 +1,15 @@
 /** Plans a task whose predecessors are done, in the cheapest way that its inputs allow. */
 
 import { workflowInfo } from '@temporalio/workflow';
-import { attemptPath, outputDirectory } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { plannedSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
-import { planStep, readsStorage } from '../../services/fuxi/core/plan/plan-step.ts';
+import { planStep, readsStorage, writtenTablePath } from '../../services/fuxi/core/plan/plan-step.ts';
 import type { TaskPlan } from '../../services/fuxi/core/plan/planned-job.ts';
 import { isSmallOutput, SMALL_BYTES_MAX } from '../../services/fuxi/core/plan/small-tasks.ts';
 import type { TaskHints } from '../../services/fuxi/core/plan/task-hints.ts';
 import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
 import { lastRunOf } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isFresh } from '../../services/fuxi/core/reuse/skipping.ts';
-import { winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
 import type { JobActivities } from './job-activities.ts';
 import { type JobRun, PLAN_OPTIONS, tableOf } from './job-run.ts';
 import { runStep } from './short-steps.ts';
@@ -36,9 +34,7 @@ export function planFromSmallTable(run: JobRun, task: Task): TaskPlan | undefine
   const deferred = run.planned!.tasks[task.name]!;
   const table = deferred.stepAfter !== undefined && run.smallTables.get(deferred.stepAfter);
   if (!table) return undefined;
-  // The path never comes from the runner, because the next attempt gets the right to read it.
-  const { task: source, position, winners } = tableOf(run, deferred.stepAfter!);
-  const path = attemptPath(outputDirectory(workflowInfo().runId, source, position), 0, winningAttempt(winners, 0));
+  const path = writtenTablePath(workflowInfo().runId, tableOf(run, deferred.stepAfter!));
   const planned = planStep(task, deferred, path, table);
   return planned ? { tasks: { [task.name]: planned } } : undefined;
 }

@@ -1,4 +1,4 @@
-/** The last activity of a job returns its overview, so clients find it at the end of the history. Packed, it has a tenth of its size. */
+/** The last activity of a job returns its overview, so clients find it at the end of the history. */
 
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { JobOverview } from '../../../services/fuxi/progress-contract.ts';

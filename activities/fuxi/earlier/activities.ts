@@ -2,8 +2,8 @@ import type { createJobActivities } from '../job-activities.ts';
 import { withMaskedFailures } from '../mask-secrets.ts';
 import { createCompareLoads } from '../publish/compare-loads.ts';
 import { inspectLoad, loadNotes } from '../publish/find-load-notes.ts';
-import { createLoadTaskTable } from '../publish/load-task-table.ts';
 import type { FuxiServices } from '../services.ts';
+import { createLoadTaskTable } from './load-task-table.ts';
 import { createPrepareTable } from './prepare-table.ts';
 
 /** The activities that only workflows/fuxi/earlier calls. Most are other names, which kept a request from workers that would ignore a part of it. */

@@ -4,6 +4,7 @@ import { posix } from 'node:path';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { isOssPath } from '../../../services/datasets/core/object-path.ts';
 import { attemptPath, NO_WINNER, outputDirectory, outputSubdirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
+import { writtenTablePath } from '../../../services/fuxi/core/plan/plan-step.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { KeptFiles } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
@@ -28,10 +29,8 @@ export type TaskFile = ListedFile & { instance: number };
 
 /** Like `outputFiles`, for the output that is the task's table. */
 export async function tableFiles(pangu: PanguClient, runId: string, table: TaskTable): Promise<TaskFile[]> {
-  const { task, position, winners, written } = table;
-  // The path never comes from the runner, because the next attempt gets the right to read it.
-  if (written?.version)
-    return [{ ...written, instance: 0, path: attemptPath(outputDirectory(runId, task, position), 0, winningAttempt(winners, 0)) }];
+  const { written } = table;
+  if (written?.version) return [{ ...written, instance: 0, path: writtenTablePath(runId, table) }];
   if (!listed.has(table)) listed.set(table, outputFiles(pangu, runId, table));
   return listed.get(table)!;
 }

@@ -10,7 +10,6 @@ import { replacesAll } from '../../../services/fuxi/tables-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
-import { findTaskTable, rowsToLoad } from '../inputs/find-tables.ts';
 import { outputFiles } from '../inputs/output-files.ts';
 import { findCapacity } from '../plan/find-capacity.ts';
 import { planStageTasks } from '../plan/plan-task.ts';
@@ -43,15 +42,6 @@ const MERGE_BYTES_MIN = 128 << 20;
 const WRITER_MIB = 2_048;
 
 /** Writes the table of a finished task as new files of a SQL table, for `publishJob`. Failures: those of `loadTable`. */
-export function createLoadTaskTable(services: FuxiServices) {
-  return async function loadTaskTable(load: TaskLoad): Promise<BegunLoad> {
-    const found = await findTaskTable(services, load.runId, load.table).catch((error) => {
-      throw asJobFailure(error, `reading the rows of ${load.table.task}`);
-    });
-    return loadRows(services, load, rowsToLoad(found));
-  };
-}
-
 export async function loadRows(
   services: FuxiServices,
   { runId, table, writer, isOfQuery = false, ...load }: TaskLoad,

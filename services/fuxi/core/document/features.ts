@@ -85,7 +85,7 @@ export const TASK = {
   load: feature('a SQL table as `output`', ({ task }) => task.load, 'output'),
   export: { ...field('output.connection'), path: 'output' },
   inTrial: feature('a trial', ({ document, task }) => document.trial && !task.when),
-  inOlderPipeline: feature('a pipeline of version 0.4 or older', ({ document }) => document.partOf && !document.appendsOnce),
+  inOlderPipeline: feature('a pipeline from an older SDK', ({ document }) => document.partOf && !document.appendsOnce),
   inPipeline: feature('a pipeline', ({ document }) => document.partOf),
 };
 

@@ -3,10 +3,12 @@
 import { joinNotes } from '../../../base/notes.ts';
 import type { WrittenTable } from '../../batch-contract.ts';
 import { splitsOfTable } from '../../batch-contract.ts';
+import { attemptPath, outputDirectory } from '../../contract.ts';
 import { refusedColumn } from '../columns/column-support.ts';
 import { hasCursor, isExtract, programFiles, type Task } from '../document/job.ts';
 import { engineFingerprint } from '../reuse/task-definition.ts';
-import type { PlannedTask } from './planned-job.ts';
+import { winningAttempt } from '../task-master/winners.ts';
+import type { PlannedTask, TaskTable } from './planned-job.ts';
 import { sourceTypesOf } from './source-types.ts';
 
 /** Whether an earlier task could change a file or a SQL table on which this task's plan depends. */
@@ -30,6 +32,10 @@ export function onlySourceOf(task: Task): string | undefined {
   const isOnly = input.kind === 'none' && Object.keys(others).length === 0 && !readsStorage(task);
   return table && 'task' in table && !table.isRejected && isWhole && isOnly ? table.task : undefined;
 }
+
+/** The file of a task with one instance. The path never comes from the runner, because the next attempt gets the right to read it. */
+export const writtenTablePath = (runId: string, { task, position, winners }: TaskTable): string =>
+  attemptPath(outputDirectory(runId, task, position), 0, winningAttempt(winners, 0));
 
 /** Gives the same plan as the activity `planDeferredTask`. Undefined if the task can't read the table, which that activity then reports. */
 export function planStep(task: Task, deferred: PlannedTask, path: string, table: WrittenTable): PlannedTask | undefined {

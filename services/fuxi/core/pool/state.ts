@@ -31,7 +31,7 @@ export interface PoolNode {
   /** Set if services run on the node: their resources, and the node's total. */
   services?: ServicesUsage & { nodeTotal: Resources };
   labels?: Labels;
-  /** Absent for a Tubo of 0.4.0 or earlier. */
+  /** Absent for an older Tubo. */
   coreLimits?: CoreLimits;
   lendsCores?: boolean;
   /** The node is being removed: its containers may finish, and no new ones are granted. @default false */
