@@ -4,6 +4,7 @@ import { tryOr } from '../../services/base/errors.ts';
 import { BACKFILL_TYPES, FUXI_BACKFILL_PLAN } from '../../services/fuxi/backfill-contract.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import { encodeJob } from '../../services/fuxi/core/document/encoding.ts';
 import { jobChallenge } from '../../services/fuxi/sign-job.ts';
 import { resourcesOf } from '../../workflows/rights/decide.ts';
 import { type Input, isAdministrator } from '../../workflows/rights/needs.ts';
@@ -47,7 +48,7 @@ export async function authorOfStart({ caller, callers, access }: GateCall, start
   if (!parsed?.ok) return caller;
   const { token, proof, expires } = parsed.job.submitter!;
   if (Date.now() >= expires * 1000) access.refuse(`start ${type} ${start.workflowId}`, 'its signature has expired');
-  const challenge = jobChallenge(caller.cluster, parsed.job, start.workflowId!, expires);
+  const challenge = jobChallenge(caller.cluster, encodeJob(parsed.job), start.workflowId!, expires);
   return await callers.ofSignature({ token, proof: Buffer.from(proof, 'base64url') }, challenge, caller.actor).catch((error) => {
     if (error.code !== STATUS.Unauthenticated) throw error;
     return access.refuse(`start ${type} ${start.workflowId}`, `its signature is not valid for this job and id: ${error.message}`);

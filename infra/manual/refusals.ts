@@ -8,6 +8,6 @@ export const describeRefusals = (refusals: readonly Refusal<never>[]): string =>
     refusals.map(([refused, together, why]) => [
       refused.map(({ label }) => label).join(', '),
       together.label,
-      why.replace(/<(\w+)>/g, 'the $1'),
+      why.replace(/"?<(\w+)>"?/g, 'the $1'),
     ]),
   );

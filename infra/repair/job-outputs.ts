@@ -3,7 +3,7 @@
 import { outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
 import { outsidePath } from '../../services/datasets/core/outside-path.ts';
 import { declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
-import { hasCursor, isExport, type Job, type Task } from '../../services/fuxi/core/document/job.ts';
+import { hasCursor, isExport, type Job, outputModeOf, type Task } from '../../services/fuxi/core/document/job.ts';
 import { batchOf } from '../../services/fuxi/core/document/row-changes.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { type JsonObject, mentionsDate } from '../../services/fuxi/core/schedule/job-dates.ts';
@@ -34,9 +34,10 @@ function exportOf(job: Job, { name, program }: Task): Output | undefined {
 /** The tables into which each period merges rows of its own, by `key`. */
 export const mergedOutputs = (document: JsonObject, job: Job): Output[] =>
   Object.values(job.tasks).flatMap((task) => {
-    const { name, load, program } = task;
-    const isMerge = load?.key || (isExport(program) && 'key' in program.to);
-    return isMerge && mayDependOnDate(document, job, name) ? (exportOf(job, task) ?? outputOf({ task: name, ...load! })) : [];
+    const { name, load } = task;
+    return outputModeOf(task) === 'merge' && mayDependOnDate(document, job, name)
+      ? (exportOf(job, task) ?? outputOf({ task: name, ...load! }))
+      : [];
   });
 
 /** With a cursor, any run brings the newest rows. */

@@ -51,7 +51,7 @@ export async function findPresentReads(document: JsonObject, job: Job, other: Jo
     const bounds = { isClosed: own.isClosed || later.isClosed, columns: [...own.columns, ...later.columns] };
     const reads: Read[] = bounds.isClosed ? ['byDay'] : [];
     if (isExtract(task.program)) return [...reads, { kind: 'database', name: task.program.connection, isByDay: bounds.isClosed }];
-    const [{ inputs, sources }, twins] = [inputsOf(job, task), inputsOf(other, twin).inputs];
+    const [{ inputs, sources }, twins] = [dataOf(job, task), dataOf(other, twin).inputs];
     const passed = { ...bounds, isClosed: bounds.isClosed && inputs.length + sources.length === 1 };
     for (const [i, input] of inputs.entries()) {
       const table = 'sqlTable' in input && jobTableName(input.sqlTable);
@@ -66,7 +66,7 @@ export async function findPresentReads(document: JsonObject, job: Job, other: Jo
   const usesDate = (task: Task): boolean =>
     mayReadDate(task) ||
     queryOf(task) !== queryOf(other.tasks[task.name]!) ||
-    !isDeepStrictEqual(inputsOf(job, task), inputsOf(other, other.tasks[task.name]!));
+    !isDeepStrictEqual(dataOf(job, task), dataOf(other, other.tasks[task.name]!));
   const isOfPeriod = ({ name }: Task, key: string): boolean =>
     !isStepTable(key) && (!shared.includes(key) || (merged.includes(key) && upstreamOf(job.tasks, name).some(usesDate)));
   const found: PresentRead[] = [];
@@ -108,9 +108,9 @@ const withOtherYear = (field: string, value: unknown): unknown =>
   typeof value === 'string' && field !== 'name' && field !== 'task' ? value.replace(/\b20(?=\d\d[-/]?[01]\d)/g, '28') : value;
 
 /** The stored data and the tasks that a task reads. A step of a pipeline reads an earlier one by its files, and a view stands for its tables. */
-function inputsOf(job: Job, task: Task): { inputs: DeclaredInput[]; sources: string[] } {
-  const tables = Object.fromEntries(Object.entries(task.tables ?? {}).filter(([name]) => !name.startsWith('view/')));
-  const all = changingInputs(job, { ...task, tables });
+function dataOf(job: Job, task: Task): { inputs: DeclaredInput[]; sources: string[] } {
+  const inputs = Object.fromEntries(Object.entries(task.inputs).filter(([name]) => !name.startsWith('view/')));
+  const all = changingInputs(job, { ...task, inputs });
   const steps = declaredOutputs(job).filter((output) => isStepTable(outputOf(output).location));
   const stepOf = (input: DeclaredInput): string | undefined => steps.find((output) => mayRead(input, outputOf(output)))?.task;
   return {
@@ -122,7 +122,7 @@ function inputsOf(job: Job, task: Task): { inputs: DeclaredInput[]; sources: str
 /** DuckDB parses most queries of Postgres, and those of MySQL once they have its quotes. */
 function queryOf({ program }: Task): string {
   if (isExtract(program)) return program.source.query?.replaceAll('`', '"') ?? `from ${quotedName(program.source.table!)}`;
-  return 'sql' in program ? program.sql : '';
+  return program.kind === 'sql' ? program.sql : '';
 }
 
 /** A query that can't be parsed does not count. */

@@ -10,14 +10,14 @@ export { KEPT_ROWS_ADVICE, type KeyColumn } from '../connections/keys-contract.t
 
 /** Connects, and reports the size of `source` if there is one. */
 export interface ProbeProgram {
-  operator: 'probe';
+  kind: 'probe';
   connection: string;
   source?: DatabaseSource;
 }
 
 /** Reads a database. The instances of a gang share one snapshot. */
 export interface ExtractProgram {
-  operator: 'extract';
+  kind: 'extract';
   connection: string;
   source: DatabaseSource;
 }
@@ -26,7 +26,7 @@ export type Publication = DatabaseExport['publication'];
 
 /** Writes the table `input` to a database or bucket. The workflow adds either `run` or `targets`. */
 export interface ExportProgram {
-  operator: 'export';
+  kind: 'export';
   connection: string;
   to: Pick<DatabaseExport, 'table' | 'key' | 'append' | 'addsColumns'> | { prefix: string; format: TableFormat };
   run?: Pick<DatabaseExport, 'scope' | 'publication' | 'isIncremental'>;

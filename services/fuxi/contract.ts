@@ -176,19 +176,18 @@ export type OneOutput =
    */
   | { kind: 'files'; directory: string; format?: TableFormat; isTable?: true; isTree?: true };
 
-export type Program =
-  | CommandProgram
-  | FunctionProgram
-  | { module: string }
-  | SqlProgram
-  | SortProgram
-  | CopyProgram
-  | PartitionProgram
-  | ConnectionProgram
-  | QueryProgram;
+export type Program = CommandProgram | FunctionProgram | { kind: 'module'; module: string } | ({ kind: 'sql' } & SqlProgram) | Operator;
+
+/** A built-in program. */
+export type Operator = SortProgram | CopyProgram | PartitionProgram | ConnectionProgram | QueryProgram;
+
+export const USER_KINDS = ['command', 'function', 'module', 'sql'] as const;
+export const isOperator = (program: Program): program is Operator => !USER_KINDS.some((kind) => kind === program.kind);
+export const usesConnection = (program: Program): program is ConnectionProgram => ['probe', 'extract', 'export'].includes(program.kind);
 
 /** With `stdin` or `stdout`, the command reads or writes a table in that format, instead of lines or key-value records. */
 export interface CommandProgram {
+  kind: 'command';
   command: string[];
   stdin?: TextFormat;
   stdout?: TextFormat;
@@ -196,6 +195,7 @@ export interface CommandProgram {
 
 /** A user's function or class that takes a table and returns one. */
 export interface FunctionProgram {
+  kind: 'function';
   /** `<file>#<name>` */
   function: string;
   language: 'python' | 'typescript';
@@ -211,26 +211,26 @@ export type InstanceValues = Record<string, JsonValue>;
 
 /** The operator `sort` is two tasks: `sort` sorts the parts of the input, and `merge` merges them. */
 export interface SortProgram {
-  operator: 'sort' | 'merge';
+  kind: 'sort' | 'merge';
   order: SortOrder;
   format: RecordFormat;
 }
 
 /** Copies the files of the task's input to the directory `to`, in Pangu or outside. */
 export interface CopyProgram {
-  operator: 'copy';
+  kind: 'copy';
   to: string;
   overwrite: boolean;
 }
 
 /** Writes the records of a shuffle to files as they are. */
 export interface PartitionProgram {
-  operator: 'partition';
+  kind: 'partition';
 }
 
 /** Runs one stage of a query (query-contract.ts). */
 export interface QueryProgram {
-  operator: 'query';
+  kind: 'query';
   /** The Pangu path of the `QueryPlan`, as JSON. */
   plan: string;
   stage: string;

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import type { Challenge, Identity } from '../kuafu/guard-contract.ts';
 import { parseJob } from './core/document/document.ts';
+import { encodeJob } from './core/document/encoding.ts';
 import type { Job } from './core/document/job.ts';
 import { type SubmitterStatement, submissionText } from './core/document/submission.ts';
 
@@ -31,10 +32,10 @@ export function signedJob(
   const { submitter: _, ...plain } = document as Record<string, unknown>;
   const parsed = parseJob(plain);
   if (!parsed.ok) throw new Error('InvalidJob: an invalid job cannot be signed');
-  return { ...plain, submitter: signatureOf(identity, parsed.job, { cluster, workflowId }) };
+  return { ...plain, submitter: signatureOf(identity, encodeJob(parsed.job), { cluster, workflowId }) };
 }
 
-/** @param signed a parsed job, or a request about a run */
+/** @param signed an encoded job, or a request about a run */
 export function signatureOf(
   identity: Pick<Identity, 'present'>,
   signed: object,

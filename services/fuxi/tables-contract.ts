@@ -29,7 +29,12 @@ export interface TableDestination {
   needsAllColumns?: true;
 }
 
-export const keepsRows = ({ key, append }: Pick<TableDestination, 'key' | 'append'>): boolean => Boolean(key ?? append);
+export type OutputMode = 'replace' | 'merge' | 'append';
+
+export const modeOf = ({ key, append }: Pick<TableDestination, 'key' | 'append'>): OutputMode =>
+  key ? 'merge' : append ? 'append' : 'replace';
+
+export const keepsRows = (load: Pick<TableDestination, 'key' | 'append'>): boolean => modeOf(load) !== 'replace';
 
 export const replacesAll = (load: TableDestination): boolean => !keepsRows(load) && Object.keys(load.partition ?? {}).length === 0;
 

@@ -18,7 +18,7 @@ export function doubtfulOutputs(run: JobRun): DoubtfulOutputs {
   if (run.planned!.finished?.isPublished) return [];
   return run.state.publications().flatMap((output) => {
     const [{ program, fixedPaths }, { recordsOut, bytesOut }] = [run.job.tasks[output.task]!, run.state.taskProgress(output.task)];
-    const isEmpty = output.isTree ? recordsOut === 0 : 'command' in program && !program.stdout && bytesOut === 0;
+    const isEmpty = output.isTree ? recordsOut === 0 : program.kind === 'command' && !program.stdout && bytesOut === 0;
     return (isEmpty ? output.overwrite : fixedPaths?.output) ? { ...output, isEmpty, at: fixedPaths?.output } : [];
   });
 }

@@ -1,7 +1,7 @@
 /** Runs the tasks with `when`: those that follow the publication of a job's outputs, and those that follow its failure. */
 
 import { isCancellation, workflowInfo } from '@temporalio/workflow';
-import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { ownerOf, type Task } from '../../services/fuxi/core/document/job.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import { jobActivities } from './job-activities.ts';
 import { cursorsOf, moveExportedCursors } from './job-connections.ts';
@@ -31,10 +31,10 @@ export async function runAfterPublishing(run: JobRun, masters: TaskMasters): Pro
 export async function runOnFailure(run: JobRun, masters: TaskMasters, failure: unknown): Promise<void> {
   const message = rootCauseOf(failure).message.replaceAll('\0', '').slice(0, FAILURE_TEXT_MAX);
   const failedTask = failedTaskOf(failure)?.task ?? '';
-  run.failureVariables = { FEITIAN_FAILURE: message, FEITIAN_FAILED_TASK: failedTask.split('.')[0]! };
+  run.failureVariables = { FEITIAN_FAILURE: message, FEITIAN_FAILED_TASK: ownerOf(failedTask) };
   masters.releaseContainers();
   try {
-    const request = { runId: workflowInfo().runId, job: run.parsedJob };
+    const request = { runId: workflowInfo().runId, job: run.signed };
     if (!run.planned)
       run.usePlan(await activities.planFailureTasks.executeWithOptions({ summary: 'plan the tasks that run on failure' }, [request]));
     run.enter('running');

@@ -1,6 +1,7 @@
 import { proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import { encodeJob } from '../../services/fuxi/core/document/encoding.ts';
 import { forecastWarnings } from '../../services/fuxi/core/job-master/warnings.ts';
 import { withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { JobForecast } from '../../services/fuxi/forecast-contract.ts';
@@ -21,6 +22,6 @@ export async function fuxiForecast(document: unknown): Promise<JobForecast> {
       ...Object.entries(forecast).map(([task, { outcome, because }]) => `${task} (${outcome}): ${because}`),
     ].join('\n');
   return await withDetails('Plan of a job', describe, () =>
-    forecastJob.executeWithOptions({ summary }, [{ runId: workflowInfo().runId, job: parsed.job }]),
+    forecastJob.executeWithOptions({ summary }, [{ runId: workflowInfo().runId, job: encodeJob(parsed.job) }]),
   );
 }

@@ -48,7 +48,7 @@ export async function fuxiJob(document: unknown, controls?: JobControls): Promis
     return { ...run.state.result(), ...returned };
   } catch (error) {
     failure = recordConflict(run, error);
-    restartDocument = documentForRestart(run, failure);
+    restartDocument = documentForRestart(run, start.document, failure);
     if (restartDocument === undefined) {
       if (hasTasksFor(run, 'failed') && !isCancellation(failure)) await runOnFailure(run, masters, failure);
       throw jobFailureOf(run, failure);

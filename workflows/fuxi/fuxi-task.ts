@@ -6,6 +6,7 @@
 
 import { getExternalWorkflowHandle, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import { quantity } from '../../services/base/units.ts';
+import { decodeTask, type EncodedTask } from '../../services/fuxi/core/document/encoding.ts';
 import { taskDetails } from '../../services/fuxi/core/job-master/details.ts';
 import { SHARDS_AT_ONCE } from '../../services/fuxi/core/plan/shards.ts';
 import { progressIntervalMs } from '../../services/fuxi/core/task-master/progress.ts';
@@ -34,7 +35,8 @@ const READ_OPTIONS = {
   retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
 } as const;
 
-export async function fuxiTask(given: TaskMasterRunnerInput & TaskVersion): Promise<TaskRunResult> {
+export async function fuxiTask(encoded: Omit<TaskMasterRunnerInput, 'task'> & TaskVersion & { task: EncodedTask }): Promise<TaskRunResult> {
+  const given = { ...encoded, task: decodeTask(encoded.task) };
   useTaskVersion(given);
   beginCountingTask();
   const { facts: inputsPath } = given.instances;

@@ -2,8 +2,9 @@ import { workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { formatBytes, quantity } from '../../services/base/units.ts';
 import { type ExportProgram, type Publication, READER_BYTES_MIN, sizeTaskOf } from '../../services/fuxi/connections-contract.ts';
-import { isExport, type Task } from '../../services/fuxi/core/document/job.ts';
-import { batchOf, type RowChanges, seriesOf } from '../../services/fuxi/core/document/row-changes.ts';
+import { encodeTask } from '../../services/fuxi/core/document/encoding.ts';
+import { isExport, outputModeOf, type Task } from '../../services/fuxi/core/document/job.ts';
+import { batchOf, seriesOf } from '../../services/fuxi/core/document/row-changes.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import type { ExportTask } from '../../services/fuxi/core/plan/export-groups.ts';
 import { winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
@@ -25,7 +26,7 @@ export async function withReaders(run: JobRun, masters: TaskMasters, task: Task)
   const [{ user, quotaGroup, priority }, { name }] = [run.job, task];
   const bytes = run.state.reportOf(sizeTaskOf(name)).bytes!;
   const instances = await activities.sizeExtract.executeWithOptions({ summary: `plan ${name}: its instances` }, [
-    { user, quotaGroup, priority, task, bytes },
+    { user, quotaGroup, priority, task: encodeTask(task), bytes },
   ]);
   run.state.note(
     name,
@@ -43,14 +44,10 @@ export function withPublication(run: JobRun, task: Task): Task {
   return { ...task, program: { ...program, run: exportRunOf(run, { ...task, program }, run.publication!) } };
 }
 
-export function exportRunOf(
-  { linkedJob, state }: JobRun,
-  { name, program }: ExportTask,
-  publication: Publication,
-): NonNullable<ExportProgram['run']> {
-  const { key, append } = program.to as RowChanges;
-  const batch = key || append ? batchOf(linkedJob, name) : undefined;
-  const scope = batch ?? (append ? publication.runId : seriesOf(linkedJob));
+export function exportRunOf({ linkedJob, state }: JobRun, task: ExportTask, publication: Publication): NonNullable<ExportProgram['run']> {
+  const [{ name }, mode] = [task, outputModeOf(task)];
+  const batch = mode === 'replace' ? undefined : batchOf(linkedJob, name);
+  const scope = batch ?? (mode === 'append' ? publication.runId : seriesOf(linkedJob));
   const isIncremental = upstreamOf(linkedJob.tasks, name).some((source) => state.reportOf(source.name).isIncremental);
   return { scope, publication, isIncremental };
 }

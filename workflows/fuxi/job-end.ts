@@ -5,7 +5,7 @@ import { sharedCopyDestinations } from '../../services/fuxi/core/document/copy-t
 import { ancestorsOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { usageOf } from '../../services/fuxi/core/job-master/usage.ts';
 import type { FinishedTasks } from '../../services/fuxi/core/plan/planned-job.ts';
-import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { asTrial } from '../../services/fuxi/core/schedule/run-identity.ts';
 import { runWrites } from '../../services/fuxi/core/schedule/run-writes.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
 import { noteNotKept, outputsToKeep, withKeptFiles } from './job-kept.ts';
@@ -62,12 +62,12 @@ export async function cleanUp(
   const usage = usageOf(run.job, run.state.plan, progress, Object.keys(run.planned?.finished?.done ?? {}), (task) =>
     run.state.busy.msOf(task, Date.now()),
   );
-  const record = jobRecordOf(isTrial ? { ...(run.document as object), trial: true } : run.document, {
+  const record = jobRecordOf(isTrial && !run.job.trial ? asTrial(run.origin.identity) : run.origin.identity, {
     outcome,
     atMs: Date.now(),
     reason: progress.failure ?? '',
     usage,
-    ...(outcome === 'done' && runWrites(run.document as JsonObject, run.linkedJob, Date.now())),
+    ...(outcome === 'done' && runWrites(run.origin, run.linkedJob, Date.now())),
   });
   const input = {
     runId,

@@ -4,6 +4,7 @@ import { asWarnings } from '../../services/base/notes.ts';
 import type { DatabaseExport } from '../../services/connections/database-contract.ts';
 import type { Publication } from '../../services/fuxi/connections-contract.ts';
 import { describeExport } from '../../services/fuxi/core/document/connection-fields.ts';
+import { encodeTask } from '../../services/fuxi/core/document/encoding.ts';
 import { isExtract, type Task } from '../../services/fuxi/core/document/job.ts';
 import { supersededBatches } from '../../services/fuxi/core/document/row-changes.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
@@ -97,10 +98,10 @@ function targetOf(run: JobRun, task: ExportTask, publication: Publication): Data
 /** Puts a task before an export, or in its place if it has the same name. */
 function addStage(run: JobRun, declared: Task, task: Task): void {
   const { stepAfter, ...deferred } = run.planned!.tasks[declared.name]!;
-  const earlier = run.planned!.stages?.[declared.name] ?? [declared];
+  const earlier = run.stagesOf(declared.name);
   run.addPlan({
-    tasks: { [task.name]: { ...deferred, ...(stepAfter && Object.keys(task.tables!).length === 1 && { stepAfter }) } },
-    stages: { [declared.name]: task.name === declared.name ? [...earlier.slice(0, -1), task] : [task, ...earlier] },
+    tasks: { [task.name]: { ...deferred, ...(stepAfter && Object.keys(task.inputs).length === 1 && { stepAfter }) } },
+    stages: { [declared.name]: (task.name === declared.name ? [...earlier.slice(0, -1), task] : [task, ...earlier]).map(encodeTask) },
   });
 }
 

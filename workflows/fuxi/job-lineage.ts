@@ -2,17 +2,15 @@
 import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { taskOrigins } from '../../services/fuxi/core/job-master/task-origins.ts';
-import { identityOf } from '../../services/fuxi/core/schedule/run-identity.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import type { JobRun } from './job-run.ts';
-import { runStart } from './job-times.ts';
 
 type EndedStep = NonNullable<Parameters<Activities['cleanupJob']>[0]['step']>;
 
-export function lineageOf({ document, linkedJob, planned, state, sharedFiles }: JobRun): EndedStep['lineage'] {
+export function lineageOf({ origin, linkedJob, planned, state, sharedFiles }: JobRun): EndedStep['lineage'] {
   const { workflowId, runId, parent, runStartTime } = workflowInfo();
   const { name, partOf, quotaGroup, valuesFrom } = linkedJob;
-  const { date, period, isDated, parameters } = identityOf(document, runStart());
+  const { date, period, isDated, parameters } = origin.identity;
   const step = partOf !== undefined && parent && { parentRunId: parent.runId };
   return {
     run: { job: partOf ?? name, quotaGroup, workflowId, runId, ...step, date, period, isDated, parameters },
@@ -34,5 +32,5 @@ export function endedStep(run: JobRun, failure: unknown): { step?: EndedStep } {
   // The reads of a step that has lost a conflict are outdated, and would fail the pipeline's next try too.
   if (failedWith === 'Conflict') return { step: { lineage: { ...lineage, tasks: {} }, failedWith } };
   const isPlanned = linkedJob.order.every((name) => Object.hasOwn(lineage.tasks, name));
-  return { step: { lineage, failedWith, ...(!isPlanned && { job: run.parsedJob }) } };
+  return { step: { lineage, failedWith, ...(!isPlanned && { job: run.signed }) } };
 }

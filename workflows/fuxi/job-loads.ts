@@ -57,7 +57,7 @@ export const taskLoadsOf = (run: JobRun, loads = run.state.loads()): TaskLoad[] 
     destination,
     owner: run.job.user,
     writer: writerOf(run, task),
-    isOfQuery: 'sql' in run.linkedJob.tasks[task]!.program,
+    isOfQuery: run.linkedJob.tasks[task]!.program.kind === 'sql',
   }));
 
 export const describeLoads = (loads: readonly TaskLoad[]): string =>

@@ -3,7 +3,6 @@
 import { workflowInfo } from '@temporalio/workflow';
 import { pullsImages } from '../../services/fuxi/core/document/job.ts';
 import type { PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
-import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
 import { maySkip } from '../../services/fuxi/core/reuse/skipping.ts';
 import type { JobActivities } from './job-activities.ts';
 import { conflictedRunOf } from './job-restart.ts';
@@ -26,10 +25,10 @@ export async function plan(run: JobRun): Promise<void> {
 /** Waits for the job's `after` first. In a retry, the tasks that the plan takes over from the failed run count as finished. */
 export async function waitAndPlan(run: JobRun, planner: Planner): Promise<void> {
   const { trial, promotes } = run.job;
-  if (run.job.due && !trial && !promotes) await watchDeadline(run.job, run.document);
+  if (run.job.due && !trial && !promotes) await watchDeadline(run.job, run.origin.identity);
   if (run.job.after && !promotes) {
     run.enter('waiting');
-    run.state.recordDependencies(await waitForPrerequisites(run.job), Date.now());
+    run.state.recordDependencies(await waitForPrerequisites(run.signed), Date.now());
     run.timeoutStartMs = Date.now();
     run.enter('planning');
   }
@@ -64,12 +63,12 @@ export function callPlanner(planJob: JobActivities['planJob'], run: JobRun): Pro
   const skips = run.maySkipTasks && { skips: run.state.skipsNothing ? ('nothing' as const) : ('unchanged' as const) };
   const input = {
     runId: workflowInfo().runId,
-    job: run.parsedJob,
+    job: run.signed,
     ...skips,
     continues: conflictedRunOf(run),
     definitions: run.state.definitions,
     ...(run.state.rereads.length > 0 && { rereads: run.state.rereads }),
-    unsized: run.parsedJob.order.filter((name) => hintsOf(run.document, name).isUnsized),
+    unsized: run.job.order.filter((name) => run.job.tasks[name]!.isUnsized),
   };
   const summary = `plan ${run.job.name}: inputs, splits, destinations`;
   return planJob.executeWithOptions({ summary }, [input]);

@@ -74,7 +74,7 @@ export function commitRequestOf(run: JobRun, compared: ComparedLoads, tables: Lo
     ...(forMs > 0 && { undoable: { forMs, cursors: cursors.map(({ name }) => name) } }),
   };
   const request = { runId: workflowInfo().runId, publications, lineage, ...(tables.length > 0 ? { tables } : {}) };
-  return { ...request, summary, ...((hasConnectionFields(run.parsedJob) || run.job.trial) && { cursors }) };
+  return { ...request, summary, ...((hasConnectionFields(run.linkedJob) || run.job.trial) && { cursors }) };
 }
 
 export const isOutputChanged = (error: unknown): boolean =>

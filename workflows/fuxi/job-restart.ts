@@ -9,6 +9,7 @@
 import { ApplicationFailure, CancellationScope, CancelledFailure, isCancellation, workflowInfo } from '@temporalio/workflow';
 import type { TypeSuggestion } from '../../services/datasets/contract.ts';
 import { withPipeTypes, withTaskTypes } from '../../services/datasets/core/type-mismatch.ts';
+import { ownerOf } from '../../services/fuxi/core/document/job.ts';
 import { tableSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { DEFINITION } from '../../services/fuxi/core/reuse/task-definition.ts';
 import { factsOfOldFailure } from '../../services/fuxi/core/task-master/old-failure-messages.ts';
@@ -21,8 +22,8 @@ import { has } from './version.ts';
 const RUNS_MAX = 5;
 
 /** Returns the document with which the job starts again, or undefined if the failure stands. */
-export function documentForRestart(run: JobRun, error: unknown): unknown {
-  if (isConflict(error)) return run.document;
+export function documentForRestart(run: JobRun, document: unknown, error: unknown): unknown {
+  if (isConflict(error)) return document;
   if (isCancellation(error) || run.state.isPublished) return undefined;
   const cause = rootCauseOf(error);
   const failed = failedTaskOf(error);
@@ -34,20 +35,20 @@ export function documentForRestart(run: JobRun, error: unknown): unknown {
     (isLost || mayHaveLostTable(run, failed?.task, cause) || run.path.mentionsKeptOutput?.(cause))
   ) {
     run.state.skipsNothing = true;
-    return run.document;
+    return document;
   }
   // A correction would break the signature of a signed job.
-  return facts.suggestion && !run.job.submitter ? withCorrectedTypes(run, failed!.task.split('.')[0]!, facts.suggestion) : undefined;
+  return facts.suggestion && !run.job.submitter ? withCorrectedTypes(run, document, ownerOf(failed!.task), facts.suggestion) : undefined;
 }
 
 /** The output of a skipped task may be among the files of its SQL table, which a runner can't tell from other input. */
 function mayHaveLostTable({ linkedJob: { tasks }, state }: JobRun, reader: string | undefined, cause: Error): boolean {
-  const task = reader === undefined ? undefined : (tasks[reader] ?? tasks[reader.split('.')[0]!]);
+  const task = reader === undefined ? undefined : (tasks[reader] ?? tasks[ownerOf(reader)]);
   if (!task || !has('one-plan') || !['InputNotFound', 'StorageFailed'].includes((cause as ApplicationFailure).type!)) return false;
   return tableSourcesOf(task).some((source) => tasks[source]!.load && state.reusedBy(source).reused);
 }
 
-function withCorrectedTypes({ document, planned, state }: JobRun, task: string, suggestion: TypeSuggestion): unknown {
+function withCorrectedTypes({ planned, state }: JobRun, document: unknown, task: string, suggestion: TypeSuggestion): unknown {
   const corrected = withPipeTypes(document, task, suggestion) ?? withTaskTypes(document, task, suggestion);
   const definition = planned?.tasks[task]?.programs?.[DEFINITION];
   if (corrected && definition) state.definitions = { ...state.definitions, [task]: definition };

@@ -1,9 +1,12 @@
 import { setCurrentDetails, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
 import type { WrittenTable } from '../../services/fuxi/batch-contract.ts';
 import type { Publication } from '../../services/fuxi/connections-contract.ts';
+import { usesConnection } from '../../services/fuxi/contract.ts';
+import { type EncodedJob, encodeJob } from '../../services/fuxi/core/document/encoding.ts';
 import type { Job, Task } from '../../services/fuxi/core/document/job.ts';
 import { isDivided, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
 import { linkTables } from '../../services/fuxi/core/document/link-tables.ts';
+import type { JobOrigin } from '../../services/fuxi/core/document/origin.ts';
 import { jobDetails } from '../../services/fuxi/core/job-master/details.ts';
 import { JobState } from '../../services/fuxi/core/job-master/job-state.ts';
 import { loadPrograms } from '../../services/fuxi/core/plan/load-program.ts';
@@ -53,15 +56,15 @@ export interface JobPath {
 export class JobRun {
   readonly path: JobPath;
   readonly state: JobState;
-  /** The job as it was parsed, which is what its submitter has signed. */
-  readonly parsedJob: Job;
+  /** What the submitter has signed, for the activities that check that. */
+  readonly signed: EncodedJob;
   /** The job with the tables that its queries name, once it is planned. */
   linkedJob: Job;
   /** The linked job, with its SQL tasks expanded into stages as far as they are planned. */
   job: Job;
   /** Environment variables that describe the job's failure to the tasks with `when: failed`. */
   failureVariables: Record<string, string> = {};
-  readonly document: unknown;
+  readonly origin: JobOrigin;
   readonly sharedFiles: SharedFiles;
   planned: PlannedJob | undefined;
   /** All secrets of the job's programs, whose values are masked in the rows that get into its history. Set with the plan, like the next two. */
@@ -100,26 +103,26 @@ export class JobRun {
   /** The job has tasks that are skipped if their programs and inputs are unchanged. */
   maySkipTasks = false;
 
-  constructor(job: Job, document: unknown, path: JobPath) {
+  constructor(job: Job, origin: JobOrigin, path: JobPath) {
     this.path = path;
-    this.parsedJob = job;
+    this.signed = encodeJob(job);
     this.sharedFiles = sharedFilesOf(workflowInfo().runId, job);
     this.linkedJob = job;
     this.job = job;
-    this.document = document;
+    this.origin = origin;
     this.state = new JobState(job, Date.now());
     // Temporal turns the details into JSON only when the Web UI asks for them. Rendering them at each change would slow down every step.
     setCurrentDetails({ toJSON: () => this.#details() } as unknown as string);
   }
 
   usePlan(planned: PlannedJob): void {
-    const linked = linkTables(this.parsedJob, planned.links);
+    const linked = linkTables(this.linkedJob, planned.links);
     if (!linked.ok) throw invalidDocument('InvalidJob', linked.problems);
-    this.linkedJob = withoutUnaskedBackups(withFresh(linked.job, this.state.rereads), this.document);
+    this.linkedJob = withoutUnaskedBackups(withFresh(linked.job, this.state.rereads));
     this.#recordPlan(planned);
     this.secrets = jobSecretsOf(this.linkedJob, planned);
     this.needsNewNodes = needsNewNodes(this.linkedJob);
-    this.loadProgramOf = loadPrograms(this.document, this.linkedJob, planned.tasks);
+    this.loadProgramOf = loadPrograms(this.origin.programs, this.linkedJob, planned.tasks);
     this.hasInlineTaskMasters = has('tasks-in-job') && this.#inlineInstances() <= INSTANCES_IN_JOB_MAX;
   }
 
@@ -130,6 +133,12 @@ export class JobRun {
     if (stages) this.#recordPlan({ ...planned, stages: { ...planned.stages, ...stages } });
     if (Object.keys(tasks).every((name) => this.#isAlwaysInline(name))) return;
     if (this.#inlineInstances() > INSTANCES_IN_JOB_MAX) for (const name of Object.keys(tasks)) this.#childTasks.add(name);
+  }
+
+  /** The tasks that do the work of a task of the linked job, in their order. */
+  stagesOf(name: string): Task[] {
+    const { stages = {} } = this.planned!;
+    return (Object.hasOwn(stages, name) ? stages[name]! : [{ name }]).map((stage) => this.job.tasks[stage.name]!);
   }
 
   runsInline(task: string): boolean {
@@ -196,7 +205,7 @@ export const tableOf = (run: JobRun, task: string, winners = run.state.winners(t
 
 function jobSecretsOf(linkedJob: Job, planned: PlannedJob): JobSecrets {
   const names = linkedJob.order
-    .filter((name) => !('connection' in linkedJob.tasks[name]!.program))
+    .filter((name) => !usesConnection(linkedJob.tasks[name]!.program))
     .flatMap((name) => Object.values({ ...planned.tasks[name]!.bound?.secrets, ...linkedJob.tasks[name]!.secrets }));
   return { group: linkedJob.quotaGroup, names: [...new Set(names)] };
 }

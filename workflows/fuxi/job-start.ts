@@ -8,6 +8,7 @@ import { timetableOf } from '../../services/base/timetable.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
 import { needsExactValues } from '../../services/fuxi/core/document/for-each.ts';
 import type { ParsedJob } from '../../services/fuxi/core/document/job.ts';
+import { originOf } from '../../services/fuxi/core/document/origin.ts';
 import { withParsedValues } from '../../services/fuxi/core/document/written-values.ts';
 import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
 import { type JsonObject, withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
@@ -57,7 +58,7 @@ export function validate({ document, problems, notes }: JobStart, controls: JobC
     if (!(document as JsonObject | null)?.trial) countMetric('jobs', 1, { outcome: 'failed' });
     throw invalidDocument('InvalidJob', parsed.problems);
   }
-  const run = new JobRun(parsed.job, document, path);
+  const run = new JobRun(parsed.job, originOf(document as JsonObject, runStart()), path);
   if (run.job.partOf === undefined) {
     run.state.startNotes = notes.notes ?? [];
     run.state.startWarnings = notes.warnings ?? [];

@@ -1,9 +1,10 @@
 /** The time-related parts of a job: its scheduled start, the wait for other jobs and files, and the check of its deadline. */
 import { defineSearchAttributeKey } from '@temporalio/common';
 import { ApplicationFailure, isCancellation, ParentClosePolicy, startChild, TimeoutFailure, workflowInfo } from '@temporalio/workflow';
+import type { EncodedJob } from '../../services/fuxi/core/document/encoding.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { dueMsOf } from '../../services/fuxi/core/schedule/job-dates.ts';
-import { identityOf, type RunStart } from '../../services/fuxi/core/schedule/run-identity.ts';
+import type { RunIdentity, RunStart } from '../../services/fuxi/core/schedule/run-identity.ts';
 import type { EarlierRun } from '../../services/fuxi/progress-contract.ts';
 import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
@@ -20,7 +21,7 @@ export function plannedStartMs(): number {
 }
 
 /** Waits for the jobs and files in the job's `after`. Failures: TimedOut, and those of `checkAfter`. */
-export async function waitForPrerequisites(job: Job): Promise<EarlierRun[]> {
+export async function waitForPrerequisites(job: EncodedJob): Promise<EarlierRun[]> {
   const { timeoutMs } = job.after!;
   const { checkAfter } = jobActivities({
     startToCloseTimeout: '1 minute',
@@ -50,18 +51,18 @@ export function runStart(): RunStart {
   return { plannedMs: plannedStartMs(), hasParent: parent !== undefined, memo };
 }
 
-export function jobRecordOf(document: unknown, more: Pick<JobRecord, 'outcome' | 'atMs'> & Partial<JobRecord>): JobRecord {
+export function jobRecordOf(identity: RunIdentity, more: Pick<JobRecord, 'outcome' | 'atMs'> & Partial<JobRecord>): JobRecord {
   const { workflowId, runId, startTime } = workflowInfo();
-  return { workflowId, runId, startedAtMs: startTime.getTime(), ...identityOf(document, runStart()), reason: '', ...more };
+  return { workflowId, runId, startedAtMs: startTime.getTime(), ...identity, reason: '', ...more };
 }
 
 /** Starts a child workflow that notifies the team if the job has not ended by its deadline. */
-export async function watchDeadline(job: Job, document: unknown): Promise<void> {
+export async function watchDeadline(job: Job, identity: RunIdentity): Promise<void> {
   const { at, timezone } = job.due!;
   // Use the first run's id, so that a job that restarts itself is reported late only once.
   const { firstExecutionRunId: runId } = workflowInfo();
   await startReport(
-    jobRecordOf(document, { outcome: 'late', atMs: dueMsOf(at, timezone, plannedStartMs()), runId }),
+    jobRecordOf(identity, { outcome: 'late', atMs: dueMsOf(at, timezone, plannedStartMs()), runId }),
     ParentClosePolicy.REQUEST_CANCEL,
   );
 }

@@ -3,7 +3,7 @@
 import { CancellationScope, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { shellWord } from '../../services/base/shell-words.ts';
-import type { TaskSpec } from '../../services/fuxi/core/document/document-schema.ts';
+import { checksNameOf } from '../../services/fuxi/core/document/checks.ts';
 import { publishedOutput } from '../../services/fuxi/core/document/job.ts';
 import { TRIAL_DAYS } from '../../services/fuxi/trials-contract.ts';
 import { jobActivities } from './job-activities.ts';
@@ -18,10 +18,10 @@ const publishing = jobActivities(PUBLISH_OPTIONS);
 
 export async function hold(run: JobRun, publish: Parameters<Activities['holdTrial']>[0]['publish']): Promise<void> {
   const { runId, workflowId } = workflowInfo();
-  const specs = (run.document as { tasks: Record<string, TaskSpec> }).tasks;
-  const rows = Object.values(run.linkedJob.tasks).map((task) => [
+  const { tasks } = run.linkedJob;
+  const rows = Object.values(tasks).map((task) => [
     task.name,
-    { key: task.load?.key ?? specs[task.name]?.checks?.unique, format: publishedOutput(task)?.format },
+    { key: task.load?.key ?? tasks[checksNameOf(task.name)]?.checks?.unique, format: publishedOutput(task)?.format },
   ]);
   const notes = cursorsOf(run)
     .filter(({ task }) => run.state.reportOf(task).isIncremental)
@@ -42,7 +42,7 @@ export async function promote(run: JobRun, trialRunId: string): Promise<void> {
   run.enter('publishing');
   const admitted = await planning.admitPromotion.executeWithOptions(
     { summary: 'see whether the inputs and targets of the trial are unchanged' },
-    [run.parsedJob],
+    [run.signed],
   );
   if (!admitted) return;
   await CancellationScope.nonCancellable(async () => {

@@ -1,13 +1,13 @@
 /** Plans a task whose predecessors are done, in the cheapest way that its inputs allow. */
 
 import { workflowInfo } from '@temporalio/workflow';
+import { encodeTask } from '../../services/fuxi/core/document/encoding.ts';
+import { shuffleSourcesOf } from '../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { plannedSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { planStep, readsStorage, writtenTablePath } from '../../services/fuxi/core/plan/plan-step.ts';
 import type { TaskPlan } from '../../services/fuxi/core/plan/planned-job.ts';
 import { isSmallOutput, SMALL_BYTES_MAX } from '../../services/fuxi/core/plan/small-tasks.ts';
-import type { TaskHints } from '../../services/fuxi/core/plan/task-hints.ts';
-import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
 import { lastRunOf } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isFresh } from '../../services/fuxi/core/reuse/skipping.ts';
 import type { JobActivities } from './job-activities.ts';
@@ -26,7 +26,7 @@ export async function planDeferred(run: JobRun, task: Task): Promise<TaskPlan> {
 /** False if the size is not known yet. */
 export function hasSmallInput({ planned, state }: JobRun, task: Task): boolean {
   const { isDeferred, inputBytes, tableBytes = inputBytes } = planned!.tasks[task.name]!;
-  if (task.input.kind === 'shuffle' || task.forEach || (isDeferred && readsStorage(task))) return false;
+  if (task.inputs.input?.kind === 'shuffle' || task.forEach || (isDeferred && readsStorage(task))) return false;
   return isDeferred ? plannedSourcesOf(task).every((name) => isSmallOutput(state.taskProgress(name))) : tableBytes <= SMALL_BYTES_MAX;
 }
 
@@ -43,11 +43,11 @@ export function callTaskPlanner(
   planner: JobActivities['planDeferredTask'],
   run: JobRun,
   task: Task,
-  hints: Partial<TaskHints>,
+  hints: Parameters<JobActivities['planDeferredTask']>[0]['hints'],
 ): Promise<TaskPlan> {
   const { tasks: planned, kept } = run.planned!;
   const ranIn = (name: string): [string, string] => [name, lastRunOf(planned[name]!.skipping, workflowInfo().runId)];
-  const sources = (task.input.kind === 'shuffle' ? task.input.from : []).map((name) => ({
+  const sources = shuffleSourcesOf(task).map((name) => ({
     name,
     output: run.job.tasks[name]!.output,
     ...planned[name]!,
@@ -55,14 +55,15 @@ export function callTaskPlanner(
   return planner.executeWithOptions({ summary: `plan ${task.name}: its inputs and instances` }, [
     {
       runId: workflowInfo().runId,
-      task,
+      task: encodeTask(task),
       deferred: planned[task.name]!,
       shuffleSources: sources.map(({ name, output, instances, inputBytes }) => ({ name, output, instances, inputBytes })),
       tables: Object.fromEntries(plannedSourcesOf(task).map((name) => [name, tableOf(run, name)])),
       secrets: run.secrets,
       shared: run.sharedFiles,
       hints: {
-        ...hintsOf(run.document, task.name),
+        isUnsized: task.isUnsized,
+        checks: task.checks,
         // The check of an export is no task of the document.
         isFresh: Object.hasOwn(run.linkedJob.tasks, task.name) && isFresh(run.linkedJob, task.name),
         ...hints,

@@ -1,5 +1,6 @@
 import { condition } from '@temporalio/workflow';
 import { quantity } from '../../services/base/units.ts';
+import { shuffleSourcesOf } from '../../services/fuxi/core/document/inputs.ts';
 import { RERUN_SHARD } from '../../services/fuxi/core/job-master/job-state.ts';
 import { replaceWinners } from '../../services/fuxi/core/task-master/winners.ts';
 import type { JobRun } from './job-run.ts';
@@ -54,7 +55,7 @@ async function repairTask(run: JobRun, masters: TaskMasters, name: string, insta
   }
   for (const running of masters.running) {
     const reader = run.job.tasks[running.task]!;
-    if (reader.input.kind !== 'shuffle' || !reader.input.from.includes(name)) continue;
+    if (!shuffleSourcesOf(reader).includes(name)) continue;
     await running.onInputRepaired({ input: masters.inputOf(reader), generation: run.state.generation(name) });
   }
 }

@@ -23,12 +23,9 @@ import {
   STEPS_SIGNAL,
   type StepsReport,
 } from '../../services/fuxi/core/job-master/pipelines.ts';
-import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
-import { identityOf } from '../../services/fuxi/core/schedule/run-identity.ts';
 import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { pageUrlOf } from '../page-links.ts';
 import type { JobRun } from './job-run.ts';
-import { runStart } from './job-times.ts';
 import { pauseUpdate, setPriorityUpdate } from './messages.ts';
 import { deadline } from './run-tasks.ts';
 
@@ -72,24 +69,9 @@ export async function runPipeline(run: JobRun): Promise<Pick<JobResult, 'values'
 /** Starts the workflow once no other run for the same period and parameters is open. */
 async function startInTurn(run: JobRun): Promise<ChildWorkflowHandle<Workflow>> {
   const { workflow, taskQueue } = run.job.pipeline!;
-  const identity = identityOf(run.document, runStart());
+  const { identity, stepFields } = run.origin;
   const { name, user, quotaGroup, date, parameters } = identity;
-  const { priority, timezone, schedule, files, programs, requirements, fresh, keepReplaced } = run.document as JsonObject;
-  const fields = {
-    name,
-    user,
-    quotaGroup,
-    date,
-    parameters,
-    priority,
-    timezone,
-    schedule,
-    files,
-    programs,
-    requirements,
-    fresh,
-    keepReplaced,
-  };
+  const fields = { name, user, quotaGroup, date, parameters, ...stepFields };
   const workflowId = pipelineWorkflowId(identity);
   const args = [{ date: date.slice(0, 10), time: date.slice(11), parameters }];
   const keepsRows = workflowInfo().memo?.[KEEPS_ROWS_MEMO];

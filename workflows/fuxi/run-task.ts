@@ -8,7 +8,6 @@
 import { CancellationScope, condition, isCancellation } from '@temporalio/workflow';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { TaskQueue } from '../../services/fuxi/core/job-master/task-queue.ts';
-import { hintsOf } from '../../services/fuxi/core/plan/task-hints.ts';
 import { isSkipped } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isLargeExtract, withPublication, withReaders } from './job-connections.ts';
 import type { JobRun } from './job-run.ts';
@@ -42,7 +41,7 @@ export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Ta
         const plan = await planDeferred(run, task);
         planning--;
         run.addPlan(plan);
-        stages = plan.stages?.[task.name];
+        stages = plan.stages && run.stagesOf(task.name);
       }
       await (stages ? Promise.all(startInOrder(run, stages, (stage) => runTask(run, masters, stage))) : runTask(run, masters, task));
       queue.finish(task);
@@ -82,9 +81,9 @@ function finishIfSkipped(run: JobRun, task: Task): boolean {
 
 /** These can all use the same containers. */
 const isSmallQuery = (run: JobRun, task: Task): boolean =>
-  'sql' in task.program &&
+  task.program.kind === 'sql' &&
   Object.keys({ ...task.labels, ...task.resources.virtual, ...task.resources.slots }).length === 0 &&
-  hintsOf(run.document, task.name).isUnsized &&
+  task.isUnsized === true &&
   run.planned!.tasks[task.name]!.instances === 1 &&
   hasSmallInput(run, task);
 

@@ -2,6 +2,7 @@
 import { workflowInfo } from '@temporalio/workflow';
 import { formatBytes, quantity } from '../../services/base/units.ts';
 import type { QueryProgram, TaskInput } from '../../services/fuxi/contract.ts';
+import { encodeProgram } from '../../services/fuxi/core/document/encoding.ts';
 import { allowsParts, type Task } from '../../services/fuxi/core/document/job.ts';
 import { startResources } from '../../services/fuxi/core/plan/start-resources.ts';
 import type { TaskProgress } from '../../services/fuxi/progress-contract.ts';
@@ -18,7 +19,7 @@ export async function sizeByInput(run: JobRun, masters: TaskMasters, task: Task)
   const { from } = masters.inputOf(task) as TaskInput & { kind: 'shuffle' };
   const request = {
     runId: workflowInfo().runId,
-    program: task.program as QueryProgram,
+    program: encodeProgram(task.program as QueryProgram),
     resources: startResources(task, run.planned!),
     from,
   };
@@ -38,7 +39,7 @@ export function explainResources({ planned, state }: JobRun, task: Task): void {
 }
 
 export function noteLargeFile({ state }: JobRun, task: Task, { instances, bytesOut }: TaskProgress): void {
-  if ('sql' in task.program && task.instances === 'auto' && !allowsParts(task) && instances === 1 && bytesOut >= LARGE_FILE_BYTES)
+  if (task.program.kind === 'sql' && task.instances === 'auto' && !allowsParts(task) && instances === 1 && bytesOut >= LARGE_FILE_BYTES)
     state.endNotes.push(
       `${task.name}: one instance wrote all ${formatBytes(bytesOut)} as one file; with "parts": true in its "output", several can`,
     );

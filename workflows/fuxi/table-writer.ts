@@ -5,8 +5,9 @@ import type { Activities } from '../../activities/index.ts';
 import { asWarnings, notesAbout } from '../../services/base/notes.ts';
 import { followLooseColumns } from '../../services/connections/core/merge-keys.ts';
 import type { LooseColumn } from '../../services/connections/keys-contract.ts';
-import { helperQueryOf } from '../../services/fuxi/core/document/helper-query.ts';
-import { isExtract, type Task } from '../../services/fuxi/core/document/job.ts';
+import { type EncodedTask, encodeTask } from '../../services/fuxi/core/document/encoding.ts';
+import { helperQueryOf, helperResources } from '../../services/fuxi/core/document/helper-task.ts';
+import { isExtract } from '../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { keptRowsWarning } from '../../services/fuxi/core/reuse/row-counts.ts';
 import { NODE_LABEL_0_4 } from '../../services/fuxi/labels-contract.ts';
@@ -18,17 +19,11 @@ import { runStep } from './short-steps.ts';
 import type { TaskMasters } from './task-masters.ts';
 import { has } from './version.ts';
 
-export function writerOf({ linkedJob, state }: JobRun, source: string, step = 'load'): Task {
+export function writerOf({ linkedJob, state }: JobRun, source: string, step = 'load'): EncodedTask {
   const task = linkedJob.tasks[source]!;
   let name = `${source}.${step}`;
   for (let round = 1; state.isFinished(name); round++) name = `${source}.re${step}${round > 1 ? round : ''}`;
-  const helper = helperQueryOf(task, name, '');
-  // What the task itself has got is known to fit the nodes and the quota.
-  return {
-    ...helper,
-    resources: { memoryMiB: task.resources.memoryMiB, cpu: Math.min(1, task.resources.cpu), virtual: {} },
-    output: { kind: 'table' },
-  };
+  return encodeTask({ ...helperQueryOf(task, name, ''), resources: helperResources(task), output: { kind: 'table' } });
 }
 
 type BegunLoad = Awaited<ReturnType<Activities['loadTaskTable']>>;
@@ -74,7 +69,7 @@ export async function runWriter(
   { writing, ...loaded }: BegunLoad,
 ): Promise<LoadedTable> {
   const { task, planned } = writing!;
-  const earlier = Object.hasOwn(run.planned!.stages ?? {}, source) ? run.planned!.stages![source]! : [run.job.tasks[source]!];
+  const earlier = run.stagesOf(source).map(encodeTask);
   run.addPlan({ tasks: { [task.name]: planned }, stages: { [source]: [...earlier, { ...task, needs: [source] }] } });
   // A new FuxiMaster asks only running jobs for their containers.
   run.enter('running');

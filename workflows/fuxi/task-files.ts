@@ -1,6 +1,7 @@
 /** Completes the input of a TaskMaster for files, slices and checkpoints (files-contract.ts). */
 
 import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
+import { hasInput } from '../../services/fuxi/core/document/inputs.ts';
 import { isDivided, type Task } from '../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../services/fuxi/core/document/task-options.ts';
 import { fileSettingsOf, needsFileNodes, workDirectoryOf } from '../../services/fuxi/core/plan/file-settings.ts';
@@ -20,7 +21,7 @@ export function withFiles(run: JobRun, task: Task, input: TaskMasterRunnerInput)
   };
   const settings = { ...input.settings, saved };
   if (!needsFileNodes(task) || !has('tasks-on-files')) return { ...input, settings };
-  if (task.fileInputs && !planned.fileInputs)
+  if (hasInput(task, 'local') && !planned.fileInputs)
     throw ApplicationFailure.nonRetryable(
       `a worker of an older version has planned ${task.name} without its files; run the job again after the upgrade`,
       'InvalidJob',

@@ -29,6 +29,7 @@ import type {
   WrittenTable,
 } from '../../services/fuxi/batch-contract.ts';
 import { type Resources, type SideInputs, type TaskInput, type TaskOutput, tuboQueue, type Winners } from '../../services/fuxi/contract.ts';
+import { encodeProgram } from '../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { withPackableGpus } from '../../services/fuxi/core/node/devices.ts';
 import type { InstanceInputs } from '../../services/fuxi/core/plan/planned-job.ts';
@@ -174,7 +175,7 @@ export class TaskMasterRunner {
         retryDelayMs: task.retryDelayMs,
         memory: { initialMiB: task.resources.memoryMiB, maxMiB: task.memoryMiBMax, declaredMiB: input.declared?.memoryMiB },
         firstAttempt: input.firstAttempt,
-        queryMayFail: 'sql' in task.program && task.mayFail !== undefined,
+        queryMayFail: task.program.kind === 'sql' && task.mayFail !== undefined,
         has,
       },
       Date.now(),
@@ -374,7 +375,7 @@ export class TaskMasterRunner {
       batch: batch.id,
       container: batch.container,
       resources: this.#resources,
-      program: task.program,
+      program: encodeProgram(task.program),
       ...settings,
       ...(restartsAsOne ? { gang: { size: instances.indexes.length, round: batch.attempts[0]!.attempt } } : {}),
       ...(task.package === undefined ? {} : { package: task.package }),
@@ -386,7 +387,7 @@ export class TaskMasterRunner {
       ...(sideInputs ? { sideInputs } : {}),
       output,
       attempts: batch.attempts,
-      ...(('function' in task.program || task.resources.slots) && !this.master.hasWaitingInstances ? { isLast: true } : {}),
+      ...((task.program.kind === 'function' || task.resources.slots) && !this.master.hasWaitingInstances ? { isLast: true } : {}),
       budgetMs: BATCH_BUDGET_MS,
     };
     const [summary, scheduledAtMs] = [this.#summary(batch), Date.now()];

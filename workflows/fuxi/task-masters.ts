@@ -1,5 +1,6 @@
 import { CancellationScope, ParentClosePolicy, startChild, workflowInfo } from '@temporalio/workflow';
 import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
+import { decodeProgram, encodeTask } from '../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { onNewNodes } from '../../services/fuxi/core/plan/node-version.ts';
 import { memoryKeyOf, startResources } from '../../services/fuxi/core/plan/start-resources.ts';
@@ -95,7 +96,11 @@ export class TaskMasters {
         startedAtMs: startTime.getTime(),
       },
       task: taskToRun(
-        { ...(this.#run.needsNewNodes ? onNewNodes(task) : task), program: planned.query ?? task.program, resources },
+        {
+          ...(this.#run.needsNewNodes ? onNewNodes(task) : task),
+          program: planned.query ? decodeProgram(planned.query) : task.program,
+          resources,
+        },
         settings,
       ),
       ...(resources !== task.resources && { declared: task.resources }),
@@ -209,7 +214,7 @@ export class TaskMasters {
     const handle = await startChild(fuxiTask, {
       workflowId: `${workflowInfo().workflowId}/${name}${this.#run.childSuffix}`,
       taskQueue: FEITIAN_QUEUE,
-      args: [{ ...input, ...taskVersion(), reportPace: reportPaceOf(this.#run.linkedJob.order.length) }],
+      args: [{ ...input, task: encodeTask(task), ...taskVersion(), reportPace: reportPaceOf(this.#run.linkedJob.order.length) }],
       parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,
       staticSummary: `${task.name}: ${count} ${count === 1 ? 'instance' : 'instances'}${part}${firstAttempt > 1 ? ', run again' : ''}`,
     });

@@ -2,7 +2,7 @@
 
 import { activityInfo } from '@temporalio/activity';
 import { describeProblems, type Problem } from '../../../services/base/problems.ts';
-import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { type Job, ownerOf } from '../../../services/fuxi/core/document/job.ts';
 import { type JobLinks, linkTables } from '../../../services/fuxi/core/document/link-tables.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import { lineageProblems } from '../../../services/fuxi/core/job-master/task-origins.ts';
@@ -35,7 +35,7 @@ export interface AdmittedJob {
  */
 export async function admitJob(services: FuxiServices, signed: Job, wanted: Job, signedId?: string): Promise<AdmittedJob> {
   const { submitters, sql } = services;
-  const hasQuery = Object.values(wanted.tasks).some(({ program }) => 'sql' in program);
+  const hasQuery = Object.values(wanted.tasks).some(({ program }) => program.kind === 'sql');
   const linked = hasQuery ? await sql.link(wanted) : { ...linkTables(wanted), links: {} };
   const resolved = linked.ok ? await resolveJob(services, linked.job) : wanted;
   if (submitters) await checkSubmitter(submitters, signed, signedId ?? activityInfo().workflowExecution!.workflowId, Date.now(), resolved);
@@ -58,7 +58,7 @@ export async function admitJob(services: FuxiServices, signed: Job, wanted: Job,
 /** Validates SQL up front. Otherwise an error in the query of a downstream task would appear only after the upstream tasks have run. */
 export async function assertQueriesAreValid({ sql }: FuxiServices, job: Job): Promise<void> {
   const hasLaterQuery = Object.values(job.tasks).some(
-    (task) => 'sql' in task.program && (task.input.kind !== 'files' || waitsForInput(task)),
+    (task) => task.program.kind === 'sql' && (task.inputs.input?.kind !== 'files' || waitsForInput(task)),
   );
   if (hasLaterQuery) assertNoProblems(await sql.problems(job));
 }
@@ -78,4 +78,4 @@ export async function admittedPrograms(pangu: PanguClient, { job, declared }: Ad
 }
 
 export const admittedInputs = ({ submitters }: FuxiServices, { tasks }: Job, name: string): Pick<PlannedTask, 'admitted'> =>
-  submitters ? { admitted: inputNamesOf(tasks[name] ?? tasks[name.split('.')[0]!]!) } : {};
+  submitters ? { admitted: inputNamesOf(tasks[name] ?? tasks[ownerOf(name)]!) } : {};

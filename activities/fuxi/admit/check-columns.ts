@@ -10,7 +10,8 @@ import { refusedColumn } from '../../../services/fuxi/core/columns/column-suppor
 import { inlineValues } from '../../../services/fuxi/core/columns/sql-values.ts';
 import { levelsOf } from '../../../services/fuxi/core/document/dag.ts';
 import { countOf, valueNamesProblem, valuesOf } from '../../../services/fuxi/core/document/for-each.ts';
-import { type Job, sqlTablesOf, type Task, tablePositionOf } from '../../../services/fuxi/core/document/job.ts';
+import { hasInput, sqlTablesOf, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import { type Job, type Task, tablePositionOf } from '../../../services/fuxi/core/document/job.ts';
 import { queryPathOf } from '../../../services/fuxi/core/document/link-tables.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { REJECTED_COLUMNS } from '../../../services/fuxi/files-contract.ts';
@@ -54,8 +55,13 @@ export async function columnProblems(services: FuxiServices, job: Job, names: re
 
 /** The query of a task that reads or gives tables, and has no pipes from files or shuffles. With `forEach`, it has the first instance's values. */
 function describableQuery(task: Task): string | undefined {
-  const { program, forEach, tables, input, sideInputs } = task;
-  if (!('sql' in program) || program.functions || input.kind !== 'none' || sideInputs || (!tables && tablePositionOf(task) < 0))
+  const { program, forEach } = task;
+  if (
+    program.kind !== 'sql' ||
+    program.functions ||
+    hasInput(task, 'files', 'shuffle') ||
+    (!hasInput(task, 'table') && tablePositionOf(task) < 0)
+  )
     return undefined;
   if (!forEach) return program.sql;
   return 'task' in forEach || countOf(forEach) === 0 || task.mayFail ? undefined : inlineValues(program.sql, valuesOf(forEach)[0]);
@@ -69,7 +75,7 @@ async function inputColumns(
 ): Promise<Record<string, Columns>> {
   const { task } = resolved;
   const inputs: Record<string, Columns> = {};
-  for (const [name, source] of Object.entries(task.tables ?? {})) {
+  for (const [name, source] of Object.entries(tablesOf(task))) {
     if ('task' in source) inputs[name] = source.isRejected ? REJECTED_COLUMNS : known.get(source.task);
     else {
       const table = isSettled ? await readTableFiles(services, task, name, await findTableFiles(services, resolved, name)) : undefined;

@@ -4,7 +4,9 @@ import { isOutsidePath, parseOutsidePath } from '../../../services/datasets/core
 import { isSharedDirectoryPath, pathOnNode } from '../../../services/datasets/core/shared-path.ts';
 import { jobChallenge } from '../../../services/fuxi/client.ts';
 import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
-import { fileSourcesOf, type Job, sqlTablesOf, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { encodeJob } from '../../../services/fuxi/core/document/encoding.ts';
+import { fileSourcesOf, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import { isUserOf, NO_USER } from '../../../services/fuxi/core/document/job-user.ts';
 import { baseDirectoryOf, type FileAccess, fileAccessesOf } from '../../../services/fuxi/core/document/submission.ts';
 import { quotaResource } from '../../../services/fuxi/master-contract.ts';
@@ -47,7 +49,7 @@ export async function checkSubmitter(
       'SubmitterUnknown',
       'this cluster requires signed jobs; "feitian job submit --sign" signs the job with the identity in FEITIAN_IDENTITY',
     );
-  const challenge = jobChallenge(cluster, job, workflowId, submitter.expires);
+  const challenge = jobChallenge(cluster, encodeJob(job), workflowId, submitter.expires);
   const signer = await signerOf(guard, submitter, challenge, { what: 'job', nowMs });
   // Services sign the jobs of queries and builds for the users who asked for them.
   if (job.user !== NO_USER && !isUserOf(signer.name, job.user) && !signer.name.startsWith('service/'))
@@ -103,7 +105,8 @@ export function checkAdmitted(resolved: ResolvedTask, admitted: readonly string[
     );
 }
 
-export const functionsOf = ({ program }: Task): string[] => ('sql' in program ? (program.functions ?? []).map(({ name }) => name) : []);
+export const functionsOf = ({ program }: Task): string[] =>
+  program.kind === 'sql' ? (program.functions ?? []).map(({ name }) => name) : [];
 
 export const refusalBy =
   (may: ActivityCaller['may']) =>
@@ -118,7 +121,7 @@ export function missingRight(
 ): string | undefined {
   const refusal = refusalBy(may);
   // The plan of such a task names files and tables that are read unchecked.
-  const hasPlan = Object.values(linked.tasks).some(({ program }) => 'operator' in program && program.operator === 'query');
+  const hasPlan = Object.values(linked.tasks).some(({ program }) => program.kind === 'query');
   const { after, valuesFrom } = linked;
   const observed = [...watched, ...(Array.isArray(valuesFrom) ? valuesFrom.map((filePattern) => ({ filePattern })) : [])];
   const toRead = (resource: string): RequiredPermission => ({ operation: 'read', resource });

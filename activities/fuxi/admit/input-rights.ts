@@ -1,6 +1,7 @@
 import { tryOr } from '../../../services/base/errors.ts';
 import { taskDirectory } from '../../../services/fuxi/contract.ts';
-import { fileSourcesOf, type Job, sqlTablesOf, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { fileSourcesOf, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import { baseDirectoryOf } from '../../../services/fuxi/core/document/submission.ts';
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -22,7 +23,7 @@ export async function planInputRights(
   resolved: Job,
   name: string,
 ): Promise<Pick<PlannedTask, 'inputRights'>> {
-  if (!resolved.tasks[name] || !('function' in resolved.tasks[name].program)) return {};
+  if (resolved.tasks[name]?.program.kind !== 'function') return {};
   const [tasks, { cluster }] = [upstreamOf(resolved.tasks, name), pangu];
   // An invalid path is reported when its task is planned.
   const reads = tryOr(() => tasks.flatMap((task) => readRights(task, cluster)), undefined);

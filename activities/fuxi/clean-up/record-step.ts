@@ -1,8 +1,10 @@
 /** Tells lineage what a step of a pipeline has read, if the step has failed or has no outputs. Otherwise its publication does that. */
 
 import { ApplicationFailure } from '@temporalio/activity';
-import { helperQueryOf } from '../../../services/fuxi/core/document/helper-query.ts';
-import { fileSourcesOf, type Job, sqlTablesOf } from '../../../services/fuxi/core/document/job.ts';
+import { decodeJob, type EncodedJob } from '../../../services/fuxi/core/document/encoding.ts';
+import { helperQueryOf } from '../../../services/fuxi/core/document/helper-task.ts';
+import { asInputs, fileSourcesOf, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import type { InputVersions } from '../../../services/fuxi/inputs-contract.ts';
 import { withoutCluster } from '../../../services/lineage/core/locations.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
@@ -17,13 +19,13 @@ export interface EndedStep {
   /** The type of its error. */
   failedWith?: string;
   /** Set if the job has failed before all its tasks were planned. */
-  job?: Job;
+  job?: EncodedJob;
 }
 
 /** Idempotent. */
 export async function recordStep(services: FuxiServices, { lineage, failedWith, job }: EndedStep): Promise<void> {
   const { workflowId, runId } = lineage.run;
-  const tasks = { ...(job && (await presentInputs(services, job, Object.keys(lineage.tasks)))), ...lineage.tasks };
+  const tasks = { ...(job && (await presentInputs(services, decodeJob(job), Object.keys(lineage.tasks)))), ...lineage.tasks };
   // Only a check is sure to fail again on the same rows.
   const isRepeatable = failedWith === 'CheckFailed' && Object.values(tasks).every(({ untracked }) => untracked === undefined);
   const failure =
@@ -43,7 +45,9 @@ async function presentInputs(services: FuxiServices, job: Job, planned: readonly
   for (const task of Object.values(tasks).filter(({ name }) => !planned.includes(name))) {
     const inputs: InputVersions[] = [];
     for (const table of [...fileSourcesOf(task).map((file) => ({ files: [file] })), ...sqlTablesOf(task).map(([, source]) => source)]) {
-      const found = await findTaskInputs(services, { ...helperQueryOf(task, task.name, ''), tables: { table } }).catch(ignoreRefusal);
+      const found = await findTaskInputs(services, { ...helperQueryOf(task, task.name, ''), inputs: asInputs({ table }) }).catch(
+        ignoreRefusal,
+      );
       const source =
         'files' in table ? { pattern: withoutCluster(table.files[0]!.filePattern) } : { sqlTable: jobTableName(table.sqlTable) };
       inputs.push(...(found ? inputVersionsOf(found) : [{ source, files: [] }]));

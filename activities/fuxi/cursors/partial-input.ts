@@ -7,6 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { asWarnings, type Notes } from '../../../services/base/notes.ts';
 import { quoted, quotedName } from '../../../services/base/sql-quote.ts';
 import { type RowMapping, SOURCE_ROWS, type TracedRows, UNKNOWN_ROWS } from '../../../services/datasets/row-mapping-contract.ts';
+import { hasInput, inputsOf } from '../../../services/fuxi/core/document/inputs.ts';
 import { isExport, isExtract, type Job, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { tasksOfCursor } from '../../../services/fuxi/core/document/link-cursors.ts';
 import type { JobLinks } from '../../../services/fuxi/core/document/link-tables.ts';
@@ -23,11 +24,11 @@ const isStored = (job: Job, task: Task): boolean => cursorsBefore(job, task).som
 
 /** How a task maps the rows of the cursors before it, through all tasks between them. */
 async function mappingOf(services: Services, job: Job, task: Task, known = new Map<string, RowMapping>()): Promise<RowMapping> {
-  const { program, tables = {}, input, cursor } = task;
+  const { program, cursor } = task;
   if (cursorsBefore(job, task).length === 0) return { hazards: [], totals: [], rows: undefined };
-  if (!('sql' in program)) return { hazards: [], totals: [], rows: cursor ? SOURCE_ROWS : UNKNOWN_ROWS };
-  const traced = new Map<string, TracedRows>(input.kind === 'shuffle' ? [['input', UNKNOWN_ROWS]] : []);
-  for (const [name, table] of Object.entries(tables)) {
+  if (program.kind !== 'sql') return { hazards: [], totals: [], rows: cursor ? SOURCE_ROWS : UNKNOWN_ROWS };
+  const traced = new Map<string, TracedRows>(hasInput(task, 'shuffle') ? [['input', UNKNOWN_ROWS]] : []);
+  for (const [name, { source: table }] of inputsOf(task, 'table')) {
     if (!('task' in table)) continue;
     if (!known.has(table.task)) known.set(table.task, await mappingOf(services, job, job.tasks[table.task]!, known));
     const { rows } = known.get(table.task)!;
@@ -39,12 +40,10 @@ async function mappingOf(services: Services, job: Job, task: Task, known = new M
 /** Whether queries make the task's rows from nothing but the changed rows of one database source. */
 function readsOnlyChanges(job: Job, task: Task): boolean {
   const [source] = cursorsBefore(job, task);
-  const isQueryOfTasks = ({ program, tables, input, sideInputs }: Task): boolean =>
-    'sql' in program &&
-    input.kind === 'none' &&
-    !sideInputs &&
-    tables !== undefined &&
-    Object.values(tables).every((table) => 'task' in table);
+  const isQueryOfTasks = ({ program, inputs }: Task): boolean =>
+    program.kind === 'sql' &&
+    hasInput({ inputs }, 'table') &&
+    Object.values(inputs).every((input) => input.kind === 'table' && 'task' in input.source);
   return upstreamOf(job.tasks, task.name).every((each) => (each === source ? isExtract(each.program) : isQueryOfTasks(each)));
 }
 
@@ -61,7 +60,7 @@ export async function partialInputNotes(services: Services, job: Job, task: Task
       ? asWarnings(hazardWarnings('the "query" of its source', (await services.sql.mapRows(withStandardQuotes(query))).hazards))
       : {};
   }
-  if (!('sql' in program) || !isStored(job, task))
+  if (program.kind !== 'sql' || !isStored(job, task))
     return { notes: [`it sees only the rows that ${sources[0]!.name} has read in this run`] };
   const { hazards, totals } = await mappingOf(services, job, task);
   if (readsOnlyChanges(job, task) && totals.some((columns) => columns.length === 0))
@@ -88,7 +87,7 @@ export async function linkTotalsChecks(services: Services, job: Job, links: JobL
     const source = cursorsBefore(job, task)[0]!.name;
     for (const columns of (await mappingOf(services, job, task, known)).totals) {
       const checks = Object.values(job.tasks).find(({ checksOf }) => checksOf && upstreamOf(job.tasks, checksOf).includes(task));
-      if (!checks || !('sql' in checks.program) || columns.length === 0) continue;
+      if (checks?.program.kind !== 'sql' || columns.length === 0) continue;
       const { sql = checks.program.sql, ...link } = changed[checks.name] ?? links[checks.name] ?? { tables: {} };
       const table = `changes/${source}`;
       const check = repeatsQuery(table, columns, partialTotals(task, 'its groups span several of them'));

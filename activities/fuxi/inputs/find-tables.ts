@@ -6,6 +6,7 @@ import { joinNotes, type Notes, notesAbout } from '../../../services/base/notes.
 import type { TableFormat, TableOptions, TableReading } from '../../../services/datasets/contract.ts';
 import { withRegionalNumbers } from '../../../services/datasets/core/csv-columns.ts';
 import { describeReading } from '../../../services/datasets/core/describe-reading.ts';
+import { tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { TableSource, Task } from '../../../services/fuxi/core/document/job.ts';
 import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -39,7 +40,7 @@ export interface FoundTable extends Required<Omit<TableFiles, 'selected'>>, Note
 
 /** Lists the files that match a source's patterns, or those of a SQL table's selected partitions. Failures: InputNotFound, InvalidJob. */
 export async function findTableFiles(services: InputServices, { task: resolved, stored }: ResolvedTask, name: string): Promise<TableFiles> {
-  const [task, source, table] = [resolved.name, resolved.tables![name] as StoredSource, stored[name]];
+  const [task, source, table] = [resolved.name, tablesOf(resolved)[name] as StoredSource, stored[name]];
   if ('files' in source && (await isEmptyStepTable(services, source.files[0]!.filePattern))) return { files: [] };
   if ('files' in source) return { files: await findInput(services, task, source.files) };
   const pending = loadsInto(source, resolved.pendingLoads);
@@ -68,9 +69,9 @@ async function isEmptyStepTable({ pangu }: InputServices, path: string): Promise
 /** Detects the format, and infers the columns, of the table `name` of a task. Failures: InputCorrupt, InvalidJob. */
 export async function readTableFiles({ sql }: FuxiServices, task: Task, name: string, { files, reading }: TableFiles): Promise<FoundTable> {
   if (reading) return { files, reading, format: 'parquet' };
-  const source = task.tables![name] as Extract<TableSource, { files: unknown }>;
+  const source = tablesOf(task)[name] as Extract<TableSource, { files: unknown }>;
   const options = optionsOf(task, name, source.options);
-  const named = 'sql' in task.program ? (await sql.analyze(task.program)).columns : new Set<string>();
+  const named = task.program.kind === 'sql' ? (await sql.analyze(task.program)).columns : new Set<string>();
   try {
     if (isStepTable(source.files[0]!.filePattern)) {
       const exact = await sql.readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat());
@@ -81,7 +82,7 @@ export async function readTableFiles({ sql }: FuxiServices, task: Task, name: st
       throw refuse('InvalidJob', `task ${task.name}: ${name} is Parquet, which has no options and its own types`);
     const read = await sql.read({ ...tableInputOf(files, format), ...(options ? { options } : {}) }, named, () => heartbeat());
     // A query shows whether it needs the numbers or the text, but a function does not.
-    if ('function' in task.program) read.columns = read.columns.map(withRegionalNumbers);
+    if (task.program.kind === 'function') read.columns = read.columns.map(withRegionalNumbers);
     const notes = joinNotes(format === 'parquet' ? [] : [describeReading(read, format)], read);
     return { files, reading: read, format, ...(name === 'input' ? notes : notesAbout(name, notes)) };
   } catch (error) {

@@ -2,7 +2,8 @@
 
 import { textsOf } from '../../../services/datasets/core/query-texts.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
-import { fileSourcesOf, sqlTablesOf, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { fileSourcesOf, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { InputVersions, StoredInputs } from '../../../services/fuxi/inputs-contract.ts';
 import type { StoredRows } from '../../../services/fuxi/tables-contract.ts';
@@ -48,7 +49,7 @@ export function inputVersionsOf(found: TaskInputs): InputVersions[] {
 
 /** A query chooses its days only by columns that it mentions. */
 function usedFirstDays({ program }: Task, { firstDays }: StoredRows): Pick<InputVersions, 'firstDays'> {
-  const text = 'sql' in program ? textsOf(program).join().toLowerCase() : undefined;
+  const text = program.kind === 'sql' ? textsOf(program).join().toLowerCase() : undefined;
   const used = Object.entries(firstDays).filter(([column]) => text?.includes(column.toLowerCase()) ?? true);
   return used.length > 0 ? { firstDays: Object.fromEntries(used) } : {};
 }

@@ -2,7 +2,8 @@
 
 import type { Problem } from '../../../services/base/problems.ts';
 import type { SqlView } from '../../../services/datasets/contract.ts';
-import { type Job, type SqlTableSource, sqlTablesOf, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { Job, SqlTableSource, Task } from '../../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { SqlProgram } from '../../../services/fuxi/query-contract.ts';
 import type { PendingLoad } from '../../../services/fuxi/tables-contract.ts';
@@ -47,7 +48,10 @@ export async function withPendingLoads(
     views.push({ name, query });
   }
   const program = task.program as SqlProgram;
-  return { tables, task: views.length === 0 ? task : { ...task, program: { ...program, views: [...views, ...(program.views ?? [])] } } };
+  return {
+    tables,
+    task: views.length === 0 ? task : { ...task, program: { kind: 'sql', ...program, views: [...views, ...(program.views ?? [])] } },
+  };
 }
 
 /** Another run for the date would see the rows that it is about to replace, so `where id not in (from t)` would lose them. */

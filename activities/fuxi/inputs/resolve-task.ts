@@ -6,7 +6,8 @@ import { GenerationCache } from '../../../services/base/generation-cache.ts';
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import { textsOf } from '../../../services/datasets/core/query-texts.ts';
 import { filesSourceOf } from '../../../services/fuxi/core/document/files-source.ts';
-import { type Job, sqlTablesOf, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { asInputs, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { Job, TableSource, Task } from '../../../services/fuxi/core/document/job.ts';
 import type { ResolvedQuery, SqlTables, StoredRows } from '../../../services/fuxi/tables-contract.ts';
 import { functionAt } from '../../../services/odps/core/table-name.ts';
 import { asReadFailure } from '../failures.ts';
@@ -26,15 +27,20 @@ type Services = Pick<FuxiServices, 'sqlTables'>;
 export async function resolveTask({ sqlTables }: Services, task: Task, { withoutFiles = false } = {}): Promise<ResolvedTask> {
   const { program } = task;
   const named = Object.fromEntries(sqlTablesOf(task));
-  if (!('sql' in program) && Object.keys(named).length === 0) return unresolved(task);
+  if (program.kind !== 'sql' && Object.keys(named).length === 0) return unresolved(task);
   try {
-    const resolved = await sqlTables.resolve({ sql: 'sql' in program ? program.sql : '', tables: named, withoutFiles });
-    const tables = Object.fromEntries(Object.entries(task.tables ?? {}).filter(([name]) => !Object.hasOwn(named, name)));
+    const resolved = await sqlTables.resolve({ sql: program.kind === 'sql' ? program.sql : '', tables: named, withoutFiles });
+    const tables: Record<string, TableSource> = {};
+    const others = Object.fromEntries(Object.entries(task.inputs).filter(([name]) => !Object.hasOwn(named, name)));
     const stored: ResolvedTask['stored'] = {};
     for (const [name, { source, rows }] of Object.entries(resolved.tables)) [tables[name], stored[name]] = [source, rows];
     for (const [name, files] of Object.entries(resolved.files)) tables[name] = filesSourceOf(files);
     return {
-      task: { ...task, ...(task.tables && { tables }), ...('sql' in program && { program: resolved.program }) },
+      task: {
+        ...task,
+        inputs: { ...others, ...asInputs(tables) },
+        ...(program.kind === 'sql' && { program: { kind: 'sql', ...resolved.program } }),
+      },
       stored,
       definitions: resolved.definitions,
     };
@@ -66,7 +72,10 @@ export const tryResolveTask = (services: Services, task: Task): Promise<Resolved
 export function withViews({ task, definitions }: ResolvedTask): Task {
   const views = Object.keys(definitions).filter((name) => functionAt(name) === undefined);
   if (views.length === 0) return task;
-  return { ...task, tables: { ...task.tables, ...Object.fromEntries(views.map((sqlTable) => [`view/${sqlTable}`, { sqlTable }])) } };
+  return {
+    ...task,
+    inputs: { ...task.inputs, ...asInputs(Object.fromEntries(views.map((sqlTable) => [`view/${sqlTable}`, { sqlTable }]))) },
+  };
 }
 
 /** A linked job with all that its tasks would read now, directly or through views. */
@@ -79,12 +88,12 @@ export async function resolveJob(services: Services, job: Job): Promise<Job> {
 
 /** Whether the task's `input` has turned out to be a view, although the task needs files to read or to divide. */
 export const needsViewTask = (task: Task, resolved: Task): boolean =>
-  task.tables?.input !== undefined &&
-  !resolved.tables?.input &&
-  (!('sql' in task.program) || task.instances !== 'auto' || task.isBatched === true);
+  task.inputs.input !== undefined &&
+  !resolved.inputs.input &&
+  (task.program.kind !== 'sql' || task.instances !== 'auto' || task.isBatched === true);
 
 /** Whether a resolved task is a query that uses neither the clock nor random numbers, also in its views and in its choice of versions. */
 export async function isRepeatableQuery({ sql }: Pick<FuxiServices, 'sql'>, task: Task): Promise<boolean> {
   const versions = sqlTablesOf(task).flatMap(([, { at }]) => (at ? `select ${at.wanted}` : []));
-  return 'sql' in task.program && (await sql.isRepeatable([...textsOf(task.program), ...versions]));
+  return task.program.kind === 'sql' && (await sql.isRepeatable([...textsOf(task.program), ...versions]));
 }

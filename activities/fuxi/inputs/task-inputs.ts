@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { asWarnings, type Notes } from '../../../services/base/notes.ts';
+import { inputsOf, sideInputsOf, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import { type FilesInput, programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -37,23 +38,23 @@ const FINGERPRINT_LENGTH = 16;
 export async function findTaskInputs(services: InputServices, linked: Task): Promise<TaskInputs> {
   const resolved = await resolveTask(services, linked);
   const { task, stored, definitions } = resolved;
-  const { name, input } = task;
+  const [{ name }, { input }] = [task, task.inputs];
   checkResolvedTask(resolved);
   if (needsViewTask(linked, task))
     throw refuse(
       'InvalidJob',
       `the input of task ${name} has become a view since the job began, or the task has "when"; read that view in a SQL task`,
     );
-  const view = hasOwnProcess(task.program) && Object.keys(linked.tables ?? {}).find((port) => !task.tables![port]);
+  const view = hasOwnProcess(task.program) && Object.keys(linked.inputs).find((port) => !task.inputs[port]);
   if (view) throw refuse('InvalidJob', `the input "${view}" of task ${name} is a view; read it in a SQL task, and name that task here`);
   const findPiped = ({ sources, format }: FilesInput, isCopy = false): Promise<PlannedFile[]> =>
     findInput(services, name, sources, { withHidden: isCopy, asRows: !isCopy && format.kind !== 'file' });
-  const files = input.kind === 'files' ? await findPiped(input, isCopyTask(task)) : [];
+  const files = input?.kind === 'files' ? await findPiped(input, isCopyTask(task)) : [];
   const sideInputs: TaskInputs['sideInputs'] = {};
-  for (const [side, piped] of Object.entries(task.sideInputs ?? {})) sideInputs[side] = await findPiped(piped);
+  for (const [side, piped] of sideInputsOf(task)) sideInputs[side] = await findPiped(piped);
 
   const fileInputs: TaskInputs['fileInputs'] = {};
-  for (const [port, source] of Object.entries(task.fileInputs ?? {}))
+  for (const [port, { source }] of inputsOf(task, 'local'))
     if ('filePattern' in source) fileInputs[port] = await findInput(services, name, [source], { withHidden: true, withNodes: false });
   const hashes = new Map<string, ReturnType<typeof createHash>>();
   const add = (source: string, identity: unknown[]): void => {
@@ -68,7 +69,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
   };
   addFiles([files, ...Object.values(sideInputs), ...Object.values(fileInputs)].flat());
   const tables: TaskInputs['tables'] = {};
-  for (const [table, source] of Object.entries(task.tables ?? {})) {
+  for (const [table, source] of Object.entries(tablesOf(task))) {
     if ('task' in source) continue;
     const { files, reading } = (tables[table] = await findTableFiles(services, resolved, table));
     // The files of a SQL table never change.
@@ -76,7 +77,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
       add(`the table ${source.sqlTable}`, [reading, files.map(({ path }) => path), task.pendingLoads && stored[table]?.defaults]);
     else addFiles(files);
   }
-  for (const [location, text] of Object.entries(definitions)) add(`the definition of ${location}`, [text, linked.tables?.input]);
+  for (const [location, text] of Object.entries(definitions)) add(`the definition of ${location}`, [text, tablesOf(linked).input]);
   const cursor = task.cursor && (await services.sqlTables.readCursor(task.cursor));
   if (cursor) add('its cursor', [{ version: cursor.version, value: cursor.version && cursor.value }]);
   if (task.pendingLoads) add('the tables that its job loads', task.pendingLoads);
@@ -94,7 +95,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
   };
 }
 
-export const isCopyTask = ({ program }: Task): boolean => 'operator' in program && program.operator === 'copy';
+export const isCopyTask = ({ program }: Task): boolean => program.kind === 'copy';
 
 /** Returns the metadata that identifies a version of a program file. A missing file is not an error here: the attempt that needs it reports it. */
 async function findProgramFile(pangu: PanguClient, path: string): Promise<FileIdentity> {

@@ -1,6 +1,7 @@
 import { readSplits } from '../../../services/datasets/client.ts';
 import type { InputFormat, Splits } from '../../../services/datasets/contract.ts';
 import { outputsOf, taskDirectory } from '../../../services/fuxi/contract.ts';
+import { hasInput } from '../../../services/fuxi/core/document/inputs.ts';
 import type { OneDestination, Task } from '../../../services/fuxi/core/document/job.ts';
 import { allowsParts } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -32,20 +33,20 @@ interface CutResult extends Omit<TaskStages, 'plan'> {
  */
 export async function cutTask(
   services: Pick<FuxiServices, 'pangu' | 'cutTask' | 'fuxiMaster'>,
-  { runId, task, isUnsized }: TaskToPlan,
+  { runId, task }: TaskToPlan,
   planned: PlannedTask,
 ): Promise<CutResult> {
-  const { program, input, resources } = task;
-  if (!('sql' in program) || !mayBeCut(task, planned)) return { notes: [] };
-  const given = (input.kind === 'files' ? input.sources : []).flatMap(({ splitBytes }) => splitBytes ?? []);
+  const [{ program, resources, isUnsized }, { input }] = [task, task.inputs];
+  if (program.kind !== 'sql' || !mayBeCut(task, planned)) return { notes: [] };
+  const given = (input?.kind === 'files' ? input.sources : []).flatMap(({ splitBytes }) => splitBytes ?? []);
   const partBytes = given.length > 0 ? Math.min(...given) : PART_BYTES;
   const bytesMin = given.length > 0 ? partBytes : PLANNED_BYTES_MIN;
-  if (!task.tables && planned.inputBytes <= bytesMin) return { notes: [] };
-  const format = input.kind === 'files' ? input.format : planned.table?.format;
+  if (!hasInput(task, 'table') && planned.inputBytes <= bytesMin) return { notes: [] };
+  const format = input?.kind === 'files' ? input.format : planned.table?.format;
   const inputs = Object.entries({ ...(format ? { input: { format, splits: planned.splits! } } : {}), ...planned.sideInputs });
   const tables = await Promise.all(inputs.map(([name, each]) => tableOf(services, name, each)));
   const bytesOf = (some: typeof tables): number => some.flatMap(({ files }) => files).reduce((sum, { size }) => sum + size, 0);
-  const prunes = task.tables !== undefined && bytesOf(tables.filter((table) => table.format === 'parquet')) > PLANNED_BYTES_MIN;
+  const prunes = hasInput(task, 'table') && bytesOf(tables.filter((table) => table.format === 'parquet')) > PLANNED_BYTES_MIN;
   if ((bytesOf(tables) <= bytesMin && !prunes) || tables.some(({ reading }) => reading.columns.length === 0 && !reading.isEmpty))
     return { notes: [] };
 

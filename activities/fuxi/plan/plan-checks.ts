@@ -20,5 +20,5 @@ export async function withoutPassedChecks(
   const flat = table.reading.columns.flatMap(({ name, type }) => (/^(STRUCT|MAP)|\]$/.test(type) ? [] : name));
   const { rows, withoutNulls } = await sql.countRows(tableInputOf(table.files, 'parquet'), flat);
   if (rows < rowsMin || rows > rowsMax || !notNull.every((name) => withoutNulls.includes(name))) return task;
-  return (key ?? unique) && { ...task, program: { sql: checksQuery(Object.keys(task.tables!)[0]!, { key, unique }) } };
+  return (key ?? unique) && { ...task, program: { kind: 'sql', sql: checksQuery(Object.keys(task.inputs)[0]!, { key, unique }) } };
 }

@@ -1,8 +1,8 @@
 import { GenerationCache } from '../../../services/base/generation-cache.ts';
 import { joinNotes } from '../../../services/base/notes.ts';
+import { decodeTask, type EncodedTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
-import type { TaskHints } from '../../../services/fuxi/core/plan/task-hints.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import type { KeptIndex, KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -21,14 +21,14 @@ const RUNS_CACHED = 8;
 
 interface DeferredTask {
   runId: string;
-  task: Task;
+  task: EncodedTask;
   /** What `planJob` has planned for it. */
   deferred: PlannedTask;
   shuffleSources: ShuffleWriter[];
   tables: Record<string, TaskTable>;
   secrets: JobSecrets;
   shared?: SharedFiles;
-  hints?: TaskHints & Pick<TaskToPlan, 'isFresh'>;
+  hints?: Pick<Task, 'isUnsized' | 'checks'> & Pick<TaskToPlan, 'isFresh' | 'hasPassedInAttempt'>;
   /** Set if the task may be skipped. */
   kept?: KeptScope & Pick<Predecessors, 'ranIn'>;
 }
@@ -48,8 +48,9 @@ async function programsOf(
 export function createPlanDeferredTask(services: FuxiServices) {
   // An index lists all tasks of its job, and is never wrong when it is out of date. So a run reads it once.
   const indexes = new GenerationCache<KeptIndex[]>(RUNS_CACHED);
-  return ({ runId, task, deferred, shuffleSources, tables, secrets, shared = {}, hints, kept }: DeferredTask): Promise<TaskPlan> =>
+  return ({ runId, task: encoded, deferred, shuffleSources, tables, secrets, shared = {}, hints, kept }: DeferredTask): Promise<TaskPlan> =>
     withHeartbeats(async () => {
+      const task: Task = { ...decodeTask(encoded), isUnsized: hints?.isUnsized, checks: hints?.checks };
       try {
         // The records of a hash shuffle are already partitioned for the planned number of readers.
         const isFixed = shuffleSources.some((source) => shuffleBetween(source, task.name) === 'hash');

@@ -1,24 +1,25 @@
 /** Plans the tasks that read a database. Only containers may connect, so the task `<name>.size` first measures a table. */
 
 import { READER_BYTES_MIN, sizeTaskOf } from '../../../services/fuxi/connections-contract.ts';
+import type { EncodedTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { allowsParts, isExtract, type Job, type Task } from '../../../services/fuxi/core/document/job.ts';
 import type { FuxiServices } from '../services.ts';
 
 const READERS_MAX = 32;
 
-const readersMaxOf = ({ resources, atOnce = READERS_MAX }: Task): number =>
+const readersMaxOf = ({ resources, atOnce = READERS_MAX }: Pick<Task, 'resources' | 'atOnce'>): number =>
   Math.min(READERS_MAX, atOnce, ...Object.values(resources.slots ?? {}));
 
 /** The stages of a read that may be worth dividing. */
 export function extractStages(task: Task): Task[] | undefined {
   const { name, program, load: _load, isResult: _result, cursor: _cursor, needs: _needs, ...settings } = task;
   if (!isExtract(program) || program.source.table === undefined || !allowsParts(task) || readersMaxOf(task) < 2) return undefined;
-  const probe: Task = { ...settings, name: sizeTaskOf(name), program: { ...program, operator: 'probe' }, output: { kind: 'none' } };
+  const probe: Task = { ...settings, name: sizeTaskOf(name), program: { ...program, kind: 'probe' }, output: { kind: 'none' } };
   return [probe, { ...task, needs: [probe.name] }];
 }
 
 interface ExtractToSize extends Pick<Job, 'user' | 'quotaGroup' | 'priority'> {
-  task: Task;
+  task: EncodedTask;
   bytes: number;
 }
 

@@ -5,6 +5,7 @@ import { inParallel } from '../../../services/base/in-parallel.ts';
 import { asWarnings } from '../../../services/base/notes.ts';
 import { type VisibleFiles, visibleFiles } from '../../../services/datasets/client.ts';
 import { taskDirectory } from '../../../services/fuxi/contract.ts';
+import { inputsOf } from '../../../services/fuxi/core/document/inputs.ts';
 import { planFileBatches } from '../../../services/fuxi/core/plan/file-batches.ts';
 import { filesProblem, nameBelow } from '../../../services/fuxi/core/plan/file-names.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -25,7 +26,7 @@ export async function planFiles({ pangu }: FuxiServices, request: TaskToPlan, fo
   const directory = taskDirectory(runId, task.name);
   const fileInputs: PlannedFiles = { named: {} };
   const planned: Partial<PlannedTask> = { fileInputs };
-  for (const [port, source] of Object.entries(task.fileInputs!)) {
+  for (const [port, { source }] of inputsOf(task, 'local')) {
     const all = 'task' in source ? await treeFiles(pangu, runId, earlier!.tables[source.task]!) : found.fileInputs[port]!.map(namedFileOf);
     const { visible: files, note }: VisibleFiles<NamedFile> =
       port === 'input' && 'filePattern' in source ? visibleFiles(source.filePattern, all, { areTables: false }) : { visible: all };

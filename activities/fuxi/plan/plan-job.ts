@@ -5,7 +5,9 @@ import { asWarnings, joinNotes } from '../../../services/base/notes.ts';
 import { makeArchive } from '../../../services/dayu/client.ts';
 import { inlineFilesPath } from '../../../services/fuxi/contract.ts';
 import { trialNotes } from '../../../services/fuxi/core/document/effects.ts';
+import { decodeJob, type EncodedJob } from '../../../services/fuxi/core/document/encoding.ts';
 import { countOf } from '../../../services/fuxi/core/document/for-each.ts';
+import { shuffleSourcesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import { type Job, shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { plannedSourcesOf, waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { JobControls } from '../../../services/fuxi/core/job-master/job-state.ts';
@@ -47,7 +49,7 @@ import { traceKeys } from './trace-keys.ts';
 
 interface PlanRequest {
   runId: string;
-  job: Job;
+  job: EncodedJob;
   /** Absent if no task can be skipped, or the workflow is of an older version. With `nothing`, all tasks run, and their outputs are kept. */
   skips?: 'unchanged' | 'nothing';
   /** The run that could not publish because of a conflict. It takes the place of `retryOf`, which a signature covers. */
@@ -71,9 +73,11 @@ export function createPlanJob(services: FuxiServices) {
 
 async function planJob(
   services: FuxiServices,
-  { runId, job: parsed, skips, continues, definitions = {}, rereads, unsized = [] }: PlanRequest,
+  { runId, job: encoded, skips, continues, definitions = {}, rereads, unsized = [] }: PlanRequest,
 ): Promise<PlannedJob> {
   const { pangu } = services;
+  const parsed = decodeJob(encoded);
+  for (const name of unsized) parsed.tasks[name]!.isUnsized = true;
   const admitted = await pinImages(services, await admitJob(services, parsed, parsed));
   const { links, resolved } = admitted;
   const linked = withFresh(admitted.job, rereads);
@@ -105,7 +109,7 @@ async function planJob(
         continue;
       }
       const secrets = await planSecrets(services, job, task);
-      const sources = (task.input.kind === 'shuffle' ? task.input.from : []).map((each) => ({
+      const sources = shuffleSourcesOf(task).map((each) => ({
         ...tasks[each]!,
         name: each,
         output: job.tasks[each]!.output,
@@ -115,7 +119,6 @@ async function planJob(
         runId,
         task,
         isFresh: isFresh(linked, name),
-        isUnsized: unsized.includes(name.split('.')[0]!),
         ...signed,
         stage: declaredStages.get(name),
         shuffleInstances: fixedInstances(task, finished),
@@ -161,7 +164,7 @@ async function planJob(
 }
 
 async function coresForQueries(services: FuxiServices, tasks: readonly Task[]): Promise<number | undefined> {
-  if (tasks.filter(({ program }) => 'sql' in program).length <= SMALL_QUERIES_MIN) return undefined;
+  if (tasks.filter(({ program }) => program.kind === 'sql').length <= SMALL_QUERIES_MIN) return undefined;
   const capacity = await findCapacity(services, { cpu: 1, memoryMiB: 1, virtual: {} });
   return capacity === NO_CAPACITY ? undefined : capacity.cores;
 }
@@ -202,7 +205,8 @@ async function planOrDefer(
 
 /** Plans only the tasks with `when: failed`, for a job that has failed before it had a plan. Failures: as for `planJob`. */
 export function createPlanFailureTasks(services: FuxiServices) {
-  return async function planFailureTasks({ runId, job: parsed }: PlanRequest): Promise<PlannedJob> {
+  return async function planFailureTasks({ runId, job: encoded }: PlanRequest): Promise<PlannedJob> {
+    const parsed = decodeJob(encoded);
     const handlers = Object.entries(parsed.tasks).filter(([, { when }]) => when === 'failed');
     const admitted = await admitJob(services, parsed, { ...parsed, tasks: Object.fromEntries(handlers) });
     const { job, links, resolved } = await pinImages(services, admitted);
@@ -256,6 +260,6 @@ function outdatedNotes(name: string, { outdated = {} }: Pick<FinishedTasks, 'out
 
 /** The instance count of a task that reads from a finished task, whose output is already partitioned for that many readers. */
 function fixedInstances(task: Task, finished: FinishedTasks | undefined): number | undefined {
-  const readsFinished = task.input.kind === 'shuffle' && task.input.from.some((name) => finished && Object.hasOwn(finished.done, name));
+  const readsFinished = shuffleSourcesOf(task).some((name) => finished && Object.hasOwn(finished.done, name));
   return readsFinished ? finished!.planned[task.name]!.instances : undefined;
 }

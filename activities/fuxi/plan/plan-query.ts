@@ -26,16 +26,18 @@ export async function planQuery(
   files: readonly PlannedFile[],
   inputTable?: FoundTable,
 ): Promise<PlannedQuery> {
-  const { program, input, instances } = task;
-  if (!('sql' in program)) return { instances, table: inputTable?.reading, ...joinNotes(inputTable) };
+  const [{ program, instances }, { input }] = [task, task.inputs];
+  if (program.kind !== 'sql') return { instances, table: inputTable?.reading, ...joinNotes(inputTable) };
   const { isRowByRow } = await services.sql.analyze(program);
   const writesFilesOrTable = publishedOutput(task) !== undefined || tablePositionOf(task) >= 0;
   const needsSingleInstance = !isRowByRow && instances === 'auto' && writesFilesOrTable;
   const pipeSchema =
-    input.kind === 'files' ? await inferTableSchema(services, task, files, input.format, optionsOf(task, 'input', input.table)) : undefined;
+    input?.kind === 'files'
+      ? await inferTableSchema(services, task, files, input.format, optionsOf(task, 'input', input.table))
+      : undefined;
   const partial = needsSingleInstance || isRowByRow || instances === 1 || task.forEach ? [] : [PARTIAL_RESULTS_NOTE];
   const notes = joinNotes(
-    pipeSchema && input.kind === 'files' ? joinNotes([describeReading(pipeSchema, input.format.kind)], pipeSchema) : inputTable,
+    pipeSchema && input?.kind === 'files' ? joinNotes([describeReading(pipeSchema, input.format.kind)], pipeSchema) : inputTable,
     // Partial results that go only to later tasks are meant to be combined there.
     publishedOutput(task) || task.load ? asWarnings(partial) : partial,
   );
@@ -52,7 +54,7 @@ export async function inferTableSchema(
   { kind: format }: InputFormat,
   options?: TableOptions,
 ): Promise<TableReading | undefined> {
-  if (!('sql' in program) || (format !== 'csv' && format !== 'json' && format !== 'parquet')) return undefined;
+  if (program.kind !== 'sql' || (format !== 'csv' && format !== 'json' && format !== 'parquet')) return undefined;
   const { columns } = await sql.analyze(program);
   try {
     return await sql.read({ ...tableInputOf(files, format), ...(options ? { options } : {}) }, columns, () => heartbeat());

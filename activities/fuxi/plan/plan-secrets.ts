@@ -1,4 +1,5 @@
 import { hasCode } from '../../../services/base/errors.ts';
+import { usesConnection } from '../../../services/fuxi/contract.ts';
 import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { unknownSecrets } from '../../../services/secrets/core/read-errors.ts';
@@ -13,7 +14,7 @@ export async function planSecrets(
 ): Promise<Pick<PlannedTask, 'bound'>> {
   if (trial && task.when) return {};
   try {
-    const missing = task.secrets && !('connection' in task.program) ? await secrets.missing(group, Object.values(task.secrets)) : [];
+    const missing = task.secrets && !usesConnection(task.program) ? await secrets.missing(group, Object.values(task.secrets)) : [];
     if (missing.length > 0) throw unknownSecrets(group, missing);
     return task.bind ? { bound: await secrets.bind(group, trial ? { ...task.bind, isReadOnly: true } : task.bind) } : {};
   } catch (error) {

@@ -1,6 +1,6 @@
 /** Part of planning a job: chooses the number of instances of a task that reads a shuffle. */
 import { quantity } from '../../../services/base/units.ts';
-import { rangesDirectory } from '../../../services/fuxi/contract.ts';
+import { isOperator, rangesDirectory } from '../../../services/fuxi/contract.ts';
 import { shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { refuse } from '../failures.ts';
@@ -17,7 +17,7 @@ export async function planShuffle(services: FuxiServices, runId: string, task: T
   if (pairedSource) return sameInstances(task, pairedSource);
   if (task.instances !== 'auto') return task.instances;
   const bytes = sources.reduce((sum, { inputBytes }) => sum + inputBytes, 0);
-  return 'operator' in task.program ? rangeCountFor(bytes) : await containersThatFit(services, task);
+  return isOperator(task.program) ? rangeCountFor(bytes) : await containersThatFit(services, task);
 }
 
 function sameInstances(task: Task, { name, instances }: ShuffleWriter): number {

@@ -2,6 +2,7 @@ import { heartbeat } from '@temporalio/activity';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { isObjectPath } from '../../../services/datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
+import { shuffleSourcesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { type InputFile, instanceInputsOf, type Range } from '../../../services/fuxi/core/plan/splits.ts';
@@ -21,12 +22,12 @@ export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Pr
   const plans = new Map<string, QueryPlan>();
   const located = new Map<QueryTablePlan, InputFile['chunks'][]>();
   const planned = new Map<string, PlannedTask>();
-  for (const { name, program, instances, input } of tasks) {
-    if (!('operator' in program && program.operator === 'query')) continue;
+  for (const { name, program, instances, inputs } of tasks) {
+    if (program.kind !== 'query') continue;
     const path = program.plan;
     const plan = plans.get(path) ?? (JSON.parse(String(await pangu.readFile(path))) as QueryPlan);
     plans.set(path, plan);
-    const problem = stageProblem(plan, program.stage, instances, input.kind === 'shuffle' ? input.from : []);
+    const problem = stageProblem(plan, program.stage, instances, shuffleSourcesOf({ inputs }));
     if (problem) throw refuse('InvalidJob', `task ${name} can't run ${program.stage} of ${path}: ${problem}`);
     const stage = plan.stages.find((each) => each.name === program.stage)!;
     const tables = tablesOfStage(plan, stage);

@@ -9,6 +9,7 @@ import { parseType } from '../../../services/fuxi/core/columns/column-type.ts';
 import { inlineValues } from '../../../services/fuxi/core/columns/sql-values.ts';
 import { unsupportedValueType } from '../../../services/fuxi/core/columns/value-types.ts';
 import { FOR_EACH_MAX, valueNamesProblem, valuesOf } from '../../../services/fuxi/core/document/for-each.ts';
+import { inputsOf, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { publishedOutput } from '../../../services/fuxi/core/document/job.ts';
 import { fillCommand } from '../../../services/fuxi/core/document/placeholders.ts';
@@ -46,7 +47,7 @@ export async function planRowRanges(
   const groups = await sql
     .rowGroups(input, () => heartbeat())
     .catch((error) => Promise.reject(asReadFailure(error, `task ${task.name}: `)));
-  const source = task.tables!.input!;
+  const source = tablesOf(task).input!;
   const splitBytes = ('files' in source ? source.files[0]!.splitBytes : undefined) ?? CHUNK_BYTES_DEFAULT;
   const { instances, byteRanges } = divideRows(groups, task.instances, splitBytes, skipsByInstance(task));
   const splits = { files: input.files, ...versionsOf(files), sizes: [...input.sizes], table: reading, instances };
@@ -73,18 +74,18 @@ export async function planValues(
   const problem = valueNamesProblem(Object.keys(values[0] ?? {}));
   if (problem) refuseValues(problem);
   const { input: _, ...named }: Record<string, unknown> = {
-    ...task.tables,
-    ...task.fileInputs,
+    ...tablesOf(task),
+    ...Object.fromEntries(inputsOf(task, 'local')),
     ...(publishedOutput(task)?.isTree && { out: true }),
   };
-  const taken = 'function' in program && Object.keys(named).find((port) => values.some((each) => Object.hasOwn(each, port)));
+  const taken = program.kind === 'function' && Object.keys(named).find((port) => values.some((each) => Object.hasOwn(each, port)));
   if (taken) refuseValues(`has the name "${taken}", which another argument of the function has; rename it`);
   if (source && (await maskOf(services, source.secrets)).text(text) !== text)
     refuseValues('has the value of a secret, which would show in messages and process lists; give the task "secrets" instead');
   try {
     for (const each of values)
-      if ('command' in program) fillCommand(program.command, each);
-      else if ('sql' in program) inlineValues(program.sql, each);
+      if (program.kind === 'command') fillCommand(program.command, each);
+      else if (program.kind === 'sql') inlineValues(program.sql, each);
   } catch (error) {
     throw hasCode(error, 'InvalidJob') ? refuse('InvalidJob', `task ${name}: ${error.reason}`) : error;
   }
@@ -94,7 +95,7 @@ export async function planValues(
 /** The types of the rows that `forEach` takes from an earlier task. A command gets text, so it takes any type. Failures: InvalidJob. */
 export function planValueTypes({ name: task, program }: Task, { reading: { columns } }: FoundTable): Pick<PlannedTask, 'valueTypes'> {
   for (const { name, type } of columns) {
-    const unsupported = !('command' in program) && unsupportedValueType(parseType(type));
+    const unsupported = program.kind !== 'command' && unsupportedValueType(parseType(type));
     if (unsupported)
       throw refuse('InvalidJob', `"forEach" of task ${task} can't pass the ${unsupported} in the column "${name}"; cast it to VARCHAR`);
   }

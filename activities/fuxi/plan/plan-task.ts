@@ -11,13 +11,14 @@ import { compressionOf } from '../../../services/datasets/core/compression.ts';
 import { formatTraits } from '../../../services/datasets/core/formats.ts';
 import { outputDirectory, outputsOf, type SideInputs, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { refusedColumn } from '../../../services/fuxi/core/columns/column-support.ts';
+import { encodeProgram, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
+import { hasInput, sideInputsOf, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { OneDestination, Task } from '../../../services/fuxi/core/document/job.ts';
 import { allowsParts } from '../../../services/fuxi/core/document/job.ts';
 import type { InstanceInputs, PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX, INSTANCES_MAX } from '../../../services/fuxi/core/plan/shards.ts';
 import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts';
 import { estimateSplitCounts, planSplits, RANGES_MAX } from '../../../services/fuxi/core/plan/splits.ts';
-import type { TaskHints } from '../../../services/fuxi/core/plan/task-hints.ts';
 import { hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { CONTAINERS_MAX } from '../../../services/fuxi/core/task-master/container-wants.ts';
 import { STAGES_NODE_LABEL } from '../../../services/fuxi/query-contract.ts';
@@ -45,9 +46,11 @@ import { planStages } from './plan-stages.ts';
 import { planRowRanges, planValues, planValueTypes, wholeSplits } from './plan-tables.ts';
 import { storeIfLarge, storeInputsIfLarge } from './store-plan.ts';
 
-export interface TaskToPlan extends Partial<TaskHints> {
+export interface TaskToPlan {
   runId: string;
   task: Task;
+  /** For checks: the attempt that wrote the rows has run their query, and found no problem. */
+  hasPassedInAttempt?: boolean | undefined;
   /** The number of instances, if the task reads a shuffle. */
   shuffleInstances?: number | undefined;
   /** The plan of a task that the document itself declares as a stage of a query. */
@@ -68,7 +71,7 @@ export const NO_INPUT = { bytes: [], preferred: [], nodes: [], inputBytes: 0, in
 export async function planTask(services: FuxiServices, request: TaskToPlan): Promise<TaskPlan> {
   const { pangu } = services;
   const { runId, stage, earlier } = request;
-  const { name, forEach } = request.task;
+  const { name, forEach, checks } = request.task;
   const directory = taskDirectory(runId, name);
   const found = request.found ?? (await findTaskInputs(services, request.task));
   checkAdmitted(found, request.admitted);
@@ -79,9 +82,7 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   const opened = await openTables(services, request, found);
   const { input, ...tables } = opened.tables;
   const origin = { ...versions, sourceTypes: sourceTypesOf(found.task, opened.tables, found.definitions) };
-  const task = request.checks
-    ? await withoutPassedChecks(services, opened.task, request.checks, Object.values(opened.tables))
-    : opened.task;
+  const task = checks ? await withoutPassedChecks(services, opened.task, checks, Object.values(opened.tables)) : opened.task;
   if (!task) return passed;
   await makeDirectories(pangu, runId, request.task);
   const { sideInputs, ...sideNotes } = await planSideInputs(services, directory, task, found.sideInputs, tables);
@@ -91,13 +92,13 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
     ...(stage
       ? { ...stage, ...(await storeInputsIfLarge(pangu, directory, stage)) }
       : await planInput(services, { ...request, task }, found.files, input)),
-    ...(task.fileInputs && (await withHeartbeats(() => planFiles(services, request, found)))),
+    ...(hasInput(task, 'local') && (await withHeartbeats(() => planFiles(services, request, found)))),
     ...(values ? { instances: values.length, instanceValues: await storeIfLarge(pangu, `${directory}/values`, values) } : {}),
     ...(source ? planValueTypes(task, source) : {}),
     ...(sideInputs
       ? { sideInputs, tableBytes: allFilesOf({ ...found, tables: opened.tables }).reduce((sum, { size }) => sum + size, 0) }
       : {}),
-    ...('sql' in task.program && !isDeepStrictEqual(task.program, request.task.program) && { query: task.program }),
+    ...(task.program.kind === 'sql' && !isDeepStrictEqual(task.program, request.task.program) && { query: encodeProgram(task.program) }),
   };
   if (task.gang && planned.instances > INSTANCES_IN_JOB_MAX)
     throw refuse(
@@ -121,7 +122,7 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   const stages = reading ?? cut.stages ?? (planned.dividesCsv && [{ ...request.task, labels: { ...task.labels, ...STAGES_NODE_LABEL } }]);
   const notes = joinNotes(cursor, planned, sideNotes, cutNotes, hiddenFileNotes(found));
   tasks[name] = { ...tasks[name]!, ...notes, ...origin };
-  return { tasks, ...(stages ? { stages: { [name]: stages } } : {}) };
+  return { tasks, ...(stages ? { stages: { [name]: stages.map(encodeTask) } } : {}) };
 }
 
 export async function planStageTasks(pangu: PanguClient, runId: string, stages: readonly Task[]): Promise<TaskPlan['tasks']> {
@@ -145,7 +146,7 @@ async function openTables(
   const { task } = found;
   const tableOf = (source: string): Promise<FoundTable> => findTaskTable(services, runId, earlier!.tables[source]!);
   const tables: Record<string, FoundTable> = {};
-  for (const [name, source] of Object.entries(task.tables ?? {})) {
+  for (const [name, source] of Object.entries(tablesOf(task))) {
     const table = (tables[name] =
       'task' in source
         ? await (source.isRejected ? findRejectedTable : findTaskTable)(services, runId, earlier!.tables[source.task]!)
@@ -165,12 +166,12 @@ async function planInput(
 ): Promise<PlannedTask> {
   const { runId, task, shuffleInstances } = request;
   const instances = shuffleInstances ?? (task.instances === 'auto' ? 1 : task.instances);
-  const format = table ? { kind: table.format } : task.input.kind === 'files' ? task.input.format : undefined;
+  const format = table ? { kind: table.format } : task.inputs.input?.kind === 'files' ? task.inputs.input.format : undefined;
   if (!format) return { ...NO_INPUT, instances };
 
   const files = table?.files ?? piped;
   const query = await planQuery(services, task, files, table);
-  const isWhole = task.forEach !== undefined || (table !== undefined && !task.isBatched && !('sql' in task.program));
+  const isWhole = task.forEach !== undefined || (table !== undefined && !task.isBatched && task.program.kind !== 'sql');
   const countsRows = !isWhole && task.isBatched && format.kind === 'parquet';
   const { splits, ...inputs } = isWhole
     ? { splits: wholeSplits(files, query.table, format), bytes: [], preferred: [], nodes: [] }
@@ -224,7 +225,7 @@ async function splitFiles(
   if (rangesMax > RANGES_MAX) throw limitExceeded(task, `${rangesMax} splits`, RANGES_MAX);
   const { splits, ...inputs } = planSplits(files, instances, skipsByInstance(task));
   const { program } = task;
-  const copy = 'operator' in program && program.operator === 'copy' ? await planCopy(services, runId, task.name, program.to, files) : {};
+  const copy = program.kind === 'copy' ? await planCopy(services, runId, task.name, program.to, files) : {};
   return { splits: { ...splits, ...versionsOf(files), ...copy, decompress, ...(table ? { table } : {}) }, ...inputs };
 }
 
@@ -242,7 +243,7 @@ async function planSideInputs(
     const splits = wholeSplits(files, reading, format);
     planned[name] = { kind: 'files', format, splits: await storeIfLarge(services.pangu, `${directory}/splits`, splits) };
   };
-  for (const [name, { format, table: options }] of Object.entries(task.sideInputs ?? {})) {
+  for (const [name, { format, table: options }] of sideInputsOf(task)) {
     const reading = await inferTableSchema(services, task, piped[name]!, format, optionsOf(task, name, options));
     await add(name, piped[name]!, format, reading);
     notes.push(notesAbout(name, reading));

@@ -1,5 +1,6 @@
 import { readSentBytes } from '../../../services/fuxi/client.ts';
 import { type QueryProgram, type Resources, type ShuffleSource, taskDirectory } from '../../../services/fuxi/contract.ts';
+import type { EncodedProgram } from '../../../services/fuxi/core/document/encoding.ts';
 import { inputBytesFor } from '../../../services/fuxi/core/plan/capacity.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { type SentBytes, type StageShares, shareOut } from '../../../services/fuxi/core/plan/stage-shares.ts';
@@ -12,7 +13,7 @@ import { readStored, storeInputsIfLarge, writeUniqueFile } from './store-plan.ts
 
 interface StageToSize {
   runId: string;
-  program: QueryProgram;
+  program: EncodedProgram<QueryProgram>;
   resources: Resources;
   from: ShuffleSource[];
 }

@@ -2,7 +2,8 @@
 
 import type { KeyColumn } from '../../../services/connections/keys-contract.ts';
 import { SOURCE_ROWS, type TracedRows, UNKNOWN_ROWS } from '../../../services/datasets/row-mapping-contract.ts';
-import { isExport, isExtract, type Job, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { inputsOf } from '../../../services/fuxi/core/document/inputs.ts';
+import { isExport, isExtract, type Job, type Task, targetTableOf } from '../../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { withStandardQuotes } from '../../../services/fuxi/core/reuse/row-hazards.ts';
 import type { FuxiServices } from '../services.ts';
@@ -14,8 +15,7 @@ export async function traceKeys(services: Services, job: Job): Promise<Record<st
   const known = new Map<string, TracedRows | undefined>();
   const found: [string, KeyColumn[]][] = [];
   for (const task of Object.values(job.tasks)) {
-    const { program, load } = task;
-    const key = isExport(program) && 'table' in program.to ? program.to.key : load?.key;
+    const key = targetTableOf(task)?.key;
     if (!key) continue;
     const rows = await rowsOf(services, job, task, known);
     const columns = key.flatMap((column): KeyColumn[] => {
@@ -35,21 +35,21 @@ async function rowsOf(
   task: Task,
   known: Map<string, TracedRows | undefined>,
 ): Promise<TracedRows | undefined> {
-  const { program, tables = {} } = task;
+  const { program } = task;
   if (isExtract(program)) {
     const { query } = program.source;
     return query === undefined ? SOURCE_ROWS : (await services.sql.mapRows(withStandardQuotes(query))).rows;
   }
   if (!upstreamOf(job.tasks, task.name).some((each) => isExtract(each.program))) return undefined;
   const traced = new Map<string, TracedRows>();
-  for (const [name, table] of Object.entries(tables)) {
+  for (const [name, { source: table }] of inputsOf(task, 'table')) {
     if (!('task' in table)) continue;
     if (!known.has(table.task)) known.set(table.task, await rowsOf(services, job, job.tasks[table.task]!, known));
     const rows = known.get(table.task);
     if (rows) traced.set(name.toLowerCase(), rows);
   }
   if (isExport(program)) return traced.get('input');
-  if (!('sql' in program)) return UNKNOWN_ROWS;
+  if (program.kind !== 'sql') return UNKNOWN_ROWS;
   const { rows, hazards } = await services.sql.mapRows(program.sql, traced);
   // A column of the other table can have the name of one of the source. Ignoring its case would merge different rows.
   return rows && hazards.includes('join')

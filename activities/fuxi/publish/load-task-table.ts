@@ -1,7 +1,8 @@
 import type { LooseColumn } from '../../../services/connections/keys-contract.ts';
-import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { decodeTask, type EncodedTask, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { instancesFor } from '../../../services/fuxi/core/plan/capacity.ts';
 import type { PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { SMALL_BYTES_MAX } from '../../../services/fuxi/core/plan/small-tasks.ts';
 import { tasksOfStages, withTaskNames } from '../../../services/fuxi/core/plan/task-stages.ts';
 import type { QueryPlan } from '../../../services/fuxi/query-contract.ts';
 import type { Capacity } from '../../../services/fuxi/sql-contract.ts';
@@ -21,7 +22,7 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   runId: string;
   table: TaskTable;
   /** The settings for a task that writes the files. Workflows of releases before 0.3 can run none. */
-  writer?: Task;
+  writer?: EncodedTask;
   isOfQuery?: boolean;
   /** Load the rows even if the table has them already. */
   isForced?: boolean;
@@ -29,11 +30,9 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
 
 export interface BegunLoad extends LoadedTable {
   /** The task that has to run before `finishLoad`. */
-  writing?: { task: Task; planned: PlannedTask };
+  writing?: { task: EncodedTask; planned: PlannedTask };
 }
 
-/** The worker converts this much in about the time that a container takes to start. */
-const WORKER_BYTES_MAX = 8 << 20;
 /** The target size of a table's file. */
 const PART_BYTES = 256 << 20;
 /** A merge reads only the keys of most files. */
@@ -51,7 +50,7 @@ export async function loadRows(
   const bytes = rows.files.reduce((sum, { size }) => sum + size, 0);
   if (!writer || rows.isEmpty) return loadTable(services, request);
   // A task can't be skipped once its table has lost the file. Other loads are soon compacted, and other programs may cost much to repeat.
-  if (bytes <= WORKER_BYTES_MAX)
+  if (bytes <= SMALL_BYTES_MAX)
     return loadTable(services, request, { mayMove: isOfQuery && !table.reused && replacesAll(load.destination) });
   const capacity = await findCapacity(services, writer.resources);
   const { plan, ...loaded } = await loadTable(services, request, {
@@ -64,7 +63,7 @@ export async function loadRows(
 interface WriterRequest {
   runId: string;
   loaded: LoadedTable;
-  writer: Task;
+  writer: EncodedTask;
 }
 
 async function planWriter(
@@ -75,10 +74,14 @@ async function planWriter(
 ): Promise<BegunLoad['writing']> {
   try {
     const named = withTaskNames(writer.name, plan);
-    const stages = tasksOfStages(named, await writeUniqueFile(pangu, `${loaded.directory}/stages`, JSON.stringify(named)), writer);
+    const stages = tasksOfStages(
+      named,
+      await writeUniqueFile(pangu, `${loaded.directory}/stages`, JSON.stringify(named)),
+      decodeTask(writer),
+    );
     const planned = (await planStageTasks(pangu, runId, stages))[writer.name]!;
     const size = { cpu: writer.resources.cpu, memoryMiB: Math.floor(Math.min(WRITER_MIB, slotMiB)) };
-    return { task: stages[0]!, planned: { ...planned, slots, size } };
+    return { task: encodeTask(stages[0]!), planned: { ...planned, slots, size } };
   } catch (error) {
     throw asJobFailure(error, `loading ${loaded.table}`);
   }

@@ -7,6 +7,7 @@ import { createHash, type Hash } from 'node:crypto';
 import { posix } from 'node:path';
 import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
 import { jobDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
+import { encodeJob } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -72,7 +73,7 @@ const digestOf = (...parts: unknown[]): string =>
 /** Programs are compared task by task, while the digests of older versions cover them. A trial takes over no failed run of production. */
 export const tasksDigest = (parsed: Job, linked: Job): string =>
   digestOf(
-    Object.values(parsed.tasks).map(({ programs: _, package: __, image: ___, imageLogin: _login, ...task }) => task),
+    Object.values(encodeJob(parsed).tasks).map(({ programs: _, package: __, image: ___, imageLogin: _login, ...task }) => task),
     ...linked.order.filter((name) => !Object.hasOwn(parsed.tasks, name)),
     parsed.trial,
   );
@@ -84,7 +85,7 @@ export async function continueFailedRun(
   { parsed, job, programs }: Retry,
 ): Promise<{ digest: string; finished?: FinishedTasks | undefined }> {
   const digest = tasksDigest(parsed, job);
-  const digests = job.trial ? [digest] : [digest, digestOf(parsed.tasks, job.files)];
+  const digests = job.trial ? [digest] : [digest, digestOf(encodeJob(parsed).tasks, job.files)];
   let taken: FinishedTasks | undefined;
   for (const from of [job.retryOf, job.promotes]) if (from) taken ??= await takeOverFinished(services.pangu, { runId, from, digests });
   if (job.promotes && !taken?.isPublished) throw noTrial();

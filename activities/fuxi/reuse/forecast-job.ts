@@ -1,5 +1,6 @@
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
-import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
+import { decodeJob, type EncodedJob } from '../../../services/fuxi/core/document/encoding.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import { describeChanges, FRESH_RUN, hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { FORECAST_SIGNED_ID, type JobForecast, type TaskForecast } from '../../../services/fuxi/forecast-contract.ts';
@@ -16,7 +17,8 @@ import { examineTask } from './task-key.ts';
 
 /** The activity that tells which tasks `planJob` would skip, and what it would warn of. It changes nothing. Failures: those of `planJob`. */
 export function createForecastJob(services: FuxiServices) {
-  return async function forecastJob({ runId, job: parsed }: { runId: string; job: Job }): Promise<JobForecast> {
+  return async function forecastJob({ runId, job: encoded }: { runId: string; job: EncodedJob }): Promise<JobForecast> {
+    const parsed = decodeJob(encoded);
     const { pangu } = services;
     const admitted = await pinImages(services, await admitJob(services, parsed, parsed, FORECAST_SIGNED_ID));
     const { job, resolved } = admitted;

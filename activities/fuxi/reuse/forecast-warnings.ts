@@ -2,7 +2,8 @@
 
 import { ApplicationFailure } from '@temporalio/activity';
 import { joinNotes, type Notes, notesAbout } from '../../../services/base/notes.ts';
-import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
+import { fileSourcesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import { admittedInputs } from '../admit/admit-job.ts';
 import { partialInputNotes } from '../cursors/partial-input.ts';
@@ -34,11 +35,8 @@ async function inputNotes(services: FuxiServices, request: TaskToPlan, verdict: 
   const { task } = request;
   if (verdict.kind === 'skipped') return verdict.plan;
   // Planning a copy writes to its destination.
-  if ('operator' in task.program && task.program.operator === 'copy') return {};
-  if (waitsForInput(task) || task.cursor || task.input.kind === 'shuffle' || !readsFiles(task)) return {};
+  if (task.program.kind === 'copy') return {};
+  if (waitsForInput(task) || task.cursor || task.inputs.input?.kind === 'shuffle' || fileSourcesOf(task).length === 0) return {};
   const found = verdict.kind === 'undecided' ? verdict.examined?.found : undefined;
   return (await planTask(services, { ...request, ...(found && { found }) })).tasks[task.name]!;
 }
-
-const readsFiles = ({ input, sideInputs, fileInputs, tables = {} }: Task): boolean =>
-  input.kind === 'files' || (sideInputs ?? fileInputs) !== undefined || Object.values(tables).some((table) => 'files' in table);

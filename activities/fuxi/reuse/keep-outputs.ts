@@ -23,11 +23,9 @@ import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
 import { tableFiles } from '../inputs/output-files.ts';
 import { readStored, storeIfLarge } from '../plan/store-plan.ts';
-import type { FuxiServices } from '../services.ts';
+import { type FuxiServices, TASKS_AT_ONCE } from '../services.ts';
 import { updateIndexes } from './kept-indexes.ts';
 import { withUsedFiles } from './program-hashes.ts';
-
-const CONCURRENCY = 8;
 
 /**
  * The activity that lists the versions of the tasks' files in the job's indexes. It runs before publishing, because afterwards another job could have
@@ -45,13 +43,13 @@ export function createIndexOutputs({ pangu }: Pick<FuxiServices, 'pangu'>) {
         if (!isSkipped(task))
           files[task.task] = await storeIfLarge(pangu, `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${task.task}`, entry.files);
       };
-      await inParallel(tasks, CONCURRENCY, describe).catch((error) => Promise.reject(asJobFailure(error, 'listing outputs')));
+      await inParallel(tasks, TASKS_AT_ONCE, describe).catch((error) => Promise.reject(asJobFailure(error, 'listing outputs')));
       try {
         await updateIndexes(pangu, scope, entries);
         const used = Object.entries(entries).flatMap(([task, { files }]) =>
           files.directories.filter((each) => each !== keptTaskDirectory(scope.directory, runId, task)),
         );
-        await inParallel(used, CONCURRENCY, (directory) => markUsed(pangu, directory));
+        await inParallel(used, TASKS_AT_ONCE, (directory) => markUsed(pangu, directory));
         return { files };
       } catch (error) {
         if (!(error instanceof PanguError)) throw error;
@@ -112,7 +110,7 @@ export async function keepDirectories(
 ): Promise<string | undefined> {
   let problem: string | undefined;
   const saved = new Set((await entriesOf(pangu, `${jobDirectory(runId)}/${SAVED_DIRECTORY}`)).map(({ path }) => path));
-  await inParallel(tasks, CONCURRENCY, async (task) => {
+  await inParallel(tasks, TASKS_AT_ONCE, async (task) => {
     try {
       if (saved.has(savedDirectory(runId, task)))
         await pangu

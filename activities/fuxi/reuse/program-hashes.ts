@@ -49,15 +49,16 @@ export async function jobPrograms(pangu: PanguClient, job: Job): Promise<Record<
 /** @param archive the files that were sent with the job, if they can't be listed */
 async function hashesOf(pangu: PanguClient, task: Task, files: ProgramFiles, archive: string | undefined): Promise<Fingerprints> {
   const { program, image } = task;
-  const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
+  const module = program.kind === 'module' && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
   const hashes: Fingerprints = {};
   for (const [i, path] of [task.package, imageFileOf(image), module, archive].entries())
     if (path !== undefined) hashes[BUNDLES[i]!] = await versionOf(pangu, path);
-  const readsHour = Object.keys(hashes).length > 0 || image !== undefined || 'command' in program || files.all.length === 0;
+  const readsHour = Object.keys(hashes).length > 0 || image !== undefined || program.kind === 'command' || files.all.length === 0;
   for (const [name, part] of Object.entries(definitionOf(task, readsHour))) hashes[name] = hashOf(part);
   const stamp = needsFiles(task) ? stampIn(task.package ?? task.programs) : undefined;
-  const isAlways = (task.package ?? archive) !== undefined || ('command' in program && commandComparesTimes(program.command));
-  if (stamp && (isAlways || 'command' in program || files.mayCompareTimes(undefined))) hashes[TIMES] = (isAlways ? ALWAYS : '') + stamp;
+  const isAlways = (task.package ?? archive) !== undefined || (program.kind === 'command' && commandComparesTimes(program.command));
+  if (stamp && (isAlways || program.kind === 'command' || files.mayCompareTimes(undefined)))
+    hashes[TIMES] = (isAlways ? ALWAYS : '') + stamp;
   return files.all.length > 0 ? { ...hashes, [FILES]: files.fingerprint() } : hashes;
 }
 
@@ -83,7 +84,7 @@ export function notesOnTimes({ program }: Task, earlier: Fingerprints, { hashes,
       : asWarnings([
           'a fresh clone keeps the result of the checkout that ran this task. If a committed target was out of date there, but touched, submit with --fresh',
         ]);
-  if (!('command' in program) || isSameCheckout(before, now) || files.usedBy(earlier[FILES])?.ranges.length === 0) return {};
+  if (program.kind !== 'command' || isSameCheckout(before, now) || files.usedBy(earlier[FILES])?.ranges.length === 0) return {};
   return { notes: ['it opens none of the files that have changed. If it compares their modification times, give it "cache: false"'] };
 }
 
@@ -123,8 +124,8 @@ export const unhashedScripts = ({ program }: Task, { hashes, files }: TaskProgra
 
 /** The scripts that a `run` names itself, such as `map.py` or `./count`. */
 function entryScripts(program: Program): string[] {
-  const entry = 'function' in program ? program.function : 'module' in program ? program.module : '';
-  return ('command' in program ? program.command.join(' ').split(/[\s"';|&()<>=]+/) : [entry.replace(/#[^#]*$/, '')])
+  const entry = program.kind === 'function' ? program.function : program.kind === 'module' ? program.module : '';
+  return (program.kind === 'command' ? program.command.join(' ').split(/[\s"';|&()<>=]+/) : [entry.replace(/#[^#]*$/, '')])
     .filter((word, i) => SOURCE_FILE.test(word) || (i === 0 && word.startsWith('./')))
     .map((word) => word.replace(/^\.\//, ''));
 }

@@ -7,7 +7,7 @@ import { heartbeat } from '@temporalio/activity';
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import { levelsOf } from '../../../services/fuxi/core/document/dag.ts';
 import { type Job, type Task, tablePositionOf } from '../../../services/fuxi/core/document/job.ts';
-import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import { nonShufflePredecessorsOf, predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { FinishedTasks, PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { type KeptIndex, type KeptTask, lastRunOf, winnersOfReuse } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isFresh, shuffleGroupOf, whyNeverSkipped } from '../../../services/fuxi/core/reuse/skipping.ts';
@@ -85,7 +85,7 @@ async function decideGroup(
     }));
   if (tasks.some(({ name }) => isFresh(job, name))) return verdictsBy(() => ({ kind: 'undecided', isFresh: true }));
 
-  const predecessors = tasks.flatMap((task) => predecessorsOf({ ...task, input: { kind: 'none' } }));
+  const predecessors = tasks.flatMap((task) => nonShufflePredecessorsOf(task));
   const waitsFor = [...new Set(predecessors)].filter((name) => !Object.hasOwn(done.ranIn, name));
   if (waitsFor.length > 0 || isPartlyDone) return verdictsBy(() => ({ kind: 'undecided', waitsFor }));
 

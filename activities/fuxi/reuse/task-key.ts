@@ -2,15 +2,7 @@
 
 import { readSplits } from '../../../services/datasets/client.ts';
 import type { InstanceValues } from '../../../services/fuxi/contract.ts';
-import {
-  type FilesInput,
-  type FilesSource,
-  isExtract,
-  programFiles,
-  rejectedNameOf,
-  type TableSource,
-  type Task,
-} from '../../../services/fuxi/core/document/job.ts';
+import { type Input, isExtract, programFiles, rejectedNameOf, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { rejectersOf, tableSourcesOf, treeSourcesOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { Fingerprints, PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
@@ -84,7 +76,7 @@ export async function examineTask(
     add(treeName(source), await outputFiles(services.pangu, runId, { ...tables[source]!, position: 0 }));
   for (const source of rejectersOf(task)) add(rejectedNameOf(source), await rejectedFiles(services.pangu, runId, tables[source]!));
   // Earlier releases gave a command the DOUBLE 1.0 as `1`, so their outputs are not reused.
-  if ('command' in task.program && task.forEach && 'task' in task.forEach) versions["Feitian's format of numbers"] = '2';
+  if (task.program.kind === 'command' && task.forEach && 'task' in task.forEach) versions["Feitian's format of numbers"] = '2';
   for (const needed of task.needs ?? []) versions[`the last run of ${needed}`] = ranIn[needed]!;
   return { found, sources, versions, programs, unversioned };
 }
@@ -96,7 +88,7 @@ export const changesOf = ({ versions, programs }: Pick<ExaminedTask, 'versions' 
 /** The same for a task of a failed run, whose plan has its versions. Undefined if the changes are not known. */
 export function changesSincePlan(task: Task, planned: PlannedTask, { found, versions, programs }: ExaminedTask): string[] | undefined {
   // A SQL stage has no fingerprints: its files are in the query's plan, and are checked only when they are opened.
-  const isStage = 'operator' in task.program && task.program.operator === 'query';
+  const isStage = task.program.kind === 'query';
   if (isStage || isExtract(task.program) || (!planned.fingerprints && Object.keys(found.fingerprints).length > 0)) return undefined;
   const { fingerprints = {} } = planned;
   // A plan of an older version has no hashes of programs, and is taken over only with the same programs.
@@ -116,8 +108,8 @@ export async function instanceKeys(
   { found, sources, ...examined }: ExaminedTask,
 ): Promise<string[] | undefined> {
   const versions = withoutFiles(examined.versions);
-  const { input, tables: { input: inputTable } = {}, forEach } = task;
-  const mainNames = namesOf([...(input.kind === 'files' ? [input] : []), ...(inputTable ? [inputTable] : [])]);
+  const { forEach } = task;
+  const mainNames = task.inputs.input?.kind === 'local' ? [] : namesOf(task.inputs.input);
   const sideNames = sharedInputNames(task);
   const hashSharedInputs = (own: string[], shared: string[]): string =>
     hashOf(Object.entries(versions).filter(([name]) => !own.includes(name) || shared.includes(name)));
@@ -144,25 +136,17 @@ export async function instanceKeys(
   return instances.map((ranges) => hashOf([shared, ranges.map(([file, ...range]) => [fileOf(file), range])]));
 }
 
-/** The names that these inputs have in `versions`. */
-const namesOf = (inputs: readonly (FilesInput | TableSource)[]): string[] =>
-  inputs.flatMap((each) => {
-    if ('task' in each) return [(each.isRejected ? rejectedNameOf : outputName)(each.task)];
-    if ('sqlTable' in each) return [`the table ${each.sqlTable}`];
-    return ('sources' in each ? each.sources : each.files).map(({ filePattern }) => filePattern);
-  });
-
-const nameOfFiles = (source: FilesSource): string => ('task' in source ? treeName(source.task) : source.filePattern);
-
-/** The names of the inputs that each call gets whole. */
-function sharedInputNames({
-  sideInputs = {},
-  tables: { input: _table, ...tables } = {},
-  fileInputs: { input: _files, ...files } = {},
-}: Task): string[] {
-  return [...namesOf([...Object.values(sideInputs), ...Object.values(tables)]), ...Object.values(files).map(nameOfFiles)];
+/** The names that an input has in `versions`. */
+function namesOf(input: Input | undefined): string[] {
+  if (!input || input.kind === 'shuffle') return [];
+  if (input.kind === 'local') return ['task' in input.source ? treeName(input.source.task) : input.source.filePattern];
+  const source = input.kind === 'files' ? { files: input.sources } : input.source;
+  if ('task' in source) return [(source.isRejected ? rejectedNameOf : outputName)(source.task)];
+  return 'sqlTable' in source ? [`the table ${source.sqlTable}`] : source.files.map(({ filePattern }) => filePattern);
 }
 
+/** The names of the inputs that each call gets whole. */
+const sharedInputNames = ({ inputs: { input: _main, ...others } }: Task): string[] => Object.values(others).flatMap(namesOf);
+
 /** The name of the files that are a task's rows, unless its calls also get them whole. */
-export const ownInputNames = (task: Task): string[] =>
-  [nameOfFiles(task.fileInputs!.input!)].filter((name) => !sharedInputNames(task).includes(name));
+export const ownInputNames = (task: Task): string[] => namesOf(task.inputs.input).filter((name) => !sharedInputNames(task).includes(name));

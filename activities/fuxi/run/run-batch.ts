@@ -1,23 +1,28 @@
 import { ApplicationFailure, CancelledFailure, Context } from '@temporalio/activity';
 import type { AttemptResult, BatchRequest, BatchResult } from '../../../services/fuxi/batch-contract.ts';
 import { FuxiError } from '../../../services/fuxi/contract.ts';
+import { decodeProgram, type EncodedProgram } from '../../../services/fuxi/core/document/encoding.ts';
 import type { KeptBatch, KeptBatches } from './kept-batches.ts';
 
 /** Keeps failures with their details well below Temporal's limit of 2 MB for one payload. */
 const MESSAGES_BYTES_MAX = 256 * 1024;
 const LINE_MAX = 500;
 
+type EncodedBatch = Omit<BatchRequest, 'program'> & { program: EncodedProgram };
+
+const decodeBatch = (request: EncodedBatch): BatchRequest => ({ ...request, program: decodeProgram(request.program) });
+
 /** Runs attempts one after the other in a container of this node. Task queue `tubo:<node>`. */
 export function createRunBatch(batches: KeptBatches) {
-  return async function runBatch(request: BatchRequest): Promise<BatchResult> {
-    return await report(batches, batches.start(request, Context.current()));
+  return async function runBatch(request: EncodedBatch): Promise<BatchResult> {
+    return await report(batches, batches.start(decodeBatch(request), Context.current()));
   };
 }
 
 /** Takes up a batch whose activity has timed out. It never starts one. */
 export function createResumeBatch(batches: KeptBatches) {
-  return async function resumeBatch(request: BatchRequest, scheduledAtMs = 0): Promise<BatchResult> {
-    const batch = batches.find(request);
+  return async function resumeBatch(request: EncodedBatch, scheduledAtMs = 0): Promise<BatchResult> {
+    const batch = batches.find(decodeBatch(request));
     // An overloaded Temporal can record the start of an activity, and never deliver it. No attempt has run then, so none has failed.
     if (!batch && batches.knowsAllSince(scheduledAtMs)) return { results: [] };
     if (!batch || batch.abort.signal.aborted) throw ApplicationFailure.nonRetryable('this Tubo does not run the batch', 'NodeLost');

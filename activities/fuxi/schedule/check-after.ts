@@ -4,7 +4,7 @@ import { findFiles, findObjects, hiddenFileTest } from '../../../services/datase
 import { isOssPath } from '../../../services/datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
 import type { FileFinder } from '../../../services/datasets/files-contract.ts';
-import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { decodeJob, type EncodedJob } from '../../../services/fuxi/core/document/encoding.ts';
 import { describeAwaitedJob, type JobPrerequisites } from '../../../services/fuxi/core/document/run-fields.ts';
 import type { EarlierRun } from '../../../services/fuxi/progress-contract.ts';
 import type { AfterAnswer } from '../../../services/shennong/jobs-contract.ts';
@@ -20,7 +20,8 @@ import { findChange, watchedJobs } from './input-changes.ts';
  * is set if the cluster requires signed jobs. Other failures: SubmitterUnknown, PermissionDenied, InvalidJob.
  */
 export function createCheckAfter(services: FuxiServices) {
-  return async function checkAfter(job: Job): Promise<EarlierRun[]> {
+  return async function checkAfter(encoded: EncodedJob): Promise<EarlierRun[]> {
+    const job = decodeJob(encoded);
     const { jobs, files } = job.after!;
     if (services.submitters) await checkSubmitter(services.submitters, job, activityInfo().workflowExecution!.workflowId, Date.now());
     checkCaller(job);

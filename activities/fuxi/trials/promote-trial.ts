@@ -1,6 +1,7 @@
 /** The three activities of a promotion. Afterwards the trial is a run that has published, whose finished tasks the job takes over. */
 
 import type { Publication } from '../../../services/fuxi/connections-contract.ts';
+import { decodeJob, type EncodedJob } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { undoableMsOf } from '../../../services/fuxi/trials-contract.ts';
 import type { Run } from '../../../services/lineage/contract.ts';
@@ -50,7 +51,7 @@ export function createPromotion(services: FuxiServices) {
 
   return {
     /** @returns nothing for the retry of a promotion that may have published. Failures: TrialOutdated, and those of `admitJob`. */
-    admitPromotion: (job: Job): ReturnType<typeof admit> => withHeartbeats(() => admit(job)).catch(asOutdated),
+    admitPromotion: (job: EncodedJob): ReturnType<typeof admit> => withHeartbeats(() => admit(decodeJob(job))).catch(asOutdated),
 
     /** Idempotent. Failures: TrialOutdated, and those of `publishJob`. */
     async publishTrial({ trialRunId, run }: { trialRunId: string; run: Run }): Promise<void> {

@@ -1,17 +1,12 @@
 import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
-import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
 import type { SqlProgram } from '../../../services/fuxi/query-contract.ts';
 import { sqlProblems } from '../../../services/fuxi/sql/check-job.ts';
 import { linkQueries } from '../../../services/fuxi/sql/link-queries.ts';
 import type { LinkedJob, NameTables } from '../../../services/fuxi/sql-contract.ts';
-import type { JsonObject } from './job-values.ts';
 
 /** Links and validates a job's queries. Those of built-in checks are long, valid, and read only their task, so they are not parsed. */
-export async function checkQueries(job: Job, document: JsonObject): Promise<LinkedJob> {
-  const isBuiltInCheck = ({ checksOf }: Task): boolean => {
-    const spec = checksOf !== undefined && isObject(document.tasks) && document.tasks[checksOf];
-    return isObject(spec) && isObject(spec.checks) && spec.checks.sql === undefined;
-  };
+export async function checkQueries(job: Job): Promise<LinkedJob> {
+  const isBuiltInCheck = ({ checks }: Task): boolean => checks !== undefined && checks.sql === undefined;
   const checks = Object.values(job.tasks).filter(isBuiltInCheck);
   const tableByQuery = new Map(checks.map(({ program, checksOf }) => [(program as SqlProgram).sql, checksOf!.toLowerCase()]));
   const nameTables: NameTables = async (connection, sql) => {

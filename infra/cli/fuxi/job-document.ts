@@ -31,7 +31,7 @@ export async function readJobDocument(
     { home: team && teamDirectory(team), source: file === '-' ? 'stdin' : undefined },
   );
   const parsed = parseJob(packed.document);
-  const linked = parsed.ok ? await checkQueries(parsed.job, packed.document as JsonObject) : parsed;
+  const linked = parsed.ok ? await checkQueries(parsed.job) : parsed;
   if (linked.ok) return { ...packed, job: linked.job };
   const lines = linked.problems.map((problem) => `  ${describeProblem(problem)}`);
   throw new UsageError(`InvalidJob: ${name} has ${lines.length === 1 ? 'a problem' : `${lines.length} problems`}\n${lines.join('\n')}`);

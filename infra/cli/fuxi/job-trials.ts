@@ -28,22 +28,19 @@ export function registerTrials(job: Command): void {
     (diff) => sanitizeText(describeDiff(diff)),
   );
 
-  verb(
-    job,
-    'promote <id>',
-    'publish the outputs of a trial, unless an input or a target has changed since',
-    'feitian job promote try1',
-  ).answer((id: string, options: VerbOptions) => {
-    const start = async (client: Client, cluster: ClusterInfo) => {
-      const run = await requireJob(client, id);
-      const prepared = { document: await promotionOf(client, run), source: run.memo?.source as JobSource | undefined };
-      await assertMayControl(cluster, id, await jobDocumentOf(client, run));
-      await confirmReplacing({ client, cluster }, options.dir, prepared.document);
-      await warnOfOldSchedule(client, prepared.document);
-      return startJob({ client, cluster }, prepared, { id });
-    };
-    return startAndFollow({ ...options, wait: true }, start, followJob);
-  });
+  verb(job, 'promote <id>', 'publish the outputs of a trial, unless an input or a target has changed since', 'feitian job promote try1')
+    .option('--wait', 'wait for the end, which it does anyway')
+    .answer((id: string, options: VerbOptions) => {
+      const start = async (client: Client, cluster: ClusterInfo) => {
+        const run = await requireJob(client, id);
+        const prepared = { document: await promotionOf(client, run), source: run.memo?.source as JobSource | undefined };
+        await assertMayControl(cluster, id, await jobDocumentOf(client, run));
+        await confirmReplacing({ client, cluster }, options.dir, prepared.document);
+        await warnOfOldSchedule(client, prepared.document);
+        return startJob({ client, cluster }, prepared, { id });
+      };
+      return startAndFollow({ ...options, wait: true }, start, followJob);
+    });
 
   verb(
     job,

@@ -54,12 +54,12 @@ export async function prepareConnection(
           assignment.resources,
           directory,
           (connection) => work({ assignment, services, workspace: { connection, directory }, input, output, counts }),
-          program.operator === 'extract' ? EXTRACT_DATABASE : {},
+          program.kind === 'extract' ? EXTRACT_DATABASE : {},
         );
       } catch (error) {
         if (!(error instanceof ConnectionError)) throw error;
         // A failed job would notify the team of each mistake in `connection set`.
-        if (program.operator === 'probe' && !program.source) return { report: { notes: [createMask([url]).text(error.reason)] } };
+        if (program.kind === 'probe' && !program.source) return { report: { notes: [createMask([url]).text(error.reason)] } };
         throw new FuxiError(
           error.code === 'Refused' ? 'ConnectionRefused' : 'ConnectionFailed',
           `connection ${program.connection}: ${error.reason}`,
@@ -84,8 +84,8 @@ function databaseWork(program: ConnectionProgram, connect: () => Promise<Databas
       ));
     try {
       const session = await connecting;
-      if (program.operator === 'extract') return await extract(session, program, attempt);
-      if (program.operator === 'probe')
+      if (program.kind === 'extract') return await extract(session, program, attempt);
+      if (program.kind === 'probe')
         return {
           report: program.source
             ? { bytes: await session.divisibleBytes(program.source) }
@@ -106,8 +106,8 @@ function databaseWork(program: ConnectionProgram, connect: () => Promise<Databas
 async function bucketWork(program: ConnectionProgram, url: string, options: { ca?: string | undefined }): Promise<Work> {
   const { checkBucket, checkObjects, writeObjects } = await import('../../connections/buckets.ts');
   return async (attempt) => {
-    if (program.operator === 'probe') return checkBucket(url, options).then(() => ({}));
-    if (program.operator !== 'export' || !('prefix' in program.to)) throw kindChanged();
+    if (program.kind === 'probe') return checkBucket(url, options).then(() => ({}));
+    if (program.kind !== 'export' || !('prefix' in program.to)) throw kindChanged();
     const { prefix, format } = program.to;
     if (program.isDryRun) return checkObjects(url, options, prefix).then(() => ({}));
     const target = { prefix, ending: `.${format}`, publication: program.run!.publication };

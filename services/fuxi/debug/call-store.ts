@@ -46,7 +46,7 @@ export class CallStore {
   ): Promise<AttemptResult> {
     const [{ program }, { instance, attempt }] = [request, result];
     const message = result.ok ? result.rejected?.examples[0] : RECORDED_CODES.includes(result.code) && result.message;
-    if (!message || !('function' in program) || !request.inputRights || request.gang) return result;
+    if (!message || program.kind !== 'function' || !request.inputRights || request.gang) return result;
     const call: FailedCall = {
       ...{ instance, attempt, values, slice, rows },
       request: { ...request, program, attempts: [] },

@@ -33,10 +33,12 @@ interface RepeatOptions extends DebugOptions {
 
 /** @returns the number of rows in the result. Errors: those of an attempt. */
 export async function repeatCall(call: FailedCall, services: RunnerServices, options: RepeatOptions): Promise<number> {
-  const [{ instance, attempt, values }, { program }, { location, env }] = [call, call.request, options];
+  const [{ instance, attempt, values }, { location, env }] = [call, options];
+  // The records of releases before 0.4 have no `kind`.
+  const program = { ...call.request.program, kind: 'function' } as const;
   const directory = mkdtempSync(join(services.tmpDirectory, '.feitian-'));
   const logFile = join(directory, 'log');
-  const assignment = assignmentForProgram({ ...call.request, image: undefined, instance, attempt, values, env, logFile });
+  const assignment = assignmentForProgram({ ...call.request, program, image: undefined, instance, attempt, values, env, logFile });
   const [log, counts] = [new AttemptLog(logFile), { bytesIn: 0, recordsIn: 0 }];
   const { fixedPaths = {} } = assignment;
   await provideFiles(call.request, services);

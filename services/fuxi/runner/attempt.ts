@@ -8,6 +8,7 @@ import type { AttemptCounts, WrittenTable } from '../batch-contract.ts';
 import { splitsOfTable } from '../batch-contract.ts';
 import {
   type CopyProgram,
+  isOperator,
   type OneOutput,
   outputsOf,
   type PartitionProgram,
@@ -15,6 +16,7 @@ import {
   type QueryProgram,
   type SortProgram,
   type TaskOutput,
+  usesConnection,
 } from '../contract.ts';
 import { prepareFixedPaths } from '../files/fixed-inputs.ts';
 import { FixedOutput } from '../files/fixed-output.ts';
@@ -54,8 +56,7 @@ export async function runAttempt(
 ): Promise<Omit<AttemptCounts, 'ms'> & ProgramOutcome> {
   const { program } = assignment;
   // A query stage does its own I/O, because it exchanges table rows instead of records.
-  if ('operator' in program && program.operator === 'query')
-    return (await import('../sql/run-stage.ts')).runStage(program, assignment, services, counts, log);
+  if (program.kind === 'query') return (await import('../sql/run-stage.ts')).runStage(program, assignment, services, counts, log);
   const [first] = outputsOf<OneOutput>(assignment.output);
   const forProgram = assignmentForProgram(assignment);
   const { tree, ...outcome } = await runProgram(program, forProgram, services, counts, log);
@@ -137,14 +138,15 @@ async function prepare(
   services: RunnerServices,
   log: AttemptLog,
 ): Promise<PreparedProgram> {
-  if ('sql' in program) return (await import('../sql/prepare-sql.ts')).prepareSql(program, assignment, services, log);
-  if ('function' in program) return (await import('../functions/prepare-function.ts')).prepareFunction(program, assignment, services, log);
-  if ('connection' in program)
+  if (program.kind === 'sql') return (await import('../sql/prepare-sql.ts')).prepareSql(program, assignment, services, log);
+  if (program.kind === 'function')
+    return (await import('../functions/prepare-function.ts')).prepareFunction(program, assignment, services, log);
+  if (usesConnection(program))
     return (await import('../connections/prepare-connection.ts')).prepareConnection(program, assignment, services);
   // Store side inputs (extra files that each instance reads in full) first, because a module may read them while it is being imported.
   if (assignment.sideInputs) await storeSideInputs(assignment.sideInputs, services);
-  if ('module' in program) return prepareModule(program.module, assignment, services);
-  if ('operator' in program) return prepareOperator(program, assignment, services);
+  if (program.kind === 'module') return prepareModule(program.module, assignment, services);
+  if (isOperator(program)) return prepareOperator(program, assignment, services);
   return prepareCommand(program, assignment, services, log);
 }
 
@@ -153,8 +155,8 @@ function prepareOperator(
   assignment: AttemptAssignment,
   services: RunnerServices,
 ): PreparedProgram {
-  if (program.operator === 'copy') return prepareCopy(program, assignment, services);
-  return program.operator === 'partition' ? preparePartition() : prepareSort(program);
+  if (program.kind === 'copy') return prepareCopy(program, assignment, services);
+  return program.kind === 'partition' ? preparePartition() : prepareSort(program);
 }
 
 export async function withInput<T>(
@@ -171,7 +173,7 @@ export async function withInput<T>(
   const options = {
     memoryBytes: sortBytes(assignment),
     scratch: services.scratchDirectory,
-    reuseMemory: !('module' in assignment.program),
+    reuseMemory: assignment.program.kind !== 'module',
   };
   const part = await fetchShuffleInput(await services.pangu(), input, instance, options);
   try {
@@ -214,7 +216,7 @@ async function openOne(
     file,
     partitions: output.partitions,
     memoryBytes,
-    reuseMemory: !('module' in assignment.program),
+    reuseMemory: assignment.program.kind !== 'module',
     scratch: services.scratchDirectory,
     sampled: output.by === 'range',
     ...(combine && !output.asIs ? { combine } : {}),
@@ -222,5 +224,5 @@ async function openOne(
 }
 
 function sortBytes({ resources, program }: AttemptAssignment): number {
-  return resources.memoryMiB * 2 ** 20 * ('operator' in program ? OPERATOR_SHARE : SORT_SHARE);
+  return resources.memoryMiB * 2 ** 20 * (isOperator(program) ? OPERATOR_SHARE : SORT_SHARE);
 }

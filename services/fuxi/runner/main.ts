@@ -111,7 +111,7 @@ async function run(assignment: AttemptAssignment): Promise<void> {
     const isTidy =
       !assignment.fixedPaths &&
       (services.function !== undefined ||
-        given.restore('command' in assignment.program ? 'command' : 'attempt', [services.tmpDirectory, ...ownSharedMemory]));
+        given.restore(assignment.program.kind === 'command' ? 'command' : 'attempt', [services.tmpDirectory, ...ownSharedMemory]));
     message = { kind: 'result', result, isTidy, isSpent: history.isSpent };
     assertNoLateEmit();
   } catch (error) {

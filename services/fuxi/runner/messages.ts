@@ -170,4 +170,5 @@ export const SHORT_TMP_VARIABLE = 'FEITIAN_CONTAINER_TMP';
 export const PROGRESS_MS = 500;
 
 /** The longest time between two `progress` messages. Each drains the runner's own pipe, to which commands and functions don't print. */
-export const progressMsMax = (program: Program): number => ('command' in program || 'function' in program ? 30_000 : PROGRESS_MS);
+export const progressMsMax = (program: Program): number =>
+  program.kind === 'command' || program.kind === 'function' ? 30_000 : PROGRESS_MS;

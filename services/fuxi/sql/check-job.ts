@@ -9,7 +9,7 @@ import type { SqlProgram } from '../query-contract.ts';
 
 /** Validates the SQL of a linked job before submission. On a host without DuckDB it finds nothing, and the first attempt reports the errors. */
 export async function sqlProblems(job: Job, { isResolved = false } = {}): Promise<Problem[]> {
-  const tasks = Object.values(job.tasks).filter(({ program }) => 'sql' in program);
+  const tasks = Object.values(job.tasks).filter(({ program }) => program.kind === 'sql');
   if (tasks.length === 0) return [];
   const database = await openDatabase({ threads: 1, memoryMiB: 256, directories: [], spillDirectory: '' }).catch(
     ignoreCodes('ProgramNotFound'),
@@ -26,17 +26,15 @@ export async function sqlProblems(job: Job, { isResolved = false } = {}): Promis
   return problems;
 }
 
-async function problemOf(
-  { program, input, sideInputs, tables, forEach, output }: Task,
-  { connection }: Database,
-): Promise<string | undefined> {
+async function problemOf({ program, inputs, forEach, output }: Task, { connection }: Database): Promise<string | undefined> {
   const { sql, functions } = program as SqlProgram;
+  const { input } = inputs;
   const problem = await syntaxProblem(connection, sql);
   if (problem) return problem;
   const columns =
-    input.kind === 'shuffle' ? ['key', 'value'] : input.kind === 'files' && input.format.kind === 'lines' ? ['line'] : undefined;
+    input?.kind === 'shuffle' ? ['key', 'value'] : input?.kind === 'files' && input.format.kind === 'lines' ? ['line'] : undefined;
   // The columns of other files are not known here.
-  if ((input.kind === 'files' && !columns) || sideInputs || tables || forEach || functions) return undefined;
+  if (Object.keys(inputs).length > (columns ? 1 : 0) || forEach || functions) return undefined;
   await connection.run('drop view if exists input');
   if (columns) await connection.run(`create view input as select ${columns.map((name) => `'' as ${name}`).join(', ')}`);
   const found = await queryProblem(

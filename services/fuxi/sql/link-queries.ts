@@ -9,6 +9,7 @@ import { queryProblem } from '../../datasets/duckdb/check-query.ts';
 import { openDatabase } from '../../datasets/duckdb/database.ts';
 import { FuxiError } from '../contract.ts';
 import { filesSourceOf } from '../core/document/files-source.ts';
+import { tablesOf } from '../core/document/inputs.ts';
 import type { Job, TableSource, Task } from '../core/document/job.ts';
 import { mayReject, rejectedNameOf } from '../core/document/job.ts';
 import { type JobLinks, linkTables, queryPathOf, tasksNamed } from '../core/document/link-tables.ts';
@@ -16,7 +17,7 @@ import type { LinkedJob, NamedTable, NameTables } from '../sql-contract.ts';
 
 /** On a host without DuckDB it finds no links, and the first attempt of a query reports a missing table. */
 export async function linkQueries(job: Job, nameTables: NameTables, connect = connectAlone): Promise<LinkedJob> {
-  const queries = Object.values(job.tasks).filter(({ program }) => 'sql' in program);
+  const queries = Object.values(job.tasks).filter(({ program }) => program.kind === 'sql');
   const database = queries.length > 0 ? await connect().catch(ignoreCodes('ProgramNotFound')) : undefined;
   const links: JobLinks = {};
   const problems: Problem[] = [];
@@ -50,10 +51,10 @@ async function sourceOf(job: Job, task: Task, named: NamedTable, connection: Duc
   if ('path' in named) return filesSourceOf(named);
   if (named.at) return { sqlTable: named.table, at: named.at };
   const filters = named.filters ? { filters: named.filters } : {};
-  const input = named.name === 'input' && !task.checksOf ? task.tables?.input : undefined;
+  const input = named.name === 'input' && !task.checksOf ? tablesOf(task).input : undefined;
   // Fewer files would change which rows each of several instances gets.
   if (input && 'sqlTable' in input && named.filters && task.instances === 'auto' && !task.isBatched) return { ...input, ...filters };
-  const piped = ['input', ...Object.keys({ ...task.sideInputs, ...task.tables })];
+  const piped = ['input', ...Object.keys(task.inputs)];
   if (piped.some((name) => name.toLowerCase() === named.name) && !(named.name === 'input' && task.checksOf)) return undefined;
   const [source, other] = tasksNamed(job, task, named.name);
   if (other !== undefined) throw new FuxiError('InvalidJob', `${named.name} could be the task ${source} or ${other}; rename one of them`);

@@ -6,7 +6,7 @@ import { trustVariables } from '../../base/trust.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { readExisting, type Secrets } from '../../secrets/client.ts';
 import type { BatchRequest } from '../batch-contract.ts';
-import { FuxiError, type InstanceValues } from '../contract.ts';
+import { FuxiError, type InstanceValues, usesConnection } from '../contract.ts';
 import { withTypedLiterals } from '../core/columns/value-types.ts';
 import { valueText } from '../core/document/for-each.ts';
 import { eachVariableOf, fillCommand } from '../core/document/placeholders.ts';
@@ -64,11 +64,11 @@ export class Assignments {
     try {
       const planned = await this.#valuesOf(request, instance);
       const values =
-        planned && request.valueTypes && 'command' in request.program ? withTypedLiterals(planned, request.valueTypes) : planned;
+        planned && request.valueTypes && request.program.kind === 'command' ? withTypedLiterals(planned, request.valueTypes) : planned;
       const gang = await joinGang(request, instance, this.#services, signal, async () => store?.find());
       const variables = {
         ...request.variables,
-        ...('function' in request.program ? {} : variablesOfValues(values)),
+        ...(request.program.kind === 'function' ? {} : variablesOfValues(values)),
         ...(devices ? { CUDA_VISIBLE_DEVICES: devices.join(',') } : {}),
         ...gang.variables,
       };
@@ -94,7 +94,7 @@ export class Assignments {
     const { caFile } = this.#services;
     return {
       ...{ job, task, resources, input, output, fileInputs, fixedPaths, isDivided, narrowing, checks, ...attempt },
-      program: values && 'command' in program ? { ...program, command: fillCommand(program.command, values) } : program,
+      program: values && program.kind === 'command' ? { ...program, command: fillCommand(program.command, values) } : program,
       ...(sideInputs ? { sideInputs } : {}),
       ...(unpacked ? { unpacked } : {}),
       ...(image ? { image } : {}),
@@ -103,7 +103,7 @@ export class Assignments {
       ...(request.valueTypes ? { valueTypes: request.valueTypes } : {}),
       ...(Object.keys(variables).length > 0 ? { variables } : {}),
       ...(Object.keys(env).length > 0 ? { env } : {}),
-      ...('connection' in program || Object.keys(trustVariables(env, caFile)).length > 0 ? { caFile } : {}),
+      ...(usesConnection(program) || Object.keys(trustVariables(env, caFile)).length > 0 ? { caFile } : {}),
       ...(masked.length > 0 ? { masked } : {}),
       trace: currentTrace(),
     };

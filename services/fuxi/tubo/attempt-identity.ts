@@ -20,7 +20,8 @@ import { createKeyPair, formatPrivateKey, type KeyPair, revoke, tokenIdOf } from
 import type { Capability, ProcessIdentity } from '../../zhongkui/contract.ts';
 import { type AttemptId, attemptTokenParts } from '../attempt-contract.ts';
 import type { BatchRequest } from '../batch-contract.ts';
-import { attemptPath, type OneOutput, outputsOf, type Program, type TaskInput, taskDirectory } from '../contract.ts';
+import { attemptPath, type OneOutput, outputsOf, type Program, type TaskInput, taskDirectory, usesConnection } from '../contract.ts';
+import { hasCursor } from '../core/document/job.ts';
 import { coveringPaths, inputFilesOf } from '../core/node/attempt-inputs.ts';
 import { filesOfStage } from '../core/plan/stage-part.ts';
 import { type FileRows, fileRowsPath, savedDirectory } from '../files-contract.ts';
@@ -128,7 +129,8 @@ export class AttemptIdentities {
       const plan = typeof splits === 'string' ? await this.#readJson<SplitsFile>(splits) : splits;
       readFiles(inputFilesOf(plan, part));
       // The files of other instances describe the table's original types too.
-      if ('function' in program && program.language === 'python') readFiles(plan.table?.originals?.files.map(({ path }) => path) ?? []);
+      if (program.kind === 'function' && program.language === 'python')
+        readFiles(plan.table?.originals?.files.map(({ path }) => path) ?? []);
     };
     if (input.kind === 'files') await readSplits(input, input.isWhole ? 0 : instance);
     for (const side of Object.values(sideInputs)) await readSplits(side, 0);
@@ -141,7 +143,7 @@ export class AttemptIdentities {
       for (const each of [[list], paths.filter((path) => path.startsWith('/')), kept.map(({ record }) => record.path)])
         reads.push(...coveringPaths(each, FILES_MAX / 4));
     }
-    if ('operator' in program && program.operator === 'query') {
+    if (program.kind === 'query') {
       reads.push(program.plan);
       const plan = await this.#readJson<QueryPlan>(program.plan);
       readFiles(filesOfStage(plan, program.stage, instance));
@@ -149,14 +151,14 @@ export class AttemptIdentities {
       if (writes) directories.push(writes.directory);
     }
     if (input.kind === 'shuffle') reads.push(...input.from.map(({ directory }) => directory));
-    if ('module' in program && program.module.startsWith('pangu://')) reads.push(program.module.replace(/#[^#]*$/, ''));
+    if (program.kind === 'module' && program.module.startsWith('pangu://')) reads.push(program.module.replace(/#[^#]*$/, ''));
     const resources = coveringPaths([...new Set(reads.map((path) => pathOf(pathResource(path, cluster))))], FILES_MAX);
     const capabilities: Capability[] = resources.map((path) => ({ resource: `pangu://${cluster}${path}`, operations: ['read'] }));
     for (const resource of objectResources(objects.filter(isOssPath), cluster)) capabilities.push({ resource, operations: ['read'] });
     // The group is the job's, whichever one a stored plan names.
     if (objects.some(isOutsidePath))
       capabilities.push({ resource: bucketsResource({ group: job.quotaGroup! }, cluster), operations: ['run'] });
-    const savesState = ('operator' in program && 'connection' in program) || 'hasCursor' in program;
+    const savesState = usesConnection(program) || hasCursor(program);
     const savesWork =
       savesState || isDivided || narrowing || outputsOf<OneOutput>(output).some((each) => each.kind === 'files' && each.isTree);
     const writes = [
@@ -185,7 +187,7 @@ export class AttemptIdentities {
 
 /** The paths that an attempt of a `copy` task writes in Pangu: its staging file and the destination. None if that is a shared directory. */
 function copyPaths(program: Program, part: string): string[] {
-  return 'operator' in program && program.operator === 'copy' && !isSharedDirectoryPath(program.to) ? [part, program.to] : [];
+  return program.kind === 'copy' && !isSharedDirectoryPath(program.to) ? [part, program.to] : [];
 }
 
 /** The resource names of the objects, or of their common prefixes if there are many. */

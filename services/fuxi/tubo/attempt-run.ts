@@ -6,7 +6,7 @@ import type { InputCounts } from '../../datasets/files/open-input.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { createMask } from '../../secrets/client.ts';
 import type { AttemptResult, BatchRequest } from '../batch-contract.ts';
-import { FuxiError } from '../contract.ts';
+import { FuxiError, usesConnection } from '../contract.ts';
 import { describeValues } from '../core/document/for-each.ts';
 import { hasOwnProcess } from '../core/document/task-options.ts';
 import { hasCheckpoints } from '../files/local-files.ts';
@@ -63,7 +63,7 @@ export class AttemptRun {
     this.#stopped = reason;
     const waitMs = reason.code === 'NodeLost' ? Math.min(graceMs, NODE_GRACE_MS_MAX) : graceMs;
     if (hasOwnProcess(program)) void succeeds(warnPrograms(runner, this.#surroundings.container.uid, waitMs)).then(() => runner.kill());
-    else if ('connection' in program) void succeeds(within(waitMs, runner.announceStop())).then(() => runner.kill());
+    else if (usesConnection(program)) void succeeds(within(waitMs, runner.announceStop())).then(() => runner.kill());
     else void runner.kill();
     return true;
   }

@@ -52,7 +52,7 @@ interface ImageOptions extends NodeImages {
 /** Errors: ProgramNotFound, ConnectionFailed, SecretNotFound, StorageFailed. */
 export async function prepareImage(request: BatchRequest, options: ImageOptions): Promise<ImageOfTask> {
   const image = await (isInRegistry(request.image) ? pull(request, options) : options.packages.image(request.image!));
-  if ('function' in request.program) await assertCanCall(request.program, image, request.env?.PATH);
+  if (request.program.kind === 'function') await assertCanCall(request.program, image, request.env?.PATH);
   const accountsDirectory = join(options.directory, 'image');
   const shared = join(accountsDirectory, 'shared');
   await rm(accountsDirectory, { recursive: true, force: true });
@@ -63,7 +63,7 @@ export async function prepareImage(request: BatchRequest, options: ImageOptions)
 
   const directories = {
     ...(request.libraries && { libraries: options.librariesDirectory, [`${own}/venv`]: join(options.directory, 'venv') }),
-    ...('function' in request.program && request.program.language === 'typescript' && loaderDirectories()),
+    ...(request.program.kind === 'function' && request.program.language === 'typescript' && loaderDirectories()),
   };
   const driver = request.resources.virtual[GPU] ? await findDriverLibraries() : [];
   const files = Object.fromEntries(driver.map((path) => [`driver/${basename(path)}`, path]));

@@ -107,15 +107,15 @@ export class Container {
     const { job, program, resources } = request;
     if (request.fixedPaths) return false;
     if (this.#runner.isSpent || this.#lastRequest.resources.memoryMiB !== resources.memoryMiB) return false;
-    const hasModule = this.#history.hadModule || 'module' in program;
-    if (this.#hasUserProcess && !('function' in program && hasSameFiles(this.#lastRequest, request))) return false;
+    const hasModule = this.#history.hadModule || program.kind === 'module';
+    if (this.#hasUserProcess && !(program.kind === 'function' && hasSameFiles(this.#lastRequest, request))) return false;
     // Two jobs must not share a sandbox user.
     if (this.#options.sandbox) return this.#lastRequest.job.runId === job.runId && !hasModule;
     return !hasModule || this.#history.onlyUser === job.user;
   }
 
   get #hasUserProcess(): boolean {
-    return this.#options.sandbox !== undefined && 'function' in this.#lastRequest!.program;
+    return this.#options.sandbox !== undefined && this.#lastRequest!.program.kind === 'function';
   }
 
   /** Ends the last task, and the runner too unless it can serve this batch. @returns whether the batch's files are in place */
@@ -154,7 +154,7 @@ export class Container {
       this.#reads?.beginTask();
       const { hadModule, onlyUser } = this.#runner ? this.#history : { hadModule: false, onlyUser: request.job.user };
       this.#history = {
-        hadModule: hadModule || 'module' in request.program,
+        hadModule: hadModule || request.program.kind === 'module',
         onlyUser: onlyUser === request.job.user ? onlyUser : undefined,
       };
       this.#runner ??= await this.#start(request);
@@ -204,7 +204,7 @@ export class Container {
 
   /** Applies if the task has no package.json. Node detects the type of a command's scripts, but tsx would take TypeScript for CommonJS. */
   #setModuleType({ program }: BatchRequest): Promise<void> {
-    const isDetected = 'command' in program && !program.command.some((word) => /\.tsx?\b/.test(word));
+    const isDetected = program.kind === 'command' && !program.command.some((word) => /\.tsx?\b/.test(word));
     return writeFile(join(this.directory, 'package.json'), isDetected ? '{}' : '{ "type": "module" }');
   }
 
@@ -332,14 +332,14 @@ export class Container {
     const last = this.#lastRequest;
     this.#idleTimer = setTimeout(
       () => void this.#endIdle().then(ended),
-      idleMs ?? (last && (last.secrets || 'function' in last.program) ? SHORT_IDLE_MS : IDLE_MS),
+      idleMs ?? (last && (last.secrets || last.program.kind === 'function') ? SHORT_IDLE_MS : IDLE_MS),
     );
     this.#idleTimer.unref();
   }
 
   /** A function's process ends as its language does, before the rest is killed. */
   #endIdle(): Promise<void> {
-    const runner = this.#lastRequest && 'function' in this.#lastRequest.program ? this.#runner : undefined;
+    const runner = this.#lastRequest && this.#lastRequest.program.kind === 'function' ? this.#runner : undefined;
     return this.end(runner?.alive ? runner.endTask() : undefined);
   }
 
@@ -389,7 +389,7 @@ export class Container {
 }
 
 const needsProgramDirectories = ({ package: archive, programs, files, image, program }: BatchRequest): boolean =>
-  archive === undefined && ('command' in program || (programs ?? files ?? image) !== undefined);
+  archive === undefined && (program.kind === 'command' || (programs ?? files ?? image) !== undefined);
 
 /** Leaves out the requirement files of the languages whose libraries the job's programs don't need. */
 function withImpliedLibraries(request: BatchRequest, manifest: Manifest | undefined): BatchRequest {

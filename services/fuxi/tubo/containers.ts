@@ -2,7 +2,7 @@ import { basename, dirname } from 'node:path';
 import { systemClock } from '../../base/clock.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { BatchRequest, BatchResult } from '../batch-contract.ts';
-import { FuxiError } from '../contract.ts';
+import { FuxiError, isOperator } from '../contract.ts';
 import { chooseDevices, type DeviceShares, GPU } from '../core/node/devices.ts';
 import { type BatchControl, type BatchServices, runBatchInContainer } from './batch.ts';
 import { type Container, SHORT_IDLE_MS } from './container.ts';
@@ -80,7 +80,7 @@ export class Containers {
     clearInterval(beat);
     const result = await run();
     // Built-in operators close their connections. A user's code, which a query can call too, may keep one until its process ends.
-    if ('operator' in request.program && request.program.operator !== 'query') await this.#releaseSlots(entry);
+    if (isOperator(request.program) && request.program.kind !== 'query') await this.#releaseSlots(entry);
     return result;
   }
 

@@ -74,9 +74,9 @@ export class FileReads {
     // Interpreters read their source files, but a command may copy a whole directory to work there.
     const isObserved = (path: string): boolean =>
       this.#accessTimes === 'reads and copies' ||
-      'sql' in program ||
+      program.kind === 'sql' ||
       DOCUMENTATION.test(path) ||
-      ((SOURCE_FILE.test(path) || BUILD_FILE.test(path)) && !('command' in program));
+      ((SOURCE_FILE.test(path) || BUILD_FILE.test(path)) && program.kind !== 'command');
     const used = this.#paths.flatMap((path, position) =>
       this.#shared.has(position) || !isObserved(path) || this.#wasRead(position) ? position : [],
     );

@@ -12,6 +12,7 @@ import { FileInput } from '../../../services/datasets/files/input-files.ts';
 import { SharedFiles } from '../../../services/datasets/files/shared-files.ts';
 import { attemptPath, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
+import { encodeJob } from '../../../services/fuxi/core/document/encoding.ts';
 import type { PlannedJob } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { noProgress } from '../../../services/fuxi/core/task-master/progress.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
@@ -74,7 +75,7 @@ function plan(document: object, runId: string, retryOf?: string): Promise<Planne
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
   const ossFiles = { list: async () => ({ objects: [{ key: 'object', size: 4, version: `null etag${objectVersion} 0` }] }) };
   const services = { pangu: cluster.pangu, sharedFiles: new SharedFiles([shared]), ossFiles } as unknown as FuxiServices;
-  return new MockActivityEnvironment().run(createPlanJob(services), { runId, job: parsed.job });
+  return new MockActivityEnvironment().run(createPlanJob(services), { runId, job: encodeJob(parsed.job) });
 }
 
 async function failedRun(edit: (planned: PlannedJob) => void = () => {}): Promise<{ root: string; document: object; runId: string }> {

@@ -2,6 +2,7 @@ import { ScheduleNotFoundError } from '@temporalio/client';
 import { expect, test } from 'vitest';
 import { createFormerRowsFinder } from '../../../infra/repair/former-names.ts';
 import type { PlannerSources } from '../../../infra/repair/planner-sources.ts';
+import { originOf } from '../../../services/fuxi/core/document/origin.ts';
 import { batchOf } from '../../../services/fuxi/core/document/row-changes.ts';
 import { identityOf } from '../../../services/fuxi/core/schedule/run-identity.ts';
 import { runWrites } from '../../../services/fuxi/core/schedule/run-writes.ts';
@@ -23,7 +24,10 @@ test.each<[string, { name?: string; date?: string; table?: string; isScheduled?:
       const appending = (to: string) => dailyJob('select 1', { output: { ...target, table: to, append: true } });
       const document = { ...appending(table), name, date, parameters: { city: 'a/b c' } };
       const earlier = await jobAt(document, date);
-      const run = { ...identityOf(document, { plannedMs: 0, hasParent: false }), ...runWrites(document, earlier, 0) };
+      const run = {
+        ...identityOf(document, { plannedMs: 0, hasParent: false }),
+        ...runWrites(originOf(document, { plannedMs: 0, hasParent: false }), earlier, 0),
+      };
       const describe = async () => (isScheduled ? { action: {} } : Promise.reject(new ScheduleNotFoundError('not found', name)));
       const sources = {
         client: { schedule: { getHandle: () => ({ describe }), list: () => [] } },

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { periodsOf } from '../../../infra/repair/periods.ts';
 import { timetableOf } from '../../../services/base/timetable.ts';
+import { originOf } from '../../../services/fuxi/core/document/origin.ts';
 import { identityOf } from '../../../services/fuxi/core/schedule/run-identity.ts';
 import { runWrites } from '../../../services/fuxi/core/schedule/run-writes.ts';
 import { evaluateSpan } from '../../../services/shennong/core/ledger.ts';
@@ -24,8 +25,8 @@ test.each<[string, object, boolean]>([
 ])('%s with %j is cumulative: %s', async (sql, more, expected) => {
   const document = dailyJob(sql, { output: { table: 'o' }, ...more });
   const job = await jobAt(document, '2026-01-01');
-  expect(runWrites(document, job, Date.parse('2026-01-02')).isCumulative).toBe(expected);
-  expect(runWrites(document, job, Date.parse('2025-12-31')).isCumulative).toBe(false);
+  expect(runWrites(originOf(document, { plannedMs: 0, hasParent: false }), job, Date.parse('2026-01-02')).isCumulative).toBe(expected);
+  expect(runWrites(originOf(document, { plannedMs: 0, hasParent: false }), job, Date.parse('2025-12-31')).isCumulative).toBe(false);
 });
 
 test('`after` and the calendar count exactly the days whose rows are in the table', () => {

@@ -6,7 +6,7 @@ import { OutputIndex } from '../../../infra/repair/output-index.ts';
 import { addDays, type PeriodState } from '../../../infra/repair/periods.ts';
 import { planRepair } from '../../../infra/repair/plan-repair.ts';
 import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
-import { scheduleSchema } from '../../../services/fuxi/core/document/run-fields.ts';
+import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import { repairProblems } from '../../../services/fuxi/core/schedule/repair-checks.ts';
 
 const dayOf = (day: number): string => addDays('2026-01-29', day);
@@ -163,7 +163,11 @@ test.each([
   { onChange: [] },
   { onChange: ['in/*.csv'] },
   { onChange: undefined },
-])('onChange with %j is refused', (more) => expect(scheduleSchema.safeParse({ onChange: true, ...more }).success).toBe(false));
+])('onChange with %j is refused', (more) =>
+  expect(parseJob({ name: 'job', schedule: { onChange: true, ...more }, tasks: { t: { run: { sql: 'from a' } } } })).toMatchObject({
+    problems: [{ path: expect.stringContaining('schedule.') }],
+  }),
+);
 
 test('merges run in the order of their dates, and put older rows back only with a warning', () => {
   const state = fc.constantFrom<PeriodState>('done', 'stale', 'missing');

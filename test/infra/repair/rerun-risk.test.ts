@@ -9,6 +9,7 @@ import { type PeriodNode, planRepair } from '../../../infra/repair/plan-repair.t
 import type { PresentRead } from '../../../infra/repair/present-reads.ts';
 import { assessRerun } from '../../../infra/repair/rerun-risk.ts';
 import { timetableOf } from '../../../services/base/timetable.ts';
+import { originOf } from '../../../services/fuxi/core/document/origin.ts';
 import { runWrites } from '../../../services/fuxi/core/schedule/run-writes.ts';
 import type { CheckedRecord } from '../../../services/lineage/contract.ts';
 import type { LedgerRun, ScheduledParameters } from '../../../services/shennong/jobs-contract.ts';
@@ -63,7 +64,12 @@ test('after a repair and its advice, a day has only the rows of the present docu
       rows.push({ path: `${atMs}`, size: 1, partition: [partition?.day ?? DAY], batch, mode, vat });
       const output = writtenOutputs(job)[0]!;
       records.set(outputKey(output), { output, parameters, publishedAtMs: atMs, reasons: [] } as unknown as CheckedRecord);
-      runs.unshift({ outcome: 'done', parameters, atMs, ...runWrites(document, job, 0) } as unknown as LedgerRun);
+      runs.unshift({
+        outcome: 'done',
+        parameters,
+        atMs,
+        ...runWrites(originOf(document, { plannedMs: 0, hasParent: false }), job, 0),
+      } as unknown as LedgerRun);
       expect(rows).toMatchObject([{ mode, vat }]);
     }
   });

@@ -26,7 +26,7 @@ export async function plan(run: JobRun): Promise<void> {
 }
 
 const requestPlan = (run: JobRun): Promise<PlannedJob> =>
-  runStep(PLAN_OPTIONS, (steps) => callPlanner(plannerOf(steps, run.parsedJob), run), {
+  runStep(PLAN_OPTIONS, (steps) => callPlanner(plannerOf(steps, run.job), run), {
     isLocal: has('short-steps') && !pullsImages(run.job),
     onFallback: () => has('quick-steps') && run.enter('planning'),
   });

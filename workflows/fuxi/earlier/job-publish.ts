@@ -1,5 +1,6 @@
 import { CancellationScope, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../../activities/index.ts';
+import { decodeJob } from '../../../services/fuxi/core/document/encoding.ts';
 import { hasConnectionFields } from '../../../services/fuxi/core/document/task-connections.ts';
 import { withMovedTable } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { rowCountWarnings } from '../../../services/fuxi/core/reuse/row-counts.ts';
@@ -26,7 +27,7 @@ export async function publish(run: JobRun, masters: TaskMasters): Promise<void> 
   run.enter('publishing', { updatesSearchAttribute: !(has('fewer-reports') && run.hasInlineTaskMasters) });
   const doubtful = doubtfulOutputs(run);
   if (doubtful.length > 0 && has('output-warnings')) await warnOfOutputs(run, doubtful);
-  if (hasConnectionFields(run.parsedJob) || run.job.trial) await mergeAndCommit(run, masters);
+  if (hasConnectionFields(decodeJob(run.signed)) || run.job.trial) await mergeAndCommit(run, masters);
   else if (preparesTables(run)) await checkAndCommit(run, masters, ...(await prepareTables(run, masters)));
   else if (!run.planned!.finished?.isPublished) {
     await indexOutputs(run);
@@ -105,9 +106,9 @@ function commit(run: JobRun, compared: ComparedLoads, tables: LoadedTable[]): Pr
   const { publications } = request;
   return CancellationScope.nonCancellable(() => {
     if (run.job.trial) return hold(run, { ...request, cursors });
-    if (hasConnectionFields(run.parsedJob)) return publishChanges.executeWithOptions({ summary }, [{ ...request, cursors }]);
+    if (hasConnectionFields(decodeJob(run.signed))) return publishChanges.executeWithOptions({ summary }, [{ ...request, cursors }]);
     if (publications.some(({ isTree }) => isTree)) return publishTrees.executeWithOptions({ summary }, [request]);
-    if (needsCurrentWorker(run.parsedJob) || publications.some(({ reused }) => reused))
+    if (needsCurrentWorker(decodeJob(run.signed)) || publications.some(({ reused }) => reused))
       return publishOutputs.executeWithOptions({ summary }, [request]);
     return publishesLocally() ? publishLocally(request) : publishJob.executeWithOptions({ summary }, [request]);
   });

@@ -2,6 +2,7 @@
 import { ApplicationFailure, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../../activities/index.ts';
 import type { Winners } from '../../../services/fuxi/contract.ts';
+import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import { publishedOutput } from '../../../services/fuxi/core/document/job.ts';
 import { factsOfOldFailure } from '../../../services/fuxi/core/task-master/old-failure-messages.ts';
@@ -38,9 +39,9 @@ export const mentionsKeptOutput = (failure: Error): boolean =>
 export const needsCurrentWorker = ({ files, fresh, tasks }: Job): boolean =>
   (files ?? fresh) !== undefined ||
   Object.values(tasks).some((task) => {
-    const { tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, program } = task;
+    const { tables, fileInputs, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, program } = encodeTask(task);
     const { overwrite, ending } = publishedOutput(task) ?? {};
-    const fields = [tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, ending, task.fileInputs];
+    const fields = [tables, load, forEach, needs, when, secrets, bind, mayFail, isResult, checksOf, ending, fileInputs];
     return fields.some((field) => field !== undefined) || overwrite === 'parts' || 'function' in program || 'stdout' in program;
   });
 

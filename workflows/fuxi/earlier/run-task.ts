@@ -1,5 +1,6 @@
 import { proxyActivities } from '@temporalio/workflow';
 import type { Activities } from '../../../activities/index.ts';
+import { decodeJob } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { hasConnectionFields } from '../../../services/fuxi/core/document/task-connections.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
@@ -53,11 +54,11 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
 async function runDeferred(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
   const plan = (has('quick-steps') && planFromSmallTable(run, task)) || (await planInActivity(run, task));
   run.addPlan(plan);
-  await Promise.all(startTasks(run, masters, plan.stages?.[task.name] ?? [task]));
+  await Promise.all(startTasks(run, masters, plan.stages ? run.stagesOf(task.name) : [task]));
 }
 
 function planInActivity(run: JobRun, task: Task): Promise<TaskPlan> {
-  const planner = hasConnectionFields(run.parsedJob) ? planConnectedTask : planDeferredTask;
+  const planner = hasConnectionFields(decodeJob(run.signed)) ? planConnectedTask : planDeferredTask;
   return callTaskPlanner(planner, run, task, has('job-version-7') ? {} : { checks: undefined });
 }
 

@@ -36,8 +36,10 @@ export async function findTask(client: Client, id: string, task: string, instanc
   if (!Object.hasOwn(tasks, task)) throw new UsageError(`${id} has no task "${task}"; its tasks are ${order.join(', ')}`);
   const { program, gang } = tasks[task]!;
   const seeLogs = `see what it has printed with: feitian job logs ${shellWord(id)} --task ${shellWord(task)}`;
-  if (!('function' in program))
-    throw new Error(`${task} is not a Python or TypeScript function; ${'sql' in program ? 'try its query with: feitian sql' : seeLogs}`);
+  if (program.kind !== 'function')
+    throw new Error(
+      `${task} is not a Python or TypeScript function; ${program.kind === 'sql' ? 'try its query with: feitian sql' : seeLogs}`,
+    );
   if (gang) throw new Error(`${task} is a gang, whose instances can't run alone; ${seeLogs}`);
   const result = run.status.name === 'FAILED' ? client.workflow.getHandle(id, run.runId).result() : undefined;
   const { call } = (await result?.then(() => undefined, explainFailure)) ?? {};

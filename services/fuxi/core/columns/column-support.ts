@@ -12,7 +12,7 @@ const CASTS: readonly [unsupported: RegExp, to: string][] = [
 
 /** @param program the program that reads the columns, or `table` for a task that writes them. @returns why a column is refused */
 export function refusedColumn(columns: readonly Pick<TableColumn, 'name' | 'type'>[], program: Program | 'table'): string | undefined {
-  if (program !== 'table' && !('function' in program)) return undefined;
+  if (program !== 'table' && program.kind !== 'function') return undefined;
   for (const { name, type } of columns)
     for (const leaf of leavesOf(parseType(type))) {
       const to = CASTS.find(([unsupported]) => leaf.kind === 'scalar' && unsupported.test(leaf.name))?.[1];

@@ -5,11 +5,12 @@ import type { ReportProblem } from '../../../base/problems.ts';
 import { type At, pathsOf } from '../../files-contract.ts';
 import { mentionsDate, NO_DATE } from '../schedule/job-dates.ts';
 import type { TaskSpec } from './document-schema.ts';
+import { sideInputsOf } from './inputs.ts';
 import type { Task } from './job.ts';
 
 /** Call when the task has its inputs. */
 export function setFixedPaths(task: Task, { inputs = {}, output }: TaskSpec, field: string, refuse: ReportProblem): void {
-  const taken = Object.keys(task.sideInputs ?? {});
+  const taken = sideInputsOf(task).map(([port]) => port);
   for (const [port, given] of Object.entries(inputs)) {
     if (typeof given === 'string' || !given.at) continue;
     const at = parseAt(given.at, taken, (message) => refuse(`${field}.inputs.${port}.at`, message));

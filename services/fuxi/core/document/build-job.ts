@@ -3,7 +3,7 @@
 import type { Problem, ReportProblem } from '../../../base/problems.ts';
 import { parseMs } from '../../../base/units.ts';
 import { connectionReference, URL_SECRET } from '../../connections-contract.ts';
-import { type Program, SANDBOX_NODE_LABEL } from '../../contract.ts';
+import { type Program, SANDBOX_NODE_LABEL, usesConnection } from '../../contract.ts';
 import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
 import { isInRegistry } from '../images/reference.ts';
 import { INSTANCES_IN_JOB_MAX } from '../plan/shards.ts';
@@ -17,7 +17,7 @@ import type { Job, ParsedJob, Task } from './job.ts';
 import { hasCursor } from './job.ts';
 import { splitPartitions } from './partition-task.ts';
 import { refuseCombinations } from './refusals.ts';
-import { expandShortForms, inputsOf } from './short-forms.ts';
+import { expandShortForms, givenInputsOf } from './short-forms.ts';
 import { parseSort, splitSort } from './sort-task.ts';
 import { checkStage, parseStage } from './stage-task.ts';
 import { orderTasks } from './task-graph.ts';
@@ -44,9 +44,7 @@ export function buildJob(document: UsableDocument): ParsedJob {
   expandShortForms(document, tasks, refuse);
   expandTasks(document, tasks, refuse);
   const connected = new Set(
-    Object.values(tasks).flatMap(({ name, program, load }) =>
-      'connection' in program || hasCursor(program) || load?.key ? name.split('.', 1) : [],
-    ),
+    Object.values(tasks).flatMap(({ owner, program, load }) => (usesConnection(program) || hasCursor(program) || load?.key ? owner : [])),
   );
   if (connected.size > CONNECTED_TASKS_MAX)
     refuse(
@@ -105,13 +103,14 @@ function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string
       refuse(`tasks.${name}.instances`, `is ${spec.instances}; at most ${INSTANCES_IN_JOB_MAX} instances of a "gang" can start at once`);
     const program = programOf(spec, `tasks.${name}.run`, refuse);
     const options = taskOptionsOf(document, spec, program, `tasks.${name}`, refuse);
-    const { cpu, memoryMiB = 'function' in program ? FUNCTION_MEMORY_MIB_DEFAULT : MEMORY_MIB_DEFAULT, virtual } = spec.resources;
+    const { cpu = 1, memoryMiB = program.kind === 'function' ? FUNCTION_MEMORY_MIB_DEFAULT : MEMORY_MIB_DEFAULT, virtual } = spec.resources;
     if (memoryMiB > (options.memoryMiBMax ?? memoryMiB))
       refuse(`tasks.${name}.retry.memoryMiBMax`, `must be at least the task's ${memoryMiB}`);
     // The instances of `forEach` differ in their work, so a slow one is no straggler.
     const { enabled = !options.forEach, slowdown, afterFraction } = spec.backup;
     tasks[name] = {
       name,
+      owner: name,
       program,
       ...(spec.package === undefined ? {} : { package: spec.package }),
       ...(spec.package !== undefined || document.programs === undefined ? {} : { programs: document.programs }),
@@ -120,13 +119,15 @@ function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string
       ...(spec.network ? {} : { network: false }),
       instances: spec.instances,
       resources: { cpu, memoryMiB, virtual },
+      isUnsized: (spec.resources.cpu ?? spec.resources.memoryMiB) === undefined,
       ...labelsOf(spec),
       ...(spec.gang ? { gang: true } : {}),
       maxAttempts: spec.retry.maxAttempts,
       backup: { enabled, slowdown, afterFraction },
-      input: { kind: 'none' },
+      wantsBackups: spec.backup.enabled === true,
       output: { kind: 'none' },
       ...options,
+      inputs: {},
     };
   }
   return tasks;
@@ -136,11 +137,10 @@ function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string
 function expandTasks(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
   for (const task of Object.values(tasks)) {
     const { program } = task;
-    const isOperator = 'operator' in program;
-    if (isOperator && program.operator === 'copy') tasks[task.name] = completeCopy(task, program, refuse);
-    else if (isOperator && program.operator === 'sort') for (const part of splitSort(task, program, refuse)) tasks[part.name] = part;
-    else if (isOperator && program.operator === 'query') checkStage(task, document.tasks, refuse);
-    else if ('connection' in program) task.secrets = { [URL_SECRET]: connectionReference(program.connection) };
+    if (program.kind === 'copy') tasks[task.name] = completeCopy(task, program, refuse);
+    else if (program.kind === 'sort') for (const part of splitSort(task, program, refuse)) tasks[part.name] = part;
+    else if (program.kind === 'query') checkStage(task, document.tasks, refuse);
+    else if (usesConnection(program)) task.secrets = { [URL_SECRET]: connectionReference(program.connection) };
     else for (const part of splitPartitions(task)) tasks[part.name] = part;
   }
 }
@@ -156,22 +156,23 @@ function labelsOf({ labels, image, network, run, requirements }: TaskSpec): { la
 function checkTask(facts: TaskFacts, refuse: ReportProblem): void {
   const at = `tasks.${facts.task.name}`;
   refuseCombinations('task', facts, at, refuse);
-  for (const { port, given, path } of inputsOf(facts.fields, at))
+  for (const { port, given, path } of givenInputsOf(facts.fields, at))
     if (typeof given === 'object') refuseCombinations('input', { ...facts, fields: given, port }, path, refuse);
 }
 
 function programOf({ run, batches, cursor }: TaskSpec, at: string, refuse: ReportProblem): Program {
   const { python, typescript, command, stdin, stdout, module, sql, operator, options } = run;
   const calls = { ...(batches && { batchRows: batches === true ? BATCH_ROWS_DEFAULT : batches }), ...(cursor && { hasCursor: cursor }) };
-  if (python !== undefined) return { function: python, language: 'python', ...calls };
-  if (typescript !== undefined) return { function: typescript, language: 'typescript', ...calls };
-  if (module !== undefined) return { module };
-  if (sql !== undefined) return { sql };
-  if (operator === undefined) return { command: command ?? [], ...(stdin ? { stdin } : {}), ...(stdout ? { stdout } : {}) };
+  if (python !== undefined) return { kind: 'function', function: python, language: 'python', ...calls };
+  if (typescript !== undefined) return { kind: 'function', function: typescript, language: 'typescript', ...calls };
+  if (module !== undefined) return { kind: 'module', module };
+  if (sql !== undefined) return { kind: 'sql', sql };
+  if (operator === undefined)
+    return { kind: 'command', command: command ?? [], ...(stdin ? { stdin } : {}), ...(stdout ? { stdout } : {}) };
   if (operator === 'sort') return parseSort(options, `${at}.options`, refuse);
   if (operator === 'copy') return parseCopy(options, `${at}.options`, refuse);
   if (operator === 'probe') return parseProbe(options, `${at}.options`, refuse);
   if (operator === 'query') return parseStage(options, `${at}.options`, refuse);
   refuse(`${at}.operator`, `there is no operator "${operator}", only "sort" and "copy"`);
-  return { command: [] };
+  return { kind: 'command', command: [] };
 }

@@ -5,7 +5,7 @@
 
 import { quoted, quotedName } from '../../../base/sql-quote.ts';
 import type { TaskSpec } from './document-schema.ts';
-import { helperQueryOf } from './helper-query.ts';
+import { helperQueryOf } from './helper-task.ts';
 import type { Task } from './job.ts';
 import type { Checks } from './task-fields.ts';
 
@@ -16,7 +16,7 @@ export function checksOfSpec({ checks, output }: Pick<TaskSpec, 'checks' | 'outp
 }
 
 export function checksTaskOf(task: Task, checks: Checks): Task {
-  return { ...helperQueryOf(task, checksNameOf(task.name), checksQuery(task.name, checks)), checksOf: task.name };
+  return { ...helperQueryOf(task, checksNameOf(task.name), checksQuery(task.name, checks)), checksOf: task.name, checks };
 }
 
 export function checksQuery(task: string, { key, unique, notNull = [], rowsMin, rowsMax, sql = [] }: Checks): string {

@@ -5,7 +5,7 @@ import { keepsRows, type TableDestination } from '../../tables-contract.ts';
 import { withoutCluster } from '../plan/holds-input.ts';
 import { describeExport } from './connection-fields.ts';
 import type { UsableDocument } from './document-schema.ts';
-import { isExport, type Task } from './job.ts';
+import { isExport, ownerOf, type Task } from './job.ts';
 
 export function refuseClashingOutputs(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
   const piped = document.pipes.flatMap((pipe, i) =>
@@ -35,7 +35,7 @@ export function refuseClashingOutputs(document: UsableDocument, tasks: Record<st
   for (const { name, program } of Object.values(tasks)) {
     if (!isExport(program)) continue;
     const other = exporters.get(describeExport(program));
-    if (other) refuse(`tasks.${name.split('.')[0]}.output`, `overlaps with the destination of ${other}`);
+    if (other) refuse(`tasks.${ownerOf(name)}.output`, `overlaps with the destination of ${other}`);
     exporters.set(describeExport(program), name);
   }
 }

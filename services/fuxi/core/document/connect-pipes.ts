@@ -5,23 +5,25 @@
  */
 
 import type { ReportProblem } from '../../../base/problems.ts';
-import { type InputFormat, TABLE_FORMATS, type TableFormat } from '../../../datasets/contract.ts';
-import { isObjectPath, isOssPath } from '../../../datasets/core/object-path.ts';
-import { isSharedDirectoryPath } from '../../../datasets/core/shared-path.ts';
-import { outputsOf, type Program, type Shuffle } from '../../contract.ts';
+import type { InputFormat } from '../../../datasets/contract.ts';
+import { isOperator, outputsOf, type Shuffle } from '../../contract.ts';
 import { INPUT_ACCESS_POINT, type Pipe, TABLE_NAMES, type TaskSpec, type UsableDocument } from './document-schema.ts';
+import { isTableFormat } from './features.ts';
+import { shuffleSourcesOf, tablesOf } from './inputs.ts';
 import {
   type FileSource,
   type FilesDestination,
-  type FilesInput,
+  givesOnlyTables,
   type OneDestination,
   outputTo,
   publishedOutput,
   readsTables,
   shuffleBetween,
   type Task,
+  takesOnlyTables,
   writesTable,
 } from './job.ts';
+import { refuseCombinations } from './refusals.ts';
 import { tableProblem } from './table-problem.ts';
 
 export function connectPipes(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
@@ -70,14 +72,15 @@ export function connectPipes(document: UsableDocument, tasks: Record<string, Tas
     }
     if (to && 'filePattern' in source) addFiles(to, source, at, refuse);
     if (to && from && 'accessPoint' in destination) {
-      if (to.tables?.input && 'sql' in to.program) refuse(`${at}.destination.accessPoint`, `${to.name}:input already reads a table`);
-      else if (to.input.kind === 'files')
+      if (to.inputs.input?.kind === 'table' && to.program.kind === 'sql')
+        refuse(`${at}.destination.accessPoint`, `${to.name}:input already reads a table`);
+      else if (to.inputs.input?.kind === 'files')
         refuse(`${at}.destination.accessPoint`, `${to.name}:input already reads files; it can't read a shuffle too`);
       else {
-        const others = to.input.kind === 'shuffle' ? to.input.from : [];
+        const others = shuffleSourcesOf(to);
         const problem = whyNotTogether([...others.map((name) => shuffleBetween(tasks[name]!, to.name)), pipe.shuffle ?? 'hash']);
         if (problem) refuse(`${at}.shuffle`, `${to.name}:input ${problem}`);
-        to.input = { kind: 'shuffle', from: [...new Set([...others, from.name])] };
+        to.inputs.input = { kind: 'shuffle', from: [...new Set([...others, from.name])] };
       }
     }
   }
@@ -85,25 +88,21 @@ export function connectPipes(document: UsableDocument, tasks: Record<string, Tas
   for (const [i, pipe] of document.pipes.entries()) {
     const [, name, port] = (pipe && 'accessPoint' in pipe.destination && INPUT_ACCESS_POINT.exec(pipe.destination.accessPoint)) || [];
     const task = name !== undefined && Object.hasOwn(tasks, name) ? tasks[name]! : undefined;
-    if (task?.sideInputs && Object.hasOwn(task.sideInputs, port!) && needsInput(task, document.tasks[name!]!))
+    if (task?.inputs[port!]?.kind === 'files' && needsInput(task, document.tasks[name!]!))
       refuse(`pipes[${i}].destination.accessPoint`, `makes "${port}" a side input of ${name}, which also needs a pipe to "${name}:input"`);
   }
 }
 
 /** A side input without a main input is probably a misspelt `input`. A function may have only side inputs, such as a model's weights. */
-const needsInput = ({ input, tables, program }: Task, spec: TaskSpec): boolean =>
-  input.kind === 'none' && !tables?.input && spec.input === undefined && !('function' in program);
-
-const takesOnlyTables = (program: Program): boolean => readsTables(program) && !('sql' in program);
-const givesOnlyTables = (program: Program): boolean => writesTable(program) && !('sql' in program);
+const needsInput = ({ inputs, program }: Task, spec: TaskSpec): boolean =>
+  !inputs.input && spec.input === undefined && program.kind !== 'function';
 
 /** Gives `task` the table of the task `source`. */
 function addTable(task: Task, name: string, source: string, at: string, refuse: ReportProblem): void {
-  if (name !== 'input' && !('sql' in task.program))
+  if (name !== 'input' && task.program.kind !== 'sql')
     return refuse(at, `must be "${task.name}:input"; only SQL reads several tables by pipes, and other programs by "inputs"`);
-  if (Object.hasOwn({ ...task.tables, ...task.sideInputs }, name) || (name === 'input' && task.input.kind !== 'none'))
-    return refuse(at, `${task.name}:${name} already has a pipe, and takes only one table`);
-  task.tables = { ...task.tables, [name]: { task: source } };
+  if (Object.hasOwn(task.inputs, name)) return refuse(at, `${task.name}:${name} already has a pipe, and takes only one table`);
+  task.inputs = { ...task.inputs, [name]: { kind: 'table', source: { task: source } } };
 }
 
 export function addOutput(task: Task, added: OneDestination, at: string, refuse: ReportProblem): void {
@@ -126,85 +125,47 @@ type PipeSource = Extract<Pipe['source'], { filePattern: string }>;
 type PipeDestination = Extract<Pipe['destination'], { filePattern: string }>;
 
 export function addFiles(task: Task, source: PipeSource, at: string, refuse: ReportProblem): void {
-  if (takesOnlyTables(task.program) || task.tables?.input) return addTableFiles(task, source, at, refuse);
-  if (task.input.kind === 'shuffle') return refuse(at, `${task.name}:input already reads a shuffle; it can't read files too`);
-  task.input = withFiles(task, 'input', task.input.kind === 'files' ? task.input : undefined, source, at, refuse);
+  if (takesOnlyTables(task.program) || task.inputs.input?.kind === 'table') return addTableFiles(task, source, at, refuse);
+  if (task.inputs.input?.kind === 'shuffle') return refuse(at, `${task.name}:input already reads a shuffle; it can't read files too`);
+  addRecords(task, 'input', source, at, refuse);
 }
 
 function addTableFiles(task: Task, { format, table: options, ...source }: PipeSource, at: string, refuse: ReportProblem): void {
-  if (typeof format !== 'string' || !isTable(format))
+  if (typeof format !== 'string' || !isTableFormat(format))
     return refuse(`${at}.source.format`, `must be one of ${TABLE_NAMES.join(', ')}, because ${task.name} reads a table`);
-  const earlier = task.tables?.input ?? { files: [], format, options };
+  const earlier = tablesOf(task).input ?? { files: [], format, options };
   if (!('files' in earlier) || JSON.stringify([earlier.format, earlier.options]) !== JSON.stringify([format, options]))
     return refuse(at, `${task.name}:input already reads another table; all files of an input must have the same format and options`);
   const problem = tableProblem({ kind: format }, options, 'none');
   if (problem) refuse(`${at}.source.table`, problem);
-  task.tables = { ...task.tables, input: { files: [...earlier.files, source], format, ...(options ? { options } : {}) } };
+  task.inputs.input = { kind: 'table', source: { files: [...earlier.files, source], format, ...(options ? { options } : {}) } };
 }
 
 function addSideInput(task: Task, accessPoint: string, source: PipeSource, at: string, refuse: ReportProblem): void {
   const name = accessPoint.slice(task.name.length + 1);
-  if ('operator' in task.program)
-    return refuse(`${at}.destination.accessPoint`, `must be "${task.name}:input"; "${task.program.operator}" has no side inputs`);
-  if (Object.hasOwn(task.tables ?? {}, name)) return refuse(at, `${task.name}:${name} already reads a table`);
-  task.sideInputs = { ...task.sideInputs, [name]: withFiles(task, name, task.sideInputs?.[name], source, at, refuse) };
+  if (isOperator(task.program))
+    return refuse(`${at}.destination.accessPoint`, `must be "${task.name}:input"; "${task.program.kind}" has no side inputs`);
+  if (task.inputs[name]?.kind === 'table') return refuse(at, `${task.name}:${name} already reads a table`);
+  addRecords(task, name, source, at, refuse);
 }
 
-function withFiles(
-  task: Task,
-  name: string,
-  input: FilesInput | undefined,
-  source: PipeSource,
-  at: string,
-  refuse: ReportProblem,
-): FilesInput {
+function addRecords(task: Task, name: string, source: PipeSource, at: string, refuse: ReportProblem): void {
+  const input = task.inputs[name]?.kind === 'files' ? task.inputs[name] : undefined;
   const format: InputFormat =
     typeof source.format === 'string' ? { kind: source.format } : { kind: 'fixed', bytes: source.format.fixedBytes };
-  if (isObjectPath(source.filePattern) && isCopy(task.program))
-    refuse(`${at}.source.filePattern`, '"copy" does not read objects; any S3 client does');
-  const formatProblem = whyUnreadable(task.program, format);
-  if (formatProblem) refuse(`${at}.source.format`, formatProblem);
+  refuseCombinations('source', { program: task.program, fields: source, format: format.kind }, `${at}.source`, refuse);
   const { table } = source;
   const mismatch = tableProblem(format, table, input ? input.table : 'none');
   if (mismatch) refuse(`${at}.source.table`, mismatch);
   const added: FileSource = { filePattern: source.filePattern, ...(source.splitBytes ? { splitBytes: source.splitBytes } : {}) };
   if (input && JSON.stringify(input.format) !== JSON.stringify(format))
     refuse(`${at}.source.format`, `${task.name}:${name} already has another format; all files of an input must have the same`);
-  return { kind: 'files', sources: [...(input?.sources ?? []), added], format, ...(table ? { table } : {}) };
+  task.inputs = { ...task.inputs, [name]: { kind: 'files', sources: [...(input?.sources ?? []), added], format, ...(table && { table }) } };
 }
 
-function whyUnreadable(program: Program, { kind }: InputFormat): string | undefined {
-  if ('sql' in program) return kind === 'fixed' || kind === 'file' ? `SQL reads "lines", ${TABLE_NAMES.join(', ')}` : undefined;
-  if (isCopy(program)) return kind === 'lines' || kind === 'file' ? undefined : '"copy" copies files as they are; leave out "format"';
-  if ('operator' in program && kind === 'file') return '"sort" reads "lines" or { "fixedBytes": n }';
-  return isTable(kind)
-    ? `only SQL, functions and commands with "stdin" read "${kind}"; other programs get the text with "lines"`
-    : undefined;
-}
-
-const isCopy = (program: Program): boolean => 'operator' in program && program.operator === 'copy';
-const isStage = (program: Program): boolean => 'operator' in program && program.operator === 'query';
-const isTable = (kind: string): kind is TableFormat => (TABLE_FORMATS as readonly string[]).includes(kind);
-
-export function fileOutput(
-  { program }: Task,
-  { filePattern, overwrite, format, partitions }: PipeDestination,
-  at: string,
-  refuse: ReportProblem,
-): FilesDestination {
-  const path = `${at}.filePattern`;
-  if (format && !writesTable(program) && !isStage(program))
-    refuse(`${at}.format`, `only SQL, functions and commands with "stdout" write "${format}"; other programs write their own bytes`);
-  if (!format && givesOnlyTables(program)) refuse(`${at}.format`, `is missing; it must be one of ${TABLE_NAMES.join(', ')}`);
-  if (partitions && format) refuse(`${at}.partitions`, 'are files with a key and a value in each line; leave out "format"');
-  if (partitions && 'operator' in program)
-    refuse(`${at}.partitions`, `can't divide the output of "${program.operator}", which has no keys; leave it out`);
-  if (isSharedDirectoryPath(filePattern) && !isCopy(program))
-    refuse(
-      path,
-      'only the operator "copy" writes to file://, where output can\'t appear all at once; write to pangu://, and copy it with another job',
-    );
-  if (isOssPath(filePattern) && isCopy(program)) refuse(path, '"copy" does not write objects; any S3 client does');
+export function fileOutput({ program }: Task, fields: PipeDestination, at: string, refuse: ReportProblem): FilesDestination {
+  const [{ filePattern, overwrite, format, partitions }, path] = [fields, `${at}.filePattern`];
+  refuseCombinations('destination', { program, fields, format }, at, refuse);
   const directory = filePattern.replace(/\/+$/, '');
   const segments = directory.split('/').slice(directory.includes('://') ? 3 : 1);
   if (segments.length === 0) refuse(path, 'must name a directory below the root');

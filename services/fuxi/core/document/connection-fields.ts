@@ -2,10 +2,13 @@
 
 import type { ReportProblem } from '../../../base/problems.ts';
 import { parseMs } from '../../../base/units.ts';
+import { withoutUndefined } from '../../../base/without-undefined.ts';
 import { outsidePath } from '../../../datasets/core/outside-path.ts';
 import { type ConnectionProgram, connectionName, type ExportProgram, type ProbeProgram } from '../../connections-contract.ts';
 import { isDated, mentionsDate, NO_DATE } from '../schedule/job-dates.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
+import { helperOf, helperResources } from './helper-task.ts';
+import { asInputs } from './inputs.ts';
 import { isExport, type Task, writesTable } from './job.ts';
 import type { RowChanges } from './row-changes.ts';
 
@@ -38,7 +41,7 @@ export function connectInput(field: Field, port: string, input: Input): TaskSpec
     return { ...others, [name]: outsidePath({ group: document.quotaGroup, connection, key: keyOf(field, input[name]!) }) };
   }
   const source = withoutUndefined({ table, query, since, overlapMs: overlap === undefined ? undefined : parseMs(overlap) });
-  const reader = connectionTask(field, port === 'input' ? 'read' : `read-${port}`, { operator: 'extract', connection, source });
+  const reader = connectionTask(field, port === 'input' ? 'read' : `read-${port}`, { kind: 'extract', connection, source });
   if (port === 'input' && onlyCopies(document, task)) {
     Object.assign(task, reader, { name: task.name, resources: { ...task.resources, memoryMiB: reader.resources.memoryMiB } });
     return undefined;
@@ -62,9 +65,9 @@ export function addExport(field: Field, output: Output, changes: RowChanges): vo
   else if (/[*?[{]/.test(path)) refuse(`${at}.path`, 'must be one prefix, without wildcards');
   if (!writesTable(task.program)) return;
   const to = table === undefined ? { prefix: keyOf(field, path).replace(/\/+$/, ''), format: format ?? 'parquet' } : { table, ...changes };
-  const program: ExportProgram = { operator: 'export', connection, to };
+  const program: ExportProgram = { kind: 'export', connection, to };
   const writer = connectionTask(field, 'export', program);
-  tasks[writer.name] = { ...writer, when: 'published', tables: { input: { task: task.name } } };
+  tasks[writer.name] = { ...writer, when: 'published', inputs: asInputs({ input: { task: task.name } }) };
 }
 
 export const describeExport = ({ connection, to }: ExportProgram): string => `${'table' in to ? to.table : to.prefix} of ${connection}`;
@@ -79,28 +82,22 @@ export function waitForExports(tasks: Record<string, Task>): void {
 export function parseProbe(options: Record<string, unknown> | undefined, at: string, refuse: ReportProblem): ProbeProgram {
   const { data: connection } = connectionName.safeParse(options?.connection);
   if (connection === undefined) refuse(`${at}.connection`, 'must be the name of a connection');
-  return { operator: 'probe', connection: connection ?? '' };
+  return { kind: 'probe', connection: connection ?? '' };
 }
 
 function connectionTask({ document, task }: Field, suffix: string, program: ConnectionProgram): Task {
-  const { labels, atOnce, maxAttempts, timeoutMs, memoryMiBMax, retryDelayMs = RETRY_DELAY_MS } = task;
   const { memoryMiB = MEMORY_MIB_DEFAULT } = document.tasks[task.name]!.resources;
-  return {
+  return helperOf(task, {
     name: `${task.name}.${suffix}`,
     program,
     instances: 1,
-    resources: { cpu: Math.min(1, task.resources.cpu), memoryMiB, virtual: {} },
+    resources: helperResources(task, memoryMiB),
     backup: { ...task.backup, enabled: false },
-    input: { kind: 'none' },
-    output: { kind: 'none' },
-    ...withoutUndefined({ labels, atOnce, maxAttempts, timeoutMs, memoryMiBMax, retryDelayMs }),
-  };
+    retryDelayMs: task.retryDelayMs ?? RETRY_DELAY_MS,
+  });
 }
 
 function keyOf({ at, refuse }: Field, path: string): string {
   if (/^\w+:\/\//.test(path)) refuse(at, 'must have a path within the bucket of its connection, such as clicks/*.parquet');
   return path.replace(/^\//, '');
 }
-
-const withoutUndefined = <Fields extends object>(fields: Fields): Fields =>
-  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Fields;

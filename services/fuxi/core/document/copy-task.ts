@@ -6,13 +6,13 @@ import type { Job, Task } from './job.ts';
 
 export function parseCopy(options: object | undefined, at: string, refuse: ReportProblem): CopyProgram {
   if (options) refuse(at, '"copy" has no options; leave them out');
-  return { operator: 'copy', to: '', overwrite: false };
+  return { kind: 'copy', to: '', overwrite: false };
 }
 
 /** Completes a parsed copy task once its pipes are known. Copied files appear one by one, so the job has no output to publish for this task. */
 export function completeCopy(task: Task, program: CopyProgram, refuse: ReportProblem): Task {
-  const { name, input, output } = task;
-  if (input.kind !== 'files' || output.kind !== 'files') {
+  const { name, inputs, output } = task;
+  if (inputs.input?.kind !== 'files' || output.kind !== 'files') {
     refuse(
       `tasks.${name}.run.operator`,
       '"copy" reads files and writes files; add a pipe from files to it, and one from it to a directory',
@@ -23,16 +23,14 @@ export function completeCopy(task: Task, program: CopyProgram, refuse: ReportPro
   return {
     ...task,
     program: { ...program, to: directory, overwrite: overwrite === true },
-    input: { ...input, format: { kind: 'file' } },
+    inputs: { input: { ...inputs.input, format: { kind: 'file' } } },
     output: { kind: 'none' },
   };
 }
 
 /** The job's copy destinations outside Pangu (`file://`). The job keeps private staging files there too. */
 export function sharedCopyDestinations({ tasks }: Job): string[] {
-  return Object.values(tasks).flatMap(({ program }) =>
-    'operator' in program && program.operator === 'copy' && isSharedDirectoryPath(program.to) ? [program.to] : [],
-  );
+  return Object.values(tasks).flatMap(({ program }) => (program.kind === 'copy' && isSharedDirectoryPath(program.to) ? [program.to] : []));
 }
 
 /** The name of a file in the copy: its path relative to the directory that the pattern names, or to the last one before a wildcard. */

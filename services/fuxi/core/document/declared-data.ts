@@ -2,7 +2,8 @@
 
 import type { TableDestination } from '../../tables-contract.ts';
 import { recordedPartition } from '../../tables-contract.ts';
-import { fileSourcesOf, type Job, publishedOutput, type SqlTableSource } from './job.ts';
+import { fileSourcesOf, sqlTablesOf } from './inputs.ts';
+import { type Job, publishedOutput, type SqlTableSource } from './job.ts';
 
 export type DeclaredInput = { filePattern: string } | SqlTableSource;
 export type DeclaredOutput = { task: string } & ({ directory: string } | TableDestination);
@@ -11,7 +12,7 @@ export type DeclaredOutput = { task: string } & ({ directory: string } | TableDe
 export const declaredInputs = (job: Job): DeclaredInput[] =>
   Object.values(job.tasks)
     .filter(({ when }) => when === undefined)
-    .flatMap((task) => [...fileSourcesOf(task), ...Object.values(task.tables ?? {}).filter((table) => 'sqlTable' in table)]);
+    .flatMap((task) => [...fileSourcesOf(task), ...sqlTablesOf(task).map(([, table]) => table)]);
 
 export const declaredOutputs = (job: Job): DeclaredOutput[] =>
   Object.values(job.tasks).flatMap((task) => {

@@ -153,7 +153,7 @@ export const taskSchema = z.strictObject({
   instances: z.custom<number | 'auto'>(isInstances, `must be "auto" or a whole number from 1 to ${INSTANCES_MAX}`).default('auto'),
   resources: z
     .strictObject({
-      cpu: z.number().min(0.01, 'must be at least 0.01').default(1),
+      cpu: optional(z.number().min(0.01, 'must be at least 0.01'), 'Default: 1'),
       memoryMiB: optional(z.number().min(16, 'must be at least 16'), 'Default: 256, or 512 for a function.'),
       virtual: z.record(z.string(), z.number().nonnegative()).default({}),
     })

@@ -1,14 +1,14 @@
 /** What a job does besides publishing. A trial must not do that, and an undo can't take it back. */
 
+import { isOperator } from '../../contract.ts';
 import { describeExport } from './connection-fields.ts';
 import { isExport, type Job, type Task } from './job.ts';
 
-const copyDestinationOf = ({ program }: Task): string | undefined =>
-  'operator' in program && program.operator === 'copy' ? program.to : undefined;
+const copyDestinationOf = ({ program }: Task): string | undefined => (program.kind === 'copy' ? program.to : undefined);
 
 /** Only a sandbox without a network keeps a user's program from reaching other systems. */
 export const mayHaveEffects = ({ program, network }: Task): boolean =>
-  'sql' in program ? program.functions !== undefined : !('operator' in program) && network !== false;
+  program.kind === 'sql' ? program.functions !== undefined : !isOperator(program) && network !== false;
 
 export function irreversibleEffects({ tasks, pipeline }: Job): string[] {
   if (pipeline) return ["whatever the pipeline's own code, programs and exports have done elsewhere"];

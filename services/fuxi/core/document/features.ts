@@ -1,9 +1,19 @@
 /** The terms in which refusals.ts is written. A *feature* is something that a job, a task or an input can have. */
 
-import { outputsOf, type Program } from '../../contract.ts';
+import { TABLE_FORMATS, type TableFormat } from '../../../datasets/contract.ts';
+import { isOperator, outputsOf, type Program } from '../../contract.ts';
 import { isInRegistry } from '../images/reference.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
-import { isDivided, type OneDestination, publishedOutput, readsTables, type Task, writesTable } from './job.ts';
+import {
+  givesOnlyTables,
+  isDivided,
+  type OneDestination,
+  publishedOutput,
+  readsTables,
+  type Task,
+  takesOnlyTables,
+  writesTable,
+} from './job.ts';
 import { hasOwnProcess, runsUserCode } from './task-options.ts';
 
 export interface Feature<Facts> {
@@ -31,7 +41,7 @@ export const feature = <Facts = TaskFacts>(label: string, has: (facts: Facts) =>
   path,
 });
 
-function fieldWhere(path: string, test: (value: unknown) => boolean): Field {
+export function fieldWhere(path: string, test: (value: unknown) => boolean): Field {
   const names = path.split('.');
   const inner = (value: unknown, name: string): unknown =>
     typeof value === 'object' ? (value as Record<string, unknown>)[name] : undefined;
@@ -52,15 +62,19 @@ const programs = (label: string, test: (program: Program) => boolean, path?: str
   feature(label, ({ program }) => test(program), path);
 
 export const PROGRAM = {
-  function: programs('function', (program) => 'function' in program),
+  function: programs('function', (program) => program.kind === 'function'),
   process: programs('function or command', hasOwnProcess),
   userCode: programs('function, command or module', runsUserCode),
   reader: programs('program that reads tables', readsTables),
   writer: programs('program that gives a table', writesTable),
-  batchReader: programs('function or `run.stdin`', (program) => readsTables(program) && !('sql' in program)),
-  ofRecords: programs('a module or an operator', (program) => 'module' in program || 'operator' in program),
-  uncached: programs('an operator other than `sort`', (program) => 'operator' in program && program.operator !== 'sort'),
-  copy: programs('the operator `copy`', (program) => 'operator' in program && program.operator === 'copy', 'run'),
+  batchReader: programs('function or `run.stdin`', takesOnlyTables),
+  tableWriter: programs('function or `run.stdout`', givesOnlyTables),
+  ownBytes: programs('a program that gives no table', (program) => !writesTable(program) && program.kind !== 'query'),
+  sql: programs('SQL', ({ kind }) => kind === 'sql'),
+  operator: programs('an operator', isOperator),
+  ofRecords: programs('a module or an operator', (program) => program.kind === 'module' || isOperator(program)),
+  uncached: programs('an operator other than `sort`', (program) => isOperator(program) && program.kind !== 'sort'),
+  copy: programs('operator `copy`', (program) => program.kind === 'copy', 'run'),
 };
 
 export const TASK = {
@@ -74,12 +88,12 @@ export const TASK = {
   batchSize: feature('a number of `batches`', ({ fields }) => typeof fields.batches === 'number', 'batches'),
   undivided: feature('`instances` or `gang`', ({ task }) => !isDivided(task)),
   failures: feature('`mayFail`', ({ task }) => task.mayFail, 'mayFail'),
-  input: feature('input', ({ task }) => task.input.kind !== 'none' || task.tables?.input || task.fileInputs?.input),
+  input: feature('input', ({ task }) => task.inputs.input),
   manyCalls: feature(
     '`batches` or the format `file`',
-    ({ task: { isBatched, input } }) => isBatched || (input.kind === 'files' && input.format.kind === 'file'),
+    ({ task: { isBatched, inputs } }) => isBatched || (inputs.input?.kind === 'files' && inputs.input.format.kind === 'file'),
   ),
-  shuffleIn: feature('a shuffle as input', ({ task }) => task.input.kind === 'shuffle'),
+  shuffleIn: feature('a shuffle as input', ({ task }) => task.inputs.input?.kind === 'shuffle'),
   shuffleOut: feature('a shuffle as output', ({ task }) => outputsOf<OneDestination>(task.output).some(({ kind }) => kind === 'shuffle')),
   publishes: feature('an output', ({ task }) => task.load ?? publishedOutput(task)),
   load: feature('a SQL table as `output`', ({ task }) => task.load, 'output'),
@@ -88,6 +102,22 @@ export const TASK = {
   inOlderPipeline: feature('a pipeline from an older SDK', ({ document }) => document.partOf && !document.appendsOnce),
   inPipeline: feature('a pipeline', ({ document }) => document.partOf),
 };
+
+/** The files at one end of a pipe, or of a short form with a `path`. */
+export interface PipeFacts {
+  program: Program;
+  fields: { filePattern: string };
+  format: string | undefined;
+}
+
+export const isTableFormat = (name: string): name is TableFormat => (TABLE_FORMATS as readonly string[]).includes(name);
+
+export const formats = (...names: string[]): Feature<PipeFacts>[] =>
+  names.map((name) => feature(`\`${name}\``, ({ format }) => format === name, 'format'));
+
+export const paths = (label: string, test: (path: string) => boolean): Feature<PipeFacts>[] => [
+  feature(label, ({ fields }) => test(fields.filePattern), 'filePattern'),
+];
 
 export type InputFacts = TaskFacts<Extract<TaskSpec['input'], object>> & { port: string };
 

@@ -13,19 +13,24 @@ import { ANY_PATH } from './task-fields.ts';
 const BATCH_FILES_DEFAULT = 64;
 
 export function addFileInput(task: Task, port: string, files: string): void {
-  task.fileInputs = { ...task.fileInputs, [port]: ANY_PATH.test(files) || isOutsidePath(files) ? { filePattern: files } : { task: files } };
+  task.inputs[port] = { kind: 'local', source: ANY_PATH.test(files) || isOutsidePath(files) ? { filePattern: files } : { task: files } };
 }
 
 export function addTree(task: Task, files: string, overwrite: boolean | undefined, at: string, refuse: ReportProblem): void {
   const refuseHere: ReportProblem = (_, message) => refuse(`${at}.files`, message);
   if (isOssPath(files)) refuseHere(at, 'must be a directory in Pangu; to write objects, "bind" the bucket and use an S3 client');
-  const { directory } = fileOutput({ ...task, program: { command: [] } }, { filePattern: files, overwrite: false }, at, refuseHere);
+  const { directory } = fileOutput(
+    { ...task, program: { kind: 'command', command: [] } },
+    { filePattern: files, overwrite: false },
+    at,
+    refuseHere,
+  );
   addOutput(task, { kind: 'files', directory, overwrite: overwrite ?? 'parts', isTree: true }, at, refuseHere);
 }
 
 /** Call when the task has its inputs. */
 export function setFileBatches(task: Task, { batches }: TaskSpec, at: string, refuse: ReportProblem): void {
-  if (!task.fileInputs?.input || !batches) return;
+  if (task.inputs.input?.kind !== 'local' || !batches) return;
   task.batchFiles = batches === true ? BATCH_FILES_DEFAULT : batches;
   if (task.batchFiles > LOCAL_FILES_MAX) refuse(`${at}.batches`, `must be at most ${LOCAL_FILES_MAX} files`);
 }

@@ -66,4 +66,4 @@ export const describeValues = (values: InstanceValues): string =>
 
 /** Nodes before version 0.4 know no literals, give no values to a constructor, and give a command the DOUBLE 1.0 as `1`. */
 export const needsExactValues = ({ forEach, program }: { forEach?: ForEach; program: Program }): boolean =>
-  forEach !== undefined && ('function' in program || ('task' in forEach ? 'command' in program : hasLiteral(forEach)));
+  forEach !== undefined && (program.kind === 'function' || ('task' in forEach ? program.kind === 'command' : hasLiteral(forEach)));

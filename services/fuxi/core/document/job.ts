@@ -1,10 +1,11 @@
-/** The types of a parsed job: defaults are filled in, and the document's pipes have become the inputs and outputs of its tasks. */
+/** The plan into which a document is compiled: defaults are filled in, and pipes and short forms have become tasks, inputs and outputs. */
 
 import type { Problem } from '../../../base/problems.ts';
 import type { InputFormat, TableFormat } from '../../../datasets/contract.ts';
 import type { ExportProgram, ExtractProgram, TaskCursor } from '../../connections-contract.ts';
 import {
   type Binding,
+  isOperator,
   type LibraryRequest,
   outputsOf,
   type Program,
@@ -13,13 +14,14 @@ import {
   type TableOptions,
 } from '../../contract.ts';
 import type { FixedPaths } from '../../files-contract.ts';
-import type { ColumnCondition, TableDestination } from '../../tables-contract.ts';
+import { type ColumnCondition, modeOf, type OutputMode, type TableDestination } from '../../tables-contract.ts';
 import { imageFileOf, isInRegistry } from '../images/reference.ts';
 import { isStepTable } from '../job-master/pipelines.ts';
 import type { TaskPublication } from '../plan/planned-job.ts';
 import type { ForEach } from './for-each.ts';
 import type { JobPrerequisites } from './run-fields.ts';
 import type { SubmitterStatement } from './submission.ts';
+import type { Checks } from './task-fields.ts';
 
 export interface FileSource {
   filePattern: string;
@@ -59,7 +61,13 @@ export type FilesSource = { task: string } | FileSource;
 /** Where a table comes from. The format of files is detected if it is not given. */
 export type TableSource = TaskTableSource | SqlTableSource | { files: FileSource[]; format?: TableFormat; options?: TableOptions };
 
-export type TaskSource = { kind: 'none' } | FilesInput | { kind: 'shuffle'; from: string[] };
+/** The `kind` says what the program gets: the records of files or of a shuffle, a table, or files on its local disk. */
+export type Input =
+  | FilesInput
+  | { kind: 'shuffle'; from: string[] }
+  /** `isLinked`: only the task's query names it. */
+  | { kind: 'table'; source: TableSource; isLinked?: true }
+  | { kind: 'local'; source: FilesSource };
 
 export type TaskDestination = { kind: 'none' } | OneDestination | { kind: 'several'; outputs: OneDestination[] };
 
@@ -81,6 +89,8 @@ export interface FilesDestination extends Pick<TaskPublication, 'directory' | 'o
 
 export interface Task {
   name: string;
+  /** The task of the document that this one is, or works for: `totals` for `totals.checks`. */
+  owner: string;
   program: Program;
   package?: string;
   /** A `.tgz` or a manifest with the files that were uploaded with the job, for a task without `package`. */
@@ -99,19 +109,18 @@ export interface Task {
   variables?: Record<string, string>;
   instances: number | 'auto';
   resources: Resources;
+  /** The document gives neither CPU nor memory, so the planner may choose them. */
+  isUnsized?: boolean;
   labels?: Record<string, string>;
   /** All instances start at once. */
   gang?: true;
   maxAttempts: number;
   backup: { enabled: boolean; slowdown: number; afterFraction: number; wasDefault?: true };
-  input: TaskSource;
-  /** Files that each instance reads in full, by name. */
-  sideInputs?: Record<string, FilesInput>;
+  /** The document itself enables backup attempts. */
+  wantsBackups?: boolean;
+  /** By the names that its program uses. The main input is `input`, and each instance gets all others whole. */
+  inputs: Record<string, Input>;
   output: TaskDestination;
-  /** The tables that the task reads, by the names that its program uses. `input` is its main input. */
-  tables?: Record<string, TableSource>;
-  /** The files that its program gets on the local disk, by name. Those of `input` are its rows. */
-  fileInputs?: Record<string, FilesSource>;
   fixedPaths?: FixedPaths;
   /** The most files of `input` in one call. */
   batchFiles?: number;
@@ -125,6 +134,7 @@ export interface Task {
   isResult?: true;
   /** Set for the task that runs the `checks` of this other task. */
   checksOf?: string;
+  checks?: Checks;
   /** For checks: the job's loads into the tables that they read. Checks see these tables as they will be. */
   pendingLoads?: ({ task: string } & TableDestination)[];
   /** Tasks with checks that must pass before this one starts. */
@@ -197,43 +207,50 @@ export interface Job {
 
 export type ParsedJob = { ok: true; job: Job } | { ok: false; problems: Problem[] };
 
-export const isExtract = (program: Program): program is ExtractProgram => 'operator' in program && program.operator === 'extract';
-export const isExport = (program: Program): program is ExportProgram => 'operator' in program && program.operator === 'export';
+export const isExtract = (program: Program): program is ExtractProgram => program.kind === 'extract';
+export const isExport = (program: Program): program is ExportProgram => program.kind === 'export';
 export const hasCursor = (program: Program): boolean =>
-  'hasCursor' in program || (isExtract(program) && program.source.since !== undefined);
+  program.kind === 'function' ? program.hasCursor === true : isExtract(program) && program.source.since !== undefined;
 
-export const readsTables = (program: Program): boolean => 'sql' in program || 'function' in program || 'stdin' in program;
+export const readsTables = (program: Program): boolean =>
+  program.kind === 'sql' || program.kind === 'function' || (program.kind === 'command' && Boolean(program.stdin));
 export const writesTable = (program: Program): boolean =>
-  'sql' in program || 'function' in program || 'stdout' in program || isExtract(program);
+  program.kind === 'sql' || program.kind === 'function' || (program.kind === 'command' && Boolean(program.stdout)) || isExtract(program);
+
+export const takesOnlyTables = (program: Program): boolean => readsTables(program) && program.kind !== 'sql';
+export const givesOnlyTables = (program: Program): boolean => writesTable(program) && program.kind !== 'sql';
 
 /** Whether the task's instances are divided by time. With a number of `instances`, each program sees its whole part. */
-export const isDivided = ({ isBatched, instances, gang, program, fileInputs }: Task): boolean =>
-  isBatched === true && instances === 'auto' && !gang && ('function' in program || fileInputs?.input !== undefined);
+export const isDivided = ({ isBatched, instances, gang, program, inputs }: Task): boolean =>
+  isBatched === true && instances === 'auto' && !gang && (program.kind === 'function' || inputs.input?.kind === 'local');
 
 /** Whether the task goes on without single rows or files. */
 export const mayReject = (task: Task): boolean =>
   Number.parseFloat(`${task.mayFail}`) > 0 &&
-  (isDivided(task) || ('command' in task.program && task.input.kind === 'files' && task.input.format.kind === 'file'));
+  (isDivided(task) || (task.program.kind === 'command' && task.inputs.input?.kind === 'files' && task.inputs.input.format.kind === 'file'));
 
 /** Whether the task can read the files that came with its job. */
-export const needsFiles = ({ program, isSelfContained }: Task): boolean => !('operator' in program || isSelfContained);
+export const needsFiles = ({ program, isSelfContained }: Task): boolean => !(isOperator(program) || isSelfContained);
 
 /** The position of a task's table among its outputs; -1 if it has none. */
 export const tablePositionOf = ({ output }: Task): number => outputsOf<OneDestination>(output).findIndex(({ kind }) => kind === 'table');
 
-export const sqlTablesOf = ({ tables = {} }: Task): [name: string, source: SqlTableSource][] =>
-  Object.entries(tables).flatMap(([name, source]) => ('sqlTable' in source ? [[name, source]] : []));
+/** No name in a document has a dot. */
+export const ownerOf = (task: string): string => task.split('.', 1)[0]!;
 
-/** The patterns of all files that a task reads. */
-export function fileSourcesOf({ input, sideInputs = {}, tables = {}, fileInputs = {} }: Task): FileSource[] {
-  const piped = [input, ...Object.values(sideInputs)].flatMap((each) => (each.kind === 'files' ? each.sources : []));
-  const local = Object.values(fileInputs).filter((source) => 'filePattern' in source);
-  return [...piped, ...local, ...Object.values(tables).flatMap((table) => ('files' in table ? table.files : []))];
-}
+/** Where a task's rows go, if that is a SQL table, or a table of an outside database. */
+export const targetTableOf = ({ load, program }: Task): TableDestination | undefined =>
+  isExport(program) && 'table' in program.to ? program.to : load;
 
 /** The output of a task that goes to a directory, which is published when the job ends. Undefined if it has none. */
 export const publishedOutput = ({ output }: Task): FilesDestination | undefined =>
   outputsOf<OneDestination>(output).find((one) => one.kind === 'files');
+
+/** How a task's rows change its directory, table or outside target. Undefined if it has none. */
+export function outputModeOf(task: Task): OutputMode | undefined {
+  const table = targetTableOf(task);
+  return table ? modeOf(table) : isExport(task.program) || publishedOutput(task) ? 'replace' : undefined;
+}
 
 /** Whether a result may be written by more instances than its document implies. Programs may read a directory's only file by its name. */
 export function allowsParts(task: Task): boolean {
@@ -258,7 +275,7 @@ export const pullsImages = ({ tasks }: Job): boolean => Object.values(tasks).som
 
 /** The files in Pangu that hold a task's code. The uploaded archive `programs` is left out, because its name is the hash of its content. */
 export function programFiles({ program, package: archive, image }: Task): string[] {
-  const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
+  const module = program.kind === 'module' && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
   return [archive, imageFileOf(image), module].filter((path) => path !== undefined);
 }
 

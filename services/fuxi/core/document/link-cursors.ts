@@ -5,9 +5,9 @@ import type { TaskCursor } from '../../connections-contract.ts';
 import { APPENDER_PREFIX, type CursorTarget } from '../../cursors-contract.ts';
 import type { TableDestination } from '../../tables-contract.ts';
 import { describeExport } from './connection-fields.ts';
-import { isExport, isExtract, type Job, publishedOutput, type Task } from './job.ts';
+import { isExport, isExtract, type Job, type Task } from './job.ts';
 import { refuseCombinations } from './refusals.ts';
-import { type RowChanges, seriesOf } from './row-changes.ts';
+import { seriesOf } from './row-changes.ts';
 import { downstreamOf, upstreamOf } from './task-graph.ts';
 
 /** Names the runs whose rows the load goes on from. A merge begins anew in each partition. */
@@ -29,18 +29,14 @@ export function tasksOfCursor({ tasks, order }: Job, source: Task): Task[] {
 
 /** Call when all tables of the job are linked. */
 export function cursorOf(job: Job, source: Task, refuse: ReportProblem): TaskCursor {
-  const owner = ({ name }: Task): string => name.split('.')[0]!;
-  const cursor = `"${isExtract(source.program) ? 'since' : 'cursor'}" of ${owner(source)}`;
+  const cursor = `"${isExtract(source.program) ? 'since' : 'cursor'}" of ${source.owner}`;
   const downstream = downstreamOf(job.tasks, source.name);
   const tables = downstream.flatMap(({ load }) => load?.table ?? []).sort();
   const exports = downstream.flatMap(({ program }) => (isExport(program) ? describeExport(program) : [])).sort();
   // Only a single SQL table changes in the same transaction as the cursor, and is emptied together with it.
   const mayRepeat = isExtract(source.program) || tables.length !== 1 || exports.length > 0;
   for (const task of downstream) {
-    const to: RowChanges | undefined = isExport(task.program)
-      ? (task.program.to as RowChanges)
-      : (task.load ?? (publishedOutput(task) && {}));
-    refuseCombinations('cursor', { task, cursor, to, mayRepeat }, `tasks.${owner(task)}`, refuse);
+    refuseCombinations('cursor', { task, cursor, mayRepeat }, `tasks.${task.owner}`, refuse);
   }
   return {
     name: JSON.stringify([seriesOf(job), source.name, tables, exports]),

@@ -8,9 +8,9 @@ import type { Problem, ReportProblem } from '../../../base/problems.ts';
 import { outputsOf, type Resources } from '../../contract.ts';
 import { FILES_NODE_LABEL } from '../../files-contract.ts';
 import { checksNameOf } from './checks.ts';
-import { helperQueryOf } from './helper-query.ts';
-import type { Job, OneDestination, ParsedJob, TableSource, Task } from './job.ts';
-import { hasCursor } from './job.ts';
+import { helperQueryOf } from './helper-task.ts';
+import { hasInput, inputsOf, sqlTablesOf } from './inputs.ts';
+import { hasCursor, type Job, type OneDestination, ownerOf, type ParsedJob, type TableSource, type Task } from './job.ts';
 import { cursorOf, writerOf } from './link-cursors.ts';
 import { batchOf, refuseVagueAppend, supersededBatches } from './row-changes.ts';
 import { connectionsOf } from './task-connections.ts';
@@ -63,10 +63,16 @@ const withLinks = (task: Task, { tables, sql, pendingLoads, isSelfContained, ima
   ...task,
   ...(pendingLoads && { pendingLoads }),
   ...(Object.keys(slots).length > 0 && { resources: { ...task.resources, slots } }),
-  ...(sql === undefined ? {} : { program: { sql } }),
+  ...(sql === undefined ? {} : { program: { kind: 'sql', sql } }),
   ...(imageDigest && { imageDigest }),
   ...(isSelfContained && { isSelfContained }),
-  ...(Object.keys(tables).length > 0 && { tables: { ...task.tables, ...tables } }),
+  inputs: Object.fromEntries([
+    ...Object.entries(task.inputs),
+    ...Object.entries(tables).map(([port, source]) => [
+      port,
+      { kind: 'table', source, ...(!Object.hasOwn(task.inputs, port) && { isLinked: true }) },
+    ]),
+  ]),
 });
 
 function addViewTask(tasks: Record<string, Task>, task: Task): void {
@@ -74,25 +80,27 @@ function addViewTask(tasks: Record<string, Task>, task: Task): void {
   const name = `${task.name}.input`;
   tasks[name] = {
     ...helperQueryOf(task, name, 'from input'),
-    tables: { input: task.tables!.input! },
+    inputs: { input: task.inputs.input! },
     isSelfContained: true,
     ...(needs && { needs }),
     ...(types && { types }),
   };
-  task.tables = { ...task.tables, input: { task: name } };
+  task.inputs = { ...task.inputs, input: { kind: 'table', source: { task: name } } };
 }
 
 /** Refuses the fields that turn out to have no use, once all tables of a task are known. */
-function refuseUnused({ name, program, instances, input, sideInputs, tables = {}, types = {} }: Task, refuse: ReportProblem): void {
-  const hasOnlyWholeTables = 'sql' in program && input.kind === 'none' && !tables.input && Object.keys(tables).length > 0;
+function refuseUnused(task: Task, refuse: ReportProblem): void {
+  const { name, program, instances, inputs, types = {} } = task;
+  const hasOnlyWholeTables = program.kind === 'sql' && !inputs.input && hasInput(task, 'table');
   if (hasOnlyWholeTables && instances !== 'auto' && instances > 1)
     refuse(
       `tasks.${name}.instances`,
       'would run the whole query that many times; leave it out, or name the table to divide as the "input"',
     );
-  const piped = Object.entries({ input, ...sideInputs }).filter(([, each]) => each.kind === 'files');
-  const files = [...piped, ...Object.entries(tables).filter(([, source]) => 'files' in source)].map(([table]) => table);
-  const mayBeOfView = (table: string): boolean => table.includes('://') && Object.values(tables).some((source) => 'sqlTable' in source);
+  const files = [...inputsOf(task, 'files'), ...inputsOf(task, 'table').filter(([, { source }]) => 'files' in source)].map(
+    ([table]) => table,
+  );
+  const mayBeOfView = (table: string): boolean => table.includes('://') && sqlTablesOf(task).length > 0;
   for (const table of Object.keys(types).filter((each) => !files.includes(each) && !mayBeOfView(each)))
     refuse(
       `tasks.${name}.types.${table}`,
@@ -119,7 +127,7 @@ function waitForChecks(tasks: Record<string, Task>, task: Task): void {
 export function tasksNamed(job: Job, reader: Task, name: string): string[] {
   if (reader.when) return [];
   return job.order.filter(
-    (each) => each.length === name.length && each.toLowerCase() === name && each !== reader.name && !each.includes('.'),
+    (each) => each.length === name.length && each.toLowerCase() === name && each !== reader.name && ownerOf(each) === each,
   );
 }
 

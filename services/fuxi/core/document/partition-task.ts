@@ -4,6 +4,7 @@
  * `combine` function is not applied to this shuffle.
  */
 import { outputsOf } from '../../contract.ts';
+import { helperOf, NO_LIMITS } from './helper-task.ts';
 import type { OneDestination, Task } from './job.ts';
 
 /** Returns the task, followed by the task that writes its partitions if it has any. */
@@ -12,20 +13,18 @@ export function splitPartitions(task: Task): Task[] {
   const [files, ...others] = outputs;
   if (files?.kind !== 'files' || files.partitions === undefined) return [task];
   const { partitions, ...output } = files;
-  const { resources, maxAttempts, backup } = task;
   const name = `${task.name}.partitions`;
   const shuffles: OneDestination[] = [{ kind: 'shuffle', to: name, asIs: true }, ...others];
   return [
     { ...task, output: shuffles.length === 1 ? shuffles[0]! : { kind: 'several', outputs: shuffles } },
-    {
+    helperOf(task, {
       name,
-      program: { operator: 'partition' },
+      program: { kind: 'partition' },
       instances: partitions,
-      resources: { ...resources, cpu: Math.min(1, resources.cpu), virtual: {} },
-      maxAttempts,
-      backup,
-      input: { kind: 'shuffle', from: [task.name] },
+      labels: undefined,
+      ...NO_LIMITS,
+      inputs: { input: { kind: 'shuffle', from: [task.name] } },
       output,
-    },
+    }),
   ];
 }

@@ -1,33 +1,38 @@
 /** Which features refuse each other, and why. `npm run docs` generates docs/reference/refusals.md from this table. */
 
 import type { ReportProblem } from '../../../base/problems.ts';
-import { keepsRows, type TableDestination } from '../../tables-contract.ts';
-import type { UsableDocument } from './document-schema.ts';
+import { DAY_MS, parseMs } from '../../../base/units.ts';
+import { TABLE_FORMATS } from '../../../datasets/contract.ts';
+import { isObjectPath, isOssPath } from '../../../datasets/core/object-path.ts';
+import { isSharedDirectoryPath } from '../../../datasets/core/shared-path.ts';
+import { TABLE_NAMES, type UsableDocument } from './document-schema.ts';
 import {
   both,
   type Feature,
   feature,
   field,
   fields,
+  fieldWhere,
+  formats,
   INPUT,
   type InputFacts,
   no,
   outputFields,
+  type PipeFacts,
   PROGRAM,
+  paths,
   TASK,
   type TaskFacts,
 } from './features.ts';
-import { NO_TABLE_OUTPUT, type Task } from './job.ts';
+import { NO_TABLE_OUTPUT, outputModeOf, type Task } from './job.ts';
 
-/** In `why`, `<task>` and `<cursor>` stand for their names. */
+/** In `why`, `<task>`, `<cursor>`, `<format>` and `<operator>` stand for their names. */
 export type Refusal<Facts> = [refused: Feature<Facts>[], together: Feature<Facts>, why: string];
 
 /** The facts about a task that gets rows from a cursor. */
 interface CursorFacts {
   task: Task;
   cursor: string;
-  /** Undefined without an output. */
-  to: Pick<TableDestination, 'key' | 'append'> | undefined;
   mayRepeat: boolean;
 }
 
@@ -35,12 +40,16 @@ interface FactsOf {
   job: { fields: UsableDocument };
   task: TaskFacts;
   input: InputFacts;
+  source: PipeFacts;
+  destination: PipeFacts;
   cursor: CursorFacts;
 }
 
 const FILES_NEED_PROCESS = 'are for functions and commands, which open them; to read or write a table, use "path"';
 const PARTITION_OF_PATH = 'is for a "table"; for files, put the value into the "path"';
 const LATE_CONNECTION = 'can\'t use this connection in a task with "when"';
+/** Each poll lists the inputs of every watched day. */
+const WATCHED_DAYS_MAX = 62;
 const ANY_CURSOR = feature<CursorFacts>('`since` or `cursor`', () => true);
 
 // biome-ignore format: one line for each rule
@@ -50,6 +59,9 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
     [fields('trial'), field('promotes'), 'must be left out of a document with "promotes"'],
     [fields('appendsOnce'), no(field('partOf')), 'is for the steps of a pipeline'],
     [fields('project'), no(field('programs')), 'is sent by "feitian job submit"; other clients put their programs into "files" or a "package"'],
+    [fields('schedule.onChange'), field('schedule.cron'), 'can\'t be combined with "cron"; to wait for input at certain times, use "after"'],
+    [[fieldWhere('schedule.overlap', (overlap) => overlap !== 'wait')], field('schedule.onChange'), 'must be "wait" with "onChange", so that no change is lost'],
+    [[fieldWhere('schedule.catchUp', (time) => parseMs(`${time}`)! > WATCHED_DAYS_MAX * DAY_MS)], field('schedule.onChange'), `must be at most ${WATCHED_DAYS_MAX}d with "onChange"`],
   ],
   task: [
     [fields('imageLogin'), no(TASK.registry), 'is for an "image" in a registry'],
@@ -115,10 +127,25 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
     [fields('overlap'), both(INPUT.database, no(field('since'))), 'needs "since"'],
     [[INPUT.database], INPUT.late, LATE_CONNECTION],
   ],
+  source: [
+    [paths('objects', isObjectPath), PROGRAM.copy, '"copy" does not read objects; any S3 client does'],
+    [formats('fixed', 'file'), PROGRAM.sql, `SQL reads "lines", ${TABLE_NAMES.join(', ')}`],
+    [formats('fixed', ...TABLE_FORMATS), PROGRAM.copy, '"copy" copies files as they are; leave out "format"'],
+    [formats('file'), both(PROGRAM.operator, no(PROGRAM.copy)), '"sort" reads "lines" or { "fixedBytes": n }'],
+    [formats(...TABLE_FORMATS), both(no(PROGRAM.sql), no(PROGRAM.copy)), 'only SQL, functions and commands with "stdin" read "<format>"; other programs get the text with "lines"'],
+  ],
+  destination: [
+    [fields('format'), PROGRAM.ownBytes, 'only SQL, functions and commands with "stdout" write "<format>"; other programs write their own bytes'],
+    [[{ ...no(field('format')), path: 'format' }], PROGRAM.tableWriter, `is missing; it must be one of ${TABLE_NAMES.join(', ')}`],
+    [fields('partitions'), field('format'), 'are files with a key and a value in each line; leave out "format"'],
+    [fields('partitions'), PROGRAM.operator, 'can\'t divide the output of "<operator>", which has no keys; leave it out'],
+    [paths('`file://`', isSharedDirectoryPath), no(PROGRAM.copy), 'only the operator "copy" writes to file://, where output can\'t appear all at once; write to pangu://, and copy it with another job'],
+    [paths('objects', isOssPath), PROGRAM.copy, '"copy" does not write objects; any S3 client does'],
+  ],
   cursor: [
     [[feature('`mayFail`', ({ task }) => task.mayFail, 'mayFail')], ANY_CURSOR, 'would leave out rows that <cursor> never reads again'],
-    [[feature('an `output` without `key` or `append`', ({ to }) => to && !keepsRows(to), 'output')], ANY_CURSOR, 'would be replaced by only the new rows, because of <cursor>; make it a table with a "key", or compute it in another job from such a table'],
-    [[feature('`output.append`', ({ to }) => to?.append, 'output.append')], feature('`since`, an export or several tables', ({ mayRepeat }) => mayRepeat), 'would repeat the rows that <cursor> reads again; use "key" instead'],
+    [[feature('an `output` without `key` or `append`', ({ task }) => outputModeOf(task) === 'replace', 'output')], ANY_CURSOR, 'would be replaced by only the new rows, because of <cursor>; make it a table with a "key", or compute it in another job from such a table'],
+    [[feature('`output.append`', ({ task }) => outputModeOf(task) === 'append', 'output.append')], feature('`since`, an export or several tables', ({ mayRepeat }) => mayRepeat), 'would repeat the rows that <cursor> reads again; use "key" instead'],
   ],
 };
 
@@ -129,8 +156,12 @@ export function refuseCombinations<Scope extends keyof FactsOf>(
   at: string,
   refuse: ReportProblem,
 ): void {
-  const { task, cursor = '' } = facts as Partial<CursorFacts>;
+  const { task, cursor, format, program } = facts as Partial<CursorFacts & PipeFacts>;
+  const names: Record<string, string | undefined> = { task: task?.name, cursor, format, operator: program?.kind };
   for (const [refused, together, why] of REFUSALS[scope])
     for (const { path } of together.has(facts) ? refused.filter(({ has }) => has(facts)) : [])
-      refuse([at, path].filter(Boolean).join('.'), why.replace('<task>', task?.name ?? '').replace('<cursor>', cursor));
+      refuse(
+        [at, path].filter(Boolean).join('.'),
+        why.replace(/<(\w+)>/g, (_, name) => names[name]!),
+      );
 }

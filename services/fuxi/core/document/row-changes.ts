@@ -4,7 +4,7 @@ import type { TableDestination } from '../../tables-contract.ts';
 import { type JsonObject, mentionsDate, mentionsHour } from '../schedule/job-dates.ts';
 import { isDatabaseInput } from './connection-fields.ts';
 import type { TaskSpec } from './document-schema.ts';
-import { hasCursor, isExport, type Job, type Task } from './job.ts';
+import { hasCursor, type Job, outputModeOf, type Task } from './job.ts';
 import { upstreamOf } from './task-graph.ts';
 /** Parses how an output changes the rows of its table: `key`, `append` and `newColumns`. */
 export type RowChanges = Pick<TableDestination, 'key' | 'append' | 'addsColumns'>;
@@ -34,11 +34,10 @@ export const hasVaguePeriod = (document: JsonObject, date: string): boolean =>
   !timetableOf(document).cron &&
   (document.appendsOnce ? periodOfRows(document, date).includes('T') : !mentionsDate(document) && date.length > 'yyyy-MM-dd'.length);
 
-export function refuseVagueAppend(job: Job, { name, load, program }: Task, refuse: ReportProblem): void {
-  const { append }: RowChanges = isExport(program) ? (program.to as RowChanges) : (load ?? {});
-  if (append && job.hasVaguePeriod && batchOf(job, name))
+export function refuseVagueAppend(job: Job, task: Task, refuse: ReportProblem): void {
+  if (outputModeOf(task) === 'append' && job.hasVaguePeriod && batchOf(job, task.name))
     refuse(
-      `tasks.${name.split('.')[0]}.output.append`,
+      `tasks.${task.owner}.output.append`,
       job.partOf
         ? 'happens once for each period and parameters, but this pipeline has no period; give it a "schedule" with "cron", or a day such as --date 2026-01-31'
         : 'happens once for each period and parameters, but this job has no period; give it a "schedule", use {date} or {hour}, or give a day such as --date 2026-01-31. A job without "timezone", "parameters" and other fields of dates appends in every run',

@@ -1,7 +1,6 @@
 /** The fields of a job document that define when it runs, and with which parameters. */
 import { z } from 'zod';
 import { CronError, isTimeZone, parseCron } from '../../../base/cron.ts';
-import { DAY_MS, parseMs } from '../../../base/units.ts';
 import { localMsOf } from '../schedule/job-dates.ts';
 import { optional } from './optional.ts';
 
@@ -24,8 +23,6 @@ const cronSchema = z.string().superRefine((text, context) => {
 });
 
 const WATCHED_MAX = 50;
-/** Each poll lists the inputs of every watched day. */
-const WATCHED_DAYS_MAX = 62;
 const watchedSchema = z
   .string()
   .regex(/^(\/|(pangu|oss|file):\/\/|([^\s./\\"*]+\.)?[^\s./\\"*]+$)/, 'must be a path such as /orders/{date}/*.csv, or a SQL table');
@@ -41,12 +38,9 @@ export const scheduleSchema = z
     overlap: z.enum(OVERLAPS).default('wait').describe('Policy for a run that is due while the previous run is still going.'),
     catchUp: timeSchema.default('7d').describe('How late a missed run may still start.'),
   })
-  .superRefine(({ cron, onChange, overlap, catchUp }, context) => {
-    const refuse = (field: string, message: string): void => context.addIssue({ code: 'custom', path: [field], message });
-    if (onChange === undefined) return cron === undefined ? refuse('cron', 'is missing; a schedule needs it, or "onChange"') : undefined;
-    if (cron !== undefined) refuse('onChange', 'can\'t be combined with "cron"; to wait for input at certain times, use "after"');
-    if (overlap !== 'wait') refuse('overlap', 'must be "wait" with "onChange", so that no change is lost');
-    if (parseMs(catchUp)! > WATCHED_DAYS_MAX * DAY_MS) refuse('catchUp', `must be at most ${WATCHED_DAYS_MAX}d with "onChange"`);
+  .refine(({ cron, onChange }) => (cron ?? onChange) !== undefined, {
+    path: ['cron'],
+    message: 'is missing; a schedule needs it, or "onChange"',
   });
 
 export const SUPERSEDED_MAX = 20;

@@ -19,7 +19,7 @@ import { ANY_PATH } from './task-fields.ts';
 const EXTENSIONS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
 
 /** A task's `input` and `inputs`, each with its path in the document. */
-export const inputsOf = ({ input, inputs }: TaskSpec, at: string) =>
+export const givenInputsOf = ({ input, inputs }: TaskSpec, at: string) =>
   Object.entries({ ...(input !== undefined && { input }), ...inputs }).map(([port, given]) => ({
     port,
     given,
@@ -30,7 +30,7 @@ export function expandShortForms(document: UsableDocument, tasks: Record<string,
   const names = new Set(Object.keys(document.tasks));
   for (const [name, spec] of Object.entries(document.tasks)) {
     const [task, at] = [tasks[name]!, `tasks.${name}`];
-    for (const { port, given, path } of inputsOf(spec, at)) {
+    for (const { port, given, path } of givenInputsOf(spec, at)) {
       const input =
         typeof given === 'object' && given.connection ? connectInput({ document, tasks, task, at: path, refuse }, port, given) : given;
       const isReader = typeof input === 'string' && input !== given;
@@ -58,11 +58,10 @@ function addInput(
   refuse: ReportProblem,
 ): void {
   const isMain = port === 'input';
-  if ((isMain && task.input.kind !== 'none') || Object.hasOwn({ ...task.tables, ...task.sideInputs }, port))
-    return refuse(at, `a pipe already leads to ${task.name}:${port}; remove one of them`);
+  if (Object.hasOwn(task.inputs, port)) return refuse(at, `a pipe already leads to ${task.name}:${port}; remove one of them`);
   if (typeof given === 'object' && given.files !== undefined) return addFileInput(task, port, given.files);
-  const setTable = (input: TableSource): void => {
-    if (readsTables(task.program) || !isMain) task.tables = { ...task.tables, [port]: input };
+  const setTable = (source: TableSource): void => {
+    if (readsTables(task.program) || !isMain) task.inputs[port] = { kind: 'table', source };
     else
       refuse(
         at,
@@ -113,7 +112,7 @@ function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: 
   const refuseHere: ReportProblem = (_, message) => refuse(at, message);
   const output = fileOutput(task, { filePattern: path!, overwrite: false, ...(format ? { format } : {}) }, at, refuseHere);
   // A copy replaces single files and not the directory, so it has no earlier parts.
-  const replaces = overwrite ?? ('operator' in task.program && task.program.operator === 'copy' ? false : 'parts');
+  const replaces = overwrite ?? (task.program.kind === 'copy' ? false : 'parts');
   addOutput(
     task,
     { ...output, overwrite: replaces, ...(parts && { parts }), ...(format ? { ending: EXTENSIONS[format] } : {}) },

@@ -11,13 +11,13 @@ import { sortOptionsSchema, sortOrder } from './sort-options.ts';
 export function parseSort(options: unknown, at: string, refuse: ReportProblem): SortProgram {
   const parsed = sortOptionsSchema.safeParse(options ?? {});
   for (const { path, message } of parsed.success ? [] : parsed.error.issues.flatMap(issueProblems)) refuse(`${at}.${path}`, message);
-  return { operator: 'sort', order: sortOrder(parsed.data ?? sortOptionsSchema.parse({})), format: { kind: 'lines' } };
+  return { kind: 'sort', order: sortOrder(parsed.data ?? sortOptionsSchema.parse({})), format: { kind: 'lines' } };
 }
 
 /** Splits a sort task into its two tasks. Call this after the task's pipes are connected. */
 export function splitSort(task: Task, program: SortProgram, refuse: ReportProblem): Task[] {
-  const { name, input, output } = task;
-  if (input.kind !== 'files' || output.kind !== 'files') {
+  const { name, inputs, output } = task;
+  if (inputs.input?.kind !== 'files' || output.kind !== 'files') {
     refuse(
       `tasks.${name}.run.operator`,
       '"sort" reads files and writes files; add a pipe from files to it, and one from it to a directory',
@@ -25,9 +25,9 @@ export function splitSort(task: Task, program: SortProgram, refuse: ReportProble
     return [task];
   }
   const parts = `${name}.parts`;
-  const format = input.format as RecordFormat;
+  const format = inputs.input.format as RecordFormat;
   return [
     { ...task, name: parts, program: { ...program, format }, instances: 'auto', output: { kind: 'shuffle', to: name, by: 'range' } },
-    { ...task, program: { ...program, operator: 'merge', format }, input: { kind: 'shuffle', from: [parts] } },
+    { ...task, program: { ...program, kind: 'merge', format }, inputs: { input: { kind: 'shuffle', from: [parts] } } },
   ];
 }

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { issueProblems, type ReportProblem } from '../../../base/problems.ts';
 import { outputsOf, type QueryProgram } from '../../contract.ts';
 import { QUERIES_DIRECTORY } from '../../query-contract.ts';
+import { shuffleSourcesOf } from './inputs.ts';
 import type { OneDestination, Task } from './job.ts';
 
 /** Plans must be in the directory that only services can write. A user-supplied plan could name any files, and read them. */
@@ -18,22 +19,22 @@ const optionsSchema = z.strictObject({
 export function parseStage(options: object | undefined, at: string, refuse: ReportProblem): QueryProgram {
   const parsed = optionsSchema.safeParse(options ?? {});
   for (const { path, message } of parsed.success ? [] : parsed.error.issues.flatMap(issueProblems)) refuse(`${at}.${path}`, message);
-  return { operator: 'query', plan: '', stage: '', ...parsed.data };
+  return { kind: 'query', plan: '', stage: '', ...parsed.data };
 }
 
 /** Validates a stage task once its pipes are connected. `tasks`: all tasks of the document. */
 export function checkStage(
-  { name, instances, input, output }: Task,
+  { name, instances, inputs, output }: Task,
   tasks: Readonly<Record<string, { run: { operator?: string | undefined } }>>,
   refuse: ReportProblem,
 ): void {
   const at = `tasks.${name}.run.operator`;
   if (instances === 'auto') refuse(`tasks.${name}.instances`, 'must be a number for the operator "query": that in its plan');
-  if (input.kind === 'files') refuse(at, '"query" reads the files that its plan names; remove the pipe from files');
+  if (inputs.input?.kind === 'files') refuse(at, '"query" reads the files that its plan names; remove the pipe from files');
   const outputs = outputsOf<OneDestination>(output);
   const shuffles = outputs.filter((one) => one.kind === 'shuffle');
   const published = outputs.find((one) => one.kind === 'files');
-  const peers = [...(input.kind === 'shuffle' ? input.from : []), ...shuffles.map(({ to }) => to)];
+  const peers = [...shuffleSourcesOf({ inputs }), ...shuffles.map(({ to }) => to)];
   const nonQueryPeer = peers.find((each) => tasks[each]?.run.operator !== 'query');
   if (nonQueryPeer !== undefined)
     refuse(at, `"query" can exchange rows only with other tasks that run "query", and not with ${nonQueryPeer}`);

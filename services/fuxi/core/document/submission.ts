@@ -1,6 +1,7 @@
 import { outputsOf } from '../../contract.ts';
 import { imageFileOf } from '../images/reference.ts';
-import { fileSourcesOf, type Job, type OneDestination } from './job.ts';
+import { fileSourcesOf } from './inputs.ts';
+import type { Job, OneDestination } from './job.ts';
 
 /**
  * The statement that a submitter signs if the cluster requires signed jobs: this job, under this workflow id, valid until this time.
@@ -48,10 +49,10 @@ export function fileAccessesOf(job: Pick<Job, 'tasks' | 'after'>): FileAccess[] 
       ...outputsOf<OneDestination>(output).flatMap((one) =>
         one.kind === 'files' ? [{ operation: 'write', path: one.directory } as const] : [],
       ),
-      ...('operator' in program && program.operator === 'copy' ? [{ operation: 'write', path: program.to } as const] : []),
+      ...(program.kind === 'copy' ? [{ operation: 'write', path: program.to } as const] : []),
       ...[archive, programs, imageFileOf(image)].filter((path) => path !== undefined).map(reads),
-      ...('operator' in program && program.operator === 'query' ? [reads(program.plan)] : []),
-      ...('module' in program && program.module.startsWith('pangu://') ? [reads(program.module.replace(/#[^#]*$/, ''))] : []),
+      ...(program.kind === 'query' ? [reads(program.plan)] : []),
+      ...(program.kind === 'module' && program.module.startsWith('pangu://') ? [reads(program.module.replace(/#[^#]*$/, ''))] : []),
     ];
   });
   accesses.push(...(job.after?.files ?? []).map((pattern) => reads(baseDirectoryOf(pattern))));

@@ -1,6 +1,8 @@
 import { isOutsidePath, parseOutsidePath } from '../../../datasets/core/outside-path.ts';
+import { usesConnection } from '../../contract.ts';
 import { keepsRows } from '../../tables-contract.ts';
-import { fileSourcesOf, hasCursor, isExport, type Job, type Task } from './job.ts';
+import { fileSourcesOf } from './inputs.ts';
+import { hasCursor, isExport, type Job, type Task } from './job.ts';
 export interface ConnectionUse {
   name: string;
   /** Absent if the task only takes a slot. */
@@ -17,8 +19,8 @@ export function connectionsOf(task: Task): ConnectionUse[] {
     ...uses.map((name) => ({ name })),
     ...buckets.map((path) => ({ name: parseOutsidePath(path).connection, as: 'bucket' as const })),
   ];
-  if (!('connection' in program)) return found;
-  if (program.operator === 'probe') return [...found, { name: program.connection }];
+  if (!usesConnection(program)) return found;
+  if (program.kind === 'probe') return [...found, { name: program.connection }];
   return [...found, { name: program.connection, as: isExport(program) && 'prefix' in program.to ? 'bucket' : 'database' }];
 }
 

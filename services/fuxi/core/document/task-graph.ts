@@ -2,33 +2,39 @@
 
 import type { ReportProblem } from '../../../base/problems.ts';
 import { findCycle, topologicalOrder } from './dag.ts';
+import { hasInput, inputsOf, shuffleSourcesOf } from './inputs.ts';
 import { isExport, mayReject, NO_TABLE_OUTPUT, publishedOutput, rejectedNameOf, type Task, writesTable } from './job.ts';
 
 type Tasks = Readonly<Record<string, Task>>;
 
 /** The tasks whose tables a task reads, as input or as the values of `forEach`. */
-export function tableSourcesOf({ tables = {}, pendingLoads = [], forEach }: Task): string[] {
-  return [...Object.values(tables), ...pendingLoads, ...(forEach ? [forEach] : [])].flatMap((source) =>
+export function tableSourcesOf({ inputs, pendingLoads = [], forEach }: Task): string[] {
+  const tables = Object.values(inputs).flatMap((input) => (input.kind === 'table' ? input.source : []));
+  return [...tables, ...pendingLoads, ...(forEach ? [forEach] : [])].flatMap((source) =>
     'task' in source && !('isRejected' in source) ? [source.task] : [],
   );
 }
 
-export const treeSourcesOf = ({ fileInputs = {} }: Task): string[] =>
-  Object.values(fileInputs).flatMap((source) => ('task' in source ? source.task : []));
+export const treeSourcesOf = (task: Task): string[] =>
+  inputsOf(task, 'local').flatMap(([, { source }]) => ('task' in source ? source.task : []));
 
-export const rejectersOf = ({ tables = {} }: Task): string[] =>
-  Object.values(tables).flatMap((source) => ('isRejected' in source ? source.task : []));
+export const rejectersOf = (task: Task): string[] =>
+  inputsOf(task, 'table').flatMap(([, { source }]) => ('isRejected' in source ? source.task : []));
 
 /** The tasks that must be done before a task can be planned, because it reads their files. */
 export const plannedSourcesOf = (task: Task): string[] => [...tableSourcesOf(task), ...treeSourcesOf(task), ...rejectersOf(task)];
 
 /** The tasks whose output a task reads. */
-export const sourcesOf = (task: Task): string[] => [...(task.input.kind === 'shuffle' ? task.input.from : []), ...plannedSourcesOf(task)];
+export const sourcesOf = (task: Task): string[] => [...shuffleSourcesOf(task), ...plannedSourcesOf(task)];
+
+export const nonShufflePredecessorsOf = (task: Task): string[] => [
+  ...plannedSourcesOf(task),
+  ...(task.needs ?? []),
+  ...(task.afterChecks ?? []),
+];
 
 /** The tasks that must be done before a task starts. */
-export const predecessorsOf = (task: Task): string[] => [
-  ...new Set([...sourcesOf(task), ...(task.needs ?? []), ...(task.afterChecks ?? [])]),
-];
+export const predecessorsOf = (task: Task): string[] => [...new Set([...shuffleSourcesOf(task), ...nonShufflePredecessorsOf(task)])];
 
 /** Whether the task's input may not exist before other tasks have run. */
 export const waitsForInput = (task: Task): boolean =>
@@ -61,12 +67,12 @@ export function downstreamOf(tasks: Tasks, name: string): Task[] {
 export function orderTasks(tasks: Tasks, refuse: ReportProblem): string[] {
   for (const task of Object.values(tasks)) refuseDependencies(tasks, task, refuse);
   const names = Object.keys(tasks);
-  const earlier = new Map(names.map((name) => [name, predecessorsOf(tasks[name]!).filter((each) => Object.hasOwn(tasks, each))]));
-  const edges = (name: string): string[] => earlier.get(name)!;
-  const cycle = findCycle(names, edges);
-  const isOfPipes = cycle?.every((name) => tasks[name]!.input.kind === 'shuffle');
+  const edges = (name: string): string[] => predecessorsOf(tasks[name]!).filter((each) => Object.hasOwn(tasks, each));
+  const order = topologicalOrder(names, edges);
+  const cycle = order.length < names.length ? findCycle(names, edges) : undefined;
+  const isOfPipes = cycle?.every((name) => hasInput(tasks[name]!, 'shuffle'));
   if (cycle) refuse(isOfPipes ? 'pipes' : 'tasks', `the tasks form a cycle: ${cycle.join(' → ')}`);
-  return topologicalOrder(names, edges);
+  return order;
 }
 
 function refuseDependencies(tasks: Tasks, task: Task, refuse: ReportProblem): void {

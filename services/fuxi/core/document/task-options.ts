@@ -2,7 +2,8 @@
 
 import type { ReportProblem } from '../../../base/problems.ts';
 import { DAY_MS, MINUTE_MS, parseMs } from '../../../base/units.ts';
-import type { LibraryRequest, Program } from '../../contract.ts';
+import { withoutUndefined } from '../../../base/without-undefined.ts';
+import { isOperator, type LibraryRequest, type Program } from '../../contract.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import { parseForEach } from './for-each.ts';
 import type { Task } from './job.ts';
@@ -61,12 +62,12 @@ export function taskOptionsOf(document: UsableDocument, spec: TaskSpec, program:
   if ((options.graceMs ?? 0) > GRACE_MINUTES_MAX * MINUTE_MS) refuse(`${at}.grace`, `must be at most ${GRACE_MINUTES_MAX}m`);
   const both = Object.keys(options.secrets ?? {}).find((name) => Object.hasOwn(env ?? {}, name));
   if (both !== undefined) refuse(`${at}.env.${both}`, 'is also one of the "secrets"; remove one of them');
-  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
+  return withoutUndefined(options) as TaskOptions;
 }
 
-export const runsUserCode = (program: Program): boolean => !('sql' in program || 'operator' in program);
+export const runsUserCode = (program: Program): boolean => !(program.kind === 'sql' || isOperator(program));
 
-export const hasOwnProcess = (program: Program): boolean => 'command' in program || 'function' in program;
+export const hasOwnProcess = (program: Program): boolean => program.kind === 'command' || program.kind === 'function';
 
 const REQUIREMENT_FILES = ['requirements.txt', 'pyproject.toml', '.python-version', 'package.json'];
 
@@ -75,14 +76,16 @@ function librariesOf(document: UsableDocument, spec: TaskSpec, program: Program)
   const hasInlineFile = REQUIREMENT_FILES.some((name) => Object.hasOwn(document.files ?? {}, name));
   // A command in an image gets only the libraries that its own task asks for.
   const inherited =
-    spec.image === undefined || 'function' in program ? (document.requirements ?? ('function' in program || hasInlineFile)) : false;
+    spec.image === undefined || program.kind === 'function'
+      ? (document.requirements ?? (program.kind === 'function' || hasInlineFile))
+      : false;
   const requirements = spec.requirements ?? inherited;
   const usesFiles = requirements === true || requirements === 'auto';
-  const isNode = 'module' in program || ('function' in program && program.language === 'typescript');
+  const isNode = program.kind === 'module' || (program.kind === 'function' && program.language === 'typescript');
   // A list names Python packages, so it neither replaces package.json nor asks for it.
   if (isNode)
-    return usesFiles || (requirements && ('function' in program || hasInlineFile)) ? { files: true, language: 'node' } : undefined;
+    return usesFiles || (requirements && (program.kind === 'function' || hasInlineFile)) ? { files: true, language: 'node' } : undefined;
   const wanted = usesFiles ? ({ files: true } as const) : requirements ? { requirements } : undefined;
-  if ('function' in program) return { ...wanted, language: 'python', needsArrow: true };
+  if (program.kind === 'function') return { ...wanted, language: 'python', needsArrow: true };
   return requirements === 'auto' ? { ...wanted, keepsNodePackages: true } : wanted;
 }

@@ -1,30 +1,29 @@
 /** Describes the programs and pipes of a job in words, for the query `plan`, the Web UI and `feitian job plan`. */
 
-import { outputsOf } from '../../contract.ts';
+import { isOperator, outputsOf } from '../../contract.ts';
 import type { TableDestination } from '../../tables-contract.ts';
 import { describeExport } from '../document/connection-fields.ts';
-import type { FileSource, Job, OneDestination, TableSource, Task } from '../document/job.ts';
-import { isExport, isExtract } from '../document/job.ts';
+import { type Input, isExport, isExtract, type Job, type OneDestination, type Task } from '../document/job.ts';
 import { describeSqlTable } from '../plan/table-partitions.ts';
 
 const SQL_SHOWN_MAX = 100;
 
 export function describeProgram({ program, checksOf }: Task): string {
   if (checksOf !== undefined) return `the checks of ${checksOf}`;
-  if ('operator' in program) {
+  if (isOperator(program)) {
     if (isExport(program)) {
       const destinations = (program.targets?.length ? program.targets : [program.to]).map((to) => describeExport({ ...program, to }));
       return `${program.isDryRun ? 'check' : 'export to'} ${destinations.join(', ')}`;
     }
     if (isExtract(program))
       return `read ${program.source.table ?? 'a query'} of ${program.connection}${program.source.since ? `, by ${program.source.since}` : ''}`;
-    if (program.operator === 'probe') return `connect to ${program.connection}`;
-    if (program.operator === 'copy') return `copy to ${program.to}`;
-    return program.operator === 'query' ? `stage ${program.stage} of a query` : program.operator;
+    if (program.kind === 'probe') return `connect to ${program.connection}`;
+    if (program.kind === 'copy') return `copy to ${program.to}`;
+    return program.kind === 'query' ? `stage ${program.stage} of a query` : program.kind;
   }
-  if ('module' in program) return program.module;
-  if ('function' in program) return program.function;
-  if ('command' in program) return program.command.join(' ');
+  if (program.kind === 'module') return program.module;
+  if (program.kind === 'function') return program.function;
+  if (program.kind === 'command') return program.command.join(' ');
   const sql = program.sql.trim().replace(/\s+/g, ' ');
   return sql.length > SQL_SHOWN_MAX ? `${sql.slice(0, SQL_SHOWN_MAX)}…` : sql;
 }
@@ -46,31 +45,26 @@ export function describePipes({ tasks, order }: Job): PipeDescription[] {
   return order.flatMap((name) => [...pipesInto(tasks[name]!), ...pipesOutOf(tasks[name]!)]);
 }
 
-function pipesInto({ name, input, sideInputs, tables = {}, fileInputs = {}, forEach }: Task): PipeDescription[] {
-  const fromFiles = (port: string, sources: FileSource[], carries: string): PipeDescription[] =>
-    sources.map(({ filePattern }) => ({ from: filePattern, to: `${name}:${port}`, carries }));
-  const fromTable = ([port, source]: [string, TableSource]): PipeDescription[] =>
-    'files' in source
-      ? fromFiles(port, source.files, source.format ?? 'table')
-      : [
-          {
-            from:
-              'task' in source ? `${source.task}:${source.isRejected ? 'rejected' : 'output'}` : `SQL table ${describeSqlTable(source)}`,
-            to: `${name}:${port}`,
-            carries: 'table',
-          },
-        ];
+function pipesInto({ name, inputs, forEach }: Task): PipeDescription[] {
   return [
-    ...Object.entries({ input, ...sideInputs }).flatMap(([port, each]) =>
-      each.kind === 'files' ? fromFiles(port, each.sources, each.format.kind) : [],
-    ),
-    ...Object.entries(tables).flatMap(fromTable),
-    ...Object.entries(fileInputs).map(([port, source]) => ({
-      from: 'task' in source ? `${source.task}:output` : source.filePattern,
-      to: `${name}:${port}`,
-      carries: 'files',
-    })),
+    ...Object.entries(inputs).flatMap(([port, input]) => {
+      const [sources, carries] = describeInput(input);
+      return sources.map((from) => ({ from, to: `${name}:${port}`, carries }));
+    }),
     ...(forEach && 'task' in forEach ? [{ from: `${forEach.task}:output`, to: name, carries: 'values of forEach' }] : []),
+  ];
+}
+
+function describeInput(input: Input): [sources: string[], carries: string] {
+  // A shuffle is listed with the task that writes it.
+  if (input.kind === 'shuffle') return [[], ''];
+  if (input.kind === 'files') return [input.sources.map(({ filePattern }) => filePattern), input.format.kind];
+  if (input.kind === 'local') return [['task' in input.source ? `${input.source.task}:output` : input.source.filePattern], 'files'];
+  const { source } = input;
+  if ('files' in source) return [source.files.map(({ filePattern }) => filePattern), source.format ?? 'table'];
+  return [
+    ['task' in source ? `${source.task}:${source.isRejected ? 'rejected' : 'output'}` : `SQL table ${describeSqlTable(source)}`],
+    'table',
   ];
 }
 

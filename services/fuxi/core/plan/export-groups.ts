@@ -33,7 +33,7 @@ export function groupTaskOf(group: readonly ExportTask[], targets: NonNullable<E
   return {
     ...first,
     program: { ...first.program, targets },
-    tables: Object.fromEntries(group.map((task, i) => [exportPortOf(i), { task: exportedTaskOf(task) }])),
+    inputs: Object.fromEntries(group.map((task, i) => [exportPortOf(i), task.inputs.input!])),
     labels: Object.assign({}, ...group.map(({ labels }) => labels), NODE_LABEL_0_4),
     resources: { ...first.resources, memoryMiB: Math.max(...group.map(({ resources }) => resources.memoryMiB)) },
     ...(Number.isFinite(timeoutMs) && { timeoutMs }),

@@ -1,6 +1,7 @@
 /** What a TaskMaster tells the nodes about a task's files and saved work (files-contract.ts). */
 
 import { type FileSettings, type Narrowing, savedDirectory } from '../../files-contract.ts';
+import { hasInput, tablesOf } from '../document/inputs.ts';
 import { isDivided, mayReject, publishedOutput, type Task } from '../document/job.ts';
 import { hasOwnProcess } from '../document/task-options.ts';
 import { expectsFailures } from '../task-master/retry-rules.ts';
@@ -12,8 +13,10 @@ const REJECTED_ROWS_MAX = 1_000;
 
 /** Whether a node without `FILES_NODE_LABEL` would run the task wrongly. */
 export function needsFileNodes(task: Task): boolean {
-  const hasNamedTable = hasOwnProcess(task.program) && Object.keys(task.tables ?? {}).some((name) => name !== 'input');
-  return Boolean(task.fileInputs || task.graceMs || publishedOutput(task)?.isTree) || hasNamedTable || isDivided(task) || mayReject(task);
+  const hasNamedTable = hasOwnProcess(task.program) && Object.keys(tablesOf(task)).some((name) => name !== 'input');
+  return (
+    Boolean(hasInput(task, 'local') || task.graceMs || publishedOutput(task)?.isTree) || hasNamedTable || isDivided(task) || mayReject(task)
+  );
 }
 
 export function fileSettingsOf(task: Task, { fileInputs, inputFiles }: PlannedTask): FileSettings {

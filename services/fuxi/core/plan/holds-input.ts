@@ -1,4 +1,5 @@
-import { fileSourcesOf, type Job } from '../document/job.ts';
+import { fileSourcesOf } from '../document/inputs.ts';
+import type { Job } from '../document/job.ts';
 
 /** A path of Pangu may be written with or without its cluster. */
 export const withoutCluster = (path: string): string => path.replace(/^pangu:\/\/[^/]*/, '');

@@ -5,9 +5,9 @@
 
 import { textHash } from '../../../base/text-hash.ts';
 import { keepsRows, type LoadProgram } from '../../tables-contract.ts';
-import type { TaskSpec } from '../document/document-schema.ts';
 import { isExtract, type Job, type Task } from '../document/job.ts';
-import { isObject, withQueryFiles } from '../document/query-files.ts';
+import { type JobOrigin, writtenProgramOf } from '../document/origin.ts';
+import { isObject } from '../document/query-files.ts';
 import { sourcesOf } from '../document/task-graph.ts';
 import { STEP_TABLES_DIRECTORY } from '../job-master/pipelines.ts';
 import { definitionOf } from '../reuse/task-definition.ts';
@@ -18,27 +18,27 @@ type Plan = Pick<PlannedTask, 'programs' | 'sourceTypes'>;
 /** Pipelines and outside schedulers have no placeholders. They write dates, and the directory of a run's steps, into the document. */
 const OF_ONE_RUN = new RegExp(String.raw`${STEP_TABLES_DIRECTORY}/[\w.~/-]+/|\d{4}[-/]\d\d[-/]\d\d(T[\d:.]+)?`, 'g');
 
+const NOT_WRITTEN = writtenProgramOf({});
+
 const hashOf = (value: unknown): string => textHash(JSON.stringify(value, withSortedKeys).replace(OF_ONE_RUN, ''));
 
 /**
- * @param document the job as it was submitted, with its placeholders. @param job linked to its tables
+ * @param job linked to its tables
  * @returns a function for the tasks whose plans are final. It hashes each task once, however many loads follow it.
  */
-export function loadPrograms(document: unknown, job: Job, planned: Record<string, Plan>): (task: string) => LoadProgram {
-  const specs = (withQueryFiles(document).document as { tasks: Record<string, Partial<TaskSpec>> }).tasks;
+export function loadPrograms(written: JobOrigin['programs'], job: Job, planned: Record<string, Plan>): (task: string) => LoadProgram {
   const known = new Map<string, LoadProgram>();
 
   function programOf(name: string): LoadProgram {
     if (known.has(name)) return known.get(name)!;
     const task = job.tasks[name]!;
     const upstream = sourcesOf(task).map(programOf);
-    const { run, input, inputs, types, env, requirements } = specs[name] ?? {};
     const { programs = {}, sourceTypes } = planned[name]!;
     // The plan's hashes of the definition depend on the date. Those of files and packages don't.
     const definition = definitionOf(task, false);
     const files = Object.entries(programs).filter(([part]) => !Object.hasOwn(definition, part));
     const columns = Object.entries(sourceTypes?.tasks ?? {}).filter(([source]) => isExtract(job.tasks[source]!.program));
-    const parts = [run, input, inputs, types, env, requirements, files, sourceTypes?.stored, columns.map(([, hash]) => hash)];
+    const parts = [...(written[name] ?? NOT_WRITTEN), files, sourceTypes?.stored, columns.map(([, hash]) => hash)];
     const isTyped = declaresColumns(task, planned[name]!) && upstream.every((each) => each.isTyped);
     known.set(name, { hash: hashOf([parts, upstream.map(({ hash }) => hash)]), isTyped });
     return known.get(name)!;
@@ -51,12 +51,12 @@ export function loadPrograms(document: unknown, job: Job, planned: Record<string
 }
 
 /** Whether the task's columns follow from its program and from the types of its sources, whatever the rows are. */
-function declaresColumns({ program, input, sideInputs = {}, fileInputs }: Task, { sourceTypes }: Plan): boolean {
-  if (!('sql' in program)) return isExtract(program);
-  const hasTypedPipes = [input, ...Object.values(sideInputs)].every(
-    (pipe) => pipe.kind === 'none' || (pipe.kind === 'files' && pipe.format.kind === 'parquet'),
+function declaresColumns({ program, inputs }: Task, { sourceTypes }: Plan): boolean {
+  if (program.kind !== 'sql') return isExtract(program);
+  const hasTypedInputs = Object.values(inputs).every(
+    (input) => input.kind === 'table' || (input.kind === 'files' && input.format.kind === 'parquet'),
   );
-  return hasTypedPipes && !fileInputs && sourceTypes !== undefined && !sourceTypes.isInferred;
+  return hasTypedInputs && sourceTypes !== undefined && !sourceTypes.isInferred;
 }
 
 const withSortedKeys = (_key: string, value: unknown): unknown =>

@@ -5,6 +5,7 @@ import type { WrittenTable } from '../../batch-contract.ts';
 import { splitsOfTable } from '../../batch-contract.ts';
 import { attemptPath, outputDirectory } from '../../contract.ts';
 import { refusedColumn } from '../columns/column-support.ts';
+import { hasInput, inputsOf, tablesOf } from '../document/inputs.ts';
 import { hasCursor, isExtract, programFiles, type Task } from '../document/job.ts';
 import { engineFingerprint } from '../reuse/task-definition.ts';
 import { winningAttempt } from '../task-master/winners.ts';
@@ -13,23 +14,22 @@ import { sourceTypesOf } from './source-types.ts';
 
 /** Whether an earlier task could change a file or a SQL table on which this task's plan depends. */
 export function readsStorage(task: Task): boolean {
-  const { input, sideInputs, tables = {} } = task;
   const hasStoredProgram = programFiles(task).length > 0;
   return (
-    input.kind === 'files' ||
-    (sideInputs ?? task.fileInputs) !== undefined ||
+    hasInput(task, 'files', 'local') ||
     hasStoredProgram ||
     hasCursor(task.program) ||
     isExtract(task.program) ||
-    Object.values(tables).some((each) => !('task' in each))
+    inputsOf(task, 'table').some(([, { source }]) => !('task' in source))
   );
 }
 
 /** The task whose table is the only input of `task`, if a single instance reads it whole. */
 export function onlySourceOf(task: Task): string | undefined {
-  const { tables: { input: table, ...others } = {}, input, program, forEach, isBatched, instances } = task;
-  const isWhole = !('sql' in program) && !forEach && !isBatched && (instances === 'auto' || instances === 1);
-  const isOnly = input.kind === 'none' && Object.keys(others).length === 0 && !readsStorage(task);
+  const { inputs, program, forEach, isBatched, instances } = task;
+  const table = tablesOf(task).input;
+  const isWhole = program.kind !== 'sql' && !forEach && !isBatched && (instances === 'auto' || instances === 1);
+  const isOnly = Object.keys(inputs).length === 1 && !readsStorage(task);
   return table && 'task' in table && !table.isRejected && isWhole && isOnly ? table.task : undefined;
 }
 

@@ -4,14 +4,13 @@ import type { Notes } from '../../../base/notes.ts';
 import type { Splits } from '../../../datasets/contract.ts';
 import type { AttemptReport, BatchRequest, UsedFiles, WrittenTable } from '../../batch-contract.ts';
 import type { KeyColumn, Publication } from '../../connections-contract.ts';
-import type { InstanceValues, QueryProgram, SideInputs, TaskInput, Winners } from '../../contract.ts';
+import type { InstanceValues, SideInputs, TaskInput, Winners } from '../../contract.ts';
 import type { PlannedFiles } from '../../files-contract.ts';
 import type { StoredInputs } from '../../inputs-contract.ts';
 import type { FailedInstance, TaskProgress } from '../../progress-contract.ts';
-import type { SqlProgram } from '../../query-contract.ts';
 import type { ContainerSize } from '../../sql-contract.ts';
 import type { LoadProgram } from '../../tables-contract.ts';
-import type { Task } from '../document/job.ts';
+import type { EncodedProgram, EncodedTask } from '../document/encoding.ts';
 import type { JobLinks } from '../document/link-tables.ts';
 import type { KeptScope, Skipping, StoredFiles } from '../reuse/kept-outputs.ts';
 import type { SourceTypes } from './source-types.ts';
@@ -39,7 +38,7 @@ export interface PlannedTask extends InstanceInputs, Notes {
   sideInputs?: SideInputs;
   fileInputs?: PlannedFiles;
   /** Replaces the task's program: a query with its views and functions, or a stage with its shares. */
-  query?: SqlProgram | QueryProgram;
+  query?: EncodedProgram;
   /** Checks that need no attempt, because their task's attempt, or the counts in its files, have passed them. */
   hasPassed?: true;
   /** Some splits begin within a CSV file. */
@@ -92,7 +91,7 @@ export interface PlannedJob extends Notes {
   /** Set if the output of any task is kept for later runs. */
   kept?: KeptScope;
   /** The stage tasks that replace an SQL task, by the name of that task (task-stages.ts). */
-  stages?: Record<string, Task[]>;
+  stages?: Record<string, EncodedTask[]>;
   /** The finished tasks that a retry has taken over from the failed run. */
   finished?: Pick<FinishedTasks, 'done' | 'repairs' | 'isPublished' | 'publication'>;
 }

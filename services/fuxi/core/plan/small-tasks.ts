@@ -3,6 +3,7 @@
 import type { OwnChecks } from '../../batch-contract.ts';
 import type { TaskProgress } from '../../progress-contract.ts';
 import { checksNameOf } from '../document/checks.ts';
+import { tablesOf } from '../document/inputs.ts';
 import type { Job, Task } from '../document/job.ts';
 import { needsFiles } from '../document/job.ts';
 import type { PlannedTask } from './planned-job.ts';
@@ -19,8 +20,8 @@ export const isSmallOutput = ({ bytesOut, instances }: TaskProgress): boolean =>
 /** The checks that a query can run in its own attempt, because they read nothing but its rows. They would count against its `timeout`. */
 export function ownChecksOf({ tasks, files }: Job, { name, program, timeoutMs }: Task, { instances }: PlannedTask): OwnChecks | undefined {
   const checks = tasks[checksNameOf(name)];
-  if (!checks || !('sql' in program && 'sql' in checks.program) || instances !== 1 || timeoutMs !== undefined) return undefined;
-  const tables = Object.entries(checks.tables ?? {});
+  if (!checks || !(program.kind === 'sql' && checks.program.kind === 'sql') || instances !== 1 || timeoutMs !== undefined) return undefined;
+  const tables = Object.entries(tablesOf(checks));
   const mayOpenFiles = needsFiles(checks) && (checks.package ?? checks.programs ?? files) !== undefined;
   const readsOnlyOwn = tables.every(([, source]) => 'task' in source && source.task === name && !source.isRejected);
   return readsOnlyOwn && !mayOpenFiles ? { sql: checks.program.sql, tables: tables.map(([table]) => table) } : undefined;

@@ -2,6 +2,7 @@
 
 import { textHash } from '../../../base/text-hash.ts';
 import type { TableFormat, TableReading } from '../../../datasets/contract.ts';
+import { inputsOf } from '../document/inputs.ts';
 import type { Task } from '../document/job.ts';
 
 export interface SourceTypes {
@@ -16,9 +17,9 @@ export interface SourceTypes {
 type OpenedTables = Record<string, { reading?: TableReading; format?: TableFormat }>;
 
 /** @param task with the tables of its views. @param definitions the texts of its views and functions */
-export function sourceTypesOf({ tables = {} }: Task, opened: OpenedTables, definitions: Record<string, string> = {}): SourceTypes {
+export function sourceTypesOf(task: Task, opened: OpenedTables, definitions: Record<string, string> = {}): SourceTypes {
   const [stored, tasks]: [(string | undefined)[], SourceTypes['tasks']] = [[], {}];
-  for (const [name, source] of Object.entries(tables)) {
+  for (const [name, { source }] of inputsOf(task, 'table')) {
     const { reading, format = 'parquet' } = opened[name] ?? {};
     const columns = format === 'parquet' ? (reading?.columns ?? []) : [];
     const hash = columns.length > 0 ? textHash(JSON.stringify(columns.map((column) => [column.name, column.type]))) : undefined;

@@ -20,11 +20,15 @@ interface PlannedRun {
 }
 
 /** Builds a task's input. `winners` returns, for each upstream task, the attempts whose output is to be read. */
-export function taskInputOf({ runId, job, planned }: PlannedRun, { name, input }: Task, winners: (source: string) => Winners): TaskInput {
+export function taskInputOf(
+  { runId, job, planned }: PlannedRun,
+  { name, inputs: { input } }: Task,
+  winners: (source: string) => Winners,
+): TaskInput {
   const { splits, table, instances } = planned.tasks[name]!;
   if (table) return { kind: 'files', splits: splits!, ...table };
-  if (input.kind === 'none') return { kind: 'none' };
-  if (input.kind === 'files') return { kind: 'files', splits: splits!, format: input.format };
+  if (input?.kind === 'files') return { kind: 'files', splits: splits!, format: input.format };
+  if (input?.kind !== 'shuffle') return { kind: 'none' };
   const from = input.from.map((source) => {
     const { output, position } = outputTo(job.tasks[source]!, name)!;
     const directory = outputDirectory(runId, source, hasOneOutput(job.tasks[source]!) ? 0 : position);
@@ -36,7 +40,7 @@ export function taskInputOf({ runId, job, planned }: PlannedRun, { name, input }
 
 /** A stage of a SQL query writes one output, which all downstream tasks read. The query's plan says which rows each of them takes. */
 const hasOneOutput = ({ program, output }: Task): boolean =>
-  'operator' in program && program.operator === 'query' && outputsOf<OneDestination>(output).every(({ kind }) => kind === 'shuffle');
+  program.kind === 'query' && outputsOf<OneDestination>(output).every(({ kind }) => kind === 'shuffle');
 
 /**
  * Builds a task's output. A shuffle with `asIs` skips the program's combiner. In a one-to-one shuffle to a command, lines are `verbatim`: they keep a
@@ -51,7 +55,7 @@ export function taskOutputOf({ runId, job, planned }: PlannedRun, task: Task): T
     if (output.kind === 'files') return { kind: 'files', directory, ...(output.format ? { format: output.format } : {}) };
     const by = output.by ?? 'hash';
     const partitions = by === 'hash' ? planned.tasks[output.to]!.instances : 1;
-    const isVerbatim = by === 'one-to-one' && 'command' in job.tasks[output.to]!.program;
+    const isVerbatim = by === 'one-to-one' && job.tasks[output.to]!.program.kind === 'command';
     return {
       kind: 'shuffle',
       directory,

@@ -1,9 +1,11 @@
 /** Combines a task with its plan into what its TaskMaster sends to the nodes. */
 
+import { withoutUndefined } from '../../../base/without-undefined.ts';
 import type { BatchRequest } from '../../batch-contract.ts';
 import { CURRENT_NODE_LABEL, inlineFilesPath } from '../../contract.ts';
 import type { FileSettings } from '../../files-contract.ts';
 import { isManifest, PROJECTS_NODE_LABEL } from '../../project-contract.ts';
+import { hasInput } from '../document/inputs.ts';
 import { type Job, needsFiles, type Task, tablePositionOf } from '../document/job.ts';
 import type { PlannedTask } from './planned-job.ts';
 import { ownChecksOf } from './small-tasks.ts';
@@ -42,7 +44,7 @@ export function taskSettingsOf(runId: string, job: Job, task: Task, planned: Pla
     timeoutMs: task.timeoutMs,
     checks: ownChecksOf(job, task, planned),
   };
-  return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
+  return withoutUndefined(settings);
 }
 
 const withoutKeys = (record: Record<string, string>, keys: object = {}): Record<string, string> =>
@@ -55,8 +57,9 @@ const withoutKeys = (record: Record<string, string>, keys: object = {}): Record<
 export function taskToRun({ forEach: _, programs, ...given }: Task, settings: TaskSettings): Task {
   const labels = isManifest(programs) && { labels: { ...given.labels, ...PROJECTS_NODE_LABEL } };
   const task: Task = programs !== undefined && needsFiles(given) ? { ...given, programs, ...labels } : given;
-  const { program, tables } = task;
-  const usesTables = tables !== undefined || 'function' in program || 'stdout' in program || tablePositionOf(task) >= 0;
+  const { program } = task;
+  const usesTables =
+    hasInput(task, 'table') || program.kind === 'function' || (program.kind === 'command' && program.stdout) || tablePositionOf(task) >= 0;
   return usesTables || Object.keys(settings).length > 0 ? { ...task, labels: { ...task.labels, ...CURRENT_NODE_LABEL } } : task;
 }
 

@@ -4,6 +4,8 @@
  */
 
 import type { QueryPlan } from '../../query-contract.ts';
+import { decodeTask, type EncodedTask } from '../document/encoding.ts';
+import { helperOf } from '../document/helper-task.ts';
 import type { Job, OneDestination, Task } from '../document/job.ts';
 import { upstreamStages } from '../document/query-tasks.ts';
 import { instancesOfStage, labelsOfPlan } from './stage-part.ts';
@@ -24,8 +26,7 @@ export function withTaskNames(task: string, plan: QueryPlan): QueryPlan {
 /** Creates one task per stage. The plan's stages already have their task names; `path` is the plan's path in Pangu. */
 export function tasksOfStages(plan: QueryPlan, path: string, task: Task): Task[] {
   const { stages } = plan;
-  const { labels, resources, maxAttempts, backup, atOnce, timeoutMs, retryDelayMs, memoryMiBMax, when } = task;
-  const inherited = Object.entries({ atOnce, timeoutMs, retryDelayMs, memoryMiBMax, when }).filter(([, value]) => value !== undefined);
+  const { labels, resources, when } = task;
   return stages.map((stage): Task => {
     const from = upstreamStages(stage).map(({ name }) => name);
     const outputs = stages.flatMap((reader) =>
@@ -34,24 +35,22 @@ export function tasksOfStages(plan: QueryPlan, path: string, task: Task): Task[]
       ),
     );
     const isLast = stage.name === task.name;
-    return {
+    return helperOf(task, {
       name: stage.name,
-      program: { operator: 'query', plan: path, stage: stage.name },
+      program: { kind: 'query', plan: path, stage: stage.name },
       instances: instancesOfStage(plan, stage),
       // Only the last stage uses several threads.
       resources: isLast ? resources : { ...resources, cpu: Math.min(1, resources.cpu) },
       ...labelsOfPlan(plan, labels),
-      maxAttempts,
-      backup,
-      ...Object.fromEntries(inherited),
-      input: from.length > 0 ? { kind: 'shuffle', from } : { kind: 'none' },
+      when,
+      inputs: from.length > 0 ? { input: { kind: 'shuffle', from } } : {},
       output: isLast ? task.output : outputs.length === 1 ? outputs[0]! : { kind: 'several', outputs },
-    };
+    });
   });
 }
 
 /** Returns the job with tasks replaced by their stages. `stages` is keyed by the name of the replaced task. */
-export function withStages(job: Job, stages: Readonly<Record<string, Task[]>> = {}): Job {
-  const tasks = job.order.flatMap((name) => (Object.hasOwn(stages, name) ? stages[name]! : [job.tasks[name]!]));
+export function withStages(job: Job, stages: Readonly<Record<string, EncodedTask[]>> = {}): Job {
+  const tasks = job.order.flatMap((name) => (Object.hasOwn(stages, name) ? stages[name]!.map(decodeTask) : [job.tasks[name]!]));
   return { ...job, tasks: Object.fromEntries(tasks.map((task) => [task.name, task])), order: tasks.map(({ name }) => name) };
 }

@@ -17,7 +17,7 @@ export function rowCountWarnings(job: Job, rowsOf: (task: string) => number): No
   const sources = Object.values(job.tasks).filter(({ cursor }) => cursor && !cursor.isAppended);
   const isPartial = (name: string): boolean => upstreamOf(job.tasks, name).some((task) => sources.includes(task));
   const uneven = [...new Set(sources.flatMap((source) => tasksOfCursor(job, source)))].filter((task) => {
-    if ('sql' in task.program || isExport(task.program)) return false;
+    if (task.program.kind === 'sql' || isExport(task.program)) return false;
     const inputs = [...new Set(tableSourcesOf(task))].filter(isPartial);
     // Equal counts can be chance, as for the total of one row. With `batches`, the user says that rows don't depend on each other.
     return inputs.length > 0 && (!task.isBatched || inputs.reduce((sum, name) => sum + rowsOf(name), 0) !== rowsOf(task.name));

@@ -1,8 +1,8 @@
 /** The rules of skipping: which tasks may take their output from an earlier run, and the messages that explain why a task runs. */
 
-import { outputsOf } from '../../contract.ts';
-import type { Job, OneDestination, Task } from '../document/job.ts';
-import { hasCursor } from '../document/job.ts';
+import { isOperator, outputsOf, usesConnection } from '../../contract.ts';
+import { shuffleSourcesOf } from '../document/inputs.ts';
+import { hasCursor, type Job, type OneDestination, ownerOf, type Task } from '../document/job.ts';
 import { ancestorsOf } from '../document/task-graph.ts';
 import type { Fingerprints } from '../plan/planned-job.ts';
 import type { KeptTask } from './kept-outputs.ts';
@@ -18,11 +18,11 @@ export const FRESH_RUN = 'runs again: a fresh run was asked for';
 export function whyNeverSkipped(task: Task, isRepeatable: boolean): string | undefined {
   const { program, cache, when, network, secrets, bind } = task;
   if (when) return 'it has "when"';
-  if ('connection' in program) return 'it reads a database';
+  if (usesConnection(program)) return 'it reads a database';
   if (hasCursor(program)) return 'it has a cursor';
   if (cache !== undefined) return cache ? undefined : 'it has "cache: false"';
-  if ('operator' in program) return ['copy', 'query'].includes(program.operator) ? `it is a ${program.operator}` : undefined;
-  if ('sql' in program)
+  if (isOperator(program)) return ['copy', 'query'].includes(program.kind) ? `it is a ${program.kind}` : undefined;
+  if (program.kind === 'sql')
     return isRepeatable ? undefined : 'its query may use the clock, random numbers, a user-defined function or a local file; see "cache"';
   if (network !== false) return 'its program may use the network; see "cache"';
   return secrets || bind ? 'its secrets may have changed; see "cache"' : undefined;
@@ -33,22 +33,22 @@ export const maySkip = ({ tasks }: Job): boolean => Object.values(tasks).some((t
 
 /** Whether the job's `fresh` forces the task to run, by naming it or an ancestor. A name includes its helper tasks, such as `total.checks`. */
 export function isFresh({ fresh = [], tasks }: Pick<Job, 'fresh' | 'tasks'>, name: string): boolean {
-  return fresh === true || (fresh.length > 0 && [name, ...ancestorsOf(tasks, name)].some((each) => fresh.includes(each.split('.')[0]!)));
+  return fresh === true || (fresh.length > 0 && [name, ...ancestorsOf(tasks, name)].some((each) => fresh.includes(ownerOf(each))));
 }
 
 /** Makes these tasks fresh too. The document can't say so, because it may be signed. */
 export const withFresh = (job: Job, tasks: readonly string[] = []): Job =>
-  tasks.length === 0 || job.fresh === true ? job : { ...job, fresh: [...(job.fresh ?? []), ...tasks.map((name) => name.split('.')[0]!)] };
+  tasks.length === 0 || job.fresh === true ? job : { ...job, fresh: [...(job.fresh ?? []), ...tasks.map(ownerOf)] };
 
-export const hasShuffle = ({ input, output }: Task): boolean =>
-  input.kind === 'shuffle' || outputsOf<OneDestination>(output).some(({ kind }) => kind === 'shuffle');
+export const hasShuffle = ({ inputs, output }: Task): boolean =>
+  inputs.input?.kind === 'shuffle' || outputsOf<OneDestination>(output).some(({ kind }) => kind === 'shuffle');
 
 /** The tasks that shuffles connect with this one, in the job's order. Shuffle data is not kept, so they are skipped together or not at all. */
 export function shuffleGroupOf({ tasks, order }: Job, name: string): string[] {
   const group = new Set([name]);
   for (const member of group) {
-    const { input, output } = tasks[member]!;
-    for (const source of input.kind === 'shuffle' ? input.from : []) group.add(source);
+    const { inputs, output } = tasks[member]!;
+    for (const source of shuffleSourcesOf({ inputs })) group.add(source);
     for (const one of outputsOf<OneDestination>(output)) if (one.kind === 'shuffle') group.add(one.to);
   }
   return group.size === 1 ? [name] : order.filter((each) => group.has(each));
@@ -56,7 +56,10 @@ export function shuffleGroupOf({ tasks, order }: Job, name: string): string[] {
 
 /** Whether each file, or each value of `forEach`, has its own instance, which is skipped by itself. A query can't depend on its instance's number. */
 export const skipsByInstance = (task: Task): boolean =>
-  !task.gang && !hasShuffle(task) && task.instances === 'auto' && (task.cache === true || ('sql' in task.program && Boolean(task.forEach)));
+  !task.gang &&
+  !hasShuffle(task) &&
+  task.instances === 'auto' &&
+  (task.cache === true || (task.program.kind === 'sql' && Boolean(task.forEach)));
 
 export const changedNames = (before: Fingerprints, now: Fingerprints): string[] =>
   [...new Set([...Object.keys(now), ...Object.keys(before)])].filter((name) => before[name] !== now[name]);

@@ -1,6 +1,7 @@
 /** The parts of a task that can change its output. Resources, retries and limits cannot, so editing them does not make it run again. */
 
 import { outputsOf } from '../../contract.ts';
+import { encodeTask } from '../document/encoding.ts';
 import { type OneDestination, readsTables, type Task, writesTable } from '../document/job.ts';
 import { runsUserCode } from '../document/task-options.ts';
 import { isInRegistry } from '../images/reference.ts';
@@ -25,7 +26,15 @@ export const HOUR = 'its hour';
  * @returns values by the names that messages use, as in "its query changed"
  */
 export function definitionOf(task: Task, readsHour: boolean): Record<string, unknown> {
-  const { name: _name, programs: _programs, package: _package, image: _image, cache: _cache, isSelfContained: _self, ...named } = task;
+  const {
+    name: _name,
+    programs: _programs,
+    package: _package,
+    image: _image,
+    cache: _cache,
+    isSelfContained: _self,
+    ...named
+  } = encodeTask(task);
   const { resources: _resources, labels: _labels, backup: _backup, maxAttempts: _attempts, memoryMiBMax: _memory, ...placed } = named;
   const {
     atOnce: _atOnce,
@@ -48,13 +57,13 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
     ...(task.cursor && { cursor: { ...task.cursor, targets: undefined } }),
   };
   const parts = {
-    ['sql' in program ? 'its query' : 'its "run"']: program,
+    [task.program.kind === 'sql' ? 'its query' : 'its "run"']: program,
     [DEFINITION]: { ...others, ...derived, outputs },
     [EACH_VALUES]: forEach,
     'its "requirements"': libraries,
     ...(isInRegistry(task.image) && { 'its image': task.image, [IMAGE_DIGEST]: task.imageDigest }),
     // A query has no environment. Its text has the date and parameters that it uses.
-    ...(variables && runsUserCode(program) && (readsHour ? { [VARIABLES]: variables } : { [VARIABLES]: daily, [HOUR]: variables })),
+    ...(variables && runsUserCode(task.program) && (readsHour ? { [VARIABLES]: variables } : { [VARIABLES]: daily, [HOUR]: variables })),
   };
   return Object.fromEntries(Object.entries(parts).filter(([, part]) => part !== undefined));
 }
@@ -63,7 +72,7 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
 export const engineFingerprint = ({ program }: Task): Fingerprints =>
   readsTables(program) || writesTable(program) ? { "Feitian's SQL engine": '2' } : {};
 
-export const isPythonFunction = (program: Task['program']): boolean => 'function' in program && program.language === 'python';
+export const isPythonFunction = (program: Task['program']): boolean => program.kind === 'function' && program.language === 'python';
 
 /** Outdates kept outputs, but no cursor, trial or retry. A Python function's table of version 0.3 lacks its original types. */
 export const formatFingerprint = ({ program }: Task): Fingerprints =>

@@ -49,9 +49,8 @@ export function identityOf(document: unknown, { plannedMs, hasParent, memo }: Ru
   const timetable = timetableOf(fields);
   const hasDate = typeof fields.date === 'string' && !Number.isNaN(localMsOf(fields.date));
   const parameters = Object.entries(typeof fields.parameters === 'object' ? (fields.parameters ?? {}) : {});
-  return {
-    // No job can have the name of a trial, so no `after` and no calendar counts one.
-    name: `${textOr(fields.name, 'unnamed')}${fields.trial ? ' (trial)' : ''}`,
+  const identity = {
+    name: textOr(fields.name, 'unnamed'),
     user: textOr(fields.user, 'default'),
     quotaGroup: textOr(fields.quotaGroup, 'default'),
     ...dateAndPeriodOf(timetable, hasDate ? (fields.date as string) : timetable.dateAt(plannedMs)),
@@ -59,9 +58,13 @@ export function identityOf(document: unknown, { plannedMs, hasParent, memo }: Ru
     parameters: Object.fromEntries(parameters.filter(([, value]) => typeof value === 'string')),
     isDated: isDated(document),
     // An undated child workflow is a step of a pipeline. The child jobs of a backfill have dates, so they are not.
-    isStep: Boolean(fields.trial) || fields.partOf !== undefined || (hasParent && !isDated(document)),
+    isStep: fields.partOf !== undefined || (hasParent && !isDated(document)),
   };
+  return fields.trial ? asTrial(identity) : identity;
 }
+
+/** No job can have the name of a trial, so no `after` and no calendar counts one. */
+export const asTrial = (identity: RunIdentity): RunIdentity => ({ ...identity, name: `${identity.name} (trial)`, isStep: true });
 
 export const dateAndPeriodOf = (timetable: Timetable, date: string): Pick<RunIdentity, 'date' | 'period'> => ({
   date: dateOf(localMsOf(date)),

@@ -1,56 +1,53 @@
 /** What the record of a successful run says about its outputs. A repair can't read that from the schedule, whose document may have changed since. */
+
+import { usesConnection } from '../../contract.ts';
+import { modeOf } from '../../tables-contract.ts';
 import { describeExport } from '../document/connection-fields.ts';
 import { declaredInputs, declaredOutputs } from '../document/declared-data.ts';
-import { hasCursor, isExport, isExtract, type Job, publishedOutput, type Task } from '../document/job.ts';
-import type { RowChanges } from '../document/row-changes.ts';
+import { hasCursor, isExport, isExtract, type Job, outputModeOf, type Task, targetTableOf } from '../document/job.ts';
+import type { JobOrigin } from '../document/origin.ts';
 import { upstreamOf } from '../document/task-graph.ts';
-import { type JsonObject, localTime, mentionsDate } from './job-dates.ts';
+import { localTime } from './job-dates.ts';
 
 /** @param job linked */
-export function runWrites(document: JsonObject, job: Job, nowMs: number): { writeModes: Record<string, string>; isCumulative: boolean } {
-  const isAhead = job.date !== undefined && job.date > localTime(document.timezone, nowMs);
+export function runWrites(origin: JobOrigin, job: Job, nowMs: number): { writeModes: Record<string, string>; isCumulative: boolean } {
+  const isAhead = job.date !== undefined && job.date > localTime(origin.timezone, nowMs);
   return {
     writeModes: Object.fromEntries(
       Object.values(job.tasks)
         .flatMap((task) => tableWriteOf(task) ?? [])
         .map(({ table, mode }) => [table, mode]),
     ),
-    isCumulative: !isAhead && isCumulative(document, job),
+    isCumulative: !isAhead && !origin.mentionsDate && isCumulative(job),
   };
 }
 
 /** The SQL table or outside table that a task writes. `mode` is `replace`, `append`, or such as `key (id)`. */
-export function tableWriteOf({ load, program }: Task): { table: string; mode: string } | undefined {
-  if (isExport(program) && 'table' in program.to) return { table: describeExport(program), mode: modeOf(program.to) };
-  return load && { table: load.table.toLowerCase(), mode: modeOf(load) };
+export function tableWriteOf(task: Task): { table: string; mode: string } | undefined {
+  const target = targetTableOf(task);
+  if (!target) return undefined;
+  const key = target.key?.map((name) => name.toLowerCase()).sort();
+  return {
+    table: isExport(task.program) ? describeExport(task.program) : target.table,
+    mode: key ? `key (${key.join(', ')})` : modeOf(target),
+  };
 }
 
-const modeOf = ({ key, append }: RowChanges): string =>
-  key
-    ? `key (${key
-        .map((name) => name.toLowerCase())
-        .sort()
-        .join(', ')})`
-    : append
-      ? 'append'
-      : 'replace';
-
 /** Whether the outputs are the same whether or not the runs for earlier dates have happened. In doubt they are not. */
-function isCumulative(document: JsonObject, job: Job): boolean {
-  const writers = Object.values(job.tasks).filter((task) => task.load || publishedOutput(task) || isExport(task.program));
+function isCumulative(job: Job): boolean {
+  const writers = Object.values(job.tasks).filter(outputModeOf);
   const bringsAllRows = (writer: Task): boolean => {
     const tasks = upstreamOf(job.tasks, writer.name);
     if (tasks.some(({ program }) => hasCursor(program))) return true;
-    return tableWriteOf(writer)?.mode !== 'append' && !tasks.some((task) => task.mayFail || mayReadDate(task));
+    return outputModeOf(writer) !== 'append' && !tasks.some((task) => task.mayFail || mayReadDate(task));
   };
-  const work = [document.tasks, document.pipes, document.files];
   const written = new Set(upstreamOf(job.tasks, ...writers.map(({ name }) => name)));
   const hasOtherWork = Object.values(job.tasks).some((task) => !task.when && mayReadDate(task) && !written.has(task));
-  return writers.length > 0 && !mentionsDate(work) && writers.every(bringsAllRows) && !hasOtherWork && !mayReadOwnOutput(job);
+  return writers.length > 0 && writers.every(bringsAllRows) && !hasOtherWork && !mayReadOwnOutput(job);
 }
 
 /** A user's program can read the date without a placeholder. */
-export const mayReadDate = ({ program }: Task): boolean => !('sql' in program || 'connection' in program);
+export const mayReadDate = ({ program }: Task): boolean => !(program.kind === 'sql' || usesConnection(program));
 
 function mayReadOwnOutput(job: Job): boolean {
   const tasks = Object.entries(job.tasks).filter(([, { checksOf }]) => checksOf === undefined);

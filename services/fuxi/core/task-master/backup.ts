@@ -3,6 +3,8 @@
  * have finished, an instance that takes much longer than they did for the same number of bytes gets a second attempt on another node. The attempt
  * that ends first wins.
  */
+
+import { isOperator } from '../../contract.ts';
 import type { Job, Task } from '../document/job.ts';
 import { expectedMs, type Timings } from './timings.ts';
 
@@ -21,13 +23,10 @@ export interface BackupRule {
  * without any output. The parser can't do this, because its result is what submitters sign, and only linking shows whether a task's table is read.
  * @param job a linked job
  */
-export function withoutUnaskedBackups(job: Job, document: unknown): Job {
-  const specs = (document as { tasks?: Record<string, { backup?: { enabled?: boolean } }> }).tasks;
+export function withoutUnaskedBackups(job: Job): Job {
   const settle = (task: Task): Task => {
-    const mustRunOnce = task.maxAttempts === 1 || (task.output.kind === 'none' && !('operator' in task.program));
-    // A helper task, such as `totals.checks`, has the settings of its task.
-    const isAsked = specs?.[task.name.split('.')[0]!]?.backup?.enabled === true;
-    return task.backup.enabled && mustRunOnce && !isAsked
+    const mustRunOnce = task.maxAttempts === 1 || (task.output.kind === 'none' && !isOperator(task.program));
+    return task.backup.enabled && mustRunOnce && !task.wantsBackups
       ? { ...task, backup: { ...task.backup, enabled: false, wasDefault: true } }
       : task;
   };

@@ -50,8 +50,8 @@ const rejectedIn = (failed: readonly FailedInstance[]): number => failed.reduce(
 const examplesOf = (failed: readonly FailedInstance[]): string[] =>
   failed.flatMap(({ rejected }) => rejected?.examples ?? []).slice(0, SHOWN_MAX);
 
-const describeCount = ({ tables }: Task, failed: readonly FailedInstance[]): string =>
-  quantity(rejectedIn(failed), tables?.input ? 'row' : 'file');
+const describeCount = ({ inputs }: Task, failed: readonly FailedInstance[]): string =>
+  quantity(rejectedIn(failed), inputs.input?.kind === 'table' ? 'row' : 'file');
 
 export function describeRejected(task: Task, failed: readonly FailedInstance[]): Notes {
   if (rejectedIn(failed) === 0) return {};

@@ -19,8 +19,8 @@ import type { PreparedProgram } from '../runner-services.ts';
 
 const RECORDS_PER_TURN = 1 << 16;
 
-export function prepareSort({ operator, order, format }: SortProgram): PreparedProgram {
-  if (operator === 'sort') {
+export function prepareSort({ kind, order, format }: SortProgram): PreparedProgram {
+  if (kind === 'sort') {
     return {
       ...(order.unique ? { combine: firstValue } : {}),
       async run(input, output, counts) {

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { checkSubmitter } from '../../../../activities/fuxi/admit/check-submitter.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
+import { encodeJob } from '../../../../services/fuxi/core/document/encoding.ts';
 import type { Job } from '../../../../services/fuxi/core/document/job.ts';
 import { fileAccessesOf } from '../../../../services/fuxi/core/document/submission.ts';
 import { jobChallenge } from '../../../../services/fuxi/sign-job.ts';
@@ -57,7 +58,7 @@ async function holder(capabilities: readonly string[], by = issuer) {
 }
 
 async function signed(capabilities: readonly string[], { job = jobOf(), id = 'wf', expires = LATER_S, by = issuer } = {}): Promise<Job> {
-  const { token, proof } = (await holder(capabilities, by)).present(jobChallenge('local', job, id, expires));
+  const { token, proof } = (await holder(capabilities, by)).present(jobChallenge('local', encodeJob(job), id, expires));
   return { ...job, submitter: { token, proof: Buffer.from(proof).toString('base64url'), expires } };
 }
 
@@ -115,7 +116,7 @@ describe('a job that says who submits it', () => {
   test('is not made of what its submitter shows to a server', async () => {
     const job = jobOf();
     // A server may choose the nonce, and without TLS that is all that there is.
-    const { nonce } = jobChallenge('local', job, 'wf', LATER_S);
+    const { nonce } = jobChallenge('local', encodeJob(job), 'wf', LATER_S);
     const { token, proof } = (await holder(ENOUGH)).present({ cluster: 'local', nonce });
     const stolen = { ...job, submitter: { token, proof: Buffer.from(proof).toString('base64url'), expires: LATER_S } };
     expect(await outcome(stolen)).toMatch(/^SubmitterUnknown/);

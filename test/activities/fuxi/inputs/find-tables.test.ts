@@ -7,6 +7,7 @@ import type { InputServices } from '../../../../activities/fuxi/inputs/find-inpu
 import { findTableFiles, type StoredSource } from '../../../../activities/fuxi/inputs/find-tables.ts';
 import { resolveTask } from '../../../../activities/fuxi/inputs/resolve-task.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
+import { tablesOf } from '../../../../services/fuxi/core/document/inputs.ts';
 import { linkQueries } from '../../../../services/fuxi/sql/link-queries.ts';
 import { nameJobTables } from '../../../../services/odps/stages/name-job-tables.ts';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
@@ -56,7 +57,7 @@ async function sourcesOf(task: object): Promise<Record<string, StoredSource>> {
   const parsed = parseJob({ name: 'report', date: '2026-01-02', tasks: { report: { ...task, result: true } } });
   const linked = parsed.ok ? await linkQueries(parsed.job, nameJobTables, async () => ({ connection: duckDb, close() {} })) : parsed;
   if (!linked.ok) throw new Error(JSON.stringify(linked.problems));
-  return linked.job.tasks.report!.tables as Record<string, StoredSource>;
+  return tablesOf(linked.job.tasks.report!) as Record<string, StoredSource>;
 }
 
 /** Runs a query over the files of these sources. @returns its sorted rows, and the number of files */

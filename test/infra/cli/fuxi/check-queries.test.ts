@@ -8,7 +8,7 @@ function jobWith(task: string, checks: object) {
   const document = { name: 'checked', tasks: { [task]: { run: { sql: 'select 1 as id' }, checks } } };
   const parsed = parseJob(document);
   assert(parsed.ok);
-  return [parsed.job, document] as const;
+  return parsed.job;
 }
 
 it.each([
@@ -16,12 +16,12 @@ it.each([
   ['input', { notNull: ['id'] }],
   ['orders', { sql: 'from orders anti join customers using (id)' }],
 ])('links the checks of %s as the worker does', async (task, checks) => {
-  const [job, document] = jobWith(task, checks);
-  expect(await checkQueries(job, document)).toEqual({ ...(await linkQueries(job, nameJobTables)), ok: true });
+  const job = jobWith(task, checks);
+  expect(await checkQueries(job)).toEqual({ ...(await linkQueries(job, nameJobTables)), ok: true });
 });
 
 it("finds a mistake in a check's own SQL", async () => {
-  expect(await checkQueries(...jobWith('orders', { sql: 'from orders where' }))).toMatchObject({
+  expect(await checkQueries(jobWith('orders', { sql: 'from orders where' }))).toMatchObject({
     problems: [{ path: 'tasks.orders.checks' }],
   });
 });

@@ -69,7 +69,10 @@ function jobOf(script: string, kind = 'project') {
     const reads = new FileReads(work, accessTimes);
     restoreLinks(work, project?.manifest.files.flatMap(({ link }) => link ?? []) ?? [], []);
     const output = shell(work, script);
-    kept.push({ output, hashes: await withUsedFiles(pangu, { programs: project?.path }, programs.hashes, reads.usedBy(task.run)) });
+    kept.push({
+      output,
+      hashes: await withUsedFiles(pangu, { programs: project?.path }, programs.hashes, reads.usedBy({ kind: 'command', ...task.run })),
+    });
     return { output, isSkipped: false };
   };
 }

@@ -8,7 +8,8 @@ import { newId } from '../../../../services/base/ids.ts';
 import { asTableFiles, FileInput, inferParquetSchema, inferTable } from '../../../../services/datasets/client.ts';
 import type { TableFormat } from '../../../../services/datasets/contract.ts';
 import type { AttemptResult } from '../../../../services/fuxi/batch-contract.ts';
-import { attemptPath, type OneOutput, type Program, type TaskInput } from '../../../../services/fuxi/contract.ts';
+import { attemptPath, type OneOutput, type TaskInput } from '../../../../services/fuxi/contract.ts';
+import { decodeProgram, type EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { readTableSchema } from '../../../../services/fuxi/functions/read-schema.ts';
 import { type AttemptAssignment, toEnvironment } from '../../../../services/fuxi/runner/messages.ts';
 import { RunnerProcess } from '../../../../services/fuxi/tubo/runner-process.ts';
@@ -19,7 +20,7 @@ export type FilesInput = TaskInput & { kind: 'files'; splits: object };
 export type Failed = AttemptResult & { ok: false };
 
 export interface TaskSpec extends Partial<Pick<AttemptAssignment, 'input' | 'sideInputs' | 'timeoutMs' | 'env' | 'isDivided'>> {
-  program: Program;
+  program: EncodedProgram;
   files?: Record<string, string>;
   /** One instance for each. @default one instance for each part of the input */
   values?: NonNullable<AttemptAssignment['values']>[];
@@ -76,7 +77,8 @@ export class TableTasks {
   /** Runs the instances one after the other in one container. Rejects with the first failed attempt as the cause. */
   async run(spec: TaskSpec): Promise<TaskRun> {
     const { pangu } = this.cluster;
-    const { program, input = { kind: 'none' }, sideInputs, memoryMiB = MEMORY_MIB } = spec;
+    const program = decodeProgram(spec.program);
+    const { input = { kind: 'none' }, sideInputs, memoryMiB = MEMORY_MIB } = spec;
     const task = newId('task');
     const { runner, directory } = await this.#runnerFor(spec, memoryMiB);
     for (const [name, text] of Object.entries(spec.files ?? {})) {

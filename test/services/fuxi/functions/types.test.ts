@@ -5,6 +5,7 @@ import { quoted } from '../../../../services/base/sql-quote.ts';
 import { refusedColumn } from '../../../../services/fuxi/core/columns/column-support.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { type FilesInput, lacksPythonTables, python, TableTasks, type TaskSpec, typescript } from './table-tasks.ts';
+import { decodeProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 
 let tasks: TableTasks;
 beforeAll(async () => {
@@ -70,8 +71,8 @@ describe.skipIf(lacksPythonTables())('column types', () => {
 
 test('only functions and tables refuse a type, at any depth', () => {
   const columns = [{ name: 'a', type: 'STRUCT("UNION(" INTEGER, v VARIANT[])' }];
-  expect(refusedColumn(columns, { sql: 'from input' })).toBeUndefined();
-  expect(refusedColumn(columns, SAME_ROWS.program)).toMatch(/^the column "a" has the type STRUCT.*"a"::JSON$/);
+  expect(refusedColumn(columns, { kind: 'sql', sql: 'from input' })).toBeUndefined();
+  expect(refusedColumn(columns, decodeProgram(SAME_ROWS.program))).toMatch(/^the column "a" has the type STRUCT.*"a"::JSON$/);
   expect(refusedColumn([{ name: 'a', type: 'STRUCT("UNION(" INTEGER)' }], 'table')).toBeUndefined();
   expect(refusedColumn([{ name: 'a', type: 'STRUCT(INTEGER, TIME WITH TIME ZONE)' }], 'table')).toBeDefined();
 });

@@ -10,6 +10,7 @@ import { lacks, lacksRoot } from '../../../helpers/requirements.ts';
 import { IMAGE_PREFIX, nodeLayer, pythonLayer, shellLayer } from '../../../helpers/runtime-layers.ts';
 import { type Files, tgzOf, wheel, writeFiles } from '../../libraries/tiny-packages.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 
 const PYTHON = {
   program: { function: 'main.py#run', language: 'python' },
@@ -47,7 +48,7 @@ describe.skipIf(lacksRoot() || lacks('docker-registry') || lacks("Debian's Pytho
       rmSync(wheels, { recursive: true });
     }, 120_000);
 
-    async function run(image: string, task: Pick<BatchRequest, 'program' | 'libraries'>, files: Files): Promise<unknown> {
+    async function run(image: string, task: Pick<BatchRequest, 'libraries'> & { program: EncodedProgram }, files: Files): Promise<unknown> {
       const job = await node.job();
       const directory = await job.directory('a');
       await node.pangu.writeFile(`${directory}/package.tgz`, tgzOf(files));

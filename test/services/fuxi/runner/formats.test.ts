@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { InputFormat } from '../../../../services/datasets/contract.ts';
-import { attemptPath, type Program } from '../../../../services/fuxi/contract.ts';
+import { attemptPath } from '../../../../services/fuxi/contract.ts';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;
@@ -12,7 +13,7 @@ afterAll(() => node?.stop());
 const TEXTS: Record<string, string> = { 'a.txt': 'one\r\ntwo', 'empty.txt': '', 'b.txt': 'three' };
 
 /** Runs a program in one instance that reads all texts. */
-async function run(program: Program, format: InputFormat, memoryMiB = 256) {
+async function run(program: EncodedProgram, format: InputFormat, memoryMiB = 256) {
   const job = await node.job();
   const files = Object.keys(TEXTS).map((name) => `/${job.runId}/${name}`);
   await Promise.all(Object.values(TEXTS).map((text, i) => node.pangu.writeFile(files[i]!, text, { parents: true })));

@@ -7,13 +7,13 @@ import type { SplitsFile } from '../../../../services/datasets/contract.ts';
 import type { AttemptResult, BatchHeartbeat, BatchRequest, BatchResult, PartialSignal } from '../../../../services/fuxi/batch-contract.ts';
 import {
   jobDirectory,
-  type Program,
   type SideInputs,
   type TaskInput,
   type TaskOutput,
   taskDirectory,
   type WorkflowPort,
 } from '../../../../services/fuxi/contract.ts';
+import { decodeProgram, type EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { startTubo, type Tubo } from '../../../../services/fuxi/tubo/server.ts';
 import type { PanguClient } from '../../../../services/pangu/contract.ts';
 import { type PanguCluster, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
@@ -44,7 +44,7 @@ export interface TestJob {
 
 export interface BatchSpec {
   task: string;
-  program: Program;
+  program: EncodedProgram;
   input?: TaskInput;
   sideInputs?: SideInputs;
   output?: TaskOutput;
@@ -132,7 +132,7 @@ async function newJob(pangu: PanguClient, tubo: Tubo): Promise<TestJob> {
     batch: 1,
     container: { id: batch.container ?? 'shared', node: batch.node ?? tubo.node },
     resources: { cpu: 1, memoryMiB: batch.memoryMiB ?? 256, virtual: {} },
-    program: batch.program,
+    program: decodeProgram(batch.program),
     ...(batch.package === undefined ? {} : { package: batch.package }),
     ...(batch.image === undefined ? {} : { image: batch.image }),
     ...(batch.network === undefined ? {} : { network: batch.network }),

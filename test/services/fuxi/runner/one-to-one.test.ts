@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { attemptPath, outputDirectory, type Program } from '../../../../services/fuxi/contract.ts';
+import { attemptPath, outputDirectory } from '../../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
+import { type EncodedProgram, encodeProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import type { PlannedJob } from '../../../../services/fuxi/core/plan/planned-job.ts';
 import { taskInputOf, taskOutputOf } from '../../../../services/fuxi/core/plan/task-io.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
@@ -20,7 +21,7 @@ beforeAll(async () => {
 afterAll(() => node?.stop());
 
 /** What each reader publishes. All of them read the same writer `one-to-one`. */
-async function through(writer: Program, ...readers: Program[]): Promise<string[]> {
+async function through(writer: EncodedProgram, ...readers: EncodedProgram[]): Promise<string[]> {
   const names = readers.map((_, i) => `read${i}`);
   const parsed = parseJob({
     name: 'pipe',
@@ -37,7 +38,7 @@ async function through(writer: Program, ...readers: Program[]): Promise<string[]
   for (const task of job.order.map((name) => job.tasks[name]!)) {
     await node.pangu.mkdir(outputDirectory(runId, task.name, 1), { recursive: true });
     const input = taskInputOf({ runId, job, planned }, task, () => ({ instances: 1, first: 1, exceptions: {} }));
-    okay(await run({ task: task.name, program: task.program, input, output: taskOutputOf({ runId, job, planned }, task) }));
+    okay(await run({ task: task.name, program: encodeProgram(task.program), input, output: taskOutputOf({ runId, job, planned }, task) }));
   }
   const files = await Promise.all(names.map((name) => node.pangu.readFile(attemptPath(outputDirectory(runId, name, 0), 0, 1))));
   return files.map((file) => file.toString('latin1'));
@@ -63,7 +64,7 @@ test('a module that reads values after their reduce has returned fails', async (
   );
 });
 
-test.each<[string, Program, string]>([
+test.each<[string, EncodedProgram, string]>([
   ['a module', { module: 'pangu://test/ends.mjs#write' }, '10,paid\na\t1\nb\tc\n'],
   ['a query with one column', { sql: "values ('10,paid'), (null)" }, '10,paid\n\n'],
   ['a query with two columns', { sql: "values ('a', 1), ('b', null)" }, 'a\t1\nb\t\n'],

@@ -7,7 +7,6 @@ import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { create } from 'tar';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Program } from '../../../../services/fuxi/contract.ts';
 import { ForkServer } from '../../../../services/fuxi/runner/command/fork-server.ts';
 import { removeLeftovers } from '../../../../services/fuxi/tubo/leftovers.ts';
 import { createShortTmp } from '../../../../services/fuxi/tubo/short-tmp.ts';
@@ -19,6 +18,7 @@ import { type BatchSpec, failureOf, type NodeUnderTest, okay, startNodeUnderTest
 const PROBE = `import fs from 'node:fs';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { type EncodedProgram, type EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 export async function probe() {
   const tmp = process.env.TMPDIR, socket = tmp + '/' + 's'.repeat(70);
   const server = createServer().listen(socket);
@@ -45,7 +45,7 @@ for (const useSandbox of [false, true])
     });
     afterAll(() => node?.stop());
 
-    async function run(program: Program, more: Partial<BatchSpec> = {}) {
+    async function run(program: EncodedProgram, more: Partial<BatchSpec> = {}) {
       const job = await node.job();
       const result = await job.run({ task: 't', program, ...more });
       const tubo = node.cluster.cluster.kuafu.service(tuboService, 'nuwa://test/tubo/n1');
@@ -77,7 +77,7 @@ for (const useSandbox of [false, true])
       expect((await run(sh('cat /dev/stdin /dev/stdin > /dev/stdout'), { input })).log).toBe('a\nb\n');
     });
 
-    test.each<Program>([sh('cat >> data/in; cp data/in out/copy'), { function: 'probe.mjs#copy', language: 'typescript' }])(
+    test.each<EncodedProgram>([sh('cat >> data/in; cp data/in out/copy'), { function: 'probe.mjs#copy', language: 'typescript' }])(
       '%j may write at its fixed paths',
       async (program) => {
         const job = await node.job();
@@ -94,7 +94,7 @@ for (const useSandbox of [false, true])
       },
     );
 
-    test.each<Program>([
+    test.each<EncodedProgram>([
       { command: [process.execPath, 'probe.mjs', 'now'] },
       { function: 'probe.mjs#probe', language: 'typescript' },
       { module: 'probe.mjs#source' },

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { attemptPath, type OneOutput, type Program, type Shuffle } from '../../../../services/fuxi/contract.ts';
+import { attemptPath, type OneOutput, type Shuffle } from '../../../../services/fuxi/contract.ts';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;
@@ -8,7 +9,7 @@ beforeAll(async () => {
 });
 afterAll(() => node?.stop());
 
-test.each<[string, Program]>([
+test.each<[string, EncodedProgram]>([
   ['a command', { command: ['printf', 'b\\t2\\na\\t1\\n'] }],
   ['a module', { module: 'pangu://test/write.ts#write' }],
   ['a query', { sql: "select * from (values ('b', 2), ('a', 1))" }],

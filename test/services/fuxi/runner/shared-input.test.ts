@@ -6,7 +6,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { InputFormat } from '../../../../services/datasets/contract.ts';
 import { SharedFiles } from '../../../../services/datasets/files/shared-files.ts';
 import { versionOf } from '../../../../services/datasets/files-contract.ts';
-import { attemptPath, type Program } from '../../../../services/fuxi/contract.ts';
+import { attemptPath } from '../../../../services/fuxi/contract.ts';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let directory: string;
@@ -23,7 +24,7 @@ afterAll(async () => {
 const NAME = 'with "quotes",\nand caf\udce9.txt.gz';
 
 /** Cuts `plain` in two, and gives `NAME` to the second instance. */
-async function run(program: Program, format: InputFormat, meanwhile = async (): Promise<void> => {}) {
+async function run(program: EncodedProgram, format: InputFormat, meanwhile = async (): Promise<void> => {}) {
   const names = ['plain', NAME];
   const bytesOfNames = [
     Buffer.from('plain'),

@@ -1,7 +1,8 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { attemptPath, type Program } from '../../../../services/fuxi/contract.ts';
+import { attemptPath } from '../../../../services/fuxi/contract.ts';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { type BatchSpec, type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;
@@ -14,7 +15,7 @@ beforeEach(() => void memoryMiB++);
 afterAll(() => node?.stop());
 
 /** Runs a job of one task. Text is the source of a module, always at the same path. @returns its output, and the process that ran it */
-async function run(code: string | Program, more: Partial<BatchSpec> = {}): Promise<{ output: string; pid: number }> {
+async function run(code: string | EncodedProgram, more: Partial<BatchSpec> = {}): Promise<{ output: string; pid: number }> {
   if (typeof code === 'string') await node.pangu.writeFile('/program.ts', code);
   const program = typeof code === 'string' ? { module: 'pangu://test/program.ts#main' } : code;
   const job = await node.job();

@@ -1,12 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  attemptPath,
-  type Program,
-  rangesDirectory,
-  type Shuffle,
-  type TaskInput,
-  type TaskOutput,
-} from '../../../../services/fuxi/contract.ts';
+import { attemptPath, rangesDirectory, type Shuffle, type TaskInput, type TaskOutput } from '../../../../services/fuxi/contract.ts';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;
@@ -18,10 +12,10 @@ afterAll(() => node?.stop());
 const INSTANCES = 3;
 const all = Array.from({ length: INSTANCES }, (_, i) => i);
 /** Each instance writes the same keys, in no order. */
-const write: Program = { command: ['sh', '-c', 'for key in c a d b a; do printf "%s\\t%s\\n" $key $FEITIAN_INSTANCE; done'] };
+const write: EncodedProgram = { command: ['sh', '-c', 'for key in c a d b a; do printf "%s\\t%s\\n" $key $FEITIAN_INSTANCE; done'] };
 
 /** What each instance of the second task reads. */
-async function read(by: Shuffle, program: Program = write): Promise<string[]> {
+async function read(by: Shuffle, program: EncodedProgram = write): Promise<string[]> {
   const job = await node.job();
   const shuffled: TaskOutput = { kind: 'shuffle', directory: await job.directory('write'), partitions: 1, by };
   okay(await job.run({ task: 'write', program, output: shuffled, instances: all }));

@@ -2,7 +2,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { attemptPath, type Program, type TaskInput, type TaskOutput } from '../../../../services/fuxi/contract.ts';
+import { attemptPath, type TaskInput, type TaskOutput } from '../../../../services/fuxi/contract.ts';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { planSplits } from '../../../../services/fuxi/core/plan/splits.ts';
 import { awkwardTexts, referenceCounts, sortedLines } from '../../../helpers/word-count.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
@@ -35,7 +36,7 @@ afterAll(async () => {
   if (local) await rm(local, { recursive: true });
 });
 
-async function wordCount(map: Program, reduce: Program, memoryMiB = 256) {
+async function wordCount(map: EncodedProgram, reduce: EncodedProgram, memoryMiB = 256) {
   const job = await node.job();
   const maps = splits.instances.length;
   const input: TaskInput = { kind: 'files', splits: await job.splits(splits), format: { kind: 'lines' } };
@@ -100,7 +101,7 @@ describe('the word count', () => {
          },
        };`,
     );
-    const module = (name: string): Program => ({ module: `pangu://test/simple.ts#${name}` });
+    const module = (name: string): EncodedProgram => ({ module: `pangu://test/simple.ts#${name}` });
     const plain = await wordCount(module('plain'), module('slow'));
     expect(plain.lines).toEqual(reference);
     const combined = await wordCount(module('combined'), module('slow'));

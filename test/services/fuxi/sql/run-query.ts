@@ -7,6 +7,7 @@ import type { PlannedJob } from '../../../../services/fuxi/core/plan/planned-job
 import { taskInputOf, taskOutputOf } from '../../../../services/fuxi/core/plan/task-io.ts';
 import { QUERIES_DIRECTORY, type QueryPlan } from '../../../../services/fuxi/query-contract.ts';
 import { type NodeUnderTest, okay, type TestJob } from '../runner/node-under-test.ts';
+import { encodeProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 
 export interface QueryRun {
   /** Runs one stage, with the outputs of the earlier ones. */
@@ -47,7 +48,7 @@ export async function startQuery(
       const input = taskInputOf({ runId, job, planned }, task, winners);
       const output = taskOutputOf({ runId, job, planned }, task);
       const tried = instances.map((instance) => ({ instance, attempt }));
-      const results = await testJob.run({ task: stage, program: task.program, input, output, instances: tried, memoryMiB, signal });
+      const results = await testJob.run({ task: stage, program: encodeProgram(task.program), input, output, instances: tried, memoryMiB, signal });
       for (const { instance, ok } of results.results) if (ok && attempt > 1) attempts.set(`${stage} ${instance}`, attempt);
       return results;
     },

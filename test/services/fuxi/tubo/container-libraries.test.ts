@@ -82,7 +82,7 @@ function start(
     batch: 1,
     container: { id: runId, node: 'n1' },
     resources: { cpu: 1, memoryMiB: 256, virtual: {} },
-    program: { command: ['true'] },
+    program: { kind: 'command', command: ['true'] },
     libraries: { files: true },
     input: { kind: 'none' },
     output: { kind: 'none' },
@@ -120,7 +120,7 @@ describe('a container', { timeout: 60_000 }, () => {
       'package.json': 'is replaced',
       'main.mjs': 'import tiny from "tiny"; export const main = { run: () => console.log(tiny) };',
     });
-    const fields = { programs, files: await send(project('echo built')), program: { module: 'main.mjs#main' } };
+    const fields = { programs, files: await send(project('echo built')), program: { kind: 'module' as const, module: 'main.mjs#main' } };
     const first = start(fields);
     expect(await first.results).toMatchObject([{ ok: true }]);
     expect(first.log()).toMatch(/^\$ npm install.*\nbuilt\n.*\nimported\n$/s);
@@ -134,7 +134,7 @@ describe('a container', { timeout: 60_000 }, () => {
     let fail!: (error: Error) => void;
     const stored = new Promise((_, reject) => (fail = reject));
     const libraries = { provide: async () => ({ env: {}, stored, release() {} }) } as unknown as Libraries;
-    const program = { command: ['sh', '-c', 'echo ran >&2'] };
+    const program = { kind: 'command' as const, command: ['sh', '-c', 'echo ran >&2'] };
     const { results, log, signals } = start({ programs: await send(project('')), program }, { libraries });
     await eventually(() => expect(signals).toMatchObject([{ isInstalling: true }]), 50_000);
     expect(log()).toMatch(/^ran\nfeitian: waiting until the new libraries are stored/);
@@ -176,7 +176,7 @@ describe.skipIf(lacksRoot())('a container in a sandbox', { timeout: 60_000 }, ()
     const postinstall =
       'echo "user $(id -u), [$FEITIAN_KEY] $HTTPS_PROXY $(cat ~/.npmrc), $(cat ~/.netrc)"; chmod 4777 tiny/index.js; ln -s /etc/shadow tiny/link';
     const script = 'cd node_modules/tiny; ls; echo "[$HTTPS_PROXY]"; ! touch new && ! rm -f index.js && ! chmod u+w index.js';
-    const program = { command: ['sh', '-c', `{ ${script}; } >&2`] };
+    const program = { kind: 'command' as const, command: ['sh', '-c', `{ ${script}; } >&2`] };
     const { results, container, log, file } = start({ programs: await send(project(postinstall)), program }, { sandbox });
     expect(await results).toMatchObject([{ ok: true }]);
     expect(log()).toContain(`user ${container.uid}, [] http://127.0.0.1:9 init-author-name=of the node, machine index login node`);
@@ -201,7 +201,10 @@ describe.skipIf(lacksRoot())('a container in a sandbox', { timeout: 60_000 }, ()
       'pyproject.toml': '[project]\nname = "shop"\nversion = "1"\nscripts.shop = "shop:main"\n[build-system]\nrequires = ["missing"]',
       'src/shop/__init__.py': 'def main(): print(__file__)',
     });
-    const program = { command: ['sh', '-c', 'shop >&2 && ! touch "$(command -v shop)" && ! touch "$(dirname "$(command -v shop)")/new"'] };
+    const program = {
+      kind: 'command' as const,
+      command: ['sh', '-c', 'shop >&2 && ! touch "$(command -v shop)" && ! touch "$(dirname "$(command -v shop)")/new"'],
+    };
     const { results, container, log } = start({ programs, program }, { sandbox });
     expect(await results).toMatchObject([{ ok: true }]);
     expect(log()).toContain(`${container.directory}/work/src/shop/__init__.py`);

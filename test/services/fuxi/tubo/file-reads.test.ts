@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
-import type { Program } from '../../../../services/fuxi/contract.ts';
+import { decodeProgram, type EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { numbersIn, rangesOf } from '../../../../services/fuxi/core/plan/instance-ranges.ts';
 import { joinUsedFiles } from '../../../../services/fuxi/core/reuse/used-files.ts';
 import { InitialFiles } from '../../../../services/fuxi/runner/isolation/initial-files.ts';
@@ -26,8 +26,8 @@ function container(accessTimes: AccessTimes = probed) {
     directory,
     reads,
     run: (script: string) => execFileSync('sh', ['-c', script], { cwd: directory }),
-    used(program: Program = COMMAND) {
-      const used = reads.usedBy(program);
+    used(program: EncodedProgram = COMMAND) {
+      const used = reads.usedBy(decodeProgram(program));
       return used ? numbersIn(used.ranges).map((position) => PATHS[position]) : PATHS;
     },
   };

@@ -11,7 +11,12 @@ import { ManualClock } from '../../../helpers/manual-clock.ts';
 
 const quiet = () => new MockActivityEnvironment({}, { logger: new DefaultLogger('ERROR') });
 
-const request = { task: 'map', container: { id: 'c', node: 'node-3' }, attempts: [] } as unknown as BatchRequest;
+const request = {
+  task: 'map',
+  container: { id: 'c', node: 'node-3' },
+  attempts: [],
+  program: { command: [] },
+} as unknown as BatchRequest & { program: never };
 const done = (instance: number): AttemptResult => ({
   instance,
   attempt: 1,

@@ -1,14 +1,14 @@
 import { silentLogger } from '../../../../services/base/log.ts';
 import type { BatchRequest } from '../../../../services/fuxi/batch-contract.ts';
-import type { Program } from '../../../../services/fuxi/contract.ts';
+import { decodeProgram, type EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { startTubo } from '../../../../services/fuxi/tubo/server.ts';
 import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 
 /** A Tubo to be killed: starts one batch for each program and, when all run, prints the pids of their runners. */
 const config = JSON.parse(process.argv[2]!) as RoleConfig;
-const programs = JSON.parse(process.argv[3]!) as Program[];
+const programs = JSON.parse(process.argv[3]!) as EncodedProgram[];
 const tubo = await startTubo(config, { workflows: { signal: async () => 'sent' }, log: silentLogger });
-programs.forEach((program, i) => {
+programs.map(decodeProgram).forEach((program, i) => {
   const request: BatchRequest = {
     job: { workflowId: 'job', runId: 'run', name: 'job', user: 'tester' },
     task: 't',

@@ -10,6 +10,7 @@ import { archiveOf } from '../../../helpers/archive-of.ts';
 import { lacksRoot } from '../../../helpers/requirements.ts';
 import { makeSmallImage } from '../../../helpers/small-image.ts';
 import { type NodeUnderTest, startNodeUnderTest } from '../runner/node-under-test.ts';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 
 /** The processes that have this text in their arguments or variables. */
 const processesWith = (text: string) =>
@@ -34,7 +35,7 @@ describe.skipIf(lacksRoot())("a task's variables in a sandbox", () => {
   });
   afterAll(() => node?.stop());
 
-  test.each<[string, Pick<BatchRequest, 'program' | 'image' | 'package'>]>([
+  test.each<[string, Pick<BatchRequest, 'image' | 'package'> & { program: EncodedProgram }]>([
     ['a command', { program: { command: ['sleep', '600'] } }],
     ['an image', { program: { command: ['sh', '-c', 'while :; do :; done'] }, image: 'pangu://test/image.tar' }],
     ['a function', { program: { function: 'wait.mjs#wait', language: 'typescript' }, package: 'pangu://test/package.tar' }],

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseJob } from '../../../../../services/fuxi/core/document/document.ts';
+import { originOf } from '../../../../../services/fuxi/core/document/origin.ts';
 import { loadPrograms } from '../../../../../services/fuxi/core/plan/load-program.ts';
 import { sourceTypesOf } from '../../../../../services/fuxi/core/plan/source-types.ts';
 import type { LoadProgram } from '../../../../../services/fuxi/tables-contract.ts';
@@ -16,7 +17,7 @@ function programOf(task: object, more: object = {}, column = 'a'): LoadProgram {
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
   const opened = { input: { reading: { columns: [{ name: column, type: 'INTEGER' }] } } };
   const plans = Object.values(parsed.job.tasks).map((each) => [each.name, { sourceTypes: sourceTypesOf(each, opened) }]);
-  return loadPrograms(document, parsed.job, Object.fromEntries(plans))('t');
+  return loadPrograms(originOf(document, { plannedMs: 0, hasParent: false }).programs, parsed.job, Object.fromEntries(plans))('t');
 }
 
 test('the date, the name and the resources of a job are not part of its program', () => {

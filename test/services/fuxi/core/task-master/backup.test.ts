@@ -17,6 +17,6 @@ test('a task with one attempt or without any output gets backups only if it asks
   const { job: parsed } = parseJob(document) as { job: Job };
   const { job: linked } = linkTables(parsed) as { job: Job };
   const withBackups = (job: Job): string[] => Object.keys(tasks).filter((name) => job.tasks[name]!.backup.enabled);
-  expect(withBackups(withoutUnaskedBackups(linked, document))).toEqual(['read', 'published', 'asks']);
+  expect(withBackups(withoutUnaskedBackups(linked))).toEqual(['read', 'published', 'asks']);
   expect(withBackups(parsed)).toEqual(Object.keys(tasks));
 });
