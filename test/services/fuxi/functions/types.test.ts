@@ -3,9 +3,9 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { quoted } from '../../../../services/base/sql-quote.ts';
 import { refusedColumn } from '../../../../services/fuxi/core/columns/column-support.ts';
+import { decodeProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { type FilesInput, lacksPythonTables, python, TableTasks, type TaskSpec, typescript } from './table-tasks.ts';
-import { decodeProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 
 let tasks: TableTasks;
 beforeAll(async () => {

@@ -4,13 +4,13 @@ import { chmodSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { BatchRequest } from '../../../../services/fuxi/batch-contract.ts';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { archiveOf } from '../../../helpers/archive-of.ts';
 import { startRegistry, type TestRegistry } from '../../../helpers/image-registry.ts';
 import { lacks, lacksRoot } from '../../../helpers/requirements.ts';
 import { IMAGE_PREFIX, nodeLayer, pythonLayer, shellLayer } from '../../../helpers/runtime-layers.ts';
 import { type Files, tgzOf, wheel, writeFiles } from '../../libraries/tiny-packages.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
-import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 
 const PYTHON = {
   program: { function: 'main.py#run', language: 'python' },
@@ -55,7 +55,7 @@ describe.skipIf(lacksRoot() || lacks('docker-registry') || lacks("Debian's Pytho
       const output = { kind: 'files', directory, ...('function' in task.program && { format: 'json' as const }) } as const;
       const request = job.request({ task: 'a', ...task, package: `${directory}/package.tgz`, output, memoryMiB: 1_024 });
       const pinned = { image: `${registry.host}/${image}:1`, imageDigest: digests[image]! };
-      okay(await node.tubo.runBatch({ ...request, ...task, ...pinned }, { signal: new AbortController().signal, heartbeat() {} }));
+      okay(await node.tubo.runBatch({ ...task, ...request, ...pinned }, { signal: new AbortController().signal, heartbeat() {} }));
       return JSON.parse(String(await node.pangu.readFile(`${directory}/00000.1`)));
     }
 

@@ -1,13 +1,13 @@
 import type { BatchResult } from '../../../../services/fuxi/batch-contract.ts';
 import { attemptPath, jobDirectory, outputDirectory } from '../../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
+import { encodeProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import type { Job } from '../../../../services/fuxi/core/document/job.ts';
 import { queryTasks } from '../../../../services/fuxi/core/document/query-tasks.ts';
 import type { PlannedJob } from '../../../../services/fuxi/core/plan/planned-job.ts';
 import { taskInputOf, taskOutputOf } from '../../../../services/fuxi/core/plan/task-io.ts';
 import { QUERIES_DIRECTORY, type QueryPlan } from '../../../../services/fuxi/query-contract.ts';
 import { type NodeUnderTest, okay, type TestJob } from '../runner/node-under-test.ts';
-import { encodeProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 
 export interface QueryRun {
   /** Runs one stage, with the outputs of the earlier ones. */
@@ -48,7 +48,15 @@ export async function startQuery(
       const input = taskInputOf({ runId, job, planned }, task, winners);
       const output = taskOutputOf({ runId, job, planned }, task);
       const tried = instances.map((instance) => ({ instance, attempt }));
-      const results = await testJob.run({ task: stage, program: encodeProgram(task.program), input, output, instances: tried, memoryMiB, signal });
+      const results = await testJob.run({
+        task: stage,
+        program: encodeProgram(task.program),
+        input,
+        output,
+        instances: tried,
+        memoryMiB,
+        signal,
+      });
       for (const { instance, ok } of results.results) if (ok && attempt > 1) attempts.set(`${stage} ${instance}`, attempt);
       return results;
     },

@@ -6,11 +6,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { tryOr } from '../../../../services/base/errors.ts';
 import { newId } from '../../../../services/base/ids.ts';
 import type { BatchRequest } from '../../../../services/fuxi/batch-contract.ts';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { archiveOf } from '../../../helpers/archive-of.ts';
 import { lacksRoot } from '../../../helpers/requirements.ts';
 import { makeSmallImage } from '../../../helpers/small-image.ts';
 import { type NodeUnderTest, startNodeUnderTest } from '../runner/node-under-test.ts';
-import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 
 /** The processes that have this text in their arguments or variables. */
 const processesWith = (text: string) =>

@@ -50,11 +50,11 @@ describe('parseJob', () => {
             resources: { cpu: 1, memoryMiB: 256, virtual: {} },
             maxAttempts: 4,
             backup: { enabled: true, slowdown: 2, afterFraction: 0.5 },
-            input: { kind: 'files', sources: [{ filePattern: 'pangu://local/books/*.txt' }], format: { kind: 'lines' } },
+            inputs: { input: { kind: 'files', sources: [{ filePattern: 'pangu://local/books/*.txt' }], format: { kind: 'lines' } } },
             output: { kind: 'shuffle', to: 'reduce' },
           },
           reduce: {
-            input: { kind: 'shuffle', from: ['map'] },
+            inputs: { input: { kind: 'shuffle', from: ['map'] } },
             output: { kind: 'files', directory: 'pangu://local/out', overwrite: false },
           },
         },
@@ -73,7 +73,7 @@ describe('parseJob', () => {
           reduce: { instances: 8, output: { kind: 'shuffle', to: 'reduce.partitions' } },
           'reduce.partitions': {
             instances: 16,
-            input: { kind: 'shuffle', from: ['reduce'] },
+            inputs: { input: { kind: 'shuffle', from: ['reduce'] } },
             output: { kind: 'files', directory: 'pangu://local/out', overwrite: false },
           },
         },
@@ -283,7 +283,7 @@ describe('parseJob', () => {
       ],
     });
     expect(parsed.ok && parsed.job.tasks.sum).toMatchObject({
-      input: { format: { kind: 'csv' } },
+      inputs: { input: { format: { kind: 'csv' } } },
       output: { kind: 'files', format: 'parquet' },
     });
   });
@@ -324,15 +324,15 @@ describe('parseJob', () => {
         order: ['sort.parts', 'sort'],
         tasks: {
           'sort.parts': {
-            program: { operator: 'sort', order, format },
+            program: { kind: 'sort', order, format },
             instances: 'auto',
-            input: { kind: 'files', format },
+            inputs: { input: { kind: 'files', format } },
             output: { kind: 'shuffle', to: 'sort', by: 'range' },
           },
           sort: {
-            program: { operator: 'merge', order, format },
+            program: { kind: 'merge', order, format },
             instances: 4,
-            input: { kind: 'shuffle', from: ['sort.parts'] },
+            inputs: { input: { kind: 'shuffle', from: ['sort.parts'] } },
             output: { kind: 'files', directory: 'pangu://local/sorted' },
           },
         },

@@ -54,7 +54,7 @@ describe('the tasks of a query', () => {
     const { tasks, order } = parsed(document());
     expect(order).toEqual(['s1', 's2', 's3']);
     expect(order.map((name) => tasks[name]!.instances)).toEqual([3, 3, 1]);
-    expect(tasks.s1!.program).toEqual({ operator: 'query', plan: PATH, stage: 's1' });
+    expect(tasks.s1!.program).toEqual({ kind: 'query', plan: PATH, stage: 's1' });
     expect(tasks.s1!.output).toEqual({
       kind: 'several',
       outputs: [
