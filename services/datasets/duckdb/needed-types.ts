@@ -42,7 +42,11 @@ export async function chooseColumnTypes(
   const isNamed = ({ name }: TableColumn): boolean => (name.toLowerCase().match(WORDS) ?? []).every((word) => words.has(word));
   const columns = tables.flatMap((table) => table.columns);
   const switchable = columns.filter((column) => hasNumbersInText(column) && isNamed(column));
-  const bind = (): Promise<string | undefined> => problemOnStubs(connection, sql, tables, feedsTask);
+  const bind = async (): Promise<string | undefined> => {
+    const problem = await problemOnStubs(connection, sql, tables, feedsTask);
+    // A pivot's columns come from values, so the stubs show only its errors about text. The real run reports the others.
+    return problem && /^[\w ]+ Error: (?!.*VARCHAR)/.test(problem) && (await isPivot(connection, sql)) ? undefined : problem;
+  };
   const fits = async (): Promise<boolean> =>
     (await bind()) === undefined && (switchable.length === 0 || (await runsWithoutCastError(connection, sql)));
 
@@ -68,8 +72,9 @@ export async function problemOnStubs(
   tables: readonly TypedTable[],
   feedsTask = false,
 ): Promise<string | undefined> {
+  const sampleOf = (await isPivot(connection, sql)) ? pivotValue : sampleValue;
   for (const { name, columns, query } of tables) {
-    const row = columns.map((column) => `${sampleValue(column.type)} as ${quotedName(column.name)}`).join(', ');
+    const row = columns.map((column) => `${sampleOf(column.type)} as ${quotedName(column.name)}`).join(', ');
     try {
       await connection.run(`create or replace temp view ${quotedName(name)} as ${query ?? `select ${row}`}`);
     } catch (error) {
@@ -139,7 +144,14 @@ async function runsWithoutCastError(connection: DuckDBConnection, sql: string): 
   );
 }
 
-/** A sample value for the stub row. A pivot's columns come from values, so checking it needs non-null ones. */
+/** DuckDB splits a pivot without `in` into statements, of which the first finds its columns. */
+const isPivot = async (connection: DuckDBConnection, sql: string): Promise<boolean> =>
+  /pivot/i.test(sql) && ((await connection.extractStatements(sql).catch(() => undefined))?.count ?? 0) > 1;
+
+/** A pivot makes no column for a null, and then does not bind its aggregates. */
+const pivotValue = (type: string): string => `coalesce(try_cast('1' as ${type}), try_cast('2000-01-01 00:00:00' as ${type}))`;
+
+/** A sample value for the stub row. */
 function sampleValue(type: string): string {
   if (type === 'VARCHAR') return "'x'";
   return /^(BIGINT|HUGEINT|DOUBLE|DECIMAL)/.test(type) ? `cast(0 as ${type})` : `cast(null as ${type})`;

@@ -193,6 +193,25 @@ test('a pivot is a query', async () => {
   await expect(runSql(`${pivot} select 1`, { input: input() })).rejects.toThrow(/it must be one query/);
 });
 
+test.each(['7', '7::utinyint', '7::float', 'true', "date '2026-01-31'", "time '01:02:03'", 'uuid()', '[7]'])(
+  'a pivot takes its columns from values such as %s',
+  async (value) => {
+    const { bytes } = await runSql(`select ${value} as n`, { to: 'parquet' });
+    expect(await textOf('pivot input on n using count(*)', { input: files('parquet', bytes) })).toBe('1\n');
+  },
+);
+
+test.each([
+  'select "2024" from (pivot input on year using sum(amount) group by code)',
+  'pivot (select year, amount::double as amount from input where year > 2000) on year using sum(amount)',
+  'pivot (select day, amount from input) on day using sum(amount)',
+  'pivot (select code, amount::double as amount from input) on code[2:]::int using sum(amount)',
+])('a pivot is judged by the real values: %s', async (sql) => {
+  const input = () => files('csv', 'code,year,day,amount\na1,2024,2024-01-31,1.50\na1,2024,2024-01-31,1.5\n');
+  expect(Number(await textOf(sql, { input: input() }))).toBe(3);
+  await expect(runSql(sql.replace('sum(amount)', 'sum(price)'), { input: input() })).rejects.toThrow(/InvalidJob.*"price" not found/);
+});
+
 describe('a column of text', () => {
   const csv = (...values: string[]) => files('csv', `id,v\n${values.map((value, i) => `${i},${value}\n`).join('')}`);
 
