@@ -25,8 +25,12 @@ export async function startQuery(client: Client, workflowId: string, document: Q
       } catch (error) {
         const { type, message } = explainFailure(error);
         if (!(FUXI_CODES as readonly string[]).includes(type)) throw error;
-        const { suggestion } = factsOf({ facts: failedTaskIn(error).facts, message });
-        throw new FuxiError(type as FuxiCode, message, { cause: error, details: { ...(suggestion && { suggestion }) } });
+        const { task: stage, facts } = failedTaskIn(error);
+        const { suggestion } = factsOf({ facts, message });
+        throw new FuxiError(type as FuxiCode, message, {
+          cause: error,
+          details: { ...(stage && { stage }), ...(suggestion && { suggestion }) },
+        });
       } finally {
         signal.removeEventListener('abort', cancel);
       }

@@ -10,6 +10,7 @@ export type { KnownRanges } from './core/known-ranges.ts';
 export { inPartition } from './core/needed-parts.ts';
 export { PARQUET_MAGIC } from './core/parquet.ts';
 export { pathValue } from './core/path-columns.ts';
+export { withSqlHints } from './core/reading-hints.ts';
 export { isSharedDirectoryPath, pathOnNode } from './core/shared-path.ts';
 export { type SuggestedTypes, suggestionOf, withSuggestedTypes } from './core/type-mismatch.ts';
 export { analyzeQuery, analyzeWithViews, type QueryAnalysis } from './duckdb/analyze-query.ts';

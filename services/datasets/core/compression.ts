@@ -2,6 +2,7 @@
  * Detects how a file is compressed. The planner uses the file extension to tell which files can't be split, without reading them. Readers use the
  * magic bytes, because extensions can be wrong.
  */
+import { READING_HINTS } from './reading-hints.ts';
 import { textStart } from './text-start.ts';
 
 export type Compression = 'gzip' | 'zstd' | 'bzip2';
@@ -41,7 +42,7 @@ const BINARY_MAGIC: readonly [RegExp, DetectedCompression][] = [
 /** Magic bytes that are printable, so they count only if the file also has control characters. */
 const PRINTABLE_MAGIC: readonly [RegExp, DetectedCompression][] = [
   [/^425a683[1-9](314159265359|177245385090)/, { kind: 'bzip2' }],
-  [/^50415231/, unreadable('a Parquet file', 'a query reads it with "format": "parquet"')],
+  [/^50415231/, unreadable('a Parquet file', `a query reads it ${READING_HINTS.parquet.job}`)],
   [/^4f5243/, unreadable('an ORC file', CONVERT)],
 ];
 

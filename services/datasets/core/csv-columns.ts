@@ -9,6 +9,7 @@ import type { TableColumn, TableOptions } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';
 import { AMBIGUOUS_DOTS, conversionNote, exampleIn } from './conversion-hints.ts';
 import { withGivenFormat } from './given-spelling.ts';
+import { READING_HINTS } from './reading-hints.ts';
 import { sqlName } from './sql-name.ts';
 
 export interface FoundColumn {
@@ -48,7 +49,7 @@ export function csvColumns(
     asWarnings(
       noteOnColumns(
         ({ type }, { spellings }) => mayInfer && delimiters.has(';') && type.startsWith('DECIMAL') && spellings.isAmbiguous,
-        () => 'read with a decimal point; if the dots separate thousands, set "thousands": "." in "table"',
+        () => `read with a decimal point; if the dots separate thousands, ${READING_HINTS.thousands.job}`,
       ),
     ),
     converted.length > 0 ? [`read in the given spelling: ${converted.join(', ')}`] : [],

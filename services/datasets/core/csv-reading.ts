@@ -8,6 +8,7 @@ import { csvColumns, type FoundColumn } from './csv-columns.ts';
 import type { CsvStart } from './csv-start.ts';
 import { isHeaderWithoutRows } from './header.ts';
 import { partialColumnNotes } from './partial-columns.ts';
+import { READING_HINTS } from './reading-hints.ts';
 import { renamedNotes, uniqueNames } from './unique-names.ts';
 
 /** What was inferred from one file. `start` has its dialect, its first rows, and the number of preamble lines above the table (`titles`). */
@@ -58,7 +59,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
         const other = inspection.hasOneRow ? 'a header' : 'one';
         return {
           ok: false,
-          problem: `${inspection.path} ${found}, and ${header.path} has ${other} with other columns. ${SEPARATE_INPUTS_HINT}`,
+          problem: `${inspection.path} ${found}, and ${header.path} has ${other} with other columns. ${READING_HINTS.separateInputs.job}`,
         };
       }
       headerless.push(inspection.path);
@@ -94,13 +95,13 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
   const preamble =
     withPreamble.length > 0
       ? [
-          `what stands above the table in ${listOf(withPreamble)} is left out${preambleLines > 1 ? `, up to ${preambleLines} lines; if they are rows, set "header": false in "table"` : ''}`,
+          `what stands above the table in ${listOf(withPreamble)} is left out${preambleLines > 1 ? `, up to ${preambleLines} lines; if they are rows, ${READING_HINTS.noHeader.job}` : ''}`,
         ]
       : [];
   const notes = joinNotes(
     asWarnings(
       notUtf8.length > 0
-        ? [`${listOf(notUtf8)}: not UTF-8, so read as Windows-1252 (Latin-1); if characters look wrong, set "encoding" in "table"`]
+        ? [`${listOf(notUtf8)}: not UTF-8, so read as Windows-1252 (Latin-1); if characters look wrong, ${READING_HINTS.encoding.job}`]
         : [],
     ),
     asWarnings(
@@ -123,7 +124,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
     asWarnings(
       maybeHeaded.length > 0
         ? [
-            `nothing shows that the first row of ${listOf(maybeHeaded)} is a header, so it is data; if it is one, set "header": true in "table"`,
+            `nothing shows that the first row of ${listOf(maybeHeaded)} is a header, so it is data; if it is one, ${READING_HINTS.header.job}`,
           ]
         : [],
     ),
@@ -142,8 +143,6 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
     },
   };
 }
-
-const SEPARATE_INPUTS_HINT = 'Read them as inputs of their own, or set "header" in "table"';
 
 function filesWithHeader(inspections: readonly CsvInspection[]): Set<CsvInspection> {
   const repeated = repeatedRows(inspections);

@@ -4,11 +4,11 @@
  */
 import { FeitianError } from '../../base/errors.ts';
 import { DatasetError, type TypeSuggestion } from '../contract.ts';
+import { typesHint } from './reading-hints.ts';
 
 /** @param what the value and its location */
 export function typeMismatch(what: string, suggestion: TypeSuggestion): DatasetError {
-  // During an upgrade, processes of older releases parse this sentence.
-  const advice = `What helps is "table": ${JSON.stringify({ types: suggestion.types })} beside the "format" of ${suggestion.table}`;
+  const advice = typesHint(suggestion).job;
   return new DatasetError('InputCorrupt', `${what}, unlike the samples of the files. ${advice}`, { details: { what, suggestion } });
 }
 

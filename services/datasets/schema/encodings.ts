@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { DatasetError } from '../contract.ts';
+import { READING_HINTS } from '../core/reading-hints.ts';
 
 /** The Western European encoding of Windows. It has all letters of Latin-1. */
 export const WESTERN = 'windows-1252';
@@ -52,7 +53,7 @@ export function looksWestern(part: Uint8Array): boolean {
 export const notUtf8 = (where: string): DatasetError =>
   new DatasetError(
     'InputCorrupt',
-    `${where} is not UTF-8 text. Name its encoding, such as "table": { "encoding": "windows-1252" } beside "format", or convert it with iconv`,
+    `${where} is not UTF-8 text. Name its encoding, such as ${READING_HINTS.encodingExample.job}, or convert it with iconv`,
   );
 
 const western = new TextDecoder(WESTERN);

@@ -6,11 +6,12 @@ import {
   parseRounded,
   type QueryMismatch,
   quoted,
+  suggestionOf,
   withFewCandidates,
   withoutSql,
+  withSqlHints,
 } from '../../datasets/client.ts';
 import { type SqlCode, SqlError } from '../contract.ts';
-import { rewriteHintsForSql } from '../core/rewrite-hints.ts';
 
 /** Converts a byte offset to a 1-based character position, as Postgres reports it. */
 export const characterPosition = (sql: string, bytesBefore: number): number =>
@@ -59,16 +60,16 @@ const CODES: readonly [RegExp, SqlCode, hint?: string][] = [
   [/^(Binder|Catalog|Constraint|Conversion|Invalid Input|Invalid Type|Out of Range|Parser|Not implemented|Mismatch Type)/i, 'InvalidSql'],
 ];
 
-/** Matches the prefix that names the failed instance of a stage. */
+/** The prefix that names the failed instance of a stage, which means nothing to a SQL client. */
 const INSTANCE = /^\S+: instance \d+ on \S+: /;
 
 /** Converts an error of DuckDB or of the file reader to a SqlError for the client. Any other error is a bug and is returned unchanged. */
 export function sqlErrorOf(error: unknown): unknown {
   if (error instanceof SqlError) return error;
   if (hasCode(error, 'InputCorrupt', 'InputNotFound'))
-    return new SqlError('InputCorrupt', rewriteHintsForSql(error.reason), { cause: error });
+    return new SqlError('InputCorrupt', withSqlHints(error.reason, suggestionOf(error)), { cause: error });
   // The error is in the query, or in a user-defined function.
-  if (hasCode(error, 'InvalidJob', 'ProgramNotFound') && INSTANCE.test(error.reason))
+  if (hasCode(error, 'InvalidJob', 'ProgramNotFound') && error.details.stage !== undefined)
     return new SqlError('InvalidSql', error.reason.replace(INSTANCE, ''), { cause: error });
   const message = error instanceof FeitianError ? error.reason : duckDbMessage(error);
   const [, code, hint] = CODES.find(([pattern]) => pattern.test(message)) ?? [];

@@ -14,12 +14,12 @@ import {
   sparseTable,
   type TypedTable,
   type UsedFiles,
+  withSqlHints,
 } from '../../datasets/client.ts';
 import type { TableColumn, TableReading } from '../../datasets/contract.ts';
 import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
 import type { FileFormat } from '../core/format-of-name.ts';
 import type { FileOptions } from '../core/read-file-options.ts';
-import { rewriteHintsForSql } from '../core/rewrite-hints.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import type { FileServices, FoundFile } from './find-files.ts';
 import type { QueryServices } from './open-query.ts';
@@ -56,7 +56,7 @@ export interface TableSource {
 
 export const isOtsTable = ({ otsItems }: QueryTable): boolean => otsItems !== undefined;
 
-export const notesOfTable = ({ notes = [] }: QueryTable): string[] => notes.map(rewriteHintsForSql);
+export const notesOfTable = ({ notes = [] }: QueryTable): string[] => notes.map((note) => withSqlHints(note));
 
 /** Prepares the tables for `bindQuery`. */
 export const separateEmpty = (all: readonly QueryTable[]): { tables: QueryTable[]; empty: TypedTable[] } => ({

@@ -1,5 +1,6 @@
 import { quoted } from '../../datasets/client.ts';
 import { DEFAULT_SCHEMA, searchOrder, TEMPORARY_SCHEMA } from '../core/table-name.ts';
+import { raiseSql } from './duckdb-statement.ts';
 import { searchedSchemas } from './known-settings.ts';
 import { POSTGRES_TYPES } from './postgres-types.ts';
 
@@ -215,7 +216,7 @@ const MACROS: Readonly<Record<string, string>> = {
   to_regnamespace: `(given) as coalesce(try_cast(given as bigint), (select min(n.oid) from pg_namespace n where n.nspname = given::varchar))`,
   // Accepts only a setting's current value. asyncpg calls it to turn off `jit`, which is already off.
   set_config: `(setting, new_value, is_local) as case when current_setting(setting) = new_value then new_value
-    else error('set_config can''t change a setting here: use set or set local') end`,
+    else ${raiseSql('featureNotSupported', "set_config can't change a setting here: use set or set local")} end`,
   is_item: '(item, list) as coalesce(list_contains(list, item), false)',
   // Clients use this function to number the columns of keys. Tables here have no keys.
   information_schema__pg_expandarray: '(list) as {x: null::bigint, n: null::bigint}',

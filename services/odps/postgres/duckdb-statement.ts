@@ -1,8 +1,10 @@
 import { ANY, type DuckDBConnection, type DuckDBPreparedStatement, type DuckDBValue, StatementType } from '@duckdb/node-api';
 import { tryOr } from '../../base/errors.ts';
+import { quoted } from '../../base/sql-quote.ts';
 import { SqlError } from '../contract.ts';
 import { interruptOn } from '../interrupt-on.ts';
 import { noRows, type PreparedSql, type SqlAnswer } from '../session-contract.ts';
+import { SQL_STATES } from './postgres-error.ts';
 
 const COMMANDS: Partial<Record<StatementType, string>> = {
   [StatementType.SELECT]: 'SELECT',
@@ -68,6 +70,10 @@ function columnsOf(statement: DuckDBPreparedStatement): PreparedSql['columns'] {
   return isCount && statement.statementType !== StatementType.SELECT ? [] : columns;
 }
 
+/** An expression that fails with this SQLSTATE. DuckDB's `error()` carries only text, so the code precedes the message. */
+export const raiseSql = (state: keyof typeof SQL_STATES, message: string): string =>
+  `error(${quoted(`[${SQL_STATES[state]}] ${message}`)})`;
+
 /** Converts a DuckDB error. Its position is a 0-based byte offset, while Postgres counts characters from 1. */
 function toSqlError(error: unknown, sql: string): unknown {
   const { message } = error as Error;
@@ -76,5 +82,6 @@ function toSqlError(error: unknown, sql: string): unknown {
   const { exception_type, exception_message, position } = JSON.parse(message.slice(jsonStart));
   const code = exception_type === 'INTERRUPT' ? 'Cancelled' : 'InvalidSql';
   const at = position === undefined ? undefined : Buffer.from(sql).subarray(0, Number(position)).toString().length + 1;
-  return new SqlError(code, `${exception_type} Error: ${exception_message}`, { details: { position: at } });
+  const [, sqlState, reason = exception_message] = /^\[([0-9A-Z]{5})\] (.*)/s.exec(exception_message) ?? [];
+  return new SqlError(code, `${exception_type} Error: ${reason}`, { details: { position: at, sqlState } });
 }

@@ -23,7 +23,6 @@ const STATES_BY_CLASS: readonly (readonly [RegExp, string])[] = [
   [/^Parser Error/i, SQL_STATES.syntaxError],
   [/^Conversion Error|^Could not convert|^Type .* can't be cast/i, SQL_STATES.invalidText],
   [/^Out of Range Error/i, SQL_STATES.outOfRange],
-  [/^Invalid Input Error: set_config can't change/, SQL_STATES.featureNotSupported],
   [/^Invalid Input Error/i, '22023'],
 ];
 

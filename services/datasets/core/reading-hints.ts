@@ -1,0 +1,26 @@
+/** Advice on reading files, worded for a job's document and for SQL. Errors and the notes of stored plans have the first form. */
+import type { TypeSuggestion } from '../contract.ts';
+
+export const READING_HINTS = {
+  header: { job: 'set "header": true in "table"', sql: "write read_csv('…', header = true)" },
+  noHeader: { job: 'set "header": false in "table"', sql: "write read_csv('…', header = false)" },
+  separateInputs: {
+    job: 'Read them as inputs of their own, or set "header" in "table"',
+    sql: "Read them as tables of their own, or write read_csv('…', header = …)",
+  },
+  thousands: { job: 'set "thousands": "." in "table"', sql: "write read_csv('…', thousands = '.')" },
+  encoding: { job: 'set "encoding" in "table"', sql: "write read_csv('…', encoding = '…')" },
+  encodingExample: { job: '"table": { "encoding": "windows-1252" } beside "format"', sql: "read_csv('…', encoding = 'windows-1252')" },
+  parquet: { job: 'with "format": "parquet"', sql: "with read_parquet('…')" },
+};
+
+/** During an upgrade, processes of older releases parse the sentence for jobs. */
+export const typesHint = ({ table, types }: TypeSuggestion) => ({
+  job: `What helps is "table": ${JSON.stringify({ types })} beside the "format" of ${table}`,
+  sql: `Set its type, as in read_csv('…', types = ${JSON.stringify(types)})`,
+});
+
+export function withSqlHints(message: string, suggestion?: TypeSuggestion): string {
+  const hints = [...Object.values(READING_HINTS), ...(suggestion ? [typesHint(suggestion)] : [])];
+  return hints.reduce((text, { job, sql }) => text.replace(job, () => sql), message);
+}
