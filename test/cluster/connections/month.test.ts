@@ -50,6 +50,10 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     [run, row, { kind: 'failExport' }],
     [{ kind: 'edit', edit: 'query' }, run, { kind: 'retry' }],
   ],
+  'a pipeline does not append a day again after its first step was renamed': [
+    { reads: 'files', mode: 'append', sides: ['inside'], pipeline: 'oneJob' },
+    [run, { kind: 'edit', edit: 'taskName' }, run],
+  ],
   'a replaced table loses a column together with its query, until the undo': [
     { reads: 'files', mode: 'replace', sides: ['inside'] },
     [run, { kind: 'edit', edit: 'column' }, run, { kind: 'undo' }],

@@ -1,7 +1,9 @@
+import { hash } from 'node:crypto';
 import { batchOf, type Code, factorOf, offsetOf, typeOf } from './model.ts';
-import { type JobShape, MONTH_DAYS } from './scenario.ts';
+import { type JobShape, MONTH_DAYS, STEADY_ID } from './scenario.ts';
 
 export const CONNECTION = 'shop';
+export const PIPELINE_QUEUE = 'month';
 
 const STARTED_AT = new Date();
 /** The schedules must not start a run during the test. */
@@ -24,6 +26,19 @@ export const nameOf = ({ id, code }: JobDefinition) => `${id}_${code.jobName ? '
 export const taskOf = ({ code }: JobDefinition) => (code.taskName ? 'convert' : 'copy');
 
 export function documentOf(job: JobDefinition) {
+  const [document, { pipeline }] = [plainDocumentOf(job), job.shape];
+  if (!pipeline) return document;
+  const { tasks, cleared, files, ...fields } = document;
+  const text = JSON.stringify({ steps: Object.entries(tasks), cleared, pipeline });
+  return {
+    ...fields,
+    files: { ...files, 'steps.json': text },
+    pipeline: { workflow: 'month', taskQueue: PIPELINE_QUEUE, version: hash('sha256', text) },
+    tasks: {},
+  };
+}
+
+function plainDocumentOf(job: JobDefinition) {
   const { id, shape, code, upstream } = job;
   // With `after`, parameters of the same name must be equal.
   const factor = `factor_${id}`;
@@ -47,7 +62,9 @@ export function documentOf(job: JobDefinition) {
     cleared: code.cleared,
     parameters: { [factor]: String(factorOf(code)) },
     ...(shape.hasAfter && { after: { jobs: [nameOf(upstream!)], timeout: '10s' } }),
+    ...(shape.hasFunction && { files: { 'changes.mjs': CHANGES } }),
     tasks: {
+      ...(shape.hasFunction && { changes: { run: { typescript: 'changes.mjs#changes' }, inputs: { source: viewOf(id) }, cursor: true } }),
       ...(shape.hasScript && { script: scriptOf(job) }),
       [taskOf(job)]: { ...input, run: { sql: `select ${select.join(', ')} from (${from})` }, ...checks, output },
       ...(shape.exportsIds && {
@@ -66,11 +83,20 @@ const scriptOf = ({ id }: JobDefinition) => ({
   cache: true,
 });
 
-function inputOf({ id, shape: { reads, hasScript }, upstream }: JobDefinition) {
+/** Its cursor is the rows that it has seen. It always repeats one, so that its table has columns. */
+const CHANGES = `export const changes = ({ source, cursor }) => ({
+  rows: source.filter((row) => row.id === ${STEADY_ID} || !cursor?.includes(JSON.stringify(row))),
+  cursor: JSON.stringify(source),
+});`;
+
+const viewOf = (id: string) => ({ connection: CONNECTION, table: `${id}.shown` });
+
+function inputOf({ id, shape: { reads, hasScript, hasFunction }, upstream }: JobDefinition) {
+  if (hasFunction) return { from: 'select columns(* exclude (updated_at))::int from "changes"' };
   if (hasScript) return { from: 'select id::int as id, v::int as v from script' };
   if (reads === 'files') return { from: `select id::int as id, v::int as v from '/${id}/{date}.csv'` };
   const day = upstream?.shape.mode === 'partition' ? "where day = '{date}'" : '';
   if (upstream) return { from: `select id, sum(v)::int as v from ${upstream.id} ${day} group by id` };
-  const input = { connection: CONNECTION, table: `${id}.shown`, ...(reads === 'changes' && { since: 'updated_at' }) };
+  const input = { ...viewOf(id), ...(reads === 'changes' && { since: 'updated_at' }) };
   return { input, from: 'select * exclude (updated_at) from input' };
 }

@@ -144,7 +144,8 @@ class Month {
     const [failed, later] = [job.runs[index], job.runs.slice(index + 1)];
     if (!failed || later.some(({ handle }) => handle.workflowId === failed.handle.workflowId)) return;
     const { date, code, document, runId: retryOf, handle } = failed;
-    if (!isPublished(failed))
+    // A pipeline always starts from its first step.
+    if (!isPublished(failed) || job.shape.pipeline)
       return job.settle(await job.submit(await job.prepare(date, { code, document }), { retryOf }, handle.workflowId));
 
     const [target, newer] = [job.target('outside')!, later.filter(({ failure }) => !failure)];

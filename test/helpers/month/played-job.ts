@@ -28,6 +28,12 @@ export interface EndedRun extends Run {
 
 export const isPublished = ({ failure, progress }: EndedRun) => (failure ? progress.isPublished : !progress.trial);
 
+export async function childIdsOf(handle: WorkflowHandle): Promise<[workflowId: string, runId: string][]> {
+  const { events } = await handle.fetchHistory();
+  const children = events!.flatMap((event) => event.childWorkflowExecutionStartedEventAttributes?.workflowExecution ?? []);
+  return children.map(({ workflowId, runId }) => [workflowId!, runId!]);
+}
+
 export class PlayedJob implements JobDefinition {
   code: Code = {};
   readonly id: string;
@@ -71,10 +77,19 @@ export class PlayedJob implements JobDefinition {
     );
     const { runId } = await latest.describe();
     const handle = this.#servers.cluster.temporal.workflow.getHandle(latest.workflowId, runId);
-    const progress = await progressOf(handle);
+    const progress = await (this.shape.pipeline ? this.#progressOfSteps(handle) : progressOf(handle));
     this.#say(`  ${run.document.name} ${run.date}: ${failure ? `${failure.type}: ${failure.message}` : 'done'}`);
     for (const note of progress.notes ?? []) this.#say(`    ${note}`);
     return { ...run, handle, runId, progress, failure };
+  }
+
+  /** The progress of a pipeline's last job, with the tasks and notes of all. */
+  async #progressOfSteps(handle: WorkflowHandle): Promise<JobProgress> {
+    const { workflow } = this.#servers.cluster.temporal;
+    const [pipeline] = await childIdsOf(handle);
+    const jobs = pipeline ? await childIdsOf(workflow.getHandle(...pipeline)) : [];
+    const all = await Promise.all([handle, ...jobs.map((ids) => workflow.getHandle(...ids))].map((each) => progressOf(each)));
+    return { ...all.at(-1)!, tasks: Object.assign({}, ...all.map(({ tasks }) => tasks)), notes: all.flatMap(({ notes = [] }) => notes) };
   }
 
   /** Fails unless the model allows this outcome. `excuses` are types of failure that the event itself may cause. */
@@ -111,7 +126,8 @@ export class PlayedJob implements JobDefinition {
     const runs = this.runs.filter(({ document }) => document.name === name);
     const counts = (run?: (typeof runs)[number]) => run && !run.failure && !run.isUndone && !run.code.parameter === !this.code.parameter;
     const ofDay = runs.filter((run) => run.date === date);
-    const isMadeUp = this.shape.reads === 'changes' && counts(runs.at(-1)) && runs.at(-1)!.date > date;
+    const isCumulative = this.shape.reads === 'changes' && !this.shape.pipeline;
+    const isMadeUp = isCumulative && counts(runs.at(-1)) && runs.at(-1)!.date > date;
     const hasOneSeries = name === nameOf(this) && ofDay.every(({ code }) => !code.parameter === !this.code.parameter);
     if (hasOneSeries && (counts(ofDay.at(-1)) || isMadeUp)) return 'ready';
     const isDaily = this.shape.reads === 'files' || ['partition', 'append'].includes(this.shape.mode);

@@ -6,7 +6,7 @@ import { requestPlan, startAlone } from '../../../infra/operations/backfills.ts'
 import { type Backfill, backfilledJobId, FUXI_REPAIR, REPAIRED_STATES, repairOf } from '../../../services/fuxi/backfill-contract.ts';
 import { dateOf, documentOf, nameOf, scheduledTime } from './document.ts';
 import { batchOf, linesOf } from './model.ts';
-import { isPublished, type PlayedJob } from './played-job.ts';
+import { childIdsOf, isPublished, type PlayedJob } from './played-job.ts';
 import type { MonthEvent } from './scenario.ts';
 
 interface Context {
@@ -51,8 +51,7 @@ async function backfill({ client, jobs, say }: Context, root: PlayedJob, options
   const started = await startAlone(client, FUXI_REPAIR, nameOf(root), repairOf(request, plan));
   await started.result().catch(() => {});
 
-  const { events } = await started.fetchHistory();
-  for (const { workflowId } of events!.flatMap((event) => event.childWorkflowExecutionStartedEventAttributes?.workflowExecution ?? [])) {
+  for (const [workflowId] of await childIdsOf(started)) {
     const { job: name, period: date, keepsRows } = plan.runs.find(({ job, date }) => backfilledJobId(job, date) === workflowId)!;
     const job = jobs.find((each) => nameOf(each) === name)!;
     const isHistory = options.only && keepsDays(job) && readsPresent(job);
@@ -61,7 +60,7 @@ async function backfill({ client, jobs, say }: Context, root: PlayedJob, options
     for (const parameter of [false, true])
       for (const jobName of options.only ? [false, true] : [job.code.jobName])
         run.load?.replaces.push(batchOf(date, { parameter, jobName }));
-    const ended = await job.awaitEnd(run, client.workflow.getHandle(workflowId!));
+    const ended = await job.awaitEnd(run, client.workflow.getHandle(workflowId));
     job.judge(ended, ...(keepsRows && run.load?.rows.length === 0 ? ['InputNotFound'] : []));
     job.record(ended);
   }

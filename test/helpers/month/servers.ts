@@ -1,8 +1,11 @@
+import { fileURLToPath } from 'node:url';
+import { Worker } from '@temporalio/worker';
+import { connectWorker } from '../../../infra/temporal/connect-worker.ts';
 import { secretsClient } from '../../../services/secrets/client.ts';
 import { openCluster } from '../cluster.ts';
 import { startOutsideDatabase } from '../outside-databases.ts';
 import { shortJobs } from '../short-jobs.ts';
-import { CONNECTION } from './document.ts';
+import { CONNECTION, PIPELINE_QUEUE } from './document.ts';
 
 export type Servers = Awaited<ReturnType<typeof startServers>>;
 
@@ -19,5 +22,13 @@ export async function startServers() {
   const { sql, put } = shortJobs(() => cluster);
   let last: ReturnType<typeof client.query> = Promise.resolve([]);
   const postgres: typeof client.query = (text) => (last = last.catch(() => {}).then(() => client.query(text)));
-  return { cluster, sql, put, postgres, stop: () => Promise.all([cluster.stop(), client.end().then(database.stop)]) };
+  const connection = await connectWorker(cluster.cluster.info.temporal);
+  const workflowsPath = fileURLToPath(new URL('../../fixtures/pipelines/month.ts', import.meta.url));
+  const worker = await Worker.create({ connection, taskQueue: PIPELINE_QUEUE, workflowsPath });
+  const running = worker.run().finally(() => connection.close());
+  async function stop() {
+    worker.shutdown();
+    await running.finally(() => Promise.all([cluster.stop(), client.end().then(database.stop)]));
+  }
+  return { cluster, sql, put, postgres, stop };
 }
