@@ -8,6 +8,7 @@ import { memoize } from '../../services/base/memoize.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { tableWriteOf } from '../../services/fuxi/core/schedule/run-writes.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
+import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { clientSchedules } from '../temporal/job-schedules.ts';
 import { findVisibleSchedule } from '../temporal/visible-schedule.ts';
 import { appendsBatch } from './earlier-rows.ts';
@@ -19,11 +20,20 @@ interface Append {
   period: string;
 }
 
-/** Returns a function that describes such rows, for the job of one period. */
-export function createFormerRowsFinder(
+interface FormerJobs {
+  /** Describes such rows, for the job of one period. */
+  findRows(job: Job): Promise<string | undefined>;
+  /** Names such a job that has succeeded for the period, whatever it has written. */
+  findName(period: string): Promise<string | undefined>;
+}
+
+const overlaps = (a: string, b: string): boolean => a.startsWith(b) || b.startsWith(a);
+const monthOf = (period: string): string => period.slice(0, 'yyyy-MM'.length);
+
+export function formerJobsOf(
   { client, shennong, readTable }: Pick<PlannerSources, 'client' | 'shennong' | 'readTable'>,
   { name: ownName, quotaGroup }: Pick<JobHistory, 'name' | 'quotaGroup'>,
-): (job: Job) => Promise<string | undefined> {
+): FormerJobs {
   let ofClients: ReturnType<typeof clientSchedules> | undefined;
   const isFormer = memoize(async (name: string) => {
     if (name === ownName || (await findVisibleSchedule(client, name))) return false;
@@ -42,27 +52,29 @@ export function createFormerRowsFinder(
     return found;
   });
 
-  const recordedAppends = memoize(async (datePrefix: string) => {
-    const found: (Append & { table: string })[] = [];
+  const successfulRuns = memoize(async (datePrefix: string) => {
+    const found: (Append & Pick<LedgerRun, 'writeModes'>)[] = [];
     for (const { name, quotaGroup: group } of (await shennong.jobNames({ datePrefix })).jobs) {
       if (group !== quotaGroup || !(await isFormer(name))) continue;
-      for (const { isDated, date, period = date, writeModes } of (await shennong.runsOfJob({ name, datePrefix, quotaGroup })).runs)
-        for (const [table, mode] of Object.entries(writeModes ?? {})) if (isDated && mode === 'append') found.push({ name, period, table });
+      for (const { isDated, outcome, date, period = date, writeModes } of (await shennong.runsOfJob({ name, datePrefix, quotaGroup })).runs)
+        if (isDated && outcome === 'done') found.push({ name, period, writeModes });
     }
     return found;
   });
 
-  return async (job) => {
+  async function findRows(job: Job): Promise<string | undefined> {
     for (const task of Object.values(job.tasks).filter((each) => appendsBatch(job, each))) {
       const { table } = tableWriteOf(task)!;
       const own = job.period!;
       const appends: Append[] = task.load
         ? await storedAppends(jobTableName(task.load.table))
-        : (await recordedAppends(own.slice(0, 'yyyy-MM'.length))).filter((each) => each.table === table);
-      const found = appends.find(({ period }) => period.startsWith(own) || own.startsWith(period));
+        : (await successfulRuns(monthOf(own))).filter(({ writeModes }) => writeModes?.[table] === 'append');
+      const found = appends.find(({ period }) => overlaps(period, own));
       if (found)
         return `${task.load ? 'the' : 'any'} rows that the job ${found.name}, which has no schedule, has appended to ${table} for ${found.period}`;
     }
     return undefined;
-  };
+  }
+
+  return { findRows, findName: async (own) => (await successfulRuns(monthOf(own))).find(({ period }) => overlaps(period, own))?.name };
 }

@@ -13,7 +13,7 @@ import { isDatabasePath } from '../../services/lineage/core/locations.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { append } from './append.ts';
 import type { JobRecords } from './check-periods.ts';
-import { createFormerRowsFinder } from './former-names.ts';
+import { formerJobsOf } from './former-names.ts';
 import type { JobHistory } from './job-history.ts';
 import { exportedOutputs, mergedOutputs, rereadExports, writtenOutputs } from './job-outputs.ts';
 import type { DeclaredPeriod } from './link-periods.ts';
@@ -52,13 +52,13 @@ export async function readPeriods(
   const farFutureJob = await resolvedAt(FAR_FUTURE);
   const farFutureInputs = inputsOf(document, farFutureJob);
   const isPipeline = document.pipeline !== undefined;
-  const latest = isPipeline ? await latestSteps(sources, all) : undefined;
+  const latest = isPipeline ? await latestSteps(sources, history) : undefined;
   const recorded = recordedData(history, options.records, latest);
   const mergedBySteps = new Set(latest && mergedOutputs(document, latest.steps).map(({ location }) => location));
   const presentReads = latest
     ? await presentReadsOfSteps(sources, document, latest.steps)
     : await findPresentReads(document, farFutureJob, await resolvedAt(OTHER_DATE), sources.readTable);
-  const findFormerRows = createFormerRowsFinder(sources, history);
+  const former = formerJobsOf(sources, history);
   const runsByPeriod = new Map<string, LedgerRun[]>();
   for (const run of history.runs.toSorted((a, b) => b.atMs - a.atMs)) append(runsByPeriod, timetable.periodOf(run.date), run);
 
@@ -80,7 +80,8 @@ export async function readPeriods(
       job,
       runs,
       records,
-      formerRows: await findFormerRows(job),
+      formerRows: await former.findRows(latest ? { ...latest.steps, period: period.period } : job),
+      ...(isPipeline && !latest && { unknownSteps: { formerName: await former.findName(period.period) } }),
       readTable: sources.readTable,
       ownInputs,
       presentReads,
@@ -111,13 +112,14 @@ export async function readPeriods(
   return periods;
 }
 
-type PeriodSteps = Period & { steps: Job };
+type PeriodSteps = Pick<Period, 'period' | 'date'> & { steps: Job };
 
-/** Lineage knows neither exports nor keys, so the latest successful period of a pipeline has to show them. */
-async function latestSteps({ client }: PlannerSources, periods: readonly Period[]): Promise<PeriodSteps | undefined> {
-  const period = periods.findLast(({ state }) => state === 'done');
-  const steps = period && (await readSteps(client, period.run!));
-  return steps && { ...period, steps };
+/** Lineage knows neither exports, keys nor databases, so a pipeline's latest successful run has to show them, even with other parameters. */
+async function latestSteps({ client }: PlannerSources, { runs, parameters, timetable }: JobHistory): Promise<PeriodSteps | undefined> {
+  const done = runs.filter(({ outcome }) => outcome === 'done').sort((a, b) => b.atMs - a.atMs);
+  const run = done.find((each) => isDeepStrictEqual({ ...each.parameters }, parameters)) ?? done[0];
+  const steps = run && (await readSteps(client, run));
+  return steps && { period: timetable.periodOf(run.date), date: run.date, steps };
 }
 
 async function presentReadsOfSteps(sources: PlannerSources, document: JsonObject, steps: Job): Promise<PresentRead[]> {

@@ -5,6 +5,7 @@
 
 import type { Client } from '@temporalio/client';
 import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
+import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { JobProgress } from '../../services/fuxi/progress-contract.ts';
 import type { CheckedRecord, Output, Reason } from '../../services/lineage/contract.ts';
 import { describeReason } from '../../services/lineage/core/describe-reason.ts';
@@ -42,6 +43,8 @@ export interface Rerun {
 interface PeriodFacts extends PeriodWrites, Pick<Evidence, 'ownInputs'> {
   records: readonly CheckedRecord[];
   presentReads: readonly PresentRead[];
+  /** Set for a pipeline of which no run shows the steps. `formerName` is from former-names.ts. */
+  unknownSteps?: { formerName: string | undefined };
 }
 
 export async function assessRerun(client: Client, period: Period, facts: PeriodFacts): Promise<Rerun> {
@@ -58,7 +61,9 @@ export async function assessRerun(client: Client, period: Period, facts: PeriodF
   ];
   const superseded = new Map(supersededRecords(history, job, records).map(({ parameters }) => [JSON.stringify(parameters), parameters]));
   return {
-    risk: [harm ?? pastState, keptRows].filter(Boolean).join(', and ') || outsideAppendRisk(facts),
+    risk:
+      [harm ?? pastState, keptRows].filter(Boolean).join(', and ') ||
+      (outsideAppendRisk(facts) ?? unknownStepsRisk(period, { ...facts, records })),
     riskKind: keptRows ? 'keptRows' : pastState && hasPublished ? 'history' : undefined,
     doubt: await possibleDeletion(client, period, evidence),
     ...(hasPublished
@@ -66,6 +71,15 @@ export async function assessRerun(client: Client, period: Period, facts: PeriodF
       : { caveat: presentStateCaveat(history.name, presentReads) }),
     ...(superseded.size > 0 && { supersedes: [...superseded.values()] }),
   };
+}
+
+function unknownStepsRisk(period: Period, { unknownSteps, history, records }: PeriodFacts): string | undefined {
+  if (!unknownSteps) return undefined;
+  const unknown = 'no successful run in Temporal shows the steps of the pipeline';
+  if (unknownSteps.formerName)
+    return `${unknown}, so it may replace or repeat what the job ${unknownSteps.formerName}, which has no schedule, has written for this period`;
+  const hasOutput = records.some(({ output }) => !isStepTable(output.location));
+  return hasOutput && isPast(history, period) ? `${unknown}, so it may replace history with today's data` : undefined;
 }
 
 /** Whether the time of a later period has come. */

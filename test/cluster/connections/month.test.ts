@@ -54,6 +54,16 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     { reads: 'files', mode: 'append', sides: ['inside'], pipeline: 'oneJob' },
     [run, { kind: 'edit', edit: 'taskName' }, run],
   ],
+  'a repair keeps the history of a pipeline whose parameter has changed': [
+    { reads: 'database', mode: 'partition', sides: ['inside'], pipeline: 'oneJob' },
+    [run],
+    [row, run, { kind: 'edit', edit: 'parameter' }, { kind: 'repair' }],
+  ],
+  'a repair does not append the days of a renamed pipeline again, before or after its first run': [
+    { reads: 'files', mode: 'append', sides: ['inside'], pipeline: 'twoJobs' },
+    [run],
+    [{ kind: 'edit', edit: 'jobName' }, { kind: 'repair' }, run, { kind: 'repair', forces: true }],
+  ],
   'a replaced table loses a column together with its query, until the undo': [
     { reads: 'files', mode: 'replace', sides: ['inside'] },
     [run, { kind: 'edit', edit: 'column' }, run, { kind: 'undo' }],

@@ -35,6 +35,8 @@ export async function repair(context: Context, { day, job: index, downstream, fo
     const isPlanned = runs.some((run) => run.job === nameOf(job) && run.period === date);
     assert(note || isPlanned || !wrong.includes(date), `the repair neither runs nor names ${date}`);
     if (!forces || !note?.includes(`feitian job backfill ${nameOf(job)} --from ${date} --to ${date}`)) continue;
+    // Such a note warns that rows may be repeated, and can't say which.
+    if (note.includes('may replace or repeat')) continue;
     for (const target of note.includes('delete those rows') ? job.targets : []) {
       await target.deleteBatches(date);
       job.damagedAt[target.side] = job.runs.length;

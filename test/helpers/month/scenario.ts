@@ -87,15 +87,12 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
 }
 
 /** Independent events would seldom meet: a retry needs a failure, and a restore needs a change. */
-function generateStory(random: Random, { reads, mode, sides, hasChecks, pipeline }: JobShape): Action[] {
+function generateStory(random: Random, { reads, sides, hasChecks, pipeline }: JobShape): Action[] {
   const run: Action = { kind: 'run' };
   const chance = () => random.int(2) === 0;
   const maybe = (...actions: Action[]) => (chance() ? actions : []);
   const row = (ago = 0): Action => ({ kind: 'row', id: random.int(STEADY_ID), ...(random.int(5) > 0 && { v: random.int(100) }), ago });
-  // A known fault: after these edits, a repair does not know what the earlier days of a pipeline have read and appended.
-  const avoided = pipeline && ['partition', 'append'].includes(mode) ? ['jobName', ...(reads === 'files' ? [] : ['parameter'])] : [];
-  const allowed = (...edits: Edit[]) => edits.filter((each) => !avoided.includes(each));
-  const edit = (): Action => ({ kind: 'edit', edit: pick(random, allowed(...EDITS, 'query', 'parameter', 'column')) });
+  const edit = (): Action => ({ kind: 'edit', edit: pick(random, [...EDITS, 'query', 'parameter', 'column']) });
   const damage = (): Action => ({ kind: 'damage', side: pick(random, sides), how: pick(random, DAMAGES) });
   const source = (): Action => ({ kind: pick(random, ['sourceColumn', 'sourceView']) });
   const change = () => pick(random, [row, row, edit, edit, damage, ...(reads === 'database' || reads === 'changes' ? [source] : [])])();
@@ -112,7 +109,7 @@ function generateStory(random: Random, { reads, mode, sides, hasChecks, pipeline
       ? [run, { kind: 'edit', edit: 'taskName' }, { kind: 'run', ago: 1 }, run]
       : [change(), { kind: 'trial' }, ...maybe(pick(random, [change(), run])), { kind: 'promote' }, ...maybe({ kind: 'undo' }), run],
     [change(), run, { kind: 'undo' }, ...maybe(change()), run],
-    [row(), { kind: 'overlap', edit: pick(random, allowed('query', 'parameter', 'jobName')) }, run],
+    [row(), { kind: 'overlap', edit: pick(random, ['query', 'parameter', 'jobName']) }, run],
     ...failures.map((kind): Action[] => [row(), { kind }, ...maybe(change()), ...maybe(edit(), run), { kind: 'retry' }, run]),
   ]);
 }

@@ -1,6 +1,6 @@
 import { ScheduleNotFoundError } from '@temporalio/client';
 import { expect, test } from 'vitest';
-import { createFormerRowsFinder } from '../../../infra/repair/former-names.ts';
+import { formerJobsOf } from '../../../infra/repair/former-names.ts';
 import type { PlannerSources } from '../../../infra/repair/planner-sources.ts';
 import { originOf } from '../../../services/fuxi/core/document/origin.ts';
 import { batchOf } from '../../../services/fuxi/core/document/row-changes.ts';
@@ -25,6 +25,7 @@ test.each<[string, { name?: string; date?: string; table?: string; isScheduled?:
       const document = { ...appending(table), name, date, parameters: { city: 'a/b c' } };
       const earlier = await jobAt(document, date);
       const run = {
+        outcome: 'done',
         ...identityOf(document, { plannedMs: 0, hasParent: false }),
         ...runWrites(originOf(document, { plannedMs: 0, hasParent: false }), earlier, 0),
       };
@@ -34,7 +35,9 @@ test.each<[string, { name?: string; date?: string; table?: string; isScheduled?:
         shennong: { jobNames: async () => ({ jobs: [{ name, quotaGroup: 'default' }] }), runsOfJob: async () => ({ runs: [run] }) },
         readTable: async (wanted: string) => ({ files: wanted === table ? [{}, { batch: batchOf(earlier, 't') }] : [] }),
       } as unknown as PlannerSources;
-      const rows = await createFormerRowsFinder(sources, { name: 'a', quotaGroup: 'default' })(await jobAt(appending('o'), DAY));
+      const former = formerJobsOf(sources, { name: 'a', quotaGroup: 'default' });
+      expect(await former.findName(DAY)).toBe(counts || table !== 'o' ? 'old' : undefined);
+      const rows = await former.findRows(await jobAt(appending('o'), DAY));
       expect(rows).toEqual(counts ? expect.stringMatching(/the job old, .* to o .*for 2026-01-05$/) : undefined);
     }
   },
