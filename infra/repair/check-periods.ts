@@ -123,7 +123,7 @@ async function readRun({
 }
 
 /** `pipeline run` has a task queue of its own, so the queue counts only for a team's own worker, which has no version. */
-function versionOf({ pipeline = {} }: JsonObject): unknown[] {
+export function pipelineVersionOf({ pipeline = {} }: JsonObject): unknown[] {
   const { workflow, version, taskQueue } = pipeline as JsonObject;
   return [workflow, version ?? taskQueue];
 }
@@ -135,7 +135,7 @@ async function checkPipeline(context: PeriodContext): Promise<Finding[]> {
   if (!run) return [...findings, unknown('Temporal no longer knows which version of the pipeline ran')];
   const { sources, history, records, period } = context;
   const isCurrent =
-    isDeepStrictEqual(versionOf(run.document), versionOf(history.document!)) ||
+    isDeepStrictEqual(pipelineVersionOf(run.document), pipelineVersionOf(history.document!)) ||
     (await hasSamePrograms(sources, { ...period.run!, ...run }, history.document!, records.byPeriod.get(period.period) ?? []).catch(
       ignoreCodes('PermissionDenied', 'EACCES'),
     ));

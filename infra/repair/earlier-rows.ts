@@ -20,6 +20,8 @@ export interface PeriodWrites {
   history: JobHistory;
   /** The present document, for the period's date. */
   job: Job;
+  /** For a pipeline: the steps of its latest successful run. */
+  steps?: Job | undefined;
   /** The newest first. */
   runs: readonly LedgerRun[];
   records: readonly LineageRecord[];
@@ -45,7 +47,7 @@ export function supersededRecords<Each extends LineageRecord>(history: JobHistor
 
 /** Describes rows of the period that another run would keep beside its own. */
 export async function findKeptRows(period: PeriodWrites): Promise<string | undefined> {
-  let rows = period.job.pipeline && (await batchOfOtherParameters(period));
+  let rows = period.job.pipeline && ((await batchOfOtherParameters(period)) ?? (await rowsBeforeAppends(period)));
   for (const task of Object.values(period.job.tasks).filter(tableWriteOf))
     rows ??= (await rowsOfOtherMode(period, task)) ?? (task.load ? await rowsElsewhere(period, task) : exportedRows(period, task));
   const kept = [rows, period.formerRows].filter(Boolean);
@@ -61,6 +63,24 @@ async function batchOfOtherParameters({ history, records, readTable }: PeriodWri
   return undefined;
 }
 
+/** A pipeline's runs record no modes. */
+async function rowsBeforeAppends(period: PeriodWrites): Promise<string | undefined> {
+  const { steps, runs, history } = period;
+  if (!steps || !runs.some((run) => run.outcome === 'done' && parameterOrigin(history, run) !== 'deliberate')) return undefined;
+  let rows: string | undefined;
+  for (const { load } of Object.values(steps.tasks)) if (load?.batch) rows ??= await rowsWithoutBatch(period, load.table);
+  return rows;
+}
+
+/** For a period that has succeeded: an append would have left a record of its batch. */
+async function rowsWithoutBatch({ records, readTable }: PeriodWrites, table: string): Promise<string | undefined> {
+  const location = jobTableName(table);
+  if (records.some(({ output }) => output.location === location && batchIn(output))) return undefined;
+  return (await readTable(location))?.files.some(({ batch }) => !batch)
+    ? `the rows that it has written to ${table} without append`
+    : undefined;
+}
+
 /** With the same parameters, an export's marker keeps it from appending twice. */
 export function outsideAppendRisk({ history, job, runs }: PeriodWrites): string | undefined {
   const task = Object.values(job.tasks).find((each) => !each.load && appendsBatch(job, each));
@@ -71,22 +91,17 @@ export function outsideAppendRisk({ history, job, runs }: PeriodWrites): string 
 export const appendsBatch = (job: Job, task: Task): boolean =>
   tableWriteOf(task)?.mode === 'append' && batchOf(job, task.name) !== undefined;
 
-async function rowsOfOtherMode({ history, job, runs, records, readTable }: PeriodWrites, task: Task): Promise<string | undefined> {
+async function rowsOfOtherMode(period: PeriodWrites, task: Task): Promise<string | undefined> {
+  const { history, job, runs, readTable } = period;
   const { table, mode } = tableWriteOf(task)!;
   const output = outputsOfTask(job, task).at(-1)!;
   const isMerge = mergedOutputs(history.document!, job).some(({ location }) => location === output.location);
   const last = runs.find((run) => run.outcome === 'done' && parameterOrigin(history, run) !== 'deliberate');
   if (!last || !(isMerge || output.partition)) return undefined;
-  const storedFiles = async (): Promise<PartitionedRows['files']> => (await readTable(output.location))?.files ?? [];
-  if (!last.writeModes) {
-    // An older version has recorded no modes, but an append has left a record of its batch.
-    const lacksBatch = task.load?.batch && !records.some((each) => each.output.location === output.location && batchIn(each.output));
-    return lacksBatch && (await storedFiles()).some(({ batch }) => !batch)
-      ? `the rows that it has written to ${table} without append`
-      : undefined;
-  }
+  // Releases before 0.4 have recorded no modes.
+  if (!last.writeModes) return task.load?.batch && rowsWithoutBatch(period, table);
   const earlier = Object.hasOwn(last.writeModes, table) ? last.writeModes[table] : mode;
-  if (earlier === mode || (task.load && (await storedFiles()).length === 0)) return undefined;
+  if (earlier === mode || (task.load && !(await readTable(output.location))?.files.length)) return undefined;
   return `the rows that it has written to ${table} by ${earlier}, since it now uses ${mode}`;
 }
 

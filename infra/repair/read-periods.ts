@@ -9,10 +9,12 @@ import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import type { CheckedRecord, LineageRecord, Output } from '../../services/lineage/contract.ts';
-import { isDatabasePath } from '../../services/lineage/core/locations.ts';
+import { isDatabasePath, isPath } from '../../services/lineage/core/locations.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
+import { workflowInputOf } from '../temporal/running-workflows.ts';
 import { append } from './append.ts';
 import type { JobRecords } from './check-periods.ts';
+import { pipelineVersionOf } from './check-periods.ts';
 import { formerJobsOf } from './former-names.ts';
 import type { JobHistory } from './job-history.ts';
 import { exportedOutputs, mergedOutputs, rereadExports, writtenOutputs } from './job-outputs.ts';
@@ -21,7 +23,7 @@ import { datesSharing } from './output-dates.ts';
 import type { Period } from './periods.ts';
 import { readSteps } from './pipeline-steps.ts';
 import type { PlannerSources } from './planner-sources.ts';
-import { findPresentReads, type PresentRead, withOtherDates } from './present-reads.ts';
+import { findPresentReads, withOtherDates } from './present-reads.ts';
 import { assessRerun } from './rerun-risk.ts';
 
 /** A date for which no job has run. Parsing a document for it shows which inputs don't depend on the date. */
@@ -56,7 +58,7 @@ export async function readPeriods(
   const recorded = recordedData(history, options.records, latest);
   const mergedBySteps = new Set(latest && mergedOutputs(document, latest.steps).map(({ location }) => location));
   const presentReads = latest
-    ? await presentReadsOfSteps(sources, document, latest.steps)
+    ? await findPresentReads(document, latest.linked, withOtherDates(latest.linked), sources.readTable)
     : await findPresentReads(document, farFutureJob, await resolvedAt(OTHER_DATE), sources.readTable);
   const former = formerJobsOf(sources, history);
   const runsByPeriod = new Map<string, LedgerRun[]>();
@@ -80,12 +82,15 @@ export async function readPeriods(
       job,
       runs,
       records,
-      formerRows: await former.findRows(latest ? { ...latest.steps, period: period.period } : job),
+      steps: latest?.linked,
+      formerRows: await former.findRows(latest ? { ...latest.linked, period: period.period } : job),
       ...(isPipeline && !latest && { unknownSteps: { formerName: await former.findName(period.period) } }),
       readTable: sources.readTable,
       ownInputs,
       presentReads,
     });
+    if (latest?.isOfOtherVersion && outputs.some(({ location }) => !isPath(location)))
+      rerun.caveat ??= `this plan knows only an earlier version of ${name}; if the new one reads or writes its tables in another way, run its present period first`;
     const isChosen = options.isChosen(period);
     const keys = {
       outputs: outputs.map(outputKey),
@@ -112,20 +117,30 @@ export async function readPeriods(
   return periods;
 }
 
-type PeriodSteps = Pick<Period, 'period' | 'date'> & { steps: Job };
-
-/** Lineage knows neither exports, keys nor databases, so a pipeline's latest successful run has to show them, even with other parameters. */
-async function latestSteps({ client }: PlannerSources, { runs, parameters, timetable }: JobHistory): Promise<PeriodSteps | undefined> {
-  const done = runs.filter(({ outcome }) => outcome === 'done').sort((a, b) => b.atMs - a.atMs);
-  const run = done.find((each) => isDeepStrictEqual({ ...each.parameters }, parameters)) ?? done[0];
-  const steps = run && (await readSteps(client, run));
-  return steps && { period: timetable.periodOf(run.date), date: run.date, steps };
+interface PeriodSteps extends Pick<Period, 'period' | 'date'> {
+  steps: Job;
+  /** The same, with the tables that they would read now. */
+  linked: Job;
+  isOfOtherVersion: boolean;
 }
 
-async function presentReadsOfSteps(sources: PlannerSources, document: JsonObject, steps: Job): Promise<PresentRead[]> {
-  const linked = await sources.link(steps);
-  const job = linked.ok ? await sources.resolve(linked.job) : steps;
-  return findPresentReads(document, job, withOtherDates(job), sources.readTable);
+/** Lineage knows neither exports, keys nor databases, so a pipeline's latest successful run has to show them, even with other parameters. */
+async function latestSteps(
+  sources: PlannerSources,
+  { runs, parameters, timetable, document }: JobHistory,
+): Promise<PeriodSteps | undefined> {
+  const done = runs.filter(({ outcome }) => outcome === 'done').sort((a, b) => b.atMs - a.atMs);
+  const run = done.find((each) => isDeepStrictEqual({ ...each.parameters }, parameters)) ?? done[0];
+  const steps = run && (await readSteps(sources.client, run));
+  if (!steps) return undefined;
+  const [linked, ran] = [await sources.link(steps), await workflowInputOf(sources.client, run)];
+  return {
+    period: timetable.periodOf(run.date),
+    date: run.date,
+    steps,
+    linked: linked.ok ? await sources.resolve(linked.job) : steps,
+    isOfOtherVersion: !isDeepStrictEqual(pipelineVersionOf(ran as JsonObject), pipelineVersionOf(document!)),
+  };
 }
 
 interface RecordedData {

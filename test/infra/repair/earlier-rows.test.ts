@@ -15,3 +15,17 @@ it('finds the rows that a pipeline has appended before its parameter was correct
   expect(await keptRows('old', [{ batch }])).toBeUndefined();
   expect(await keptRows('new', [])).toBeUndefined();
 });
+
+it('finds the rows that a pipeline has written before it began to append', async () => {
+  const keptWith = (partition: object) =>
+    findKeptRows({
+      history: { parameters: {}, timeline: [] },
+      job: { pipeline: {}, tasks: {} },
+      steps: { tasks: { step: { load: { table: 'days', append: true, batch: '2026-01-06 daily' } } } },
+      runs: [{ outcome: 'done', parameters: {} }],
+      records: [{ parameters: {}, output: { location: 'days', partition } }],
+      readTable: async () => ({ files: [{ path: 'a' }] }),
+    } as unknown as PeriodWrites);
+  expect(await keptWith({ day: '2026-01-05' })).toContain('to days without append');
+  expect(await keptWith({ [BATCH_COLUMN]: '2026-01-05 daily' })).toBeUndefined();
+});

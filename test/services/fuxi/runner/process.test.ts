@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { create } from 'tar';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { ForkServer } from '../../../../services/fuxi/runner/command/fork-server.ts';
 import { removeLeftovers } from '../../../../services/fuxi/tubo/leftovers.ts';
 import { createShortTmp } from '../../../../services/fuxi/tubo/short-tmp.ts';
@@ -18,7 +19,6 @@ import { type BatchSpec, failureOf, type NodeUnderTest, okay, startNodeUnderTest
 const PROBE = `import fs from 'node:fs';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { type EncodedProgram, type EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 export async function probe() {
   const tmp = process.env.TMPDIR, socket = tmp + '/' + 's'.repeat(70);
   const server = createServer().listen(socket);

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { InputFormat } from '../../../../services/datasets/contract.ts';
 import { attemptPath, type SideInputs, type TaskInput, type TaskOutput } from '../../../../services/fuxi/contract.ts';
+import type { EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;
@@ -15,7 +16,6 @@ afterAll(() => node?.stop());
 
 const MODULE = `
 import { readFileSync } from 'node:fs';
-import { type EncodedProgram, type EncodedProgram } from '../../../../services/fuxi/core/document/encoding.ts';
 const names = new Map(readFileSync('names', 'utf8').trim().split('\\n').map((line) => line.split(',')));
 export const look = { map(record, emit) { const [id, count] = String(record).split(' '); emit(count, names.get(id)); } };`;
 
