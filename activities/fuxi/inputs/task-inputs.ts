@@ -45,8 +45,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
       'InvalidJob',
       `the input of task ${name} has become a view since the job began, or the task has "when"; read that view in a SQL task`,
     );
-  const view = hasOwnProcess(task.program) && Object.keys(linked.inputs).find((port) => !task.inputs[port]);
-  if (view) throw refuse('InvalidJob', `the input "${view}" of task ${name} is a view; read it in a SQL task, and name that task here`);
+  assertNoNamedView(linked, task);
   const findPiped = ({ sources, format }: FilesInput, isCopy = false): Promise<PlannedFile[]> =>
     findInput(services, name, sources, { withHidden: isCopy, asRows: !isCopy && format.kind !== 'file' });
   const files = input?.kind === 'files' ? await findPiped(input, isCopyTask(task)) : [];
@@ -93,6 +92,12 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
     unversioned: [...unversioned],
     cursor,
   };
+}
+
+/** Only a view that is the main input gets a task that reads it. Failure: InvalidJob. */
+export function assertNoNamedView({ name, program, inputs }: Task, resolved: Task): void {
+  const view = hasOwnProcess(program) && Object.keys(inputs).find((port) => port !== 'input' && !resolved.inputs[port]);
+  if (view) throw refuse('InvalidJob', `the input "${view}" of task ${name} is a view; read it in a SQL task, and name that task here`);
 }
 
 export const isCopyTask = ({ program }: Task): boolean => program.kind === 'copy';

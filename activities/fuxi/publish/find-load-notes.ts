@@ -1,6 +1,6 @@
 import type { Notes } from '../../../services/base/notes.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
-import type { StoredRows, TableDestination, TableRows } from '../../../services/fuxi/tables-contract.ts';
+import { replacesAll, type StoredRows, type TableDestination, type TableRows } from '../../../services/fuxi/tables-contract.ts';
 import { siblingBatches } from '../../../services/odps/core/batches.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -43,7 +43,8 @@ export function loadNotes({ table, destination }: LoadNotesRequest, { target, ro
     const untyped = isEmpty ? 'any column' : columns.flatMap(({ name, hasOnlyNulls }) => (hasOnlyNulls ? name : [])).join(', ');
     return {
       notes: ofTask(
-        untyped && `the new table ${destination.table} has no value in ${untyped} yet; the first load with values sets the type`,
+        untyped &&
+          `the ${target ? '' : 'new '}table ${destination.table} has no value in ${untyped} yet; the first load with values sets the type`,
       ),
     };
   }
@@ -69,6 +70,9 @@ export function loadNotes({ table, destination }: LoadNotesRequest, { target, ro
     notes: ofTask(
       trusted,
       filled,
+      filled &&
+        replacesAll(destination) &&
+        'a table drops columns only when its program changes, and never if it was created or altered in SQL',
       added.length > 0 && `the table ${destination.table} gets new columns: ${added.join(', ')}`,
       ...replaced.map((each) => `its rows replace those that were appended for ${each}`),
       doubled,

@@ -7,6 +7,7 @@ import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import { admittedInputs } from '../admit/admit-job.ts';
 import { partialInputNotes } from '../cursors/partial-input.ts';
+import { assertNoNamedView } from '../inputs/task-inputs.ts';
 import { planTask, type TaskToPlan } from '../plan/plan-task.ts';
 import { ownOutputNotes } from '../schedule/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';
@@ -20,6 +21,7 @@ export async function forecastTaskWarnings(
 ): Promise<string[]> {
   const task = job.tasks[name]!;
   try {
+    assertNoNamedView(task, resolved.tasks[name] ?? task);
     const ofInput = await inputNotes(services, { runId, task, ...admittedInputs(services, resolved, name) }, verdict);
     return (
       notesAbout(name, joinNotes(ofInput, ownOutputNotes(resolved, name), await partialInputNotes(services, job, task))).warnings ?? []
