@@ -80,7 +80,6 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
       await resultOf(handle);
       expect((await progressOf(handle)).notes).toEqual([
         'numbers: the rows lack columns of the table wider, which get their default or null: total',
-        expect.stringContaining('never if it was created or altered in SQL'),
       ]);
     });
 

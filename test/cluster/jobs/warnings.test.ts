@@ -52,6 +52,8 @@ it("a promotion and its retry have the warnings of the trial's tasks and loads",
   const expected = new Set([warningOf('a'), expect.stringMatching(/^a: .*city/)]);
   expect(new Set((await progressOf(trial)).warnings)).toEqual(expected);
 
+  expect((await progressOf(trial)).notes).toContainEqual(expect.stringContaining('created or altered in SQL'));
+
   const id = trial.workflowId;
   const promotion = await test.submit(await promotionOf(test.temporal, await requireJob(test.temporal, id)), id);
   await failureOf(promotion);
@@ -60,6 +62,16 @@ it("a promotion and its retry have the warnings of the trial's tasks and loads",
   const retry = await feitian(['job', 'retry', id, '--wait', '--json', '--dir', test.dir]);
   expect(new Set(JSON.parse(retry.stdout).progress.warnings)).toEqual(expected);
   expect(retry.stderr).toMatch(/^warning: a: /m);
+});
+
+it('the plan of a job warns of a view that its command could not read', async () => {
+  await sql('create view one as select 1 as n');
+  const file = await write(
+    'view.json',
+    JSON.stringify({ name: 'view', tasks: { a: { run: sh('true'), inputs: { rows: { table: 'one' } } } } }),
+  );
+  const { stdout, stderr } = await feitian(['job', 'plan', file, '--dir', test.dir]);
+  expect(stderr + stdout).toContain('a run would fail: the input "rows" of task a is a view');
 });
 
 it('a pipeline has the warnings of its steps', async () => {

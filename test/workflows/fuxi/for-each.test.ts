@@ -24,7 +24,11 @@ describe('forEach over many values', () => {
     });
     const history = await largestHistory(client, workflowId);
     expect(history.events).toBeLessThan(HISTORY_EVENTS_MAX);
-    return { result, jobBytes: (await client.workflow.getHandle(workflowId).describe()).historySize! };
+    const job = client.workflow.getHandle(workflowId);
+    const reports = (await job.fetchHistory()).events!.flatMap(
+      (event) => event.workflowExecutionSignaledEventAttributes?.input?.payloads ?? [],
+    );
+    return { result, jobBytes: (await job.describe()).historySize!, reportBytes: reports.map(({ data }) => data!.length) };
   }
 
   it('runs each of 10,000 once, and keeps to atOnce across its TaskMasters', async () => {
@@ -43,10 +47,12 @@ describe('forEach over many values', () => {
 
   it("keeps the job's history small when all instances of a shard use up their attempts with long messages", async () => {
     const message = `exit code 1: ${'x'.repeat(4_000)}`;
-    const { result, jobBytes } = await runEach(250, { mayFail: '100%', retry: { delay: '1s' } }, ({ attempts }) => ({
+    const { result, jobBytes, reportBytes } = await runEach(250, { mayFail: '100%', retry: { delay: '1s' } }, ({ attempts }) => ({
       results: attempts.map(({ instance, attempt }) => ({ instance, attempt, ok: false, ms: 1, code: 'ProgramFailed', message })),
     }));
     expect(result.failed!.each).toHaveLength(250);
-    expect(jobBytes).toBeLessThan(500_000);
+    // A slow host sends more reports.
+    expect(Math.max(...reportBytes)).toBeLessThan(20_000);
+    expect(jobBytes - reportBytes.reduce((a, b) => a + b)).toBeLessThan(300_000);
   });
 });
