@@ -57,7 +57,11 @@ export async function startLineage() {
     const sources = inputs
       .map(asOutput)
       .map(({ location, partition }) => (isPath(location) ? { files: [{ filePattern: location }] } : { sqlTable: location, partition }));
-    const reader = { name: 'read', program: {}, input: { kind: 'none' }, tables: { ...sources } } as unknown as Task;
+    const reader = {
+      name: 'read',
+      program: { kind: 'module', module: '' },
+      inputs: { ...sources.map((source) => ({ kind: 'table', source })) },
+    } as unknown as Task;
     const found = (await new MockActivityEnvironment().run(findTaskInputs, services, reader)) as TaskInputs;
     const run = {
       job,

@@ -137,7 +137,7 @@ describe('a container', { timeout: 60_000 }, () => {
     const program = { kind: 'command' as const, command: ['sh', '-c', 'echo ran >&2'] };
     const { results, log, signals } = start({ programs: await send(project('')), program }, { libraries });
     await eventually(() => expect(signals).toMatchObject([{ isInstalling: true }]), 50_000);
-    expect(log()).toMatch(/^ran\nfeitian: waiting until the new libraries are stored/);
+    await eventually(() => expect(log()).toMatch(/^ran\nfeitian: waiting until the new libraries are stored/));
     fail(new Error('outage'));
     expect(await results).toMatchObject([{ code: 'StorageFailed', message: 'could not store the libraries: outage' }]);
   });
