@@ -44,7 +44,7 @@ export function loadNotes({ table, destination }: LoadNotesRequest, { target, ro
     return {
       notes: ofTask(
         untyped &&
-          `the ${target ? '' : 'new '}table ${destination.table} has no value in ${untyped} yet; the first load with values sets the type`,
+          `the ${target ? '' : 'new '}table ${destination.table} has no value in ${untyped}; the next load with values sets the type`,
       ),
     };
   }
