@@ -7,7 +7,7 @@ import type { InputServices } from '../../../../activities/fuxi/inputs/find-inpu
 import { findTableFiles, type StoredSource } from '../../../../activities/fuxi/inputs/find-tables.ts';
 import { resolveTask } from '../../../../activities/fuxi/inputs/resolve-task.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
-import { tablesOf } from '../../../../services/fuxi/core/document/inputs.ts';
+import { asInputs, tablesOf } from '../../../../services/fuxi/core/document/inputs.ts';
 import { linkQueries } from '../../../../services/fuxi/sql/link-queries.ts';
 import { nameJobTables } from '../../../../services/odps/stages/name-job-tables.ts';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
@@ -50,7 +50,11 @@ afterAll(async () => {
 
 async function filesOf(input: StoredSource) {
   const services = { sqlTables: jobs.sqlTables } as InputServices;
-  return findTableFiles(services, await resolveTask(services, { name: 'report', program: {}, tables: { input } } as never), 'input');
+  return findTableFiles(
+    services,
+    await resolveTask(services, { name: 'report', program: {}, inputs: asInputs({ input }) } as never),
+    'input',
+  );
 }
 
 async function sourcesOf(task: object): Promise<Record<string, StoredSource>> {
