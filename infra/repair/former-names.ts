@@ -57,7 +57,7 @@ export function formerJobsOf(
     for (const { name, quotaGroup: group } of (await shennong.jobNames({ datePrefix })).jobs) {
       if (group !== quotaGroup || !(await isFormer(name))) continue;
       for (const { isDated, outcome, date, period = date, writeModes } of (await shennong.runsOfJob({ name, datePrefix, quotaGroup })).runs)
-        if (isDated && outcome === 'done') found.push({ name, period, writeModes });
+        if (isDated && (outcome === 'done' || writeModes)) found.push({ name, period, writeModes });
     }
     return found;
   });
