@@ -48,13 +48,14 @@ export function decodeProgram(encoded: EncodedProgram): Program {
 
 export function encodeTask({ owner, isUnsized: _size, wantsBackups: _backups, checks: _checks, ...task }: Task): EncodedTask {
   // `declared` only reserves the positions of the fields. Without a declared table, `tables` comes last.
-  const [declared, all]: [EncodedInputs, EncodedInputs] = [{}, {}];
+  const declared: EncodedInputs = {};
+  const entries: Record<string, [port: string, source: unknown][]> = {};
   let main: EncodedTask['input'] = { kind: 'none' };
   for (const [port, input] of Object.entries(task.inputs)) {
     if (input.kind === 'shuffle' || (input.kind === 'files' && port === 'input')) main = input;
     else {
       const field = FIELD_BY_KIND[input.kind];
-      Object.assign(all, { [field]: { ...all[field], [port]: input.kind === 'files' ? input : input.source } });
+      (entries[field] ??= []).push([port, input.kind === 'files' ? input : input.source]);
       if (!(input.kind === 'table' && input.isLinked)) declared[field] = {};
     }
   }
@@ -65,7 +66,8 @@ export function encodeTask({ owner, isUnsized: _size, wantsBackups: _backups, ch
     if (field === 'inputs') Object.assign(fields, declared);
     else fields[field] = value;
   }
-  return withoutUndefined({ ...fields, ...all, program: encodeProgram(task.program) }) as EncodedTask;
+  for (const [field, ports] of Object.entries(entries)) fields[field] = Object.fromEntries(ports);
+  return withoutUndefined({ ...fields, program: encodeProgram(task.program) }) as EncodedTask;
 }
 
 export function decodeTask({ input, ...task }: EncodedTask): Task {

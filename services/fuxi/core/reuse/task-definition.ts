@@ -1,5 +1,6 @@
 /** The parts of a task that can change its output. Resources, retries and limits cannot, so editing them does not make it run again. */
 
+import { withoutUndefined } from '../../../base/without-undefined.ts';
 import { outputsOf } from '../../contract.ts';
 import { encodeTask } from '../document/encoding.ts';
 import { type OneDestination, readsTables, type Task, writesTable } from '../document/job.ts';
@@ -65,7 +66,7 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
     // A query has no environment. Its text has the date and parameters that it uses.
     ...(variables && runsUserCode(task.program) && (readsHour ? { [VARIABLES]: variables } : { [VARIABLES]: daily, [HOUR]: variables })),
   };
-  return Object.fromEntries(Object.entries(parts).filter(([, part]) => part !== undefined));
+  return withoutUndefined(parts);
 }
 
 /** Counts as an input of each task whose rows pass through DuckDB. Raise it when a correction changes results, so that no older output is reused. */
