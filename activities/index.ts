@@ -44,7 +44,7 @@ import { createJobActivities } from './fuxi/job-activities.ts';
 import { createForecastJob } from './fuxi/reuse/forecast-job.ts';
 import type { createResumeBatch, createRunBatch } from './fuxi/run/run-batch.ts';
 import { createTriggerActivities } from './fuxi/schedule/input-changes.ts';
-import { type BackfillServices, createPlanBackfill } from './fuxi/schedule/plan-backfill.ts';
+import { type BackfillServices, createFindStepRisk, createPlanBackfill } from './fuxi/schedule/plan-backfill.ts';
 import type { ScheduleServices } from './fuxi/schedule/read-schedule.ts';
 import type { FuxiServices } from './fuxi/services.ts';
 import { createPlanDiff } from './fuxi/trials/plan-diff.ts';
@@ -90,6 +90,7 @@ export function createActivities(
     ...createEarlierActivities(services, jobActivities),
     forecastJob: createForecastJob(services),
     planBackfill: createPlanBackfill(services),
+    findStepRisk: createFindStepRisk(services),
     planDiff: createPlanDiff(services),
     ...createUndo(services),
     recordJob: createRecordJob(services),

@@ -7,6 +7,7 @@
 import { asWarnings, joinNotes } from '../../services/base/notes.ts';
 import { shellWord } from '../../services/base/shell-words.ts';
 import type { RepairPlan } from '../../services/fuxi/backfill-contract.ts';
+import { isPath } from '../../services/lineage/core/locations.ts';
 import { UsageError } from '../terminal/action.ts';
 import { type LateMerge, MergeOrder } from './merge-order.ts';
 import { plannedStateRisk } from './past-state.ts';
@@ -106,11 +107,17 @@ function planRuns(
     const ownRisk = node.risk ?? plannedStateRisk(node, needed);
     const merge = ownRisk || overwrite ? undefined : harmful.get(node);
     const risk = isNamed(node) && !node.riskKind ? undefined : merge ? `it ${mergeRisk(merge)}` : ownRisk;
-    const obstacle = dates && isRoot(node) ? undefined : (whyBlocked(node, shared, planned) ?? risk);
+    const isForced = dates && isRoot(node);
+    const obstacle = isForced ? undefined : (whyBlocked(node, shared, planned) ?? risk);
     if (obstacle === undefined) {
-      planned.add(node, { why, ...(node.doubt && !isNamed(node) && { keepsRows: node.doubt }) }, needed, predecessorsOf(node, planned));
+      const guards = {
+        ...(node.doubt && !isNamed(node) && { keepsRows: node.doubt }),
+        ...(node.checksSteps && !isForced && !node.risk && { checksSteps: true }),
+      };
+      planned.add(node, { why, ...guards }, needed, predecessorsOf(node, planned));
       warnings.push(...warningsOn(node, nodes));
-      if (node.caveat && !node.risk && !warnings.includes(node.caveat)) warnings.push(node.caveat);
+      for (const caveat of [node.caveat, isForced && unknownStepsCaveat(node)])
+        if (caveat && !node.risk && !warnings.includes(caveat)) warnings.push(caveat);
       if (dates && !isRoot(node)) notes.push(`${nameOf(node)} runs again, because ${why}`);
       for (const parameters of node.supersedes ?? [])
         notes.push(`${nameOf(node)} replaces the rows that it appended when ${ranWith(parameters)}`);
@@ -139,8 +146,13 @@ function backfillCommand(first: PeriodNode, last: PeriodNode = first): string {
   return `feitian job backfill ${shellWord(first.job)} --from ${at(first)} --to ${at(last)}`;
 }
 
-const forceAdvice = (node: PeriodNode): string =>
+export const forceAdvice = (node: PeriodNode): string =>
   `${node.riskKind === 'keptRows' ? 'delete those rows unless they should stay, and then' : 'to run it all the same,'} use: ${backfillCommand(node)}`;
+
+const unknownStepsCaveat = (node: PeriodNode): string | undefined =>
+  node.checksSteps && hasData(node) && !node.outputs.every(isPath)
+    ? `the present version of ${node.job} has never succeeded, so this plan can't tell whether it repeats rows or replaces history; a repair with --only checks that`
+    : undefined;
 
 const mergeRisk = ({ output }: LateMerge): string =>
   `merges into ${shownOutput(output)} after later periods have, so its rows replace their newer ones with the same key`;

@@ -15,7 +15,7 @@ export class PlannedRuns {
   /** @param needed must succeed first, if they run. @param earlier must end first */
   add(
     node: PeriodNode,
-    fields: Pick<PlannedRun, 'why' | 'keepsRows'>,
+    fields: Pick<PlannedRun, 'why' | 'keepsRows' | 'checksSteps'>,
     needed: readonly PeriodNode[],
     earlier: readonly PeriodNode[],
   ): void {

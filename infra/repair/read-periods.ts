@@ -9,7 +9,8 @@ import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import type { CheckedRecord, LineageRecord, Output } from '../../services/lineage/contract.ts';
-import { isDatabasePath, isPath } from '../../services/lineage/core/locations.ts';
+import { isDatabasePath } from '../../services/lineage/core/locations.ts';
+import { areSameParameters } from '../../services/shennong/core/schedule-parameters.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { workflowInputOf } from '../temporal/running-workflows.ts';
 import { append } from './append.ts';
@@ -39,6 +40,8 @@ interface PeriodOptions {
   /** Finds out whether a period is stale. */
   check?(period: Period): Promise<Period>;
   scheduled(name: string): JobOwner | undefined;
+  /** The steps of a pipeline's open run, in place of those of its latest successful one. */
+  begun?: RunSteps;
 }
 
 export async function readPeriods(
@@ -53,7 +56,7 @@ export async function readPeriods(
   const farFutureJob = await resolvedAt(FAR_FUTURE);
   const farFutureInputs = inputsOf(document, farFutureJob);
   const isPipeline = document.pipeline !== undefined;
-  const latest = isPipeline ? await latestSteps(sources, history) : undefined;
+  const latest = isPipeline ? await linkSteps(sources, history, options.begun ?? (await latestSteps(sources, history))) : undefined;
   const recorded = recordedData(history, options.records, latest);
   const mergedBySteps = new Set(latest && mergedOutputs(document, latest.steps).map(({ location }) => location));
   const presentReads = latest
@@ -88,8 +91,7 @@ export async function readPeriods(
       ownInputs,
       presentReads,
     });
-    if (latest?.isOfOtherVersion && outputs.some(({ location }) => !isPath(location)))
-      rerun.caveat ??= `this plan knows only an earlier version of ${name}; if the new one reads or writes its tables in another way, run its present period first`;
+    if (isPipeline && (!latest || latest.isOfOtherVersion)) rerun.checksSteps = true;
     const isChosen = options.isChosen(period);
     const keys = {
       outputs: outputs.map(outputKey),
@@ -116,30 +118,33 @@ export async function readPeriods(
   return periods;
 }
 
-interface PeriodSteps extends Pick<Period, 'period' | 'date'> {
+interface RunSteps {
+  date: string;
+  steps: Job | undefined;
+  isOfOtherVersion?: boolean;
+}
+
+interface PeriodSteps extends RunSteps, Pick<Period, 'period'> {
   steps: Job;
   /** The same, with the tables that they would read now. */
   linked: Job;
-  isOfOtherVersion: boolean;
 }
 
 /** Lineage knows neither exports, keys nor databases, so a pipeline's latest successful run has to show them, even with other parameters. */
-async function latestSteps(
-  sources: PlannerSources,
-  { runs, parameters, timetable, document }: JobHistory,
-): Promise<PeriodSteps | undefined> {
+async function latestSteps({ client }: PlannerSources, { runs, parameters, document }: JobHistory): Promise<RunSteps | undefined> {
   const done = runs.filter(({ outcome }) => outcome === 'done').sort((a, b) => b.atMs - a.atMs);
-  const run = done.find((each) => isDeepStrictEqual({ ...each.parameters }, parameters)) ?? done[0];
-  const steps = run && (await readSteps(sources.client, run));
+  const run = done.find((each) => areSameParameters(each.parameters, parameters)) ?? done[0];
+  const steps = run && (await readSteps(client, run));
   if (!steps) return undefined;
-  const [linked, ran] = [await sources.link(steps), await workflowInputOf(sources.client, run)];
-  return {
-    period: timetable.periodOf(run.date),
-    date: run.date,
-    steps,
-    linked: linked.ok ? await sources.resolve(linked.job) : steps,
-    isOfOtherVersion: !isDeepStrictEqual(pipelineVersionOf(ran as JsonObject), pipelineVersionOf(document!)),
-  };
+  const ran = (await workflowInputOf(client, run)) as JsonObject;
+  return { date: run.date, steps, isOfOtherVersion: !isDeepStrictEqual(pipelineVersionOf(ran), pipelineVersionOf(document!)) };
+}
+
+async function linkSteps(sources: PlannerSources, { timetable }: JobHistory, run: RunSteps | undefined): Promise<PeriodSteps | undefined> {
+  if (!run?.steps) return undefined;
+  const { steps, date } = run;
+  const linked = await sources.link(steps);
+  return { ...run, steps, period: timetable.periodOf(date), linked: linked.ok ? await sources.resolve(linked.job) : steps };
 }
 
 interface RecordedData {

@@ -34,6 +34,8 @@ export interface Rerun {
   doubt?: string | undefined;
   /** For a past period with data: it becomes history when one of these tables changes. */
   presentReads?: readonly PresentRead[];
+  /** The steps of the pipeline's present version are unknown, so they are assessed as they run (step-risk.ts). */
+  checksSteps?: true;
   /** A warning for a run that does no harm. */
   caveat?: string | undefined;
   /** The earlier parameters of the schedule, whose batches the run replaces. */

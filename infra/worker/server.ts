@@ -46,6 +46,7 @@ import { agentProcesses } from '../hosts/status/agent-processes.ts';
 import { startDeletingDeployments } from '../pipelines/delete-deployments.ts';
 import { planBackfill } from '../repair/plan-backfill.ts';
 import { plannerSources } from '../repair/planner-sources.ts';
+import { findStepRisk } from '../repair/step-risk.ts';
 import { storageWithBuckets } from '../roles/lineage-buckets.ts';
 import { lineageStorage } from '../roles/lineage-storage.ts';
 import { connectClient } from '../temporal/connect.ts';
@@ -150,6 +151,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       hasStarted: async (workflowId) => (await runStatus(client, workflowId)) !== undefined,
     },
     planBackfill: (request, runId) => planBackfill(plannerSources(services, { client, shennong, lineage }), request, runId),
+    findStepRisk: (step) => findStepRisk(plannerSources(services, { client, shennong, lineage }), step),
     supervised: host ? agentProcesses(clusterConnection) : launcherProcesses(process.env.FEITIAN_DIR),
     backupSources,
     flushDatabaseLogs: () => flushDatabaseWal({ ...clusterConnection, log }),

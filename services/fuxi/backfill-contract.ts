@@ -7,6 +7,8 @@ export const FUXI_BACKFILL = 'fuxiBackfill';
 export const FUXI_BACKFILL_PLAN = 'fuxiBackfillPlan';
 /** The key in a job's memo for `PlannedRun.keepsRows`. */
 export const KEEPS_ROWS_MEMO = 'feitianKeepsRows';
+/** The same for `PlannedRun.checksSteps`. */
+export const CHECKS_STEPS_MEMO = 'feitianChecksSteps';
 export const REPAIRED_STATES = ['failed', 'missing', 'stale', 'unknown'] as const;
 /** Limited because the backfill's workflow history contains the job document once per date. */
 export const BACKFILL_DATES_MAX = 1_000;
@@ -41,6 +43,8 @@ export interface PlannedRun {
   behind?: number[];
   /** The run fails instead of emptying an output, because of this change of its input, which may be a deletion. */
   keepsRows?: string;
+  /** The plan has not seen this pipeline's steps. A step fails instead of publishing if the plan would have spared the period. */
+  checksSteps?: boolean;
   /** For the field of this name in the job's document. */
   supersedes?: Record<string, string>[];
 }
@@ -87,6 +91,7 @@ export const repairSchema = z.strictObject({
         after: z.array(z.int().min(0)).default([]),
         behind: z.array(z.int().min(0)).optional(),
         keepsRows: z.string().optional(),
+        checksSteps: z.boolean().optional(),
         supersedes: RUN_FIELDS.supersedes,
       }),
     )

@@ -12,7 +12,13 @@ import {
   setHandler,
 } from '@temporalio/workflow';
 import { codeBlock, codeSpan } from '../../services/base/code-block.ts';
-import { type BackfillProgress, backfilledJobId, KEEPS_ROWS_MEMO, type Repair } from '../../services/fuxi/backfill-contract.ts';
+import {
+  type BackfillProgress,
+  backfilledJobId,
+  CHECKS_STEPS_MEMO,
+  KEEPS_ROWS_MEMO,
+  type Repair,
+} from '../../services/fuxi/backfill-contract.ts';
 import { progressQuery } from '../long-work.ts';
 import { pageUrlOf } from '../page-links.ts';
 import { rootCauseOf } from '../root-cause.ts';
@@ -48,10 +54,11 @@ export class BackfillRun {
     const running = new Map<number, Promise<void>>();
     const hasSucceeded = new Map<number, boolean>();
     const run = async (position: number): Promise<void> => {
-      const { job, date, keepsRows, supersedes } = runs[position]!;
+      const { job, date, keepsRows, checksSteps, supersedes } = runs[position]!;
       const { document, memo } = jobs.find((each) => each.document.name === job)!;
       const planned = { ...document, ...(supersedes && { supersedes }) };
-      hasSucceeded.set(position, await this.runJob(planned, date, { ...memo, ...(keepsRows && { [KEEPS_ROWS_MEMO]: keepsRows }) }));
+      const guards = { ...(keepsRows && { [KEEPS_ROWS_MEMO]: keepsRows }), ...(checksSteps && { [CHECKS_STEPS_MEMO]: true }) };
+      hasSucceeded.set(position, await this.runJob(planned, date, { ...memo, ...guards }));
       running.delete(position);
     };
     for (;;) {

@@ -1,8 +1,9 @@
 /** Looks for outputs that are probably wrong, before they are published. */
 
-import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
+import { ApplicationFailure, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
+import { CHECKS_STEPS_MEMO, KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
+import { targetTableOf } from '../../services/fuxi/core/document/job.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { jobActivities } from './job-activities.ts';
 import type { ComparedLoads } from './job-loads.ts';
@@ -10,6 +11,7 @@ import { type JobRun, PUBLISH_OPTIONS, tableOf } from './job-run.ts';
 import { has } from './version.ts';
 
 const activities = jobActivities(PUBLISH_OPTIONS);
+const { findStepRisk } = proxyActivities<Activities>(PUBLISH_OPTIONS);
 
 type DoubtfulOutputs = Parameters<Activities['findOutputWarnings']>[0]['outputs'];
 
@@ -48,6 +50,15 @@ export async function assertRowsAreKept(run: JobRun, compared: ComparedLoads): P
       `${change}, and the repair would leave ${emptied} with no rows or only zeros, so nothing is published. If that result is right, backfill this date without --only`,
       'InputNotFound',
     );
+}
+
+/** Fails the steps of a pipeline if a repair, had it known them, would have spared their period. */
+export async function assertStepsAreSafe({ linkedJob, state }: JobRun): Promise<void> {
+  if (!workflowInfo().memo?.[CHECKS_STEPS_MEMO]) return;
+  const hasOutput =
+    Object.values(linkedJob.tasks).some(targetTableOf) || state.publications().some(({ directory }) => !isStepTable(directory));
+  const risk = hasOutput && (await findStepRisk.executeWithOptions({ summary: 'see whether the repair would do harm' }, []));
+  if (risk) throw ApplicationFailure.nonRetryable(risk, 'InvalidBackfill');
 }
 
 /** Just below Temporal's limit for a payload. */

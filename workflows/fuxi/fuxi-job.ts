@@ -5,6 +5,7 @@
 import { CancellationScope, continueAsNew, isCancellation } from '@temporalio/workflow';
 import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
 import type { JobResult } from '../../services/fuxi/progress-contract.ts';
+import { assertStepsAreSafe } from './check-outputs.ts';
 import { EARLIER_PATH } from './earlier/path.ts';
 import { hasTasksFor, runAfterPublishing, runOnFailure } from './final-tasks.ts';
 import { cleanUp, jobFailureOf, recordOverview } from './job-end.ts';
@@ -40,6 +41,7 @@ export async function fuxiJob(document: unknown, controls?: JobControls): Promis
     await run.path.plan(run);
     run.enter('running');
     const returned = await (run.job.pipeline ? runPipeline(run) : runTasks(run, masters));
+    await assertStepsAreSafe(run);
     await checkExports(run, masters);
     await run.path.publish(run, masters);
     if (hasTasksFor(run, 'published')) await runAfterPublishing(run, masters);

@@ -14,7 +14,7 @@ import {
   type Workflow,
   workflowInfo,
 } from '@temporalio/workflow';
-import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
+import { CHECKS_STEPS_MEMO, KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
 import type { JsonValue } from '../../services/fuxi/contract.ts';
 import {
   describeSteps,
@@ -74,8 +74,8 @@ async function startInTurn(run: JobRun): Promise<ChildWorkflowHandle<Workflow>> 
   const fields = { name, user, quotaGroup, date, parameters, ...stepFields };
   const workflowId = pipelineWorkflowId(identity);
   const args = [{ date: date.slice(0, 10), time: date.slice(11), parameters }];
-  const keepsRows = workflowInfo().memo?.[KEEPS_ROWS_MEMO];
-  const memo = { [PIPELINE_MEMO]: { runId: workflowInfo().runId, fields, stepMemo: keepsRows && { [KEEPS_ROWS_MEMO]: keepsRows } } };
+  const guards = Object.entries(workflowInfo().memo ?? {}).filter(([key]) => key === KEEPS_ROWS_MEMO || key === CHECKS_STEPS_MEMO);
+  const memo = { [PIPELINE_MEMO]: { runId: workflowInfo().runId, fields, stepMemo: guards[0] && Object.fromEntries(guards) } };
   const page = pageUrlOf('job', { id: workflowInfo().workflowId, run: workflowInfo().runId });
   const shown = { staticSummary: `the steps of ${name}`, staticDetails: page && `[Steps and their logs](${page})` };
   const { startNotes } = run.state;

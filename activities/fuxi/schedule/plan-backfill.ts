@@ -5,6 +5,8 @@ import { withHeartbeats } from '../../heartbeats.ts';
 export interface BackfillServices {
   /** `runId` is that of the workflow that asks, whose own dates don't count as running. Failures: InvalidBackfill. */
   planBackfill(request: Backfill, runId: string): Promise<BackfillPlan>;
+  /** Says why a repair must not publish this job of a pipeline's steps, if so. */
+  findStepRisk(step: { workflowId: string; runId: string }): Promise<string | undefined>;
 }
 
 /** The activity that decides which jobs a backfill runs for which dates, and in which order. It changes nothing. */
@@ -12,3 +14,8 @@ export const createPlanBackfill =
   ({ planBackfill }: BackfillServices) =>
   (request: Backfill): Promise<BackfillPlan> =>
     withHeartbeats(() => planBackfill(request, activityInfo().workflowExecution!.runId));
+
+export const createFindStepRisk =
+  ({ findStepRisk }: BackfillServices) =>
+  (): Promise<string | undefined> =>
+    withHeartbeats(() => findStepRisk(activityInfo().workflowExecution!));

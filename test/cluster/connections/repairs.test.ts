@@ -168,6 +168,30 @@ test('a repair spares the snapshots of a pipeline', async () => {
   expect(await backfill('shelves', '--only', 'stale')).toContain('shelves 2026-01-01 is left out: it was made from the table shelf');
 });
 
+test('a repair assesses the steps of a new version of a pipeline before they publish', async () => {
+  await database.query('create table stock as select 1 as id, 99 as v');
+  await mkdir(local('changing'));
+  async function repairWith(rows: string, output = 'partition: { day: date }'): Promise<string> {
+    await writeFile(
+      local('changing/changing.ts'),
+      `import { sql, table } from 'feitian/pipeline';
+      export const config = ${JSON.stringify({ schedule })};
+      export async function changing({ date }) {
+        const rows = await sql\`${rows}\`;
+        await rows.publish({ table: 'changing', ${output} });
+      }`,
+    );
+    expect(await feitian(['pipeline', 'deploy', local('changing/changing.ts'), '--dir', cluster.dir])).toMatchObject({ code: 0 });
+    const { code } = await job('backfill', 'changing', ...range(1, 1), '--only', 'missing,stale,failed', '--yes', '--wait');
+    return code === 0 ? '' : (await job('status', 'changing-2026-01-01T00:00', '--json')).stdout;
+  }
+  expect(await repairWith('select 1 as id, 1 as v')).toBe('');
+  expect(await repairWith('select 1 as id, 2 as v')).toBe('');
+  expect(await repairWith('select 1 as id, 3 as v', 'append: true')).toContain('has written to changing without append');
+  expect(await repairWith(`from \${table({ connection: 'shop', table: 'stock' })}`)).toContain("replaces that history with today's data");
+  expect(await all('changing')).toEqual([[1, 2]]);
+});
+
 const waitFor = async (awaited: string) => {
   const tasks = { t: { run: { sql: 'select 1' }, result: true } };
   return job('submit', await saved({ name: 'waiting', after: { jobs: [awaited], timeout: '15s' }, tasks }), '--wait');
