@@ -10,7 +10,7 @@ import type { DatabaseDump, Parts, TableDump } from '../../services/backup/core/
 import { quoted, quotedName } from '../../services/base/sql-quote.ts';
 import { CHUNKS_TO_SAVE, type ChunkToSave } from '../../services/pangu/client.ts';
 import { ClusterError } from '../errors.ts';
-import { migratedTo, readMigrations, type Sql } from './migrations.ts';
+import { migratedTo, readMigrations, type Sql } from '../schema-migrations.ts';
 import { countRows, RowCounter, type TableCount } from './table-text.ts';
 
 const CURSOR_ROWS = 5_000;

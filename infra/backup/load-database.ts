@@ -16,8 +16,8 @@ import { quotedName } from '../../services/base/sql-quote.ts';
 import { quantity } from '../../services/base/units.ts';
 import { MIGRATION_LOCK } from '../database.ts';
 import { ClusterError } from '../errors.ts';
+import { applyMigrations, type Migrations, prepareMigrations, readMigrations, type Sql } from '../schema-migrations.ts';
 import { columnList, countTable, type DumpProgress, qualifiedName } from './dump-database.ts';
-import { applyMigrations, type Migrations, prepareMigrations, readMigrations, type Sql } from './migrations.ts';
 import { countRows, RowCounter } from './table-text.ts';
 
 /** `checkTables`: compare each loaded table with the dump. Errors: BadConfig (Feitian's tables exist, or the dump is of a newer version), Damaged. */

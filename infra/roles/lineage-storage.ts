@@ -19,7 +19,6 @@ import { isDatabasePath, isOfConnection, isPath } from '../../services/lineage/c
 import type { Storage } from '../../services/lineage/storage-contract.ts';
 import { functionAt, jobTableName } from '../../services/odps/core/table-name.ts';
 import { lockTable, readDefinitionText, readPreviousVersion, readTableMetadata, storedRows } from '../../services/odps/loads/table-rows.ts';
-import { recentCompactions } from '../../services/odps/store/compactions-since.ts';
 import { readVersions } from '../../services/odps/store/read-table-at.ts';
 import { readDefinition, readTables } from '../../services/odps/store/read-tables.ts';
 import { functionResource, tableResources } from '../../services/odps/table-resources.ts';
@@ -56,7 +55,6 @@ export const lineageStorage: Storage = {
   },
   readTableMetadata,
   readDefinitionText,
-  recentCompactions,
   readPreviousVersion,
   lockTable,
   async changesSince(db, name, since) {

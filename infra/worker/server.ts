@@ -130,7 +130,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     sql: createSqlPlanner(storage, sharedDirectories, nameJobTables),
     secrets: connectSecrets(clusterConnection.kuafu, cluster),
     cutTask: createTaskCutter(storage, sharedDirectories),
-    sqlTables: createSqlTables({ db: database?.db, pangu, dataDir: join(config.dataDir, 'loads') }),
+    sqlTables: createSqlTables({ db: database?.db, pangu, nuwa: clusterConnection.nuwa, dataDir: join(config.dataDir, 'loads') }),
     otherRuns: database && createOtherRuns(client, database.db, cluster),
     findAppendTimes: createFindAppendTimes(database?.db),
     findUnchangedLoad: createFindUnchangedLoad(database?.db, lineageStorage),

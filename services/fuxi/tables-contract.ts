@@ -61,9 +61,15 @@ export interface TableRows {
   program?: LoadProgram | undefined;
 }
 
+export interface VersionedFile {
+  path: string;
+  /** Set by a compaction: while the paths of the file's partition or batch have the first hash, that has the rows of the second. */
+  sameAs?: Partial<Record<'partition' | 'batch', [paths: string, version: string] | undefined>>;
+}
+
 export interface PartitionedRows extends TableRows {
   /** `partition` has the file's values of the partition columns, as text. */
-  files: { path: string; size: number; partition: (string | null)[]; batch?: string }[];
+  files: (VersionedFile & { size: number; partition: (string | null)[]; batch?: string })[];
   /** The names of the partition columns. */
   partitionedBy: string[];
 }

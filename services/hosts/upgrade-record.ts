@@ -10,13 +10,16 @@ export async function readUpgradeRecord(nuwa: Pick<NuwaClient, 'get'>): Promise<
 }
 
 /** Calls `change` again if another process has changed the record meanwhile. */
-export async function changeUpgradeRecord(nuwa: NuwaClient, change: (record: UpgradeRecord) => UpgradeRecord): Promise<UpgradeRecord> {
+export async function changeUpgradeRecord(
+  nuwa: NuwaClient,
+  change: (record: UpgradeRecord) => UpgradeRecord | Promise<UpgradeRecord>,
+): Promise<UpgradeRecord> {
   for (;;) {
     const node = await nuwa.get(UPGRADE_PATH).catch(ignoreCodes('NoNode'));
-    const record = change(recordOf(node));
+    const record = await change(recordOf(node));
     const value = Buffer.from(JSON.stringify(record));
     try {
-      await (node ? nuwa.set(UPGRADE_PATH, value, { version: node.version }) : nuwa.create(UPGRADE_PATH, value));
+      await (node ? nuwa.set(UPGRADE_PATH, value, { version: node.version }) : nuwa.create(UPGRADE_PATH, value, { parents: true }));
       return record;
     } catch (error) {
       if (!hasCode(error, 'BadVersion', 'NodeExists')) throw error;

@@ -2,7 +2,7 @@ import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
 import { SHENNONG_SERVICE } from '../shennong/contract.ts';
 import { lineageService } from './contract.ts';
 
-export { hashFileList, packFileList, tableVersionList } from './versions.ts';
+export { hashFileList, packFileList, partitionVersion, tableVersionList } from './versions.ts';
 
 export type LineageClient = ServiceClient<typeof lineageService>;
 

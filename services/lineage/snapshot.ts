@@ -46,8 +46,6 @@ export class Snapshot {
     return rows && { rows, select: this.#partitionFileSelector(rows), versionOf: tableVersions(name, rows) };
   });
 
-  readonly compactions = memoize((table: string) => this.storage.recentCompactions(this.db, table));
-
   readonly firstDays = memoize((table: string) => this.storage.readFirstDays(this.db, table));
 
   /** Undefined if the output does not exist. */

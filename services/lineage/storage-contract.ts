@@ -21,8 +21,6 @@ export interface Storage {
   readPreviousVersion(tx: Queryable, name: string): Promise<PartitionedRows>;
   /** Keeps a table from changing until the transaction ends. @returns its columns, if it exists */
   lockTable(tx: Queryable, name: string): Promise<PartitionedRows['columns'] | undefined>;
-  /** The paths that each recent merge of a table's small files has added and removed, the newest first. */
-  recentCompactions(db: Queryable, name: string): Promise<{ added: string[]; removed: string[] }[]>;
   /** Describes the versions of a table since this time, the oldest first. */
   changesSince(db: Queryable, name: string, since: Date): Promise<string[]>;
   /** As in `StoredRows`. */

@@ -17,9 +17,9 @@ export const createFindUnchangedLoad =
       const table = await storage.readTableMetadata(db, location, { values: Object.values(withoutBatch(output).partition ?? {}) });
       if (!table || tableVersions(location, table)(output) !== version) continue;
       const batch = partition?.[BATCH_COLUMN];
-      if (batch !== undefined) return { output, version, paths: batchesOf(table).get(batch) ?? [] };
-      const paths = partition ? (partitionsOf(location, table).get(outputName(output)) ?? []) : table.files.map(({ path }) => path);
-      return { output, version, paths };
+      const files =
+        batch !== undefined ? batchesOf(table).get(batch) : partition ? partitionsOf(location, table).get(outputName(output)) : table.files;
+      return { output, version, paths: (files ?? []).map(({ path }) => path) };
     }
     return undefined;
   };

@@ -5,7 +5,7 @@
 
 import { jsonHash } from '../base/json-hash.ts';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
-import { BATCH_COLUMN } from '../fuxi/tables-contract.ts';
+import { BATCH_COLUMN, type VersionedFile } from '../fuxi/tables-contract.ts';
 import type { Output } from './contract.ts';
 import { outputName } from './core/locations.ts';
 import { packJson, unpackJson } from './packed-json.ts';
@@ -21,20 +21,23 @@ export const hashFileList = (files: readonly FileVersion[]): string => hashOf([.
 export const packFileList = (files: readonly FileVersion[]): string => packJson(files);
 export const unpackFileList = (packed: string): FileVersion[] => unpackJson(packed);
 
-/** The paths of a table's files, by the name of their partition. */
-export function partitionsOf(location: string, { files, partitionedBy }: PartitionedRows): Map<string, string[]> {
-  const partitions = new Map<string, string[]>();
-  for (const { path, partition } of files) {
-    const name = outputName({ location, partition: Object.fromEntries(partitionedBy.map((column, i) => [column, partition[i] ?? null])) });
-    partitions.get(name)?.push(path) ?? partitions.set(name, [path]);
+/** A table's files, by the name of their partition. */
+export function partitionsOf(location: string, { files, partitionedBy }: PartitionedRows): Map<string, VersionedFile[]> {
+  const partitions = new Map<string, VersionedFile[]>();
+  for (const file of files) {
+    const name = outputName({
+      location,
+      partition: Object.fromEntries(partitionedBy.map((column, i) => [column, file.partition[i] ?? null])),
+    });
+    partitions.get(name)?.push(file) ?? partitions.set(name, [file]);
   }
   return partitions;
 }
 
-/** The paths of a table's appended files, by their batch. */
-export function batchesOf({ files }: PartitionedRows): Map<string, string[]> {
-  const batches = new Map<string, string[]>();
-  for (const { path, batch } of files) if (batch !== undefined) batches.get(batch)?.push(path) ?? batches.set(batch, [path]);
+/** A table's appended files, by their batch. */
+export function batchesOf({ files }: PartitionedRows): Map<string, VersionedFile[]> {
+  const batches = new Map<string, VersionedFile[]>();
+  for (const file of files) if (file.batch !== undefined) batches.get(file.batch)?.push(file) ?? batches.set(file.batch, [file]);
   return batches;
 }
 
@@ -44,13 +47,17 @@ export function withoutBatch(output: Output): Output {
   return batch === undefined ? output : { location: output.location, ...(Object.keys(partition).length > 0 && { partition }) };
 }
 
-export const partitionVersion = (paths: Iterable<string>): string => hashOf([...paths].sort());
+/** The version of all files of a partition or batch. A compaction does not change it. */
+export function partitionVersion(files: readonly VersionedFile[], scope: 'partition' | 'batch' = 'partition'): string {
+  const hash = hashOf(files.map(({ path }) => path).sort());
+  return files.map(({ sameAs }) => sameAs?.[scope]).find((same) => same?.[0] === hash)?.[1] ?? hash;
+}
 
 export const columnsEntry = (location: string): string => `the columns of ${location}`;
 
 /** The files of a SQL table never change, so their paths identify its rows. The entry for the columns comes first. */
 export function tableVersionList(location: string, table: PartitionedRows): FileVersion[] {
-  const partitions = [...partitionsOf(location, table)].map(([name, paths]): FileVersion => [name, partitionVersion(paths)]);
+  const partitions = [...partitionsOf(location, table)].map(([name, files]): FileVersion => [name, partitionVersion(files)]);
   return [[columnsEntry(location), hashOf(table.columns)], ...partitions];
 }
 
@@ -61,7 +68,7 @@ export function tableVersions(location: string, table: PartitionedRows): (output
   const batches = batchesOf(table);
   return (output) => {
     const batch = output.partition?.[BATCH_COLUMN];
-    if (batch !== undefined) return partitionVersion(batches.get(batch) ?? []);
+    if (batch !== undefined) return partitionVersion(batches.get(batch) ?? [], 'batch');
     return output.partition ? hashOf([list[0], byName.get(outputName(output)) ?? null]) : hashFileList(list);
   };
 }

@@ -61,7 +61,7 @@ export function startOdps(
       },
     });
     addCleanup(() => leftovers.stop());
-    const store = createTableStore(db, pangu);
+    const store = createTableStore(db, pangu, nuwa);
     const sweeping = startLoop({
       name: 'odps.pending-files',
       intervalMs: RENEW_EVERY_MS,

@@ -9,7 +9,7 @@ import type { StoredTable } from './store/stored-table.ts';
 /**
  * The table catalogue. Each change publishes a table's next version (a "state"), with a number and a timestamp. Invariants:
  *
- * 1. A version's rows are those of its files. Each file is an immutable Parquet file in Pangu.
+ * 1. A version's rows are those of its files. Each is an immutable Parquet file in Pangu, or a deletion vector for one.
  * 2. Files are stored before a row refers to them, so each publication is one transaction. Until then they are in `pending_files`. Unreferenced files
  *    are deleted after a day at the latest.
  * 3. `table_files` has the current version's files. Removed files move to `past_files`, and stay while a readable version has them.
@@ -58,6 +58,8 @@ const fileMetadata = {
   partition: jsonb('partition').$type<(string | null)[]>().notNull().default([]),
   /** Column statistics; null if unknown. */
   ranges: jsonb('ranges').$type<FileRanges>(),
+  /** For a deletion vector. That file stays while any row names it. */
+  dataFile: text('data_file'),
 };
 
 export const tableFiles = odps.table(
@@ -70,7 +72,7 @@ export const tableFiles = odps.table(
     // ---
     ...fileMetadata,
   },
-  (row) => [index('table_files_table').on(row.table)],
+  (row) => [index('table_files_table').on(row.table), index('table_files_data_file').on(row.dataFile)],
 );
 
 /** Files removed from a table, including those of dropped tables. If an undo has added a file again, `removedAt` of its old row is infinite. */
@@ -87,6 +89,7 @@ export const pastFiles = odps.table(
   (row) => [
     primaryKey({ name: 'past_files_pkey', columns: [row.path, row.removed] }),
     index('past_files_table').on(row.tableId, row.removed),
+    index('past_files_data_file').on(row.dataFile),
     index('past_files_removed_at').on(row.removedAt),
   ],
 );
@@ -165,3 +168,6 @@ export const trialTables = odps.table(
   },
   (row) => [primaryKey({ name: 'trial_tables_pkey', columns: [row.runId, row.name] })],
 );
+
+/** The formats after the first that tables may have. With a row here, releases before 0.4 refuse to start (store/table-format.ts). */
+export const formats = odps.table('formats', { format: count('format').primaryKey() });

@@ -1,14 +1,16 @@
 /** All files that a task reads from storage, with fingerprints that let a retry check whether the task's result is still valid. */
 
-import { createHash } from 'node:crypto';
+import { createHash, type Hash } from 'node:crypto';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { asWarnings, type Notes } from '../../../services/base/notes.ts';
 import { inputsOf, sideInputsOf, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import { type FilesInput, programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { eitherVersion } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { engineFingerprint } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import type { StoredCursor } from '../../../services/fuxi/cursors-contract.ts';
+import { hashFileList, tableVersionList } from '../../../services/lineage/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { checkResolvedTask } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
@@ -55,9 +57,10 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
   const fileInputs: TaskInputs['fileInputs'] = {};
   for (const [port, { source }] of inputsOf(task, 'local'))
     if ('filePattern' in source) fileInputs[port] = await findInput(services, name, [source], { withHidden: true, withNodes: false });
-  const hashes = new Map<string, ReturnType<typeof createHash>>();
-  const add = (source: string, identity: unknown[]): void => {
-    hashes.set(source, (hashes.get(source) ?? createHash('sha256')).update(JSON.stringify(identity)));
+  const hashes = new Map<string, [ofPaths: Hash, ofRows: Hash]>();
+  const add = (source: string, identity: unknown[], rowsIdentity = identity): void => {
+    const [ofPaths, ofRows] = hashes.get(source) ?? [createHash('sha256'), createHash('sha256')];
+    hashes.set(source, [ofPaths.update(JSON.stringify(identity)), ofRows.update(JSON.stringify(rowsIdentity))]);
   };
   const unversioned = new Set<string>();
   const addFiles = (found: readonly FileIdentity[]): void => {
@@ -70,18 +73,21 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
   const tables: TaskInputs['tables'] = {};
   for (const [table, source] of Object.entries(tablesOf(task))) {
     if ('task' in source) continue;
-    const { files, reading } = (tables[table] = await findTableFiles(services, resolved, table));
+    const { files, reading, selected } = (tables[table] = await findTableFiles(services, resolved, table));
     // The files of a SQL table never change.
-    if ('sqlTable' in source)
-      add(`the table ${source.sqlTable}`, [reading, files.map(({ path }) => path), task.pendingLoads && stored[table]?.defaults]);
-    else addFiles(files);
+    if ('sqlTable' in source) {
+      const defaults = task.pendingLoads && stored[table]?.defaults;
+      const version = selected && hashFileList(tableVersionList(source.sqlTable, selected));
+      add(`the table ${source.sqlTable}`, [reading, files.map(({ path }) => path), defaults], [reading, version, defaults]);
+    } else addFiles(files);
   }
   for (const [location, text] of Object.entries(definitions)) add(`the definition of ${location}`, [text, tablesOf(linked).input]);
   const cursor = task.cursor && (await services.sqlTables.readCursor(task.cursor));
   if (cursor) add('its cursor', [{ version: cursor.version, value: cursor.version && cursor.value }]);
   if (task.pendingLoads) add('the tables that its job loads', task.pendingLoads);
   for (const path of programFiles(task)) addFiles([await findProgramFile(services.pangu, path)]);
-  const fingerprints = [...hashes].map(([source, hash]) => [source, hash.digest('base64url').slice(0, FINGERPRINT_LENGTH)]);
+  const digest = (hash: Hash): string => hash.digest('base64url').slice(0, FINGERPRINT_LENGTH);
+  const fingerprints = [...hashes].map(([source, [ofPaths, ofRows]]) => [source, eitherVersion(digest(ofPaths), digest(ofRows))]);
   return {
     ...resolved,
     files,

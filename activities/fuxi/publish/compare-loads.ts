@@ -1,3 +1,4 @@
+import { storedPathsOf } from '../../../services/base/deletion-vectors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
@@ -51,7 +52,7 @@ export function createCompareLoads(services: Pick<FuxiServices, 'pangu' | 'findU
     if (filesHash === undefined || !defaults) return { task };
     const content = hashOf([destination, filesHash, defaults]);
     const found = await findUnchangedLoad(content);
-    if (!found || !(await haveReplicas(pangu, found.paths))) return { task, content };
+    if (!found || !(await haveReplicas(pangu, found.paths.flatMap(storedPathsOf)))) return { task, content };
     return { task, content, unchanged: { output: found.output, version: found.version } };
   }
 

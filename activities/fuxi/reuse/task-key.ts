@@ -6,7 +6,7 @@ import { type Input, isExtract, programFiles, rejectedNameOf, type Task } from '
 import { rejectersOf, tableSourcesOf, treeSourcesOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { Fingerprints, PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
-import { changedNames } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { changedNames, versionOfPaths } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { EACH_VALUES, formatFingerprint, isPythonFunction } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { isManifest } from '../../../services/fuxi/project-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
@@ -107,7 +107,7 @@ export async function instanceKeys(
   planned: PlannedTask,
   { found, sources, ...examined }: ExaminedTask,
 ): Promise<string[] | undefined> {
-  const versions = withoutFiles(examined.versions);
+  const versions = Object.fromEntries(Object.entries(withoutFiles(examined.versions)).map(([name, each]) => [name, versionOfPaths(each)]));
   const { forEach } = task;
   const mainNames = task.inputs.input?.kind === 'local' ? [] : namesOf(task.inputs.input);
   const sideNames = sharedInputNames(task);

@@ -13,9 +13,11 @@ import type { DeclaredInput } from '../../../services/fuxi/core/document/declare
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
+import { eitherVersion, isSameVersion } from '../../../services/fuxi/core/reuse/skipping.ts';
 import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { watchedDays, watchedInputs } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
 import { type InputChange, WATCHED_DIRECTORY } from '../../../services/fuxi/trigger-contract.ts';
+import { hashFileList, tableVersionList } from '../../../services/lineage/client.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { assertOwnConnections } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
@@ -71,8 +73,8 @@ export async function findChange(services: InputServices, document: JsonObject, 
   };
   for (const [key, job] of days) {
     const inputs = await Promise.all(watchedInputs(document, job).map(list));
-    const version = hashOf(inputs.map(({ files }) => files));
-    if (version === before[key]) continue;
+    const version = eitherVersion(hashOf(inputs.map(({ files }) => files)), hashOf(inputs.map(({ versions }) => versions)));
+    if (isSameVersion(version, before[key])) continue;
     // A run that waited for its `after.files` would hold up the other days.
     const awaited = await Promise.all((job.after?.files ?? []).map((filePattern) => list({ filePattern })));
     // A day's first run waits for its rows. Afterwards, losing the last of them is a change too.
@@ -85,6 +87,8 @@ export async function findChange(services: InputServices, document: JsonObject, 
 interface Listing {
   /** The name and version of each file. */
   files: string[];
+  /** The same, but for a SQL table the version of each partition. */
+  versions: string[];
   hasData: boolean;
   /** A job can read a partition without rows, but not a pattern without files. */
   isReadable: boolean;
@@ -92,6 +96,7 @@ interface Listing {
 
 const listingOf = (files: string[], isReadable = files.length > 0): Listing => ({
   files: files.sort(),
+  versions: files,
   hasData: files.length > 0,
   isReadable,
 });
@@ -105,13 +110,16 @@ async function listVersions(services: InputServices, input: DeclaredInput): Prom
     }
     const { tables, files, definitions } = await services.sqlTables.resolve({ sql: '', tables: { input } });
     const parts = Object.values(tables).map(({ source, rows }) => {
-      const paths = rows ? selectFiles(rows, source).map(({ path }) => path) : [];
+      if (!rows) return listingOf([]);
+      const selected = { ...rows, files: selectFiles(rows, source) };
+      const [paths, [, ...partitions]] = [selected.files.map(({ path }) => path), tableVersionList(source.sqlTable, selected)];
       // A table without rows has arrived, but a partition without rows has not.
-      return listingOf(rows?.partitionedBy.length === 0 ? ['', ...paths] : paths, rows !== undefined);
+      return { ...listingOf(rows.partitionedBy.length === 0 ? ['', ...paths] : paths, true), versions: [hashFileList(partitions)] };
     });
     for (const { path } of Object.values(files)) parts.push(await listVersions(services, { filePattern: path }));
     return {
       files: [...parts.flatMap((part) => part.files), ...Object.values(definitions)],
+      versions: [...parts.flatMap((part) => part.versions), ...Object.values(definitions)],
       hasData: parts.every((part) => part.hasData),
       isReadable: parts.every((part) => part.isReadable),
     };

@@ -1,5 +1,6 @@
 /** What this version of Feitian declares to an upgrade. */
 import { readFileSync } from 'node:fs';
+import { TABLE_FORMAT } from '../../../services/base/deletion-vectors.ts';
 import type { Release } from '../../../services/hosts/upgrade-contract.ts';
 import { POSTGRES_VERSION } from '../../postgres/on-host.ts';
 import { TEMPORAL_VERSIONS } from '../../setup/temporal-versions.ts';
@@ -9,8 +10,8 @@ import { TEMPORAL_VERSIONS } from '../../setup/temporal-versions.ts';
  * understand each other during the upgrade, and there is a way back. A new kind of data begins with `writes: 0`.
  */
 export const DATA_FORMATS: Release['formats'] = {
-  /** Rows in Postgres. A migration that only adds needs no new format. */
-  tables: { writes: 1, reads: 1 },
+  /** Rows in Postgres. A migration that only adds needs no new format. The first deletion vector records format 2 by itself. */
+  tables: { writes: 1, reads: TABLE_FORMAT },
   /** Its log, its snapshots, and the records that services keep in it. */
   nuwa: { writes: 1, reads: 1 },
   /** Chunks on disks. */

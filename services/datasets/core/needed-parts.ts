@@ -1,4 +1,6 @@
 /** Projection and predicate pushdown: decides which columns and row groups of a Parquet file a query needs. */
+
+import { DELETED_COLUMN } from '../../base/deletion-vectors.ts';
 import type { ParquetFooter, RowGroup } from './parquet-footer.ts';
 import { canPass, type Filter } from './value-range.ts';
 
@@ -48,7 +50,7 @@ export function hasNeededRows(group: RowGroup, columns: Columns, { filters }: Ta
 
 export function neededColumnIndexes(columns: Columns, { columns: needed }: TableReads): number[] {
   if (!needed || hasCaseCollision(columns)) return columns.map((_, i) => i);
-  return [...needed].flatMap((name) => columnIndexesOf(columns, name));
+  return [...new Set([...needed, DELETED_COLUMN])].flatMap((name) => columnIndexesOf(columns, name));
 }
 
 const columnIndexesOf = (columns: Columns, wanted: string): number[] =>

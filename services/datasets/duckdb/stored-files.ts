@@ -1,5 +1,6 @@
 /** SQL fragments with which DuckDB reads input files that were copied to the local disk. A file's `source` is its original path. */
 
+import { DELETED_COLUMN, vectorAt } from '../../base/deletion-vectors.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { DatasetError, type TableColumn } from '../contract.ts';
 import { pathValue } from '../core/path-columns.ts';
@@ -25,6 +26,10 @@ export function groupFiles<File>(files: readonly File[], kindOf: (file: File) =>
 }
 
 export const pathListSql = (files: readonly StoredFile[]): string => `[${files.map(({ path }) => quoted(path)).join(', ')}]`;
+
+/** The `where` clause of a scan of these Parquet files, if one of them has a deletion vector. */
+export const liveRowsSql = (files: readonly StoredFile[]): string =>
+  files.some(({ source }) => vectorAt(source)) ? ` where ${quotedName(DELETED_COLUMN)} is not true` : '';
 
 /** SQL for a value that depends on the file that a row comes from. `values` has one per file, in the order of `pathListSql`. */
 export const perFileSql = (values: readonly (string | number | null)[]): string =>

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { copyBytes } from '../core/bytes.ts';
 import { allocate, grown } from '../core/memory.ts';
-import { PARQUET_MAGIC, pageHeader, parquetFooter, type RowGroup } from '../core/parquet.ts';
+import { BYTE_ARRAY, PARQUET_MAGIC, pageHeader, parquetFooter, type RowGroup } from '../core/parquet.ts';
 import { textOfBytes } from '../schema/encodings.ts';
 
 /** Row group size. Each DuckDB thread reads one group: larger ones need more memory, smaller ones more time. */
@@ -42,7 +42,12 @@ export class TextTable {
 
   close(): void {
     if (this.#rows > 0 || this.#groups.length === 0) this.#endGroup();
-    this.#write(parquetFooter(this.#names, this.#groups));
+    this.#write(
+      parquetFooter(
+        this.#names.map((name) => ({ name, type: BYTE_ARRAY })),
+        this.#groups,
+      ),
+    );
     closeSync(this.#fd);
   }
 

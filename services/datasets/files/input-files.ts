@@ -7,7 +7,7 @@
  * the next ranges are already requested, which matters most for instances with a thousand small files.
  */
 import { FeitianError, messageOf } from '../../base/errors.ts';
-import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
 import { DatasetError, type InputFormat, type Splits } from '../contract.ts';
 import { COMPRESSION_HEADER_BYTES, type Compression, type DetectedCompression, detectCompression } from '../core/compression.ts';
 import { formatTraits } from '../core/formats.ts';
@@ -22,6 +22,7 @@ import type { ObjectFiles } from './object-files.ts';
 import { type PlannedFiles, readSplits } from './read-splits.ts';
 import { SharedFiles } from './shared-files.ts';
 import { checkedText, refuseCompressed } from './text-pieces.ts';
+import { type OpenFile, openWithVector } from './with-vector.ts';
 
 /** Large enough that the cost per request does not matter, small enough for a container's memory. */
 const BLOCK_BYTES = 2 << 20;
@@ -46,7 +47,7 @@ export interface InputSlice {
 
 interface OpenRange {
   path: string;
-  file: Pick<PanguFile, 'read'> & { close(): Promise<unknown> };
+  file: OpenFile;
   trimmer: RangeTrimmer;
   /** Pending reads, oldest first. */
   reads: { asked: number; bytes: Promise<Buffer> }[];
@@ -68,7 +69,7 @@ export interface Storage {
   /** The bytes of this version of a file, if they are in memory. */
   cached?(path: string, version: string): Buffer | undefined;
   /** If set, all files are read through it. */
-  open?(path: string): OpenRange['file'];
+  open?(path: string): OpenFile;
 }
 
 const isInPangu = (path: string): boolean => !isSharedDirectoryPath(path) && !isObjectPath(path);
@@ -161,14 +162,14 @@ export class FileInput {
     }
   }
 
-  async #openFile(path: string, version: string): Promise<OpenRange['file']> {
+  async #openFile(path: string, version: string): Promise<OpenFile> {
     if (this.#openAny) return this.#openAny(path);
     const bytes = this.#cached?.(path, version);
     if (bytes) return { read: async (at, length) => Buffer.from(bytes.subarray(at, at + length)), close: async () => {} };
     if (isObjectPath(path)) return (await this.#objects()).open(path, version);
     return isSharedDirectoryPath(path)
       ? await this.#shared.open(path, version)
-      : await this.#pangu.open(path, 'r', version === '' ? {} : { id: version });
+      : await openWithVector(path, (stored) => this.#pangu.open(stored, 'r', version === '' ? {} : { id: version }));
   }
 
   async #checkLength(path: string, recordBytes: number): Promise<void> {

@@ -3,7 +3,7 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
 import type { SourceTable } from '../duckdb/source-tables.ts';
 import { type StoredFile, storeFiles } from '../duckdb/store-input.ts';
-import { groupFiles, normalizeMixedNumber, nullColumnSql, pathListSql, rethrowWithSource } from '../duckdb/stored-files.ts';
+import { groupFiles, liveRowsSql, normalizeMixedNumber, nullColumnSql, pathListSql, rethrowWithSource } from '../duckdb/stored-files.ts';
 import type { InputSlice } from '../files/input-files.ts';
 
 /** Stores an instance's Parquet input in `directory`, as a table for its query. `planned` has the columns of all input files, which these may lack. */
@@ -54,7 +54,7 @@ async function groupByTypes(connection: DuckDBConnection, files: StoredFile[], p
 }
 
 /** Selects the planned columns from the files, as null where they lack one. @param planned if empty, the files' own columns are used */
-export async function parquetQuery(
+async function parquetQuery(
   connection: DuckDBConnection,
   files: readonly StoredFile[],
   planned: TableColumn[],
@@ -67,9 +67,9 @@ export async function parquetQuery(
   const has = new Set(inFiles.map((column) => column.name.toLowerCase()));
   const columns = planned.length > 0 ? planned : inFiles;
   const select = columns.map((column) =>
-    column.isVirtual || has.has((column.key ?? column.name).toLowerCase()) ? typedColumn(column) : nullColumnSql(column),
+    has.has((column.key ?? column.name).toLowerCase()) ? typedColumn(column) : nullColumnSql(column),
   );
-  return { columns, query: `select ${select.join(', ')} from ${rows}` };
+  return { columns, query: `select ${select.join(', ')} from ${rows}${liveRowsSql(files)}` };
 }
 
 /** `key` is the column's name in the files, if that differs. */

@@ -3,6 +3,7 @@
  * *pieces*: sparse local copies of a few row groups each (parquet-pieces.ts).
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { deletedRowsOf } from '../../base/deletion-vectors.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import { quotedName } from '../../base/sql-quote.ts';
 import { DatasetError, type SplitsFile, type TableColumn } from '../contract.ts';
@@ -35,6 +36,8 @@ export interface NeededParts {
 export interface NeededGroup {
   file: number;
   group: number;
+  /** With the deleted ones. */
+  rows: number;
   /** Size of the needed columns. */
   bytes: number;
 }
@@ -65,19 +68,23 @@ export function sparseTable(
       const reads = withFileColumnNames(wanted, columns);
       const pieces: NeededPiece[] = [];
       let rows = 0;
-      for (let at = 0; at < files.length && rows < reads.rowsMax; at += FILES_AT_ONCE) {
+      // Only the vector tells where a file's deleted rows are, so all of them count against each of its pieces.
+      let liveRowsMin = 0;
+      for (let at = 0; at < files.length && liveRowsMin < reads.rowsMax; at += FILES_AT_ONCE) {
         const opened = await Promise.all(
           files.slice(at, at + FILES_AT_ONCE).map((file, i) => (isNeeded(file, reads) ? openPieces(used, file, rangesOf(at + i)) : [])),
         );
         for (const [i, piece] of opened.flatMap((ofFile, i) => ofFile.map((piece) => [at + i, piece] as const))) {
           const { columns: stored } = piece.footer;
           if (
-            rows >= reads.rowsMax ||
+            liveRowsMin >= reads.rowsMax ||
             !piece.groups.some((group) => hasNeededRows(group, stored, inPartition(reads, piece.file.partition)))
           )
             continue;
           pieces.push({ ...piece, fileIndex: i, needed: neededColumnIndexes(stored, reads) });
-          rows += piece.groups.reduce((sum, group) => sum + group.rows, 0);
+          const storedRows = piece.groups.reduce((sum, group) => sum + group.rows, 0);
+          rows += storedRows;
+          liveRowsMin += Math.max(0, storedRows - deletedRowsOf(piece.file.path));
         }
       }
       const groups = pieces.flatMap(groupsOf);
@@ -116,9 +123,10 @@ interface NeededPiece extends ParquetPiece {
 }
 
 const groupsOf = ({ groups, fileIndex, range, needed }: NeededPiece): NeededGroup[] =>
-  groups.map(({ chunks }, i) => ({
+  groups.map(({ chunks, rows }, i) => ({
     file: fileIndex,
     group: range[0] + i,
+    rows,
     bytes: needed.reduce((sum, column) => sum + chunks[column]!.end - chunks[column]!.start, 0),
   }));
 

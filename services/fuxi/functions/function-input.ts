@@ -1,6 +1,7 @@
 /** Prepares a function's input as local files. Python reads the fetched Parquet itself if it can. Everything else is converted by DuckDB. */
 import { mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { DELETED_COLUMN, vectorAt } from '../../base/deletion-vectors.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../../datasets/contract.ts';
 import { hasCaseCollision } from '../../datasets/core/needed-parts.ts';
@@ -63,7 +64,8 @@ export async function prepareInput(context: InputContext): Promise<FunctionInput
 
 async function* localPieces(pieces: readonly InputPiece[], counts: InputCounts, directory: string): AsyncGenerator<LocalPiece> {
   for await (const piece of fetchPieces(pieces, directory)) {
-    yield { file: basename(piece.path), source: piece.file.path, skip: piece.skip, rows: piece.rows };
+    const source = piece.file.path;
+    yield { file: basename(piece.path), source, skip: piece.skip, rows: piece.rows, deleted: vectorAt(source) && DELETED_COLUMN };
     counts.bytesIn += bytesRead(piece);
     counts.recordsIn += piece.rows;
     await piece.remove();

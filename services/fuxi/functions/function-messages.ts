@@ -74,6 +74,8 @@ export interface LocalPiece {
   source: string;
   skip: number;
   rows: number;
+  /** The column that is true for deleted rows, which `skip` and `rows` don't count. */
+  deleted?: string | undefined;
 }
 
 /** A file with consecutive rows of the result. It is Parquet, or JSON lines if it has `columns`. */

@@ -1,5 +1,6 @@
 /** Cuts an instance's Parquet input into pieces of a few row groups, and fetches them. A range of rows may begin and end inside a piece. */
 import { inParallel } from '../../base/in-parallel.ts';
+import { readDeletedPositions } from '../../datasets/client.ts';
 import type { GroupRange } from '../../datasets/core/chosen-row-groups.ts';
 import type { RowGroup } from '../../datasets/core/parquet-footer.ts';
 import { LocalFiles, type UsedFiles } from '../../datasets/duckdb/local-files.ts';
@@ -8,11 +9,13 @@ import { fetchPiece, footerOf, type ParquetPiece, splitIntoPieces } from '../../
 import { FuxiError } from '../contract.ts';
 import type { PlannedInput } from './planned-input.ts';
 
-/** The instance reads `rows` rows of the piece, after `skip` others. */
+/** The instance reads `rows` rows of the piece, after `skip` others. Deleted rows don't count. */
 export interface InputPiece extends ParquetPiece {
   fileIndex: number;
   skip: number;
   rows: number;
+  /** All rows of the piece. */
+  liveRows: number;
   bytes: number;
 }
 
@@ -26,7 +29,7 @@ const FOOTERS_AT_ONCE = 16;
 const PIECES_AHEAD = 8;
 const BYTES_AHEAD = 32 << 20;
 
-export const rowsIn = (groups: readonly RowGroup[]): number => groups.reduce((sum, { rows }) => sum + rows, 0);
+const rowsIn = (groups: readonly RowGroup[]): number => groups.reduce((sum, { rows }) => sum + rows, 0);
 const privateFiles = (directory: string): UsedFiles => new LocalFiles(directory, 0).begin();
 
 export async function listPieces(input: PlannedInput, directory: string): Promise<InputPiece[]> {
@@ -54,11 +57,13 @@ async function piecesOfRange(
   const total = rowsIn(footer.rowGroups);
   const [start, end] = countsRows ? [offset, offset + length] : [0, total];
   if (end > total) throw new RangeError(`it has ${total} rows, and not ${end}`);
+  const deleted = await readDeletedPositions(file!);
+  const countLive = (from: number, to: number): number => deleted.reduce((live, row) => live - Number(from <= row && row < to), to - from);
   return splitIntoPieces(file!, footer, [groupsWithRows(footer.rowGroups, start, end)]).map((piece) => {
-    const skip = Math.max(0, start - piece.firstRow);
-    const rows = Math.min(rowsIn(piece.groups), end - piece.firstRow) - skip;
+    const [first, pieceEnd] = [Math.max(start, piece.firstRow), piece.firstRow + rowsIn(piece.groups)];
+    const [skip, rows] = [countLive(piece.firstRow, first), countLive(first, Math.min(end, pieceEnd))];
     const bytes = piece.groups.flatMap(({ chunks }) => chunks).reduce((sum, chunk) => sum + chunk.end - chunk.start, 0);
-    return { ...piece, fileIndex, skip, rows, bytes };
+    return { ...piece, fileIndex, skip, rows, liveRows: countLive(piece.firstRow, pieceEnd), bytes };
   });
 }
 
@@ -73,7 +78,7 @@ function groupsWithRows(groups: readonly RowGroup[], start: number, end: number)
 }
 
 /** The piece's part of its bytes, so that the instances of a task together count each byte once. */
-export const bytesRead = ({ bytes, rows, groups }: InputPiece): number => Math.round((bytes * rows) / Math.max(1, rowsIn(groups)));
+export const bytesRead = ({ bytes, rows, liveRows }: InputPiece): number => Math.round((bytes * rows) / Math.max(1, liveRows));
 
 /** Yields the pieces in order, while the next ones are already being fetched. */
 export async function* fetchPieces(pieces: readonly InputPiece[], directory: string): AsyncGenerator<FetchedPiece> {

@@ -13,7 +13,7 @@ import { queryOfPieces, type StoredPiece } from '../../datasets/parquet/pieces-q
 import type { SideInputs } from '../contract.ts';
 import { readSideInput } from '../runner/input/side-inputs.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
-import { bytesRead, type FetchedPiece, fetchPieces, listPieces, rowsIn } from './input-pieces.ts';
+import { bytesRead, type FetchedPiece, fetchPieces, listPieces } from './input-pieces.ts';
 import type { PlannedInput } from './planned-input.ts';
 import { planInput } from './planned-input.ts';
 
@@ -108,7 +108,7 @@ function rowsOfPieces(pieces: readonly (FetchedPiece & StoredPiece)[], columns: 
   const whole: StoredPiece[] = [];
   const addWhole = (): unknown => queries.push(queryOfPieces(whole.splice(0), columns, undefined));
   for (const piece of pieces) {
-    if (piece.rows === rowsIn(piece.groups)) {
+    if (piece.rows === piece.liveRows) {
       whole.push(piece);
       continue;
     }

@@ -13,7 +13,7 @@ import { areOverlapping, belongsTo, isPath, rootOf, sourceName } from '../core/l
 import type { LineageChange, ReadInput } from '../publish-contract.ts';
 import { Snapshot } from '../snapshot.ts';
 import type { Storage } from '../storage-contract.ts';
-import { columnsEntry, partitionsOf, partitionVersion, unpackFileList } from '../versions.ts';
+import { columnsEntry, unpackFileList } from '../versions.ts';
 import { outputsMadeFrom } from './commit-log.ts';
 
 /** The reads of one job. */
@@ -66,19 +66,7 @@ async function firstChange(
     const [read, current] = [before.get(name), now.get(name)];
     if (read === null && current === null && !(await snapshot.storage.isUntouchedSince(snapshot.db, name, set.startedAt.getTime())))
       return name;
-    if (read !== current && !(read && current && !isPath(root) && (await wasOnlyCompacted(snapshot, root, name, read)))) return name;
+    if (read !== current) return name;
   }
   return undefined;
-}
-
-/** Undoes the merges of a partition's files one by one, and looks for the version that was read. */
-async function wasOnlyCompacted(snapshot: Snapshot, table: string, partition: string, version: string): Promise<boolean> {
-  const paths = new Set(partitionsOf(table, (await snapshot.table(table))!.rows).get(partition));
-  for (const { added, removed } of await snapshot.compactions(table)) {
-    if (!added.every((path) => paths.has(path))) continue;
-    for (const path of added) paths.delete(path);
-    for (const path of removed) paths.add(path);
-    if (partitionVersion(paths) === version) return true;
-  }
-  return false;
 }

@@ -1,67 +1,89 @@
-import { createWriteStream } from 'node:fs';
+/** Compaction joins small files, and drops the rows that deletion vectors mark. Each step is a version with the same rows as the one before. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import { assertInvariant } from '../../base/assert.ts';
 import { hasCode } from '../../base/errors.ts';
-import { inParallel } from '../../base/in-parallel.ts';
-import { parquetQuery } from '../../datasets/client.ts';
-import { planCompaction } from '../core/plan-compaction.ts';
+import { ODPS_SERVICE } from '../contract.ts';
+import { batchOfFile, inBatch } from '../core/batches.ts';
+import { needsRewrite } from '../core/deleted-share.ts';
+import { planCompaction, SMALL_BYTES_MAX } from '../core/plan-compaction.ts';
 import { countRows } from '../engine/changes/context.ts';
 import type { QueryServices } from '../engine/open-query.ts';
-import { takeTurn } from '../engine/turns.ts';
-import { writeFiles } from '../engine/write-files.ts';
 import { interruptOn } from '../interrupt-on.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
+import type { TableStore } from '../store/table-store.ts';
+import { joinFiles } from '../tasks/join-files.ts';
+import { sizeOfFiles } from '../tasks/table-work.ts';
 
-type Services = Pick<QueryServices, 'database' | 'storage' | 'store' | 'scratchDirectory'>;
+type Services = Pick<QueryServices, 'database' | 'storage' | 'store' | 'scratchDirectory' | 'stages'>;
 
-const FILES_AT_ONCE = 8;
 const MERGES_MAX = 16;
+/** A change of one of the files wastes its rewrite, so a round is short. */
+const REWRITE_BYTES_MAX = 2 ** 30;
 
-/** One round of compaction. Each merge is a version with the same rows as the one before. @returns the number of files that were replaced */
-export async function compactTable(services: Services, name: string, signal: AbortSignal): Promise<number> {
-  const { store } = services;
+/** One round of compaction. @param isOutdated chooses the files to write again. @returns the number of files that were replaced */
+export async function compactTable(
+  services: Services,
+  name: string,
+  signal: AbortSignal,
+  isOutdated: (file: TableFile) => boolean = needsRewrite,
+): Promise<number> {
+  const { database, storage, store, scratchDirectory } = services;
   const [table] = await store.read([name]);
   if (!table) return 0;
-  let replaced = 0;
-  for (const files of planCompaction(table.files).slice(0, MERGES_MAX)) {
-    if (await store.isHeld(table.id)) break;
-    const add = await mergeFiles(services, table, files, signal);
-    try {
-      await store.publish(table.id, { change: 'compact', add, remove: files.map(({ path }) => path), columns: table.columns });
-    } catch (error) {
-      // After any other error, the version may have been published.
-      if (!hasCode(error, 'Conflict', 'UnknownTable')) throw error;
-      await store.discard(add.map(({ path }) => path));
-      break;
-    }
-    replaced += files.length;
-  }
-  return replaced;
-}
+  const spared = new Set(await store.filesOfTrials(name));
+  const free = table.files.filter(({ path }) => !spared.has(path));
+  const groups = planCompaction(free).slice(0, MERGES_MAX);
+  const grouped = new Set(groups.flat());
+  let bytes = 0;
+  const outdated = free
+    .filter((file) => !grouped.has(file) && isOutdated(file))
+    .filter(({ size }) => (bytes += size) - size < REWRITE_BYTES_MAX);
+  const needsTasks = sizeOfFiles(outdated) > SMALL_BYTES_MAX;
 
-async function mergeFiles(
-  { database, storage, store, scratchDirectory }: Services,
-  table: StoredTable,
-  files: readonly TableFile[],
-  signal: AbortSignal,
-): Promise<TableFile[]> {
   const directory = await mkdtemp(join(scratchDirectory, 'query-'));
-  const connection = await database.connect();
-  const stopWatching = interruptOn(signal, connection);
+  const workspace = { pangu: storage.pangu, connection: await database.connect(), directory, signal };
+  const stopWatching = interruptOn(signal, workspace.connection);
   try {
-    const copies = files.map(({ path }, i) => ({ source: path, path: join(directory, `${i}.parquet`) }));
-    await inParallel(copies, FILES_AT_ONCE, ({ source, path }) =>
-      pipeline(storage.pangu.createReadStream(source), createWriteStream(path), { signal }),
+    let replaced = 0;
+    for (const files of [...groups, ...(needsTasks ? [] : outdated.map((file) => [file]))]) {
+      if (await store.isHeld(table.id)) return replaced;
+      const joined = await joinFiles(workspace, table.columns, files, (local) => store.store(table.id, local, signal));
+      replaced += await replace(store, table, files, joined);
+    }
+    if (!needsTasks || (await store.isHeld(table.id))) return replaced;
+    const adopt = (files: TableFile[]) => store.store(table.id, files, signal, 'pangu');
+    const work = { kind: 'compact', columns: table.columns } as const;
+    const { add } = await services.stages.rewrite(
+      workspace,
+      { sql: `-- compact ${name}`, user: ODPS_SERVICE, work, files: outdated, adopt },
+      signal,
     );
-    const { query } = await parquetQuery(connection, copies, table.columns);
-    const merged = await takeTurn(signal, () => writeFiles(connection, query, table, directory));
-    assertInvariant(countRows(merged) === countRows(files), `the merged files of ${table.name} have another number of rows`);
-    return await store.store(table.id, merged, signal);
+    for (const [i, file] of outdated.entries()) replaced += await replace(store, table, [file], add[i]!);
+    return replaced;
   } finally {
     stopWatching();
-    connection.closeSync();
+    workspace.connection.closeSync();
     await rm(directory, { recursive: true, force: true });
+  }
+}
+
+/** @returns the number of replaced files, which is 0 if a change has come first */
+async function replace(
+  store: TableStore,
+  { id, name, columns }: StoredTable,
+  files: readonly TableFile[],
+  joined: TableFile,
+): Promise<number> {
+  assertInvariant(joined.rows === countRows(files), `the compacted files of ${name} have another number of rows`);
+  const add = inBatch([{ ...joined, partition: files[0]!.partition }], batchOfFile(files[0]!));
+  try {
+    await store.publish(id, { change: 'compact', add, remove: files.map(({ path }) => path), columns });
+    return files.length;
+  } catch (error) {
+    // After any other error, the version may have been published.
+    if (!hasCode(error, 'Conflict', 'UnknownTable')) throw error;
+    await store.discard([joined.path]);
+    return 0;
   }
 }

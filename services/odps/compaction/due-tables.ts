@@ -1,10 +1,12 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
+import { needsRewrite } from '../core/deleted-share.ts';
 import { planCompaction, SMALL_BYTES_MAX, STATEMENTS_MIN } from '../core/plan-compaction.ts';
 import { isHeld } from '../store/pending-files.ts';
+import { filesOfTrials } from '../store/read-trial-table.ts';
 import type { TableFile } from '../store/stored-table.ts';
 
-/** Creates a function that lists the tables with files to merge. It reads a table's files again only after the table has changed. */
+/** Creates a function that lists the tables with files to compact. It reads a table's files again only after the table has changed. */
 export function createDueTables(db: Queryable): () => Promise<string[]> {
   let compactVersions = new Map<string, number>();
   return async () => {
@@ -14,12 +16,18 @@ export function createDueTables(db: Queryable): () => Promise<string[]> {
     );
     const [due, versions]: [string[], typeof compactVersions] = [[], new Map()];
     for (const { id, name, version } of tables) {
-      if (compactVersions.get(id) === version || planCompaction(await crowdedFiles(db, name)).length === 0) versions.set(id, version);
-      else if (!(await isHeld(db, id))) due.push(name);
+      if (compactVersions.get(id) === version || !(await hasWork(db, name))) versions.set(id, version);
+      else if (!(await isHeld(db, id)) && (await hasWork(db, name, await filesOfTrials(db, name)))) due.push(name);
     }
     compactVersions = versions;
     return due;
   };
+}
+
+async function hasWork(db: Queryable, name: string, spared: readonly string[] = []): Promise<boolean> {
+  const isFree = ({ path }: { path: string }): boolean => !spared.includes(path);
+  const vectors = await rows<TableFile>(db, sql`select path, rows from odps.table_files where "table" = ${name} and data_file is not null`);
+  return vectors.filter(isFree).some(needsRewrite) || planCompaction((await crowdedFiles(db, name)).filter(isFree)).length > 0;
 }
 
 /** The small files of the partitions that have many. */

@@ -3,6 +3,7 @@
  * times, and a partition keeps at most some dozen small files.
  */
 
+import { dataFileOf } from '../../base/deletion-vectors.ts';
 import { batchOfFile } from './batches.ts';
 import type { FileRanges } from './table-columns.ts';
 import { writerOfFile } from './writers.ts';
@@ -23,7 +24,7 @@ interface File {
 }
 
 /** The paths of one statement's files differ only in their last number. */
-const statementOf = ({ path }: File): string => path.replace(/-\d+\.parquet$/, '');
+const statementOf = ({ path }: File): string => dataFileOf(path).replace(/-\d+\.parquet$/, '');
 
 /** @returns groups of files, each to be merged into one */
 export function planCompaction<F extends File>(files: readonly F[]): F[][] {

@@ -1,8 +1,12 @@
 /** Writes Iceberg's manifest list and manifest (format version 2) for the files of one table version. A file's `ranges` are its column statistics. */
+
+import { dataFileOf, vectorAt } from '../../base/deletion-vectors.ts';
+import { FILE_PATH_FIELD_ID, positionDeletesBytes } from '../../datasets/client.ts';
+import { storedRowsOf } from '../core/deleted-share.ts';
 import type { TableFile } from '../store/stored-table.ts';
 import { type AvroRecord, type AvroSchema, type AvroValue, avroFile } from './avro.ts';
 import { boundOf } from './bound.ts';
-import { fileLocation, metadataLocation, type TableVersion } from './locations.ts';
+import { deletesLocation, fileLocation, metadataLocation, type TableVersion } from './locations.ts';
 import type { Schema } from './schema.ts';
 
 const field = (id: number, name: string, type: AvroSchema) => ({ name, type, 'field-id': id });
@@ -62,18 +66,31 @@ export interface VersionFiles extends TableVersion {
   files: readonly TableFile[];
 }
 
-export function manifest({ id, version, schema, files }: VersionFiles): Buffer {
+type ManifestKind = 'files' | 'deletes';
+type Entry = { record_count: number } & Record<string, AvroValue>;
+
+/** Each entry has the snapshot's sequence number, and position deletes apply to data files with the same one. */
+function entriesOf({ id, schema, files }: VersionFiles, kind: ManifestKind): Entry[] {
   const types = new Map(schema.fields.map((column) => [column.id, column.type]));
-  const rows = files.map((file) => ({
+  return files.flatMap((file): Entry | [] => {
+    const [vector, location, rows] = [vectorAt(file.path), fileLocation(id, dataFileOf(file.path)), storedRowsOf(file)];
+    const data = { content: 0, file_path: location, record_count: rows, file_size_in_bytes: vector?.dataBytes ?? file.size };
+    if (kind === 'files') return { ...data, ...statistics({ ...file, rows }, types) };
+    if (!vector) return [];
+    const bounds = [{ key: FILE_PATH_FIELD_ID, value: Buffer.from(location) }];
+    const sizes = { record_count: vector.deletedRows, file_size_in_bytes: positionDeletesBytes(location, vector.deletedRows) };
+    return { content: 1, file_path: deletesLocation(id, file.path), ...sizes, lower_bounds: bounds, upper_bounds: bounds };
+  });
+}
+
+export function manifest(state: VersionFiles, kind: ManifestKind = 'files'): Buffer {
+  const { version, schema } = state;
+  const rows = entriesOf(state, kind).map((file) => ({
     status: ADDED,
     snapshot_id: version,
-    data_file: {
-      ...{ content: 0, file_path: fileLocation(id, file.path), file_format: 'PARQUET', partition: {} },
-      ...{ record_count: file.rows, file_size_in_bytes: file.size },
-      ...statistics(file, types),
-    },
+    data_file: { ...file, file_format: 'PARQUET', partition: {} },
   }));
-  const metadata = { 'partition-spec': '[]', 'partition-spec-id': '0', 'format-version': '2', content: 'data' };
+  const metadata = { 'partition-spec': '[]', 'partition-spec-id': '0', 'format-version': '2', content: kind === 'files' ? 'data' : kind };
   return avroFile(ENTRY, { schema: JSON.stringify(schema), 'schema-id': String(schema['schema-id']), ...metadata }, rows);
 }
 
@@ -96,14 +113,18 @@ function statistics({ rows, ranges }: TableFile, types: ReadonlyMap<number, unkn
 }
 
 export function manifestList(state: VersionFiles): Buffer {
-  const { version, files } = state;
-  const rows = files.reduce((sum, file) => sum + file.rows, 0);
-  const listed = {
-    ...{ manifest_path: metadataLocation(state, 'files'), manifest_length: manifest(state).length, partition_spec_id: 0, content: 0 },
-    ...{ sequence_number: version, min_sequence_number: version, added_snapshot_id: version },
-    ...{ added_files_count: files.length, existing_files_count: 0, deleted_files_count: 0 },
-    ...{ added_rows_count: rows, existing_rows_count: 0, deleted_rows_count: 0 },
-  };
+  const { version } = state;
+  const listed = (['files', 'deletes'] as const).flatMap((kind, content) => {
+    const files = entriesOf(state, kind);
+    if (files.length === 0) return [];
+    const rows = files.reduce((sum, file) => sum + file.record_count, 0);
+    return {
+      ...{ manifest_path: metadataLocation(state, kind), manifest_length: manifest(state, kind).length, partition_spec_id: 0, content },
+      ...{ sequence_number: version, min_sequence_number: version, added_snapshot_id: version },
+      ...{ added_files_count: files.length, existing_files_count: 0, deleted_files_count: 0 },
+      ...{ added_rows_count: rows, existing_rows_count: 0, deleted_rows_count: 0 },
+    };
+  });
   const metadata = { 'snapshot-id': String(version), 'sequence-number': String(version), 'format-version': '2' };
-  return avroFile(MANIFEST_LIST_ENTRY, metadata, files.length === 0 ? [] : [listed]);
+  return avroFile(MANIFEST_LIST_ENTRY, metadata, listed);
 }

@@ -2,18 +2,21 @@ import type { Readable } from 'node:stream';
 import { sql } from 'drizzle-orm';
 import type { KeyHolder } from '../../access-keys/client.ts';
 import { type Queryable, rows } from '../../base/database.ts';
+import { dataFileOf, vectorAt } from '../../base/deletion-vectors.ts';
+import { positionDeletes, readDeletedPositions } from '../../datasets/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { mayUseTable } from '../engine/check-rights.ts';
 import { historyAt, readHistory, type TableHistory } from '../store/read-history.ts';
 import { filesAt } from '../store/read-table-at.ts';
-import { type Located, type MetadataKind, parseObjectKey } from './locations.ts';
+import { readableFiles } from '../tasks/file-rows.ts';
+import { fileLocation, type Located, type MetadataKind, parseObjectKey } from './locations.ts';
 import { manifest, manifestList } from './manifest.ts';
 import { fitsIceberg, schemaOf } from './schema.ts';
 import { tableMetadata } from './table-metadata.ts';
 
 export interface ObjectsContext {
   readonly db: Queryable;
-  readonly pangu: Pick<PanguClient, 'stat' | 'createReadStream'>;
+  readonly pangu: PanguClient;
   readonly cluster: string;
 }
 
@@ -40,15 +43,19 @@ async function openFile(
   reader: KeyHolder,
   { id, path }: Extract<Located, { path: string }>,
 ): Promise<TableObject | undefined> {
-  const [table] = await rows<{ name: string }>(
+  const [table] = await rows<{ name: string; size: number }>(
     db,
-    sql`select name from odps.tables t where id = ${id} and (
-      exists (select from odps.table_files where path = ${path} and "table" = t.name) or
-      exists (select from odps.past_files where path = ${path} and table_id = t.id))`,
+    sql`select name, bytes as size from odps.tables t, lateral (
+        select bytes from odps.table_files where (path = ${path} or data_file = ${path}) and "table" = t.name
+        union all select bytes from odps.past_files where (path = ${path} or data_file = ${path}) and table_id = t.id
+      ) files where id = ${id} limit 1`,
   );
   if (!table || !mayUseTable(reader, 'read', table.name, cluster)) return undefined;
   const { size, modifiedAtMs } = await pangu.stat(path);
-  return { size, modifiedAtMs, read: (start, end) => pangu.createReadStream(path, { start, end: end - 1 }) };
+  if (!vectorAt(path)) return { size, modifiedAtMs, read: (start, end) => pangu.createReadStream(path, { start, end: end - 1 }) };
+  const positions = await readDeletedPositions(readableFiles(pangu, [{ path, size: table.size }])[0]!);
+  const bytes = positionDeletes(fileLocation(id, dataFileOf(path)), positions);
+  return { size: bytes.length, modifiedAtMs, read: (start, end) => bytes.subarray(start, end) };
 }
 
 async function openMetadata(
@@ -70,5 +77,5 @@ async function generateMetadata(db: Queryable, history: TableHistory, what: Meta
   const { id, version, columns } = history;
   const schema = schemaOf(columns.at(-1)!.columns, columns.length - 1);
   const state = { id, version, schema, files: await filesAt(db, id, version) };
-  return what === 'manifests' ? manifestList(state) : manifest(state);
+  return what === 'manifests' ? manifestList(state) : manifest(state, what);
 }

@@ -14,7 +14,7 @@ import { writtenBy } from '../core/writers.ts';
 import { setNextLayout } from '../store/alter-table.ts';
 import { createTable } from '../store/create-table.ts';
 import { hasFileOf } from '../store/cursor-marks.ts';
-import { publish } from '../store/publish.ts';
+import { areFilesCurrent, publish } from '../store/publish.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { withTablePaths } from '../store/store-files.ts';
 import type { TableFile, TableRow } from '../store/stored-table.ts';
@@ -88,16 +88,17 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
 const comparedColumns = ({ key, partition, layout }: StagedLoad): string[] | undefined =>
   key?.concat(partition.length > 0 ? partitionColumns(layout).map(({ name }) => name) : []).map((name) => name.toLowerCase());
 
-/** Inserts since the merge began count as later than it. Any other change may have moved or added its keys. */
+/** Inserts since the merge began count as later than it, and a compaction of other files has no effect. Any other change may have moved or added its keys. */
 async function isMergeCurrent(tx: Queryable, load: StagedLoad, table: TableRow | undefined): Promise<boolean> {
   if (!load.merged || load.merged.base?.id !== table?.id) return false;
   if (!table) return true;
   const { version } = load.merged.base!;
-  const inserts = await rows(
+  const harmless = await rows(
     tx,
-    sql`select from odps.table_states where table_id = ${table.id} and version > ${version} and change = 'insert'`,
+    sql`select from odps.table_states where table_id = ${table.id} and version > ${version} and change in ('insert', 'compact')`,
   );
-  return version + inserts.length === table.version && fitsTable(load, table);
+  if (version + harmless.length !== table.version || !fitsTable(load, table)) return false;
+  return harmless.length === 0 || areFilesCurrent(tx, load.merged.remove);
 }
 
 /** A load may replace only columns that are still provisional, since others have values. */

@@ -22,7 +22,7 @@ export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'b
   follows?: true;
   /** Set with `replaces`, unless the table follows: the earlier files that have zeros in those columns, written again from this version of the table. */
   rewritten?: { version: number; remove: string[]; add: TableFile[] };
-  /** Set with `key`: the files that had some of the keys, and their other rows. `base` is absent if there was no table. */
+  /** Set with `key`: the files that had some of the keys, and those that replace them. `base` is absent if there was no table. */
   merged?: { base?: Pick<StoredTable, 'id' | 'version'> | undefined; remove: string[]; add: TableFile[] };
   /** The ids of the columns in which the load shows no type. */
   withoutValues?: number[];
@@ -38,6 +38,8 @@ export interface Manifest {
   /** For a merge: the row counts of its table or partition, and by path those of the files that it may remove. */
   rowsBefore?: number;
   candidateRows?: Record<string, number>;
+  /** Those of them with a batch, or another writer. A merge must take rows over from them even if no value changes. */
+  foreign?: string[];
 }
 
 export const manifestPath = (directory: string): string => `${directory}/manifest.json`;

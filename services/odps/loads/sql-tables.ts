@@ -20,12 +20,14 @@ import {
   type TableDestination,
   type TableLoad,
 } from '../../fuxi/tables-contract.ts';
+import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
-import { batchesByPath } from '../core/batches.ts';
+import { batchesByPath, batchOfFile } from '../core/batches.ts';
 import { isSameLayout, partitionColumns } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
 import { jobTableName } from '../core/table-name.ts';
+import { writerOfFile } from '../core/writers.ts';
 import { countRows } from '../engine/changes/context.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
 import type { NameCatalogue } from '../engine/resolve-names.ts';
@@ -36,6 +38,7 @@ import { readTableAt } from '../store/read-table-at.ts';
 import { readDefinition, readTables } from '../store/read-tables.ts';
 import { TABLES_DIRECTORY } from '../store/store-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
+import { createVectorGate } from '../store/table-format.ts';
 import { addProgram } from '../store/table-programs.ts';
 import { planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
@@ -59,12 +62,16 @@ export interface SqlTablesOptions {
   /** Absent if the worker has no database. */
   db: Database | undefined;
   pangu: PanguClient;
+  /** Without it, merges write no deletion vectors. */
+  nuwa?: NuwaClient;
   /** A local directory for temporary files. */
   dataDir: string;
 }
 
-export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTables {
+export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions): SqlTables {
   const { withPlanner, withWriter } = createWorkspaces(dataDir);
+
+  const vectors = db && createVectorGate(db, nuwa);
 
   function catalogue(): Database {
     if (!db) throw new DatasetError('InvalidJob', 'the worker needs the database for SQL tables; start it with FEITIAN_DATABASE_URL');
@@ -183,13 +190,22 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
         return { ...loaded, plan: planTableWork({ kind: 'load', columns: rows.columns, plan: planned }, units, instances, directory) };
       }),
     async finishLoad(load, outputs) {
-      const { rowsBefore, candidateRows, ...manifest }: Manifest = JSON.parse(String(await pangu.readFile(draftPath(load.directory))));
-      const { add, remove = [] } = await readWrittenFiles(pangu, outputs);
-      if (manifest.staged.merged) Object.assign(manifest.staged.merged, { add, remove });
-      else manifest.staged.files = add;
+      const {
+        rowsBefore,
+        candidateRows,
+        foreign = [],
+        ...manifest
+      }: Manifest = JSON.parse(String(await pangu.readFile(draftPath(load.directory))));
+      const { add, remove = [], changesNothing } = await readWrittenFiles(pangu, outputs);
+      const { staged } = manifest;
+      const rows = countRows(staged.merged ? staged.files : add);
+      if (!staged.merged) staged.files = add;
+      else if (changesNothing && !foreign.some((path) => remove.includes(path))) staged.files = [];
+      // Without `merged`, the commit makes the merge begin again.
+      else staged.merged = (await vectors!.admits(add)) ? { ...staged.merged, add, remove } : undefined;
       await pangu.writeFile(manifestPath(load.directory), JSON.stringify(manifest));
       const keptRows = candidateRows && remove.reduce((kept, path) => kept - candidateRows[path]!, rowsBefore! + countRows(add));
-      return { ...load, rows: countRows(manifest.staged.files), keptRows };
+      return { ...load, rows, keptRows };
     },
     beginMerge: (load, instancesFor, looseColumns) =>
       withJobErrors(async () => {
@@ -201,7 +217,9 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
         const directory = `${load.directory}/${newId('merge')}`;
         const rowsBefore = countRows(table?.files.filter((file) => overlap(staged.partition, file.partition)) ?? []);
         const candidateRows = Object.fromEntries(candidates.map(({ path, rows }) => [path, rows]));
-        const manifest: Manifest = { request, staged, rowsBefore, candidateRows };
+        const { writer } = request.destination;
+        const foreign = candidates.flatMap((file) => (batchOfFile(file) || (writer && writerOfFile(file) !== writer) ? file.path : []));
+        const manifest: Manifest = { request, staged, rowsBefore, candidateRows, foreign };
         await pangu.writeFile((candidates.length > 0 ? draftPath : manifestPath)(directory), JSON.stringify(manifest), { parents: true });
         if (candidates.length === 0) return { ...load, directory, keptRows: rowsBefore };
         const { layout, key = [], files } = staged;
@@ -214,6 +232,8 @@ export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTa
           newFiles: files.length,
           partitions,
           batches: batchesByPath(candidates),
+          markable: await vectors!.markable(candidates),
+          comparesValues: !staged.replaces,
         } as const;
         const units = candidates.map((file) => [file]);
         return { ...load, directory, plan: planTableWork(work, units, instancesFor(sizeOfFiles(candidates)), directory, files) };

@@ -2,6 +2,7 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { vectorEndingOf } from '../../base/deletion-vectors.ts';
 import { newId } from '../../base/ids.ts';
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { duckDbMessage, withoutSql } from '../../datasets/client.ts';
@@ -47,7 +48,7 @@ export async function stageFiles(
 }
 
 export async function uploadFiles(pangu: PanguClient, files: readonly TableFile[], to: string, signal: AbortSignal): Promise<TableFile[]> {
-  const stored = files.map((file) => ({ ...file, path: `${to}/${newId()}` }));
+  const stored = files.map((file) => ({ ...file, path: `${to}/${newId()}${vectorEndingOf(file.path) ?? ''}` }));
   await copyAll(files, ({ path }, i) =>
     pipeline(createReadStream(path), pangu.createWriteStream(stored[i]!.path, { parents: true, mode: 'wx' }), { signal }),
   );

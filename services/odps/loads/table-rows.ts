@@ -9,12 +9,13 @@ import { functionAt } from '../core/table-name.ts';
 import { createFunctionStore } from '../store/function-store.ts';
 import { readTableRowAt } from '../store/read-table-at.ts';
 import { readDefinition } from '../store/read-tables.ts';
+import { TAGS_SQL, versionedFile } from '../store/same-rows.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 
 /** A table as jobs see it. */
 const tableRows = (table: TableLayout, files: readonly Omit<TableFile, 'rows'>[]): PartitionedRows => ({
   files: files.map(({ path, size, partition, ranges }) => ({
-    path,
+    ...versionedFile({ path, ranges }),
     size,
     partition,
     ...(ranges?.batch && { batch: batchOfFile({ ranges }) }),
@@ -61,7 +62,7 @@ export async function readTableMetadata(
   if (!table || table.query !== null) return undefined;
   const files = await rows<Omit<TableFile, 'rows'>>(
     db,
-    sql`select path, bytes as size, partition, jsonb_build_object('batch', ranges -> 'batch') as ranges
+    sql`select path, bytes as size, partition, ${TAGS_SQL} as ranges
       from odps.table_files where "table" = ${name} and partition @> ${JSON.stringify(values)}::jsonb`,
   );
   return tableRows(table, files);

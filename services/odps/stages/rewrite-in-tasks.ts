@@ -1,4 +1,4 @@
-/** Rewrites the files of a large `update`, `delete` or `merge` in a job. Only the changes pass through this process. */
+/** Rewrites the files of a large `update`, `delete` or `merge`, or of a compaction, in a job. Only the changes pass through this process. */
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -6,20 +6,20 @@ import { quoted } from '../../datasets/client.ts';
 import type { QueryPlan } from '../../fuxi/query-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { LARGE_PARTITIONS_MIN, PART_BYTES, partitionsFor } from '../core/query-size.ts';
-import type { RowRewrite, WrittenFiles } from '../engine/changes/rewrite-file.ts';
+import type { WrittenFiles } from '../engine/changes/rewrite-file.ts';
 import type { Workspace } from '../loads/plan-load.ts';
 import type { TableFile } from '../store/stored-table.ts';
-import { type Files, planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
+import { type Files, planTableWork, readWrittenFiles, sizeOfFiles, type TableWork } from '../tasks/table-work.ts';
 
 export interface ChangedFile extends TableFile {
-  /** A query for its matching rows. */
-  changes: string;
+  /** A query for its matching rows. Absent in a compaction. */
+  changes?: string;
 }
 
 export interface RewriteRequest {
   sql: string;
   user: string;
-  work: RowRewrite;
+  work: TableWork;
   files: ChangedFile[];
   /** Moves the new files out of the query's directory. */
   adopt(files: TableFile[]): Promise<TableFile[]>;
@@ -38,17 +38,16 @@ export async function rewriteInTasks(
 ): Promise<WrittenFiles> {
   const [local, units] = [join(directory, 'changes.parquet'), [] as Files[]];
   for (const [i, { path, size, changes }] of files.entries()) {
+    units.push([{ path, size }]);
+    if (changes === undefined) continue;
     const uploaded = `${job.directory}/changes/${i}`;
     await connection.run(`copy ${changes} to ${quoted(local)} (format parquet)`);
     const bytes = createReadStream(local);
     await pipeline(bytes, pangu.createWriteStream(uploaded, { parents: true }), { signal });
-    units.push([
-      { path, size },
-      { path: uploaded, size: bytes.bytesRead },
-    ]);
+    units[i]!.push({ path: uploaded, size: bytes.bytesRead });
   }
   const instances = partitionsFor(sizeOfFiles(files), LARGE_PARTITIONS_MIN, REWRITE_BYTES);
-  const lists = await job.run(planTableWork({ kind: 'rewrite', ...work }, units, instances, job.directory));
-  const { add, returned } = await readWrittenFiles(pangu, lists);
-  return { add: await adopt(add), returned: await adopt(returned) };
+  const lists = await job.run(planTableWork(work, units, instances, job.directory));
+  const written = await readWrittenFiles(pangu, lists);
+  return { ...written, add: await adopt(written.add), returned: await adopt(written.returned) };
 }

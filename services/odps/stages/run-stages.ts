@@ -19,6 +19,7 @@ import { LARGE_PARTITIONS_MIN, PART_BYTES, partitionsFor } from '../core/query-s
 import type { WrittenFiles } from '../engine/changes/rewrite-file.ts';
 import type { OpenQuery } from '../engine/open-query.ts';
 import { notesOf, RESULT_TABLE } from '../engine/run-query.ts';
+import type { Workspace } from '../loads/plan-load.ts';
 import { INSTANCE_MIB, type PlannedQuery, type QueryDocument, type QueryPort, queryDocumentSchema, stagesId } from '../query-contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
 import { dependsOnOrder } from './depends-on-order.ts';
@@ -54,7 +55,7 @@ export interface StageRunner {
   /** Plans the job for the workflow with this `id`, which will run it. */
   plan(query: OpenQuery, id: string, wanted: QueryDocument): Promise<PlannedQuery>;
   /** Errors: FuxiError. */
-  rewrite(query: OpenQuery, request: RewriteRequest, signal: AbortSignal): Promise<WrittenFiles>;
+  rewrite(query: Workspace & { quotaGroup?: string }, request: RewriteRequest, signal: AbortSignal): Promise<WrittenFiles>;
   /** Plans the stages that `run` would use, without running them. */
   describe(query: OpenQuery): Promise<StagedQuery>;
 }

@@ -12,7 +12,7 @@ import { fitsColumns, type TableColumn } from '../core/table-columns.ts';
 import { dropTable } from './drop-table.ts';
 import { createFunction } from './function-store.ts';
 import { NEXT_VERSION, type PendingChanges, type RowEdit } from './pending-changes.ts';
-import { isOverwrittenSince, publish } from './publish.ts';
+import { areFilesCurrent, isOverwrittenSince, publish } from './publish.ts';
 import { dropSchema, lockSchemaOf } from './schema-store.ts';
 import { readSnapshot, type Snapshot } from './snapshot.ts';
 import type { TableRow } from './stored-table.ts';
@@ -104,7 +104,9 @@ async function writeDefinition(tx: Queryable, table: TableRow, version: number):
 
 /** Publishes a table's next version, if it needs one. Views have no versions, and a rename or a comment creates none. */
 async function publishNextVersion(tx: Queryable, id: string, pending: PendingChanges): Promise<void> {
-  const [edit, files] = [pending.tables.get(id), pending.files.get(id)];
+  const [edit, changes] = [pending.tables.get(id), pending.files.get(id)];
+  if (changes?.changesNothing && !(await areFilesCurrent(tx, changes.remove))) throw transactionConflict(changes.name);
+  const files = changes?.changesNothing ? undefined : changes;
   if (edit && edit.after?.query !== null) return;
   const isAltered = edit?.after?.pastColumns.at(-1)?.until === NEXT_VERSION;
   const change = edit && !edit.before ? 'create' : (files?.change ?? (isAltered ? 'alter' : undefined));

@@ -74,8 +74,11 @@ export async function markOf(
   const start = versions[id] ?? 0;
   const added = await rows<Located>(
     tx,
-    sql`select distinct partition from odps.table_files join odps.table_states on table_id = ${id} and version = added
-      where "table" = ${name} and added > ${start} and change = 'insert'`,
+    sql`select distinct partition from (
+        select added, partition from odps.table_files where "table" = ${name}
+        union all select added, partition from odps.past_files f join odps.table_states s on s.table_id = f.table_id and version = removed
+          where f.table_id = ${id} and removed > ${start} and change = 'compact'
+      ) files join odps.table_states on table_id = ${id} and version = added where added > ${start} and change = 'insert'`,
   );
   return sparesRows(mark, { added, removed: [] }) ? mark : { ...mark, version: start };
 }

@@ -22,6 +22,8 @@ export interface FileChanges {
   readonly add: readonly TableFile[];
   /** Paths of committed files. */
   readonly remove: readonly string[];
+  /** As in `Publication`, for all statements. */
+  readonly changesNothing: boolean;
   readonly replaced: readonly NonNullable<Publication['replaced']>[];
   /** The version that the table must still have at commit, set if the transaction replaced all its contents. */
   readonly requiredVersion: number | undefined;
@@ -64,7 +66,7 @@ export function withEdit<Row>(
 export function withPublication(
   earlier: FileChanges | undefined,
   { name, version, columns }: Pick<TableRow, 'name' | 'version'> & Pick<FileChanges, 'columns'>,
-  { change, add, remove, replaced }: Publication,
+  { change, add, remove, replaced, changesNothing = false }: Publication,
   isExclusive: boolean,
 ): FileChanges {
   const [addedEarlier, removed] = [new Set(earlier?.add.map(({ path }) => path)), new Set(remove)];
@@ -73,6 +75,7 @@ export function withPublication(
     change: combined(earlier?.change ?? change, change),
     add: [...(earlier?.add ?? []).filter(({ path }) => !removed.has(path)), ...add],
     remove: [...(earlier?.remove ?? []), ...remove.filter((path) => !addedEarlier.has(path))],
+    changesNothing: changesNothing && (earlier?.changesNothing ?? true),
     replaced: [...(earlier?.replaced ?? []), ...(replaced ? [replaced] : [])],
     requiredVersion: earlier?.requiredVersion ?? (isExclusive ? version : undefined),
     columns: earlier?.columns ?? columns,

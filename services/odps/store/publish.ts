@@ -1,5 +1,6 @@
 import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
+import { storedPathsOf, vectorAt } from '../../base/deletion-vectors.ts';
 import { SqlError } from '../contract.ts';
 import { markMixed } from '../core/batches.ts';
 import type { PartitionPattern } from '../core/replaced-partitions.ts';
@@ -8,6 +9,8 @@ import { type RowChange, sparesRows, writerOfFile, writtenBy } from '../core/wri
 import { hideCursors, moveMarks } from './cursor-marks.ts';
 import { claimFiles, isHeld } from './pending-files.ts';
 import { withColumnIds } from './read-tables.ts';
+import { filesOfTrials } from './read-trial-table.ts';
+import { TAGS_SQL, withEarlierVersions } from './same-rows.ts';
 import type { TableFile } from './stored-table.ts';
 import { textRowsSql } from './text-list.ts';
 
@@ -19,6 +22,8 @@ export interface Publication extends Pick<RowChange, 'key'> {
   columns?: readonly TableColumn[];
   /** Paths to remove. If a concurrent change has already removed one, this change is refused. */
   remove: readonly string[];
+  /** The added files have the same rows as the removed ones, so a session publishes no version for this alone. */
+  changesNothing?: boolean | undefined;
   /** For `overwrite`: the version that it replaces. No other overwrite may have written to the same partitions since. */
   replaced?: { version: number; partitions: PartitionPattern[] | 'all' };
 }
@@ -34,11 +39,12 @@ export async function publish(tx: Queryable, id: string, { change, add, remove, 
   const { name, version } = table;
   if (columns && !fitsColumns(columns, withColumnIds(table.columns))) throw conflict(name);
   if (replaced && (await isOverwrittenSince(tx, id, replaced))) throw conflict(name);
-  if (change === 'compact' && (await isHeld(tx, id))) throw conflict(name);
+  if (change === 'compact' && ((await isHeld(tx, id)) || (await filesOfTrials(tx, name)).some((path) => remove.includes(path))))
+    throw conflict(name);
   await addVersion(tx, id, version, change);
   const removed = remove.length > 0 ? await retireFiles(tx, id, name, version, sql`path in (${textRowsSql(remove)})`) : [];
   if (removed.length < remove.length) throw conflict(name);
-  const added = change === 'compact' ? writtenBy(add, writerOfFile(removed[0]!)) : add;
+  const added = change === 'compact' ? await withEarlierVersions(tx, name, writtenBy(add, writerOfFile(removed[0]!)), removed) : add;
   await addFiles(tx, name, version, change === 'undo' ? added : markMixed(added, removed));
   if (!table.isAltered)
     await moveMarks(tx, { id, version: version - 1 }, version, (mark) => change === 'compact' || sparesRows(mark, { added, removed, key }));
@@ -90,13 +96,13 @@ export async function retireFiles(
   name: string,
   version: number,
   which: SQL,
-): Promise<Pick<TableFile, 'ranges'>[]> {
+): Promise<Pick<TableFile, 'path' | 'ranges'>[]> {
   return await rows(
     tx,
     sql`with retired as (delete from odps.table_files where "table" = ${name} and ${which} returning *)
-      insert into odps.past_files (path, bytes, rows, table_id, added, partition, ranges, removed, removed_at)
-      select path, bytes, rows, ${id}, added, partition, ranges, ${version}, now() from retired
-      returning jsonb_build_object('batch', ranges -> 'batch', 'writer', ranges -> 'writer') as ranges`,
+      insert into odps.past_files (path, bytes, rows, table_id, added, partition, ranges, data_file, removed, removed_at)
+      select path, bytes, rows, ${id}, added, partition, ranges, data_file, ${version}, now() from retired
+      returning path, ${TAGS_SQL} as ranges`,
   );
 }
 
@@ -104,11 +110,12 @@ export async function retireFiles(
 export async function addFiles(tx: Queryable, name: string, version: number, files: readonly TableFile[]): Promise<void> {
   await claimFiles(
     tx,
-    files.map(({ path }) => path),
+    files.flatMap(({ path }) => storedPathsOf(path)),
   );
+  const listed = files.map((file) => ({ ...file, data: vectorAt(file.path)?.dataFile }));
   await tx.execute(
-    sql`insert into odps.table_files (path, bytes, rows, "table", added, partition, ranges)
-      select path, size, rows, ${name}, ${version}, partition, nullif(ranges, 'null')
-      from jsonb_to_recordset(${JSON.stringify(files)}::jsonb) as added (path text, size bigint, rows bigint, partition jsonb, ranges jsonb)`,
+    sql`insert into odps.table_files (path, bytes, rows, "table", added, partition, ranges, data_file)
+      select path, size, rows, ${name}, ${version}, partition, nullif(ranges, 'null'), data
+      from jsonb_to_recordset(${JSON.stringify(listed)}::jsonb) as added (path text, size bigint, rows bigint, partition jsonb, ranges jsonb, data text)`,
   );
 }

@@ -1,12 +1,14 @@
 /** Garbage collection for ODPS's tables: deletes expired versions with their files, and uploaded files that never became part of a version. */
 
-import { sql } from 'drizzle-orm';
-import { type Database, rows } from '../../base/database.ts';
+import { type SQL, sql } from 'drizzle-orm';
+import { type Database, type Queryable, rows } from '../../base/database.ts';
+import { storedPathsOf } from '../../base/deletion-vectors.ts';
 import { ignoreCodes } from '../../base/errors.ts';
 import { inBatches } from '../../base/in-batches.ts';
 import { HOUR_MS } from '../../base/units.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { TABLES_DIRECTORY } from './store-files.ts';
+import { declareFormat } from './table-format.ts';
 import { textRowsSql } from './text-list.ts';
 
 /** A superseded version is readable for a day, and a query that starts just before then gets another hour to fetch its files. */
@@ -25,38 +27,43 @@ export async function removeLeftovers(db: Database, pangu: Files, nowMs: number)
   await removeExpiredVersions(db, pangu, new Date(nowMs - PAST_VERSION_MS).toISOString());
   const found = await pangu.glob(`${TABLES_DIRECTORY}/**`);
   const old = found.filter(({ modifiedAtMs }) => modifiedAtMs < nowMs - UNPUBLISHED_MS).map(({ path }) => path);
-  for await (const paths of inBatches(old, FILES_AT_ONCE)) {
-    const unused = await rows<{ path: string }>(
-      db,
-      sql`select path from (${textRowsSql(paths)}) as found(path)
-        where not exists (select from odps.table_files f where f.path = found.path) and not exists (select from odps.past_files f where f.path = found.path)`,
-    );
-    await unlinkAll(pangu, unused);
-  }
+  for await (const paths of inBatches(old, FILES_AT_ONCE)) await unlinkUnreferenced(db, pangu, paths);
   await db.execute(sql`delete from odps.pending_files where created_at < ${new Date(nowMs - UNPUBLISHED_MS).toISOString()}`);
   await removeDirectories(db, pangu, nowMs - UNPUBLISHED_MS);
 }
 
 async function removeExpiredVersions(db: Database, pangu: Files, until: string): Promise<void> {
-  await db.execute(
-    sql`delete from odps.table_states s using (select table_id, max(version) as version from odps.table_states where at < ${until} group by table_id) kept
+  await db.transaction(async (tx) => {
+    await declareFormat(tx);
+    await tx.execute(
+      sql`delete from odps.table_states s using (select table_id, max(version) as version from odps.table_states where at < ${until} group by table_id) kept
       where s.table_id = kept.table_id and s.version < kept.version
         and not exists (select from odps.pins where table_id = s.table_id and version < s.version)`,
-  );
+    );
+  });
   for (;;) {
     const past = await rows<{ path: string }>(
       db,
       sql`select path from odps.past_files f where removed_at < ${until} and not ${IS_PINNED} limit ${FILES_AT_ONCE}`,
     );
     if (past.length === 0) return;
-    await unlinkAll(pangu, past);
-    await db.execute(sql`delete from odps.past_files where path in (${textRowsSql(past.map(({ path }) => path))})`);
+    const paths = past.map(({ path }) => path);
+    await db.execute(sql`delete from odps.past_files where path in (${textRowsSql(paths)})`);
+    await unlinkUnreferenced(db, pangu, paths.flatMap(storedPathsOf));
   }
 }
 
-async function unlinkAll(pangu: Files, files: readonly { path: string }[]): Promise<void> {
+export const isReferencedSql = (path: SQL): SQL =>
+  sql`(exists (select from odps.table_files f where f.path = ${path} or f.data_file = ${path})
+    or exists (select from odps.past_files f where f.path = ${path} or f.data_file = ${path}))`;
+
+async function unlinkUnreferenced(db: Queryable, pangu: Files, paths: readonly string[]): Promise<void> {
+  const unused = await rows<{ path: string }>(
+    db,
+    sql`select distinct path from (${textRowsSql(paths)}) as found(path) where not ${isReferencedSql(sql`found.path`)}`,
+  );
   // Ignore ENOENT, since another process may be deleting the same files.
-  for (const { path } of files) await pangu.unlink(path, { skipTrash: true }).catch(ignoreCodes('ENOENT'));
+  for (const { path } of unused) await pangu.unlink(path, { skipTrash: true }).catch(ignoreCodes('ENOENT'));
 }
 
 /** Removes the empty directories of dropped tables. */

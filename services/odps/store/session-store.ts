@@ -3,6 +3,7 @@
  * uploaded (`store`) but did not publish in a table version.
  */
 import { assertInvariant } from '../../base/assert.ts';
+import { storedPathsOf } from '../../base/deletion-vectors.ts';
 import { SqlError } from '../contract.ts';
 import type { IsolationLevel } from '../session-contract.ts';
 import type { TableFile } from './stored-table.ts';
@@ -28,7 +29,9 @@ export class SessionStore {
     const autocommitting: Catalogue = {
       ...shared,
       create: (table) => this.#publishing(table.files, () => shared.create(table)),
-      publish: (id, publication) => this.#publishing(publication.add, () => shared.publish(id, publication)),
+      publish: async (id, publication) => {
+        if (!publication.changesNothing) await this.#publishing(publication.add, () => shared.publish(id, publication));
+      },
     };
     const current = (): Catalogue => this.#transaction?.catalogue ?? autocommitting;
     this.store = {
@@ -114,7 +117,7 @@ export class SessionStore {
 
   /** Only call it while no statement runs and no transaction is open. */
   async discardUnpublished(): Promise<void> {
-    const inUse = new Set(this.#temporary.addedFiles.map(({ path }) => path));
+    const inUse = new Set(this.#temporary.addedFiles.flatMap(({ path }) => storedPathsOf(path)));
     const paths = [...this.#unpublished].filter((path) => !inUse.has(path));
     for (const path of paths) this.#unpublished.delete(path);
     await this.#shared.discard(paths);
@@ -122,11 +125,13 @@ export class SessionStore {
 
   /** Only a SqlError proves that nothing was published. After a lost connection the commit may have succeeded, so its files must stay. */
   async #publishing(files: readonly TableFile[], publish: () => Promise<void>): Promise<void> {
-    for (const { path } of files) assertInvariant(this.#unpublished.delete(path), `${path} was discarded before it was published`);
+    for (const { path } of files) assertInvariant(this.#unpublished.has(path), `${path} was discarded before it was published`);
+    // The data file of a vector is new if the same transaction has written it.
+    const paths = files.flatMap(({ path }) => storedPathsOf(path)).filter((path) => this.#unpublished.delete(path));
     try {
       await publish();
     } catch (error) {
-      if (error instanceof SqlError) for (const { path } of files) this.#unpublished.add(path);
+      if (error instanceof SqlError) for (const path of paths) this.#unpublished.add(path);
       throw error;
     }
   }

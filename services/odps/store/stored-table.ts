@@ -1,12 +1,15 @@
 import type { FileRanges, TableColumn } from '../core/table-columns.ts';
 
 export interface TableFile {
+  /** A Parquet file, or the deletion vector of one (services/base/deletion-vectors.ts). */
   path: string;
+  /** As a reader sees it: a vector follows its data file. */
   size: number;
+  /** Without the deleted ones. */
   rows: number;
   /** A value for each column of `partitionedBy`. */
   partition: (string | null)[];
-  /** Column statistics; null if unknown. */
+  /** Column statistics, which may include deleted rows; null if unknown. */
   ranges: FileRanges | null;
 }
 

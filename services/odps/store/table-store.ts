@@ -2,6 +2,7 @@
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction } from '../../base/database.ts';
 import { faultPoint } from '../../base/fault-points.ts';
+import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Alteration } from '../core/alter-columns.ts';
 import type { TableColumn } from '../core/table-columns.ts';
@@ -15,9 +16,11 @@ import { isHeld, PendingFiles } from './pending-files.ts';
 import { type Publication, publish } from './publish.ts';
 import { readTableAt, readVersions, type VersionInfo } from './read-table-at.ts';
 import { areCurrent, readTables } from './read-tables.ts';
+import { filesOfTrials } from './read-trial-table.ts';
 import { createSchemaStore, type SchemaStore } from './schema-store.ts';
 import { storeFiles } from './store-files.ts';
 import type { StoredTable, TableFile, VersionChoice } from './stored-table.ts';
+import { createVectorGate, type VectorGate } from './table-format.ts';
 import { Transaction } from './transaction.ts';
 
 /** Table definitions and file lists. Each transaction sees its own version of the catalogue. */
@@ -58,6 +61,8 @@ export interface TableStore extends Catalogue {
   /** Keeps tables from being compacted, until the returned paths are discarded. */
   hold(names: readonly string[]): Promise<string[]>;
   isHeld(id: string): Promise<boolean>;
+  filesOfTrials(name: string): Promise<string[]>;
+  vectors: VectorGate;
   /** Deletes stored files that will never be published. */
   discard(paths: readonly string[]): Promise<void>;
   /** Renews this process's leases on unpublished files, and deletes the files of dead processes. */
@@ -66,7 +71,7 @@ export interface TableStore extends Catalogue {
   withPathLock<T>(path: string, work: () => Promise<T>): Promise<T>;
 }
 
-export function createTableStore(db: Database, pangu: PanguClient): TableStore {
+export function createTableStore(db: Database, pangu: PanguClient, nuwa?: NuwaClient): TableStore {
   const pending = new PendingFiles(db, pangu);
   return {
     begin: (isolation) => Transaction.begin(db, isolation),
@@ -78,6 +83,8 @@ export function createTableStore(db: Database, pangu: PanguClient): TableStore {
     states: (id) => readVersions(db, id),
     store: (id, files, signal, from) => storeFiles({ pangu, pending }, id, files, signal, from),
     hold: (names) => pending.hold(names),
+    filesOfTrials: (name) => filesOfTrials(db, name),
+    vectors: createVectorGate(db, nuwa),
     isHeld: (id) => isHeld(db, id),
     discard: (paths) => pending.discard(paths),
     sweep: () => pending.sweep(),

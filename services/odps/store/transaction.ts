@@ -62,7 +62,7 @@ export class Transaction {
 
   /** The files that a commit would publish. */
   get addedFiles(): TableFile[] {
-    return [...this.#pending.files.values()].flatMap(({ add }) => add);
+    return [...this.#pending.files.values()].flatMap(({ add, changesNothing }) => (changesNothing ? [] : add));
   }
 
   /** Ids of the tables and views whose definition a commit would change. */

@@ -11,8 +11,11 @@ import { rewriteFile, type WrittenFiles } from '../engine/changes/rewrite-file.t
 import { sqlErrorOf } from '../engine/errors.ts';
 import type { Workspace } from '../loads/plan-load.ts';
 import { stageFiles, uploadFiles } from '../loads/stage-files.ts';
+import type { Upload } from './file-rows.ts';
+import { joinFiles } from './join-files.ts';
 import { removeKeys } from './remove-keys.ts';
 import type { Files, TableWork } from './table-work.ts';
+import { joinWrittenFiles } from './table-work.ts';
 
 /** @param to the attempt's own directory in Pangu. Errors: DatasetError, PanguError. */
 export async function doTableWork(
@@ -24,30 +27,27 @@ export async function doTableWork(
 ): Promise<WrittenFiles> {
   // A container is stopped by killing it.
   const { signal } = new AbortController();
+  const own = { ...workspace, pangu, signal };
+  const upload: Upload = (written) => uploadFiles(pangu, written, to, signal);
   try {
-    if (work.kind === 'merge') return await removeKeys(pangu, workspace, work, files, to, signal);
+    if (work.kind === 'merge') return await removeKeys(own, work, files, upload);
     if (work.kind === 'load')
       return {
         add: await stageFiles(pangu, workspace, { rows: { files, columns: work.columns }, plan: work.plan, to }, signal),
         returned: [],
       };
-    const done: WrittenFiles = { add: [], returned: [] };
-    const local = join(workspace.directory, 'changes.parquet');
-    for (let i = 0; i < files.length; i += 2) {
-      await pipeline(pangu.createReadStream(files[i + 1]!.path), createWriteStream(local));
-      const source = { path: files[i]!.path, changes: `read_parquet(${quoted(local)}, hive_partitioning = false)` };
-      const { add, returned } = await rewriteFile(
-        pangu,
-        workspace,
-        work,
-        source,
-        (written) => uploadFiles(pangu, written, to, signal),
-        signal,
-      );
-      done.add.push(...add);
-      done.returned.push(...returned);
-    }
-    return done;
+    const done: WrittenFiles[] = [];
+    if (work.kind === 'compact')
+      for (const file of files) done.push({ add: [await joinFiles(own, work.columns, [file], upload)], returned: [] });
+    else
+      for (let i = 0; i < files.length; i += 2) {
+        const local = join(workspace.directory, 'changes.parquet');
+        await pipeline(pangu.createReadStream(files[i + 1]!.path), createWriteStream(local));
+        done.push(
+          await rewriteFile(own, work, { ...files[i]!, changes: `read_parquet(${quoted(local)}, hive_partitioning = false)` }, upload),
+        );
+      }
+    return joinWrittenFiles(done);
   } catch (cause) {
     const error = cause instanceof DatasetError ? cause : sqlErrorOf(cause);
     if (!(error instanceof SqlError)) throw error;

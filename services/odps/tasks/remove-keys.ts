@@ -1,70 +1,103 @@
-/** One instance of a merge. It fetches only the key columns of its files, and writes those files again that have keys of the new rows. */
+/** One instance of a merge. It fetches only the key columns of its files, and removes the rows that have keys of the new rows. */
 
-import { createWriteStream } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
+import { mapInParallel } from '../../base/in-parallel.ts';
 import { loosenessOf, normalizedSql } from '../../connections/keys-contract.ts';
-import { LocalFiles, parquetQuery, quotedName, sparseTable } from '../../datasets/client.ts';
-import type { PanguClient } from '../../pangu/contract.ts';
+import { quotedName } from '../../datasets/client.ts';
 import { knownColumn } from '../core/alter-columns.ts';
 import { inBatch } from '../core/batches.ts';
+import type { TableColumn } from '../core/table-columns.ts';
 import type { WrittenFiles } from '../engine/changes/rewrite-file.ts';
-import { groupRowsFor, MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
-import type { Workspace } from '../loads/plan-load.ts';
-import { uploadFiles } from '../loads/stage-files.ts';
+import { FILE_COLUMN, ROW_COLUMN } from '../engine/target.ts';
+import { MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
+import type { TableFile } from '../store/stored-table.ts';
+import { columnListSql, differsSql, type FileWorkspace, type Upload, uploadAndRemove, withFileRows } from './file-rows.ts';
 import type { Files, TableWork } from './table-work.ts';
+import { positionsToMark, writeVector } from './write-vector.ts';
+
+type Merge = Extract<TableWork, { kind: 'merge' }>;
+
+const [FILE, ROW] = [quotedName(FILE_COLUMN), quotedName(ROW_COLUMN)];
+const VECTORS_AT_ONCE = 8;
+
+/** The temporary table `matches` has the id of each replaced row, and that of its new row. */
+const matchesIn = (index: number): string => `(from matches where ${FILE} = ${index})`;
+const NEW_ROW = `((new.${FILE} << 36) + new.${ROW} + 1)`;
 
 /** @param files some of the table's, and then all new ones */
-export async function removeKeys(
-  pangu: PanguClient,
-  workspace: Workspace,
-  work: Extract<TableWork, { kind: 'merge' }>,
-  files: Files,
-  to: string,
-  signal: AbortSignal,
-): Promise<WrittenFiles> {
-  const { connection, directory } = workspace;
-  const { layout, newFiles, partitions, batches } = work;
-  const columns = work.key.map((name) => knownColumn(layout.columns, name));
-  const keys = columns.map(({ name }) => quotedName(name)).join(', ');
-  const cache = new LocalFiles(directory, 0);
-  const storeKeys = async (name: string, sources: Files): Promise<void> => {
-    await connection.run(
-      `create temp table ${name} ("/file" int, ${columns.map((column) => `${quotedName(column.name)} ${column.type}`)})`,
-    );
-    for (const [index, { path, size }] of sources.entries()) {
-      const used = cache.begin();
-      const read = (start: number, length: number) => pangu.createReadStream(path, { start, end: start + length - 1 });
-      const table = sparseTable(connection, 'file_keys', [{ path, size, isCompressed: false, read }], columns, { used });
-      const reads = { columns: new Set(columns.map((column) => column.name)), filters: [new Map()], rowsMax: Number.POSITIVE_INFINITY };
-      await (await table.choose(reads)).fetch();
-      await connection.run(`insert into ${name} select ${index}, ${keys} from file_keys`);
-      await used.end();
-    }
-  };
-  await storeKeys('new_keys', files.slice(-newFiles));
-  await storeKeys('old_keys', files.slice(0, -newFiles));
-  const isSame = columns.map((column) =>
-    ['old_keys', 'new_keys']
-      .map((side) => normalizedSql(`${side}.${quotedName(column.name)}`, loosenessOf(column, work.looseColumns)))
-      .join(' = '),
-  );
-  await connection.run(`create temp table matches as from old_keys semi join new_keys on ${isSame.join(' and ')} order by "/file"`);
-  await connection.run('drop table old_keys; drop table new_keys');
-  const done: Required<WrittenFiles> = { add: [], remove: [], returned: [] };
-  const local = join(directory, 'whole.parquet');
-  for (const [index] of (await connection.runAndReadAll('select distinct "/file" from matches order by all')).getRows()) {
-    const { path } = files[index as number]!;
-    await pipeline(pangu.createReadStream(path), createWriteStream(local));
-    const { query } = await parquetQuery(connection, [{ path: local, source: path }], layout.columns);
-    const others = `from (${query}) anti join (from matches where "/file" = ${index}) using (${keys})`;
-    const sizes = { fileSize: MERGED_FILE_SIZE, groupRows: await groupRowsFor(connection, [local]) };
-    const written = await writeFiles(connection, others, { ...layout, partitionedBy: [] }, directory, sizes);
-    for (const file of await uploadFiles(pangu, inBatch(written, batches[path]), to, signal))
-      done.add.push({ ...file, partition: partitions[path]! });
-    done.remove.push(path);
-    for (const file of written) await rm(file.path);
-  }
-  return done;
+export async function removeKeys(workspace: FileWorkspace, work: Merge, files: Files, upload: Upload): Promise<WrittenFiles> {
+  const { layout, newFiles, batches, partitions, markable } = work;
+  const [old, fresh] = [files.slice(0, -newFiles), files.slice(-newFiles)];
+  const checksums = await findMatches(workspace, work, old, fresh);
+  const found = await workspace.connection.runAndReadAll(`select ${FILE}::int, min(${ROW})::double from matches group by all order by all`);
+  const changed = (found.getRows() as [number, number][]).map(([index, firstRow]) => ({ ...old[index]!, index, firstRow }));
+  const changesNothing = work.comparesValues && (await haveSameValues(workspace, layout.columns, changed, fresh));
+
+  const save = async (path: string, written: TableFile[]): Promise<TableFile[]> =>
+    (await uploadAndRemove(upload, inBatch(written, batches[path]))).map((file) => ({ ...file, partition: partitions[path]! }));
+  const added = await mapInParallel(changed, VECTORS_AT_ONCE, async ({ path, index }) => {
+    const positions = await positionsToMark(workspace, markable?.[path], matchesIn(index));
+    return positions && save(path, [await writeVector(workspace, markable![path]!, positions)]);
+  });
+  for (const [i, file] of changed.entries()) added[i] ??= await save(file.path, await writeOtherRows(workspace, layout.columns, file));
+  return { add: added.flatMap((each) => each!), remove: changed.map(({ path }) => path), returned: [], changesNothing, checksums };
 }
+
+type MatchedFile = Files[number] & { index: number; firstRow: number };
+
+/** Creates `matches`. If the checksums of all instances add up, each new row replaces exactly one old row. */
+function findMatches(
+  workspace: FileWorkspace,
+  { key, layout, looseColumns }: Merge,
+  old: Files,
+  fresh: Files,
+): Promise<WrittenFiles['checksums']> {
+  const { connection } = workspace;
+  const columns = key.map((name) => knownColumn(layout.columns, name));
+  const isSame = columns.map((column) =>
+    ['old', 'new'].map((side) => normalizedSql(`${side}.${quotedName(column.name)}`, loosenessOf(column, looseColumns))).join(' = '),
+  );
+  return withFileRows(workspace, { files: fresh, columns }, async (newKeys) => {
+    await withFileRows(workspace, { files: old, columns }, (oldKeys) =>
+      connection.run(`create temp table matches as select old.${FILE}, old.${ROW}, min(${NEW_ROW}) as new_row
+        from ${oldKeys} as old join ${newKeys} as new on ${isSame.join(' and ')} group by all order by 1`),
+    );
+    const sum = (id: string, rows: string): string => `(select coalesce(sum(hash(${id})), 0)::varchar from ${rows})`;
+    const answer = await connection.runAndReadAll(
+      `select ${sum(NEW_ROW, `${newKeys} as new`)} as "all", ${sum('new_row', 'matches')} as matched`,
+    );
+    return answer.getRowObjects()[0] as WrittenFiles['checksums'];
+  });
+}
+
+/** Compares each replaced row with its new row. It begins with one row group, since most merges differ at once. */
+async function haveSameValues(
+  workspace: FileWorkspace,
+  columns: readonly TableColumn[],
+  old: readonly MatchedFile[],
+  fresh: Files,
+): Promise<boolean> {
+  const differs = columns.map(({ name }) => differsSql(`old.${quotedName(name)}`, `new.${quotedName(name)}`));
+  const isSameIn = (newRows: string, files: readonly MatchedFile[], positions?: number[]): Promise<boolean> =>
+    withFileRows(workspace, { files, columns, positions }, async (oldRows) => {
+      const found = await workspace.connection.runAndReadAll(`select 1 from ${oldRows} as old
+        join matches on matches.${FILE} = [${files.map(({ index }) => index)}][old.${FILE} + 1] and matches.${ROW} = old.${ROW}
+        join ${newRows} as new on ${NEW_ROW} = matches.new_row where true in (${differs}) limit 1`);
+      return found.currentRowCount === 0;
+    });
+  if (!old[0]) return true;
+  return withFileRows(workspace, { files: fresh, columns }, async (newRows) => {
+    if (!(await isSameIn(newRows, [old[0]!], [old[0]!.firstRow]))) return false;
+    // Each round reads the new rows again, so the rounds double in size.
+    for (let at = 0; at < old.length; at = 2 * at + 1) if (!(await isSameIn(newRows, old.slice(at, 2 * at + 1)))) return false;
+    return true;
+  });
+}
+
+const writeOtherRows = (workspace: FileWorkspace, columns: TableColumn[], file: MatchedFile): Promise<TableFile[]> =>
+  withFileRows(workspace, { files: [file], columns }, (rows, groupRows) => {
+    const others = `select ${columnListSql(columns)} from ${rows} anti join ${matchesIn(file.index)} using (${ROW})`;
+    return writeFiles(workspace.connection, others, { columns, partitionedBy: [] }, workspace.directory, {
+      fileSize: MERGED_FILE_SIZE,
+      groupRows,
+    });
+  });

@@ -23,7 +23,11 @@ export type TableWork =
       newFiles: number;
       partitions: Record<string, (string | null)[]>;
       batches: Record<string, string | undefined>;
+      markable?: RowRewrite['markable'];
+      comparesValues?: boolean;
     }
+  /** Each file is written again, as one file with the same rows. */
+  | { kind: 'compact'; columns: TableLayout['columns'] }
   /** Each of the table's files is followed by one with its changes. */
   | ({ kind: 'rewrite' } & RowRewrite);
 
@@ -62,9 +66,15 @@ export async function readWrittenFiles(pangu: PanguClient, lists: readonly strin
   await inParallelUntilFailure(lists.entries(), LISTS_AT_ONCE, async ([i, path]) => {
     all[i] = JSON.parse(String(await pangu.readFile(path)));
   });
+  return joinWrittenFiles(all);
+}
+
+export function joinWrittenFiles(all: readonly WrittenFiles[]): WrittenFiles & { remove: string[] } {
+  const matched = String(all.reduce((sum, { checksums }) => sum + BigInt(checksums?.matched ?? 0), 0n));
   return {
     add: all.flatMap(({ add }) => add),
     remove: all.flatMap(({ remove = [] }) => remove),
     returned: all.flatMap(({ returned }) => returned),
+    changesNothing: all.every(({ changesNothing, checksums }) => changesNothing && (checksums?.all ?? matched) === matched),
   };
 }

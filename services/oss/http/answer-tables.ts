@@ -18,7 +18,7 @@ import { schemeOf } from './scheme.ts';
 export interface Tables {
   readonly iceberg: IcebergHandler;
   readonly db: Queryable;
-  readonly pangu: Pick<PanguClient, 'stat' | 'createReadStream'>;
+  readonly pangu: PanguClient;
 }
 type Context = Pick<RequestContext, 'findKey' | 'region' | 'cluster'> & Tables;
 

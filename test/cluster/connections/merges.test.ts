@@ -34,7 +34,7 @@ describe('an output with a key', () => {
     }
   });
 
-  it('writes only the files again that have its keys', async () => {
+  it('changes only the files that have its keys', async () => {
     const rows = (ids: string, v: number) =>
       load(`select range as id, md5(range::text) || md5((-range)::text) as text, ${v} as v from ${ids}`, { table: 'large', key: ['id'] });
     await run(rows('range(1200000)', 1));

@@ -187,7 +187,9 @@ test('a repair assesses the steps of a new version of a pipeline before they pub
   }
   expect(await repairWith('select 1 as id, 1 as v')).toBe('');
   expect(await repairWith('select 1 as id, 2 as v')).toBe('');
-  expect(await repairWith('select 1 as id, 3 as v', 'append: true')).toContain('has written to changing without append');
+  expect(await repairWith('select 1 as id, 3 as v', 'append: true, partition: { day: date }')).toContain(
+    'has written to changing without append',
+  );
   expect(await repairWith(`from \${table({ connection: 'shop', table: 'stock' })}`)).toContain("replaces that history with today's data");
   expect(await all('changing')).toEqual([[1, 2]]);
 });

@@ -1,10 +1,12 @@
 /** Determines the paths that an attempt's capability token must allow it to read. */
+
+import { storedPathsOf } from '../../../base/deletion-vectors.ts';
 import type { SplitsFile } from '../../../datasets/contract.ts';
 
 /** The files that an instance reads, in whole or in part. The token of its attempts grants access to these. */
 export function inputFilesOf(splits: SplitsFile, instance: number): string[] {
   const indexes = new Set((splits.instances[instance] ?? []).map(([file]) => file));
-  return [...indexes].map((index) => splits.files[index]!);
+  return [...indexes].flatMap((index) => storedPathsOf(splits.files[index]!));
 }
 
 /** Returns at most `max` paths that cover all the given ones, by replacing the deepest paths with their parent directories as often as needed. */

@@ -62,7 +62,14 @@ export const skipsByInstance = (task: Task): boolean =>
   (task.cache === true || (task.program.kind === 'sql' && Boolean(task.forEach)));
 
 export const changedNames = (before: Fingerprints, now: Fingerprints): string[] =>
-  [...new Set([...Object.keys(now), ...Object.keys(before)])].filter((name) => before[name] !== now[name]);
+  [...new Set([...Object.keys(now), ...Object.keys(before)])].filter((name) => !isSameVersion(before[name], now[name]));
+
+/** Earlier releases have recorded a hash of a SQL table's paths, which a compaction changes. So a table has that hash, and one of its rows' version. */
+export const eitherVersion = (ofPaths: string, ofRows: string): string => (ofPaths === ofRows ? ofPaths : `${ofPaths}|${ofRows}`);
+export const versionOfPaths = (version: string): string => version.split('|', 1)[0]!;
+
+export const isSameVersion = (a: string | undefined, b: string | undefined): boolean =>
+  a === b || (a ?? '').split('|').some((hash, i) => hash !== '' && hash === b?.split('|')[i]);
 
 export function describeChanges(names: readonly string[]): string {
   const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';

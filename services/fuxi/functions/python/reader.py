@@ -95,6 +95,8 @@ class TableReader:
         with pq.ParquetFile(path, buffer_size=FILE_BUFFER_BYTES, pre_buffer=False, coerce_int96_timestamp_unit='us') as file:
             skip, left = piece['skip'], piece['rows']
             for batch in file.iter_batches(min(rows_max, _rows_to_read(file, bytes_max)), use_threads=pa.cpu_count() > 1):
+                if piece.get('deleted'):
+                    batch = batch.filter(_inverted(batch[piece['deleted']]))
                 part = batch.slice(min(skip, batch.num_rows), left)
                 skip, left = max(0, skip - batch.num_rows), left - part.num_rows
                 if part.num_rows > 0:
@@ -147,6 +149,12 @@ def row_as_json(table):
         return json.loads(text, parse_constant=str) if len(text) <= VALUE_TEXT_MAX else f'{text[:VALUE_TEXT_MAX]}…'
 
     return json.dumps(dict(zip(table.column_names, map(plain, table.columns))), ensure_ascii=False, separators=(',', ':'))
+
+
+def _inverted(mask):
+    import pyarrow.compute as pc  # Loading it takes time, and few inputs need it.
+
+    return pc.invert(mask)
 
 
 def _rows_to_read(file, bytes_max):

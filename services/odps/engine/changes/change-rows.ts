@@ -1,5 +1,5 @@
 /**
- * `update`, `delete` and `merge`, by copy-on-write: files are immutable, so those with matching rows are rewritten and the others stay. A generated
+ * `update`, `delete` and `merge`. Files are immutable, so those with matching rows get a deletion vector or are rewritten. A generated
  * query first selects the matching rows, and then `rewriteFiles` applies its result. `prepared.first` describes that query as it was at prepare time.
  */
 import { hasCode } from '../../../base/errors.ts';
@@ -63,11 +63,14 @@ async function changeMatchingRows(context: ChangeContext, change: RowChange, que
     if (action.kind === 'update') await checkValues(query.connection, rows, assigned);
     if (action.kind === 'update' || action.kind === 'delete') rewrites.push({ index, assigned });
   }
-  const { add, remove, rows, returned } = await rewriteFiles(context, query, { table, rewrites, returns: 'returning' in change }, signal);
+  const work = { table, rewrites, returns: 'returning' in change, comparesValues: change.kind === 'merge' && inserted.length === 0 };
+  const { add, remove, rows, returned, ...written } = await rewriteFiles(context, query, work, signal);
+  const changesNothing = work.comparesValues && written.changesNothing;
   add.push(...(await context.services.store.store(table.id, inserted, signal)));
   const changed = rows + countRows(inserted);
   const result = await publishReturning(context, change, returned, signal, async () => {
-    if (changed > 0) await context.services.store.publish(table.id, { change: change.kind, add, remove, columns: table.columns });
+    if (changed > 0)
+      await context.services.store.publish(table.id, { change: change.kind, add, remove, columns: table.columns, changesNothing });
   });
   return { command: change.kind.toUpperCase(), changed, notes: notesOf(query), result };
 }

@@ -1,19 +1,15 @@
 /** Applies `update`, `delete` or `merge` to one file of a table, in the ODPS process or in a task. */
 
-import { createWriteStream } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
-import { parquetQuery, quotedName } from '../../../datasets/client.ts';
-import type { PanguClient } from '../../../pangu/contract.ts';
+import { quotedName } from '../../../datasets/client.ts';
 import { inBatch } from '../../core/batches.ts';
 import type { TableLayout } from '../../core/load-target.ts';
 import type { TableColumn } from '../../core/table-columns.ts';
-import type { Workspace } from '../../loads/plan-load.ts';
 import type { TableFile } from '../../store/stored-table.ts';
+import { differsSql, type FileWorkspace, type Upload, uploadAndRemove, withFileRows } from '../../tasks/file-rows.ts';
+import { positionsToMark, writeVector } from '../../tasks/write-vector.ts';
 import type { AssignedColumn } from '../check-values.ts';
-import { ROW_COLUMN, ROW_ID_COLUMNS } from '../target.ts';
-import { writeFiles } from '../write-files.ts';
+import { ROW_COLUMN } from '../target.ts';
+import { columnRange, writeFiles } from '../write-files.ts';
 import { ACTION } from './matching-rows.ts';
 
 /** An action on existing rows. `assigned` has the result columns with the new values, and is empty for a delete. */
@@ -28,6 +24,10 @@ export interface RowRewrite {
   returns: boolean;
   /** The batches of the files that have one, by path. */
   batches?: Record<string, string | undefined>;
+  /** The files that may get a deletion vector, by path. */
+  markable?: Record<string, TableFile>;
+  /** Asks for `WrittenFiles.changesNothing`. */
+  comparesValues?: boolean;
 }
 
 export interface WrittenFiles {
@@ -35,29 +35,61 @@ export interface WrittenFiles {
   add: TableFile[];
   /** With `returns`: files with only the changed rows. */
   returned: TableFile[];
-  /** For a merge of a job: the files that it has written again. */
+  /** For a merge of a job: the files that it replaces. */
   remove?: string[];
+  /** Each matching row is known to keep its values. */
+  changesNothing?: boolean;
+  /** For a merge of a job: checksums of all new rows, and of those that have a match. */
+  checksums?: { all: string; matched: string } | undefined;
 }
 
-/** @param source.changes a relation with the number, action and new values of each matching row */
+/**
+ * Marks the matching rows and writes their new values, or writes the whole file again if much of it changes.
+ * @param source.changes a relation with the number, action and new values of each matching row
+ */
 export async function rewriteFile(
-  pangu: PanguClient,
-  { connection, directory }: Workspace,
-  { table, rewrites, returns, batches }: RowRewrite,
-  source: { path: string; changes: string },
-  upload: (local: TableFile[]) => Promise<TableFile[]>,
-  signal: AbortSignal,
+  workspace: FileWorkspace,
+  { table, rewrites, returns, batches, markable, comparesValues }: RowRewrite,
+  source: { path: string; size: number; changes: string },
+  upload: Upload,
 ): Promise<WrittenFiles> {
-  const [local, row] = [join(directory, 'whole.parquet'), quotedName(ROW_COLUMN)];
-  await pipeline(pangu.createReadStream(source.path), createWriteStream(local), { signal });
-  const oldRows = await parquetQuery(connection, [{ path: local, source: source.path }], [...table.columns, ...ROW_ID_COLUMNS]);
-  const newRows = `select ${table.columns.map((column) => newValue(column, rewrites))} from (${oldRows.query}) as old
-    left join ${source.changes} as chosen on chosen.${row} = old.${row}`;
-  const save = async (condition: string): Promise<TableFile[]> => {
-    const written = await writeFiles(connection, `${newRows} where ${condition}`, table, directory);
-    return upload(inBatch(written, batches?.[source.path])).finally(() => Promise.all(written.map(({ path }) => rm(path))));
-  };
-  return { add: await save(`(${isDeleted(rewrites)}) is not true`), returned: returns ? await save(`${ACTION} is not null`) : [] };
+  const [{ connection, directory }, { columns }, row] = [workspace, table, quotedName(ROW_COLUMN)];
+  const save = (written: TableFile[]): Promise<TableFile[]> => uploadAndRemove(upload, inBatch(written, batches?.[source.path]));
+  const hasRow = async (query: string): Promise<boolean> =>
+    (await connection.runAndReadAll(`select 1 ${query} limit 1`)).currentRowCount > 0;
+
+  const file = markable?.[source.path];
+  const positions = await positionsToMark(workspace, file, source.changes);
+  const hasDeletes = await hasRow(`from ${source.changes} where ${isDeleted(rewrites)}`);
+  const narrowed = positions && hasDeletes ? await withFirstDays(workspace, file!, columns, source.changes) : file;
+  const vectors = positions ? await save([await writeVector(workspace, narrowed!, positions)]) : [];
+  if (positions && !returns && rewrites.every(({ assigned }) => assigned.length === 0)) return { add: vectors, returned: [] };
+
+  return withFileRows(workspace, { files: [source], columns, positions }, async (old) => {
+    const joined = `from ${old} as old ${positions ? '' : 'left'} join ${source.changes} as chosen on chosen.${row} = old.${row}`;
+    const newRows = `select ${columns.map((column) => newValue(column, rewrites))} ${joined}`;
+    const saveRows = async (condition: string): Promise<TableFile[]> =>
+      save(await writeFiles(connection, `${newRows} where ${condition}`, table, directory));
+    const differs = columns.map((column) => differsSql(`old.${quotedName(column.name)}`, newValue(column, rewrites)));
+    return {
+      add: [...vectors, ...(await saveRows(`(${isDeleted(rewrites)}) is not true`))],
+      returned: returns ? await saveRows(`${ACTION} is not null`) : [],
+      changesNothing: comparesValues && !hasDeletes && !(await hasRow(`${joined} where ${ACTION} is not null and true in (${differs})`)),
+    };
+  });
+}
+
+/** Raises the minimum of each column of dates to that of the rows that stay. A repair tells from it that old days were deleted. */
+async function withFirstDays(workspace: FileWorkspace, file: TableFile, all: readonly TableColumn[], changes: string): Promise<TableFile> {
+  const columns = all.filter(({ id }) => /^\d{4}-\d\d-\d\d/.test(file.ranges?.[id]?.min ?? ''));
+  if (columns.length === 0) return file;
+  const selected = columns.map(({ name }) => `min(${quotedName(name)})::varchar`);
+  const answer = await withFileRows(workspace, { files: [file], columns }, (rows) =>
+    workspace.connection.runAndReadAll(`select ${selected} from ${rows} anti join ${changes} using (${quotedName(ROW_COLUMN)})`),
+  );
+  const [ranges, found] = [{ ...file.ranges }, answer.getRows()[0] as (string | null)[]];
+  for (const [i, { id }] of columns.entries()) ranges[id] = columnRange(ranges[id]!.nulls, found[i] ?? undefined, ranges[id]!.max);
+  return { ...file, ranges };
 }
 
 export const isDeleted = (rewrites: readonly Rewrite[]): string => hasAction(rewrites.filter(({ assigned }) => assigned.length === 0));

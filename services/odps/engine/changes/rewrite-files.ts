@@ -4,13 +4,13 @@ import { batchesByPath } from '../../core/batches.ts';
 import { CARDINALITY_VIOLATION } from '../../core/sql-states.ts';
 import type { ChangedFile } from '../../stages/rewrite-in-tasks.ts';
 import type { StoredTable, TableFile } from '../../store/stored-table.ts';
-import { sizeOfFiles } from '../../tasks/table-work.ts';
+import { joinWrittenFiles, sizeOfFiles } from '../../tasks/table-work.ts';
 import type { OpenQuery } from '../open-query.ts';
 import { RESULT_TABLE } from '../run-query.ts';
 import { FILE_COLUMN, ROW_COLUMN } from '../target.ts';
 import { type ChangeContext, checkUnpublishedAge } from './context.ts';
 import { ACTION } from './matching-rows.ts';
-import { hasAction, isDeleted, type Rewrite, rewriteFile, type WrittenFiles } from './rewrite-file.ts';
+import { hasAction, isDeleted, type Rewrite, type RowRewrite, rewriteFile, type WrittenFiles } from './rewrite-file.ts';
 
 const [file, row] = [quotedName(FILE_COLUMN), quotedName(ROW_COLUMN)];
 const CHOSEN = quotedName('/chosen');
@@ -21,13 +21,13 @@ interface Rewritten extends WrittenFiles {
 }
 
 /**
- * The second step of `update`, `delete` and `merge`. The query's result has each matching row's file index and row number; this rewrites those files
+ * The second step of `update`, `delete` and `merge`. The query's result has each matching row's file index and row number; this changes those files
  * one at a time, or in the tasks of a job if they are more than a query may read in this process.
  */
 export async function rewriteFiles(
   { services: { storage, store, stages, inputBytesMax }, sql, user }: ChangeContext,
   query: OpenQuery,
-  { table, rewrites, returns }: { table: StoredTable; rewrites: readonly Rewrite[]; returns: boolean },
+  { table, rewrites, returns, comparesValues }: RowRewrite & { table: StoredTable },
   signal: AbortSignal,
 ): Promise<Rewritten> {
   const { connection } = query;
@@ -42,7 +42,7 @@ export async function rewriteFiles(
       details: { sqlState: CARDINALITY_VIOLATION, hint: 'Make sure that only one row of the source matches each row of the table.' },
     });
   const done: Rewritten = { add: [], remove: [], rows: 0, returned: [] };
-  const changed: (ChangedFile & TableFile)[] = [];
+  const changed: Required<ChangedFile>[] = [];
   for (const [fileIndex, rows, , deleted] of matches) {
     const old = table.files[fileIndex]!;
     done.remove.push(old.path);
@@ -50,25 +50,27 @@ export async function rewriteFiles(
     if (deleted === old.rows) done.returned.push(old);
     else changed.push({ ...old, changes: `(select ${changedColumns(rewrites)} from ${CHOSEN} where ${file} = ${fileIndex})` });
   }
-  const record = ({ add, returned }: WrittenFiles): void => {
-    done.add.push(...add);
-    done.returned.push(...returned);
-  };
   const work = {
     table: { columns: table.columns, partitionedBy: table.partitionedBy },
     rewrites,
     returns,
     batches: batchesByPath(changed),
+    markable: await store.vectors.markable(matches.map(([index]) => table.files[index]!)),
+    comparesValues,
   };
   const beginMs = Date.now();
+  const written: WrittenFiles[] = [];
   if (changed.length > 1 && sizeOfFiles(changed) > inputBytesMax) {
     const adopt = (files: TableFile[]) => store.store(table.id, files, signal, 'pangu');
-    record(await stages.rewrite(query, { sql, user: user.name, work, files: changed, adopt }, signal));
-  } else
-    for (const source of changed)
-      record(await rewriteFile(storage.pangu, query, work, source, (local) => store.store(table.id, local, signal), signal));
+    written.push(await stages.rewrite(query, { sql, user: user.name, work: { kind: 'rewrite', ...work }, files: changed, adopt }, signal));
+  } else {
+    const workspace = { pangu: storage.pangu, connection, directory: query.directory, signal };
+    for (const source of changed) written.push(await rewriteFile(workspace, work, source, (local) => store.store(table.id, local, signal)));
+  }
   checkUnpublishedAge(beginMs);
-  return done;
+  const all = joinWrittenFiles([{ ...done, changesNothing: changed.length === matches.length }, ...written]);
+  if (!(await store.vectors.admits(all.add))) throw new SqlError('Conflict', 'an upgrade has begun during this statement; run it again');
+  return { ...all, rows: done.rows };
 }
 
 /** The values get their columns' types, which Parquet stores exactly. */

@@ -52,6 +52,9 @@ beforeAll(async () => {
     "create table days partitioned by (day) as select i::integer as id, date '2024-01-01' + (i % 3)::integer as day from range(6) t(i)",
     `create table types as select ${Object.entries(TYPES).map(([name, [value]]) => `${value} as "${name}"`)}`,
     'create table empty (id integer not null)',
+    'create table marked as select range::int as id, md5(range::text) as text from range(130000)',
+    'delete from marked where id % 100 = 0',
+    'update marked set id = -id where id in (1, 129999)',
     'create table old (id integer)',
   ])
     await odps.ask(statement);
@@ -94,7 +97,7 @@ async function publishWithoutIds(): Promise<void> {
 }
 
 test.for<[string, unknown]>([
-  ['tables', ['default.days', 'default.empty', 'default.loaded', 'default.old', 'default.sales', 'default.types']],
+  ['tables', ['default.days', 'default.empty', 'default.loaded', 'default.marked', 'default.old', 'default.sales', 'default.types']],
   ['columns', ['id int', 'town string', 'price string']],
   [
     'sales',
@@ -119,6 +122,7 @@ test.for<[string, unknown]>([
     ],
   ],
   ['empty', []],
+  ['marked', { deleteFiles: 1, sums: [8_449_935_000, 8_365_500_000, 8_365_240_000], count: 128_700 }],
 ])('pyiceberg reads: %s', ([name, expected], { skip }) => {
   skip(lacks('pyiceberg', missing === undefined), missing);
   expect(found[name]).toEqual(expected);

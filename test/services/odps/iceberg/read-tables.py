@@ -13,6 +13,7 @@ def rows(table, **options):
 
 
 sales = catalog.load_table("default.sales")
+marked = catalog.load_table("default.marked")
 print(json.dumps({
     "tables": [".".join(name) for name in catalog.list_tables("default")],
     "sales": sorted(rows("sales")),
@@ -24,5 +25,10 @@ print(json.dumps({
     "types": rows("types"),
     "without ids": rows("old"),
     "loaded": rows("loaded", snapshot_id=1) + rows("loaded", row_filter="id = 'x'"),
+    "marked": {
+        "deleteFiles": sum(len(task.delete_files) for task in marked.scan().plan_files()),
+        "sums": [sum(marked.scan(snapshot_id=version).to_arrow()["id"].to_pylist()) for version in (1, 2, 3)],
+        "count": marked.scan().count(),
+    },
     "empty": rows("empty"),
 }))

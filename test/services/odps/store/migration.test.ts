@@ -1,7 +1,7 @@
 import postgres from 'postgres';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { applyMigrations, prepareMigrations, readMigrations } from '../../../../infra/backup/migrations.ts';
 import { migrateDatabase } from '../../../../infra/database.ts';
+import { applyMigrations, prepareMigrations, readMigrations } from '../../../../infra/schema-migrations.ts';
 import { type OpenDatabase, openDatabase } from '../../../../services/base/database.ts';
 import { readTableAt } from '../../../../services/odps/store/read-table-at.ts';
 import { readTables } from '../../../../services/odps/store/read-tables.ts';

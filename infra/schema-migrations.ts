@@ -1,9 +1,13 @@
 /** Applies Feitian's migrations one by one, so that a dump from an older version can be loaded into that version's tables and then migrated. */
+
+import { fileURLToPath } from 'node:url';
 import { type MigrationMeta, readMigrationFiles } from 'drizzle-orm/migrator';
 import type postgres from 'postgres';
-import { MIGRATIONS_FOLDER, MIGRATIONS_SCHEMA } from '../database.ts';
 
-/** The table in which drizzle-orm records applied migrations. */
+export const MIGRATIONS_FOLDER: string = fileURLToPath(new URL('./migrations', import.meta.url));
+const MIGRATIONS_SCHEMA = 'feitian';
+
+/** The applied migrations. Releases before 0.4 select its `id`, which fails once tables have a newer format (0042_deletion_vectors.sql). */
 const APPLIED_TABLE = `"${MIGRATIONS_SCHEMA}"."__drizzle_migrations"`;
 
 /** A connection, or a transaction of one. */
