@@ -53,6 +53,7 @@ import { createUpgradeActivities } from './hosts/index.ts';
 import type { UpgradeServices } from './hosts/services.ts';
 import { createCompactTable } from './odps/compact-table.ts';
 import { createPlanQuery } from './odps/plan-query.ts';
+import { createPurge, type PurgeServices } from './odps/purge.ts';
 import type { OdpsServices } from './odps/services.ts';
 import { createOssStep } from './oss/oss-step.ts';
 import type { OssServices } from './oss/services.ts';
@@ -79,6 +80,7 @@ export function createActivities(
     OtsServices &
     AceServices &
     OdpsServices &
+    PurgeServices &
     RdsServices &
     EcsServices &
     RemedyServices &
@@ -93,6 +95,7 @@ export function createActivities(
     findStepRisk: createFindStepRisk(services),
     planDiff: createPlanDiff(services),
     ...createUndo(services),
+    ...createPurge(services),
     recordJob: createRecordJob(services),
     ...createTriggerActivities(services),
     checkExpand: createCheckExpand(services),

@@ -1,5 +1,11 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
-import { PANGU_CHUNK_METRICS, PANGU_HEALING_METRICS, PANGU_MASTER_METRICS, PANGU_SCRUB_METRICS } from '../services/pangu/metrics.ts';
+import {
+  PANGU_CHUNK_METRICS,
+  PANGU_HEALING_METRICS,
+  PANGU_KEPT_METRICS,
+  PANGU_MASTER_METRICS,
+  PANGU_SCRUB_METRICS,
+} from '../services/pangu/metrics.ts';
 import { SHENNONG_METRICS } from '../services/shennong/metrics.ts';
 import { createDashboard, type DashboardSettings, labelVariable } from './board.ts';
 import { graph, stat } from './panels.ts';
@@ -50,6 +56,18 @@ export function panguDashboard(settings: DashboardSettings): Dashboard {
         description: 'Chunk servers whose replicas are being copied to other nodes, because their node will be removed.',
         unit: 'short',
         expression: max(series(MASTER.chunkServers, { state: 'draining' })),
+      }),
+      graph({
+        title: 'Live data',
+        description: 'Space of the current files, tables and objects, with their replicas.',
+        unit: 'bytes',
+        queries: [{ expression: max(series(PANGU_KEPT_METRICS.liveBytes)), legend: 'live' }],
+      }),
+      graph({
+        title: 'Kept data',
+        description: 'Space of past versions of tables, replaced outputs, kept outputs and trials. The oldest go when the disks fill.',
+        unit: 'bytes',
+        queries: [{ expression: max(series(PANGU_KEPT_METRICS.keptBytes), 'kind'), legend: '{{kind}}' }],
       }),
       graph({
         title: 'Read',

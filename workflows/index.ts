@@ -26,6 +26,7 @@ export { fuxiTrigger } from './fuxi/fuxi-trigger.ts';
 export { fuxiUndo } from './fuxi/fuxi-undo.ts';
 export { clusterUpgrade } from './hosts/cluster-upgrade.ts';
 export { odpsCompact } from './odps/compact.ts';
+export { odpsPurge } from './odps/purge.ts';
 export { odpsQuery } from './odps/query.ts';
 export { ossCompact, ossEmpty, ossImport, ossLifecycle } from './oss/work.ts';
 export { otsAddIndex, otsExpire, otsExport, otsImport, otsRestore } from './ots/work.ts';

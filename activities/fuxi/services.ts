@@ -9,7 +9,7 @@ import type { CutTask, SqlPlanner } from '../../services/fuxi/sql-contract.ts';
 import type { SqlTables } from '../../services/fuxi/tables-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { Output } from '../../services/lineage/contract.ts';
-import type { FindAppendTimes, FindUnchangedLoad, JournalEntry, OutputVersion } from '../../services/lineage/publish-contract.ts';
+import type { FindAppendTimes, FindUnchangedLoad, JournalEntry, OutputVersion, RunLog } from '../../services/lineage/publish-contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { ossFilesService } from '../../services/oss/files-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
@@ -40,6 +40,8 @@ export interface FuxiServices {
   secrets: Secrets;
   /** Absent if the worker has no database. */
   otherRuns?: OtherRuns | undefined;
+  /** Absent if the worker has no database. */
+  runLog?: RunLog | undefined;
   shennong: Pick<ServiceClient<typeof shennongService>, 'recordJob' | 'succeededJob'>;
   fuxiMaster: ServiceClient<typeof fuxiMasterService>;
   /** Set if the cluster requires signed jobs. */

@@ -21,6 +21,7 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
   Data: {
     fs: { summary: 'files in the distributed file system', load: () => import('./pangu/fs.ts') },
     sql: { summary: 'query files, objects and tables with SQL', load: () => import('./odps/sql.ts') },
+    purge: { summary: 'erase for good what is no longer in a table', load: () => import('./odps/purge.ts') },
     oss: { summary: 'object storage (S3 protocol)', load: () => import('./oss/oss.ts') },
     ots: { summary: 'key-value tables (DynamoDB protocol)', load: () => import('./ots/ots.ts') },
     backup: { summary: 'back up the cluster while it runs', load: () => import('./backup/backup.ts') },

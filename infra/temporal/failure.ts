@@ -49,6 +49,18 @@ export function explainFailure(error: unknown): JobFailure {
   return failure;
 }
 
+/** Also shows the examples of failed checks, if the user may see them and no purge has removed them. */
+export async function explainWithExamples(
+  error: unknown,
+  read: (request: NonNullable<FailureFacts['examplesOf']>) => Promise<{ examples: string[] }>,
+): Promise<JobFailure> {
+  const [failure, request] = [explainFailure(error), failedTaskIn(error).facts?.examplesOf];
+  const found = request && (await read(request).catch(() => undefined));
+  if (!found) return failure;
+  const { withExamples } = await import('../../services/fuxi/core/document/checks.ts');
+  return { ...failure, message: withExamples(failure.message, found.examples) };
+}
+
 export function describeFailure(failure: JobFailure): string {
   return sanitizeText(textOf(failure));
 }

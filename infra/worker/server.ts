@@ -20,6 +20,7 @@ import { createSqlPlanner } from '../../services/fuxi/sql/plan-sql.ts';
 import { createFindAppendTimes } from '../../services/lineage/append-times.ts';
 import { lineageClient } from '../../services/lineage/client.ts';
 import { localLineage } from '../../services/lineage/local-reader.ts';
+import { createRunLog } from '../../services/lineage/runs.ts';
 import { createFindUnchangedLoad } from '../../services/lineage/unchanged-load.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import { createSqlTables, createTaskCutter, nameJobTables } from '../../services/odps/client.ts';
@@ -43,6 +44,7 @@ import { readHost } from '../directory/host-file.ts';
 import type { KeySources } from '../gate/authors.ts';
 import { checkStamp } from '../gate/check-stamp.ts';
 import { agentProcesses } from '../hosts/status/agent-processes.ts';
+import { createPurger } from '../kept/purge.ts';
 import { startDeletingDeployments } from '../pipelines/delete-deployments.ts';
 import { planBackfill } from '../repair/plan-backfill.ts';
 import { plannerSources } from '../repair/planner-sources.ts';
@@ -59,7 +61,7 @@ import { readScheduleFields } from '../temporal/schedule-fields.ts';
 import { traceActivities } from '../temporal/trace.ts';
 import { withPagesUrl, workflowBundle } from '../temporal/workflow-bundle.ts';
 import { startCleaningEndedJobs } from './background/clean-ended-jobs.ts';
-import { startCleaningKeptOutputs } from './background/clean-kept-outputs.ts';
+import { startCleaningKeptData } from './background/clean-kept-data.ts';
 import { startCleaningLibraries } from './background/clean-libraries.ts';
 import { startCleaningSentPrograms } from './background/clean-sent-programs.ts';
 import { startCleaningStepTables } from './background/clean-step-tables.ts';
@@ -132,6 +134,8 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     cutTask: createTaskCutter(storage, sharedDirectories),
     sqlTables: createSqlTables({ db: database?.db, pangu, nuwa: clusterConnection.nuwa, dataDir: join(config.dataDir, 'loads') }),
     otherRuns: database && createOtherRuns(client, database.db, cluster),
+    runLog: database && createRunLog(database.db),
+    purger: lineageDatabase && (() => createPurger({ ...services, ...clusterConnection, cluster, db: lineageDatabase.db })),
     findAppendTimes: createFindAppendTimes(database?.db),
     findUnchangedLoad: createFindUnchangedLoad(database?.db, lineageStorage),
     fuxiMaster,
@@ -197,7 +201,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     startWatchingInputs({ services, lineage, client, log }),
     startCleaningEndedJobs({ pangu, client, log }),
     startCleaningLibraries({ pangu, log }),
-    startCleaningKeptOutputs({ pangu, sqlTables: services.sqlTables, log }),
+    startCleaningKeptData({ ...services, db: lineageDatabase?.db, isLocal: Boolean(process.env.FEITIAN_DIR) && !host, log }),
     startCleaningStepTables({ pangu, client, log }),
     startCleaningSentPrograms({ pangu, client, log }),
     startDeletingDeployments({ dayuMaster, client, log }),

@@ -149,6 +149,8 @@ export interface FailureFacts {
   suggestion?: TypeSuggestion;
   /** The failed instance, if its node has recorded the call for `job debug`. */
   recordedInstance?: number;
+  /** For failed checks: the request for lineage's `checkExamples`. */
+  examplesOf?: { runId: string; task: string };
 }
 
 /** The files that a task has read, as ranges `[from, to)` of positions among the `count` files that came with its job (core/reuse/used-files.ts). */

@@ -135,6 +135,12 @@ export const lineageService = defineService('lineage', {
       response: checkedRecordsSchema,
       access: 'identified',
     }),
+    /** The failed checks of a task, each with one of its rows. Empty unless the caller may read all that the run reads and writes. */
+    checkExamples: idempotentMethod({
+      request: z.object({ runId: z.string(), task: z.string() }),
+      response: z.object({ examples: z.array(z.string()) }),
+      access: 'identified',
+    }),
     /** The jobs whose outputs a publication of these would replace, wholly or in part. */
     publishersOf: idempotentMethod({
       request: z.object({ outputs: z.array(outputSchema).max(10_000) }),

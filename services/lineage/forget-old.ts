@@ -5,12 +5,14 @@ import { findReaders } from './ops/readers-of.ts';
 import { isAnyOf, readRecords } from './read-records.ts';
 import { withSnapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
-import { commits, journal, records, stepReads } from './tables.ts';
+import { commits, journal, records, runs, stepReads } from './tables.ts';
 
 /** Records are kept as long as Shennong keeps runs, so that a job's calendar shows a deleted output as stale. */
 const KEEP_DAYS = 400;
 /** Longer than a job runs. */
 const COMMITS_KEEP_DAYS = 30;
+/** Longer than a job runs and then keeps anything. */
+const RUNS_KEEP_DAYS = 60;
 /** Each round checks a random sample, because old records of intact outputs stay forever. */
 const CHECKED_MAX = 2_000;
 
@@ -31,6 +33,7 @@ export async function forgetOld(db: Database, storage: Storage): Promise<void> {
   await db.delete(records).where(and(isOld, isAnyOf(records.id, outdated)));
   await db.delete(commits).where(lt(commits.committedAt, daysAgo(COMMITS_KEEP_DAYS)));
   await db.delete(journal).where(and(ne(journal.state, 'kept'), lt(journal.publishedAt, daysAgo(COMMITS_KEEP_DAYS))));
+  await db.delete(runs).where(and(sql`not is_open`, lt(runs.startedAt, daysAgo(RUNS_KEEP_DAYS))));
   await db.delete(stepReads).where(lt(stepReads.startedAt, daysAgo(KEEP_DAYS)));
   await retryConflicts(() =>
     db.execute(sql`delete from lineage.file_lists l where not exists (select from lineage.inputs where file_list = l.version)

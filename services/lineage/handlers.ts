@@ -8,6 +8,7 @@ import { implement, unavailableWhile } from '../kuafu/server.ts';
 import type { LineageContext } from './context.ts';
 import { LineageError, lineageService } from './contract.ts';
 import { isOfConnection } from './core/locations.ts';
+import { checkExamples } from './ops/check-examples.ts';
 import { describe } from './ops/describe.ts';
 import { publishersOf } from './ops/publishers-of.ts';
 import { readersOf } from './ops/readers-of.ts';
@@ -40,6 +41,7 @@ export function implementLineage(db: Database, storage: Storage, cluster: string
     describe: handle(describe),
     recordsOfJob: handle(recordsOfJob),
     readersOf: handle(readersOf),
+    checkExamples: handle(checkExamples),
     publishersOf: handle(publishersOf),
   });
 }

@@ -92,3 +92,12 @@ export type FindAppendTimes = (table: string) => Promise<Map<string, number>>;
 export const distinctReads = (reads: readonly ReadInput[]): ReadInput[] => [
   ...new Map(reads.map((read) => [JSON.stringify(read), read])).values(),
 ];
+
+/** Idempotent. */
+export interface RunLog {
+  begin(
+    run: Record<'runId' | 'workflowId' | 'job' | 'quotaGroup' | 'keptDirectory', string> & Record<'reads' | 'writes' | 'reused', string[]>,
+  ): Promise<void>;
+  end(runId: string): Promise<void>;
+  keepExamples(runId: string, task: string, examples: string[]): Promise<void>;
+}

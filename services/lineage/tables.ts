@@ -122,6 +122,31 @@ export const journal = lineage.table(
     fileLists: jsonb('file_lists').$type<string[]>().notNull(),
     bytes: count('bytes').notNull(),
     files: count('files').notNull(),
+    /** The part of `bytes` that is in past versions of tables. */
+    tableBytes: count('table_bytes').notNull().default(0),
   },
   (row) => [index('journal_parent_run').on(row.parentRunId), index('journal_kept').on(row.position).where(sql`${row.state} = 'kept'`)],
+);
+
+/** What each recent run of a job was planned to read and write, whatever its outcome (runs.ts). */
+export const runs = lineage.table(
+  'runs',
+  {
+    runId: text('run_id').primaryKey(),
+    workflowId: text('workflow_id').notNull(),
+    /** For a step, its pipeline. */
+    job: text('job').notNull(),
+    quotaGroup: text('quota_group').notNull(),
+    keptDirectory: text('kept_directory').notNull(),
+    /** Locations. `*` stands for the unknown tables of a query that ODPS has planned. */
+    reads: jsonb('reads').$type<string[]>().notNull(),
+    writes: jsonb('writes').$type<string[]>().notNull(),
+    /** The kept outputs that it may read. Empty once it has ended. */
+    reused: jsonb('reused').$type<string[]>().notNull(),
+    startedAt: time('started_at').notNull().defaultNow(),
+    isOpen: boolean('is_open').notNull().default(true),
+    /** By task: its failed checks, each with one of its rows. */
+    examples: jsonb('examples').$type<Record<string, string[]>>().notNull().default({}),
+  },
+  (row) => [index('runs_open').on(row.startedAt).where(sql`${row.isOpen}`)],
 );

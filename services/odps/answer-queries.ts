@@ -12,7 +12,7 @@ export const queryHandlers = (
   engine: SqlEngine & QueryPlanner,
   measure: MeasureQuery,
   audit?: AuditLog,
-): Omit<ServiceHandlers<typeof odpsService>, 'lend' | 'compact'> => ({
+): Pick<ServiceHandlers<typeof odpsService>, 'query' | 'plan'> => ({
   async query({ sql, quotaGroup, preview }, { caller, peer, signal, send }) {
     const { toJsonValue } = await import('./json-value.ts'); // imported lazily, because it loads DuckDB
     const session = await engine.open(

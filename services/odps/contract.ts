@@ -83,13 +83,15 @@ export const odpsService = defineService(ODPS_SERVICE, {
       response: z.object({}),
       access: 'identified',
     }),
-    /** Merges some of a table's small files, for the workflow `odpsCompact`. Answers how many it has replaced. */
+    /** One round of compaction, which also writes the data files `rewrite` again. Answers how many files it has replaced. */
     compact: idempotentMethod({
-      request: z.object({ table: z.string() }),
+      request: z.object({ table: z.string(), rewrite: z.array(z.string()).optional() }),
       response: z.object({ files: z.int() }),
       idempotent: true,
       access: { operation: 'admin', on: rootResourceOf('pangu') },
     }),
+    /** Deletes what this process has cached on its disk, for a purge. */
+    clearCaches: idempotentMethod({ access: { operation: 'admin', on: rootResourceOf('pangu') } }),
     /** Plans a query's stages for the workflow `odpsQuery`. Checks no table or file rights, so callers need admin rights. Errors: all of SqlError. */
     plan: idempotentMethod({
       request: planRequestSchema,

@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os';
 import { createFindKey, ensureClusterKey } from '../access-keys/client.ts';
 import { systemClock } from '../base/clock.ts';
 import { isDatabaseUnavailable } from '../base/database.ts';
+import { newId } from '../base/ids.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import { createMetrics } from '../base/metrics.ts';
@@ -27,19 +28,22 @@ import { reportUse } from './report-use.ts';
 import type { OdpsSettings } from './role.ts';
 import { removeOldQueries } from './stages/remove-old-queries.ts';
 import { RENEW_EVERY_MS } from './store/pending-files.ts';
+import { reportReaders } from './store/readers.ts';
 import { removeLeftovers } from './store/remove-leftovers.ts';
 import { createTableStore } from './store/table-store.ts';
 
 /** Limit on spilled data, as a multiple of the memory limit. */
 const SPILL_FACTOR = 16;
 const LEFTOVERS_MS = 3_600_000;
+/** A purge waits for the next report. */
+const READERS_MS = 5_000;
 const COMPACTION_CHECK_MS = 10_000;
 
 export const start: StartRole = (config) => startOdps(config);
 
 /**
  * Starts the role `odps`. Tables are in Postgres and Pangu, so any number of processes can run. One loop deletes expired table versions and old
- * queries, another renews the leases on unpublished files, and a third starts compactions.
+ * queries, another renews the leases on unpublished files, a third reports its readers, and a fourth starts compactions.
  */
 export function startOdps(
   config: RoleConfig,
@@ -103,6 +107,17 @@ export function startOdps(
       identity: config.identity,
     });
     addCleanup(() => engine.close());
+    const holder = newId('reader');
+    const reporting = startLoop({
+      name: 'odps.readers',
+      intervalMs: READERS_MS,
+      firstMs: 0,
+      isTransient: isDatabaseUnavailable,
+      clock: systemClock,
+      log,
+      round: () => reportReaders(db, holder, engine.busyMs()),
+    });
+    addCleanup(() => reporting.stop());
     const findUser = createFindKey(db, await ensureClusterKey(nuwa), systemClock, config.revocations);
     const postgres = await servePostgres({ ...config.endpoint, onPortTaken: config.onPortTaken, engine, findUser, measure, audit, log });
     addCleanup(() => postgres.stop());
@@ -112,7 +127,8 @@ export function startOdps(
         implement(odpsService, {
           ...queryHandlers(engine, measure, audit),
           lend: lendFiles(pangu, cluster),
-          compact: async ({ table }, { signal }) => ({ files: await engine.compact(table, signal) }),
+          compact: async ({ table, rewrite }, { signal }) => ({ files: await engine.compact(table, signal, rewrite) }),
+          clearCaches: () => engine.clearCaches().then(() => ({})),
         }),
       ],
       begin: () => ({ sql: postgres.address }),

@@ -85,6 +85,10 @@ export const pastFiles = odps.table(
     ...fileMetadata,
     removed: count('removed').notNull(),
     removedAt: time('removed_at').notNull(),
+    /** No reader that began later has the file. Null until the removal is noticed (store/readers.ts). */
+    readAt: time('read_at'),
+    /** It was deleted before its time. The row stays, so that no release takes the other files for a whole version. */
+    isReleased: boolean('is_released').notNull().default(false),
   },
   (row) => [
     primaryKey({ name: 'past_files_pkey', columns: [row.path, row.removed] }),
@@ -171,3 +175,17 @@ export const trialTables = odps.table(
 
 /** The formats after the first that tables may have. With a row here, releases before 0.4 refuse to start (store/table-format.ts). */
 export const formats = odps.table('formats', { format: count('format').primaryKey() });
+
+/** Leases of readers other than jobs (store/readers.ts). */
+export const readers = odps.table('readers', {
+  holder: text('holder').primaryKey(),
+  /** Null for an ODPS process, whose sessions may read any table. */
+  tableId: uuid('table_id'),
+  since: time('since').notNull(),
+  expiresAt: time('expires_at').notNull(),
+});
+
+/** The names that renamed and dropped tables had, by which runs still know them. A trigger writes them. */
+export const formerNames = odps.table('former_names', { tableId: uuid('table_id').notNull(), name: text('name').notNull() }, (row) => [
+  primaryKey({ name: 'former_names_pkey', columns: [row.tableId, row.name] }),
+]);

@@ -1,5 +1,6 @@
 import type { Readable, Writable } from 'node:stream';
 import { type Clock, systemClock } from '../base/clock.ts';
+import { ignoreCodes } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
 import { type Logger, silentLogger } from '../base/log.ts';
 import { systemRandom } from '../base/random.ts';
@@ -40,6 +41,7 @@ import {
 import { checkAttribute } from './core/attributes.ts';
 import { NodeFailures } from './core/node-failures.ts';
 import { childPath, formatPath, parsePath } from './core/path.ts';
+import type { KeptSpace } from './kept-contract.ts';
 
 /** Recycles a buffer from `read` or a read stream. Optional; for callers that move much data and keep no other reference to the buffer. */
 export { recycleAttachment as recycleBytes } from '../kuafu/client.ts';
@@ -244,6 +246,10 @@ class Client implements PanguClient {
 
   async trashNeedsEmptying(): Promise<boolean> {
     return (await this.#masters.trashPressure({})).needsEmptying;
+  }
+
+  async keptSpace(): Promise<KeptSpace | undefined> {
+    return (await this.#masters.keptSpace({}).catch(ignoreCodes('Unimplemented')))?.kept;
   }
 
   async trashRetentionMs(): Promise<number> {

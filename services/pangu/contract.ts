@@ -6,6 +6,7 @@ import type { Readable, Writable } from 'node:stream';
 import { FeitianError } from '../base/errors.ts';
 import type { DiskSpace } from './core/disk-space.ts';
 import type { FileKind } from './core/states.ts';
+import type { KeptSpace } from './kept-contract.ts';
 
 export const PANGU_CODES = [
   'ENOENT', // no such file or directory; details.file if the file was removed while it was being written
@@ -307,6 +308,8 @@ export interface PanguClient {
   usage(path: string): Promise<Usage>;
   /** The used and free space of each chunk server. */
   space(): Promise<NodeSpace[]>;
+  /** Undefined unless a worker has reported it lately. */
+  keptSpace(): Promise<KeptSpace | undefined>;
   /**
    * Permanently deletes what has been in the trash for at least this time: of one user (the owner's name), or of all. @returns the number of
    * deleted trash directories; each has the removals of ten minutes

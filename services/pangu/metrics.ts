@@ -71,3 +71,9 @@ export const PANGU_SCRUB_METRICS = {
   scrubbedBytes: counter('feitian_pangu_scrubbed_bytes_total', 'Bytes read from disk and verified by scrubbing'),
   scrubBad: counter('feitian_pangu_scrub_bad_total', 'Chunks that scrubbing found damaged'),
 } as const satisfies MetricSpecs;
+
+/** Every worker reports the same cluster-wide values, so take the maximum. */
+export const PANGU_KEPT_METRICS = {
+  liveBytes: gauge('feitian_pangu_live_bytes', 'Size of all replicas, without the data that is only kept'),
+  keptBytes: gauge('feitian_pangu_kept_bytes', 'Size of the data that is only kept, with its replicas', 'kind'),
+} as const satisfies MetricSpecs;

@@ -8,6 +8,7 @@ import { diskSpaceSchema } from './core/disk-space.ts';
 import { formatPath } from './core/path.ts';
 import { pathResource } from './core/resources.ts';
 import { TRASH_NAME, trashUser } from './core/trash.ts';
+import { keptSpaceSchema } from './kept-contract.ts';
 
 const ownerSchema = z.string().max(255);
 /** Only a rough limit: the operation itself checks the name and returns a precise error. */
@@ -108,6 +109,9 @@ export const namespaceMethods = {
   }),
   /** Whether the trash is on while a chunk server is almost full. */
   trashPressure: idempotentMethod({ response: z.object({ needsEmptying: z.boolean() }), access: 'identified' }),
+  /** Absent unless a worker has reported it lately. */
+  keptSpace: idempotentMethod({ response: z.object({ kept: keptSpaceSchema.optional() }), access: 'identified' }),
+  setKeptSpace: idempotentMethod({ request: keptSpaceSchema, access: ADMIN }),
   /** The used and free space of each chunk server. */
   space: idempotentMethod({
     response: z.object({ servers: z.array(serverSchema) }),

@@ -9,7 +9,13 @@ import { NUWA_METRICS } from '../../services/nuwa/metrics.ts';
 import { ODPS_METRICS } from '../../services/odps/metrics.ts';
 import { OSS_METRICS } from '../../services/oss/metrics.ts';
 import { OTS_METRICS } from '../../services/ots/metrics.ts';
-import { PANGU_CHUNK_METRICS, PANGU_HEALING_METRICS, PANGU_MASTER_METRICS, PANGU_SCRUB_METRICS } from '../../services/pangu/metrics.ts';
+import {
+  PANGU_CHUNK_METRICS,
+  PANGU_HEALING_METRICS,
+  PANGU_KEPT_METRICS,
+  PANGU_MASTER_METRICS,
+  PANGU_SCRUB_METRICS,
+} from '../../services/pangu/metrics.ts';
 import { POSTGRES_METRICS } from '../../services/postgres/metrics.ts';
 import { DATABASE_METRICS, KEEPER_METRICS } from '../../services/rds/metrics.ts';
 import { ROUTER_METRICS } from '../../services/router/metrics.ts';
@@ -18,6 +24,7 @@ import { ZHONGKUI_METRICS } from '../../services/zhongkui/metrics.ts';
 
 const ALL = [
   BACKUP_METRICS,
+  PANGU_KEPT_METRICS,
   DAYU_AGENT_METRICS,
   DAYU_MASTER_METRICS,
   ROLLOUT_METRICS,

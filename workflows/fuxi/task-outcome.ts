@@ -69,6 +69,6 @@ export async function assertChecksPass(run: JobRun, task: Task, winners: Winners
   if (problems.length > 0)
     throw ApplicationFailure.nonRetryable(`${task.checksOf} has failed its checks: ${problems.join('\n')}`, 'CheckFailed', {
       task: task.checksOf,
-      facts: {},
+      facts: { examplesOf: { runId: workflowInfo().runId, task: task.name } },
     });
 }

@@ -84,6 +84,7 @@ export const DECLARATIONS: Readonly<Record<keyof typeof workflows, Declaration>>
   fuxiTrigger: { ...internal(job), messages: NONE },
   fuxiUndo: { ...aboutRun, messages: NONE },
   odpsCompact: { ...internal(adminOf('odps')), messages: NONE },
+  odpsPurge: { ...aboutRun, messages: PROGRESS },
   odpsQuery: { ...query, messages: PROGRESS },
   ossCompact: { ...adminOf('oss'), messages: LONG_WORK },
   ossEmpty: { ...bucket('write', bucketRemoval), messages: LONG_WORK },

@@ -66,6 +66,8 @@ export function createCleanupJob(services: FuxiServices) {
     for (const directory of copies) await sharedFiles.endCopies(directory, runId).catch(() => {});
     if (memory) await writeNeededMemory(pangu, memory);
     const notKept = isHeld ? undefined : await removePrivateFiles(pangu, { runId, keep, finished, shared }, { mayBeContinued: failed });
+    // The job must end without Postgres too. Whoever lists the open runs corrects them.
+    await services.runLog?.end(runId).catch(() => {});
     return notKept === undefined ? recording : { ...(await recording), notKept };
   }
   return (request: Cleanup): Promise<CleanupResult | undefined> => withHeartbeats(() => cleanUp(request));

@@ -39,6 +39,7 @@ import { ownOutputNotes } from '../schedule/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
 import { findCapacity } from './find-capacity.ts';
+import { logRun } from './log-run.ts';
 import { pinImages } from './pin-images.ts';
 import { planSecrets } from './plan-secrets.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
@@ -86,9 +87,10 @@ async function planJob(
   try {
     const programs = await admittedPrograms(pangu, admitted);
     for (const [name, hash] of Object.entries(definitions)) programs[name]!.hashes[DEFINITION] = hash;
-    const { digest, finished } = await continueFailedRun(services, runId, { parsed, job, programs });
     const scope = await findKeptScope(services, job);
     const indexes = skips ? await readIndexes(pangu, scope) : [];
+    await logRun(services, runId, resolved, indexes);
+    const { digest, finished } = await continueFailedRun(services, runId, { parsed, job, programs });
     const verdicts = skips ? await skipTasks(services, { runId, job, programs, indexes, finished }) : new Map<string, Verdict>();
     const toRun = job.order.filter((name) => !Object.hasOwn(finished?.done ?? {}, name) && verdicts.get(name)?.kind !== 'skipped');
     if (toRun.length > 0) await assertQueriesAreValid(services, resolved);

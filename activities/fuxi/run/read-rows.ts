@@ -1,6 +1,7 @@
 /** Reads the rows of a small table into the workflow: for the job's result, for checks, or as the values of `forEach`. */
 import { formatBytes } from '../../../services/base/units.ts';
 import type { InstanceValues, JsonValue } from '../../../services/fuxi/contract.ts';
+import { withoutExample } from '../../../services/fuxi/core/document/checks.ts';
 import type { JobSecrets, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { planSplits } from '../../../services/fuxi/core/plan/splits.ts';
 import type { Mask } from '../../../services/secrets/client.ts';
@@ -29,7 +30,7 @@ interface RowsRequest {
   isChecks: boolean;
 }
 
-/** The values of secrets are masked, because the rows get into the job's history. Failures: InvalidJob (too many rows), StorageFailed. */
+/** The rows get into the job's history, so secrets are masked, and the examples of failed checks go to lineage. Failures: InvalidJob (too many rows), StorageFailed. */
 export function createReadRows(services: FuxiServices) {
   return ({ runId, table, secrets, isChecks }: RowsRequest): Promise<InstanceValues[]> =>
     withHeartbeats(async () => {
@@ -37,7 +38,11 @@ export function createReadRows(services: FuxiServices) {
         const found = await readSmallTable(services, await findTaskTable(services, runId, table), RESULT_ROWS_MAX);
         const mask = found?.length ? await maskOf(services, secrets) : undefined;
         const rows = found?.map((row) => masked(row, mask!) as InstanceValues);
-        if (rows && isChecks) return rows.map(({ problem }) => ({ problem: String(problem).slice(0, PROBLEM_TEXT_MAX) }));
+        if (rows && isChecks) {
+          const problems = rows.map(({ problem }) => Buffer.from(String(problem).slice(0, PROBLEM_TEXT_MAX)).toString());
+          if (problems.length > 0) await services.runLog?.keepExamples(runId, table.task, problems);
+          return problems.map((problem) => ({ problem: withoutExample(problem) }));
+        }
         if (rows && Buffer.byteLength(JSON.stringify(rows)) <= RESULT_BYTES_MAX) return rows;
         const limits = `${RESULT_ROWS_MAX} rows and ${formatBytes(RESULT_BYTES_MAX)}`;
         throw refuse(

@@ -49,20 +49,33 @@ const checkCallerRights: Check = (wanted) => {
   if (missing) throw refuse('PermissionDenied', `${caller.name} may not do this: ${missing}`);
 };
 
-async function signerCheck({ guard, cluster }: Submitters, request: RunRequest): Promise<Check> {
+async function signerCheck({ guard, cluster }: Submitters, request: Pick<RunRequest, 'submitter'>): Promise<Check> {
   const [{ submitter }, { workflowType, workflowExecution }] = [request, activityInfo()];
-  if (!submitter) throw refuse('SubmitterUnknown', 'this cluster requires signed jobs; use "feitian job diff" or "feitian job undo"');
+  if (!submitter)
+    throw refuse('SubmitterUnknown', 'this cluster requires signed jobs; use the command "feitian", which signs its requests');
   const challenge = jobChallenge(cluster, request, `${workflowType} ${workflowExecution!.workflowId}`, submitter.expires);
   const signer = await signerOf(guard, submitter, challenge, { what: 'request', nowMs: Date.now() });
   return (wanted) => assertPermitted(guard, signer, workflowType!, wanted(signer, cluster));
 }
+
+/** Returns a check of the rights of whoever has started the workflow. Failure: SubmitterUnknown. */
+export const rightsCheckOf = async ({ submitters }: FuxiServices, request: Pick<RunRequest, 'submitter'>): Promise<Check> =>
+  submitters ? signerCheck(submitters, request) : checkCallerRights;
+
+export const locationPermission = (
+  who: Pick<Caller, 'refusal'>,
+  operation: 'read' | 'write',
+  location: string,
+  cluster: string,
+): RequiredPermission =>
+  isPath(location) ? { operation, resource: resourceAt(location, cluster) } : tablePermission(who, operation, location, cluster);
 
 /** Failures: InvalidJob, SubmitterUnknown, PermissionDenied. */
 export async function admitRequest(services: FuxiServices, request: RunRequest): Promise<AdmittedRequest> {
   const { data, error } = requestSchema.safeParse(request);
   if (!data) throw refuse('InvalidJob', `the input must be like { "job": "<workflow id>" }: ${z.prettifyError(error)}`);
   const { job, runId, quotaGroup } = data;
-  const check = services.submitters ? await signerCheck(services.submitters, request) : checkCallerRights;
+  const check = await rightsCheckOf(services, request);
   check((_, cluster) => [{ operation: 'run', resource: quotaResource(quotaGroup, cluster) }]);
   const run = await otherRunsOf(services).findRun(job, runId);
   if (run?.identity.quotaGroup !== quotaGroup) throw refuse('InvalidJob', `there is no job ${job} in the quota group ${quotaGroup}`);
@@ -71,10 +84,6 @@ export async function admitRequest(services: FuxiServices, request: RunRequest):
     run,
     assertMayRun: (resolved) => check((who, cluster) => jobPermissions(who, resolved, cluster)),
     assertMay: (operation, outputs) =>
-      check((who, cluster) =>
-        outputs.map(({ location }) =>
-          isPath(location) ? { operation, resource: resourceAt(location, cluster) } : tablePermission(who, operation, location, cluster),
-        ),
-      ),
+      check((who, cluster) => outputs.map(({ location }) => locationPermission(who, operation, location, cluster))),
   };
 }

@@ -3,10 +3,11 @@ import type { Client, WorkflowHandle } from '@temporalio/client';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import type { JobProgress, JobResult } from '../../../services/fuxi/progress-contract.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { requireJob } from '../../operations/existing-job.ts';
-import { describeFailure, explainFailure, type JobFailure } from '../../temporal/failure.ts';
+import { describeFailure, explainWithExamples, type JobFailure } from '../../temporal/failure.ts';
 import { queryProgress } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { finalProgress } from '../../temporal/stored-overview.ts';
@@ -39,7 +40,7 @@ const waitAndReport: WaitStrategy['waitAndReport'] = async (handle, { id, runId 
     );
     return;
   }
-  const status = await jobStatus(client, cluster, id);
+  const status = await jobStatus(client, cluster, id, dir);
   if (json) printStatusAsJson(status);
   else print(describeStatus({ ...status, failure: undefined }, Date.now()));
   if (status.status === 'COMPLETED') return;
@@ -67,14 +68,25 @@ async function filesLeftBehind(failure: JobFailure, source: JobSource | undefine
   return explainLeftBehind(describeFailure(failure), (await readDocument(source.file)).document as JobDocument, source.directory);
 }
 
+const explainIn = (dir: string, error: unknown): Promise<JobFailure> =>
+  explainWithExamples(error, async (request) => {
+    const { lineageClient } = await import('../../../services/lineage/client.ts');
+    return withClusterConnection(dir, ({ kuafu, cluster }) => lineageClient(kuafu, cluster.name).checkExamples(request));
+  });
+
 /** The status of a job, with its progress (if a worker answers the query) and, if it has ended without success, the reason. */
-export async function jobStatus(client: Client, cluster: ClusterInfo, id: string): Promise<JobStatus> {
+export async function jobStatus(client: Client, cluster: ClusterInfo, id: string, dir: string): Promise<JobStatus> {
   const { runId, status, startTime, closeTime, memo } = await requireJob(client, id);
   const handle = client.workflow.getHandle(id, runId);
   const closed = hasEnded(status.name);
   const [progress, failure, result] = await Promise.all([
     closed ? finalProgress(handle, runId) : queryProgress<JobProgress>(handle),
-    closed && status.name !== 'COMPLETED' ? handle.result().then(() => undefined, explainFailure) : undefined,
+    closed && status.name !== 'COMPLETED'
+      ? handle.result().then(
+          () => undefined,
+          (error) => explainIn(dir, error),
+        )
+      : undefined,
     status.name === 'COMPLETED' ? (handle.result() as Promise<JobResult>) : undefined,
   ]);
   if (cluster.secure && status.name === 'CANCELLED') failure?.because.push(...(await cancelReasons(handle)));

@@ -2,11 +2,10 @@ import type { Client, WorkflowHandle } from '@temporalio/client';
 import type { Command } from 'commander';
 import { describeDiff, describeUndo } from '../../../services/fuxi/core/diff/describe-diff.ts';
 import type { TrialDiff, UndoResult } from '../../../services/fuxi/trials-contract.ts';
-import { commandIdentity } from '../../connect/identity.ts';
 import { onTemporal } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { jobDocumentOf, requireJob } from '../../operations/existing-job.ts';
-import { promotionOf, resultOf, type SignRequest, startDiff, startUndo } from '../../operations/trials.ts';
+import { promotionOf, resultOf, startDiff, startUndo } from '../../operations/trials.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { withWaitNotice } from '../../terminal/wait-notice.ts';
@@ -14,9 +13,9 @@ import { startAndFollow } from '../shared/start-workflow.ts';
 import { verb } from '../shared/verb.ts';
 import { confirmReplacing } from './confirm-replacing.ts';
 import { followJob } from './follow-job.ts';
-import { withUser } from './job-values.ts';
 import { assertMayControl } from './may-control.ts';
 import { type JobSource, warnOfOldSchedule } from './send-job.ts';
+import { signerFor } from './sign-request.ts';
 import { startJob } from './start-job.ts';
 
 /** `feitian job diff`, `promote` and `undo`. */
@@ -67,13 +66,3 @@ export function registerTrials(job: Command): void {
 }
 
 const waitFor = <Result>(what: string, handle: WorkflowHandle): Promise<Result> => withWaitNotice(what, resultOf<Result>(handle));
-
-const signerFor =
-  (cluster: ClusterInfo): SignRequest =>
-  async (given, workflowId) => {
-    const request = { ...given, user: (await withUser({}, cluster, Boolean(cluster.requireSubmitter))).user as string };
-    const identity = cluster.requireSubmitter && (await commandIdentity(cluster));
-    if (!identity) return request;
-    const { signatureOf } = await import('../../../services/fuxi/sign-job.ts');
-    return { ...request, submitter: signatureOf(identity, request, { cluster: cluster.name, workflowId }) };
-  };

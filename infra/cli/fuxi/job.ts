@@ -58,8 +58,8 @@ export function register(program: Command): void {
     .option('--check', `exit code ${EXIT_FAILED} if it failed or was ended, and ${EXIT_RUNNING} while it runs`)
     .run(
       onTemporal,
-      async ({ client, cluster }, id: string, { check }: VerbOptions & { check?: boolean }) => {
-        const job = await jobStatus(client, cluster, id);
+      async ({ client, cluster }, id: string, { check, dir }: VerbOptions & { check?: boolean }) => {
+        const job = await jobStatus(client, cluster, id, dir);
         if (check && job.status !== 'COMPLETED') process.exitCode = hasEnded(job.status) ? EXIT_FAILED : EXIT_RUNNING;
         return job;
       },

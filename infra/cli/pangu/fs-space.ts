@@ -3,6 +3,7 @@ import { inParallel } from '../../../services/base/in-parallel.ts';
 import type { PanguClient, Usage } from '../../../services/pangu/contract.ts';
 import { onPangu, withPangu } from '../../connect/cluster.ts';
 import { hasHandWrittenClusterFile } from '../../directory/written-by-hand.ts';
+import { localDevices, sumSpace, withKept } from '../../kept/space.ts';
 import { UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
@@ -12,7 +13,7 @@ import { replicaCount, size, wholeNumber } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
 import { expandGlob, walkFiles } from './pangu-paths.ts';
 import { quotaTable } from './quota-view.ts';
-import { describeSpace, localDevices, sumSpace } from './space-view.ts';
+import { describeSpace } from './space-view.ts';
 
 /** Each usage request scans database tables, so more at once would only slow Postgres down for others. */
 const USAGE_CONCURRENCY = 8;
@@ -33,9 +34,15 @@ export function registerSpace(fs: Command): void {
       return withPangu(options.dir, (pangu) => usages(pangu, paths.length > 0 ? paths : ['/'], options));
     }, usageTable);
 
-  verb(fs, 'df', 'show used and free disk space per node, and why a disk takes no new data', 'feitian fs df').run(
+  verb(
+    fs,
+    'df',
+    'show used and free disk space per node, how much of it is only kept, and why a disk takes no new data',
+    'feitian fs df',
+  ).run(
     onPangu,
-    async (pangu, { dir }: VerbOptions) => sumSpace(await pangu.space(), hasHandWrittenClusterFile(dir) ? undefined : localDevices),
+    async (pangu, { dir }: VerbOptions) =>
+      withKept(sumSpace(await pangu.space(), hasHandWrittenClusterFile(dir) ? undefined : localDevices), (await pangu.keptSpace())?.bytes),
     describeSpace,
   );
 

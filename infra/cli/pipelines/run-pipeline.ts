@@ -40,7 +40,7 @@ export async function runHere(entry: string, options: RunOptions): Promise<void>
       const handle = await startRun(client, cluster, { document, source });
       if (!json) printStarted(startedWorkflowOf(cluster, handle), options);
       const output = options.watch ? { client, dir } : undefined;
-      return (await watchOrCancel(handle, output)) ? jobStatus(client, cluster, handle.workflowId) : undefined;
+      return (await watchOrCancel(handle, output)) ? jobStatus(client, cluster, handle.workflowId, dir) : undefined;
     }),
   );
   if (!status) return;

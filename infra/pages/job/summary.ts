@@ -4,11 +4,12 @@ import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { whyNotRerun } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { whyNoTrial } from '../../../services/fuxi/trials-contract.ts';
+import { lineageClient } from '../../../services/lineage/client.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import { jobDocumentOf } from '../../operations/existing-job.ts';
 import { jobAttributesOf } from '../../operations/job-list.ts';
 import { whyNoRetry } from '../../operations/rerun-job.ts';
-import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { describeFailure, explainWithExamples } from '../../temporal/failure.ts';
 import { formatMs, formatTime } from '../../terminal/units.ts';
 import { button } from '../actions/button.ts';
 import type { Viewer } from '../contract.ts';
@@ -18,7 +19,7 @@ import { badge, command, facts, inRow, lines, link, textBlock, warning } from '.
 import { type Run, statusBadge } from './run.ts';
 import { undoneAtMs } from './undone.ts';
 
-export async function renderSummary({ client, cluster }: Viewer, { described, isOpen, overview, url }: Run): Promise<Content> {
+export async function renderSummary({ client, cluster, kuafu }: Viewer, { described, isOpen, overview, url }: Run): Promise<Content> {
   const { workflowId: id, runId, startTime, closeTime, searchAttributes } = described;
   const status = described.status.name.toLowerCase();
   const { name: job, user, group } = jobAttributesOf(searchAttributes);
@@ -29,7 +30,10 @@ export async function renderSummary({ client, cluster }: Viewer, { described, is
       client.workflow
         .getHandle(id, runId, { followRuns: false })
         .result()
-        .then(() => undefined, explainFailure),
+        .then(
+          () => undefined,
+          (error) => explainWithExamples(error, (request) => lineageClient(kuafu, cluster.name).checkExamples(request)),
+        ),
     isOpen
       ? described
       : client.workflow

@@ -7,7 +7,7 @@ import type { Logger } from '../../../services/base/log.ts';
 import { type Loop, startLoop } from '../../../services/base/loop.ts';
 import { LIBRARIES_DIRECTORY } from '../../../services/libraries/contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
-import { oldEntries } from './old-entries.ts';
+import { oldEntries } from '../../kept/old-entries.ts';
 
 const POLL_MS = 3_600_000;
 const KEPT_MS = 30 * 86_400_000;

@@ -13,9 +13,9 @@ import { type Loop, startLoop } from '../../../services/base/loop.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import { CONTENT_ENDING, contentPath, isManifest, manifestSchema } from '../../../services/fuxi/project-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { oldEntries } from '../../kept/old-entries.ts';
 import { TEAMS_DIRECTORY } from '../../security/teams.ts';
 import { OPEN_WORKFLOWS_QUERY } from '../../temporal/running-workflows.ts';
-import { oldEntries } from './old-entries.ts';
 
 const POLL_MS = 3_600_000;
 const KEPT_MS = 60 * 86_400_000;

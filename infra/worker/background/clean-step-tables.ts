@@ -8,7 +8,7 @@ import { DAY_MS } from '../../../services/base/units.ts';
 import { STEP_TABLES_DIRECTORY, workflowIdOfDirectory } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import { KEPT_DAYS } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
-import { oldEntries } from './old-entries.ts';
+import { oldEntries } from '../../kept/old-entries.ts';
 
 const POLL_MS = 3_600_000;
 

@@ -59,6 +59,12 @@ export class LocalFiles {
     };
   }
 
+  /** Evicts each file as soon as no query uses it. */
+  clear(): Promise<void> {
+    for (const file of this.#files.values()) file.isPrivate = true;
+    return this.#evict();
+  }
+
   #use(key: string, isPrivate: boolean): CacheEntry {
     const file = this.#files.get(key) ?? { key, path: join(this.#directory, newId()), isPrivate, bytes: 0, users: 0, parts: new Map() };
     this.#files.delete(key);

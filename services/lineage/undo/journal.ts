@@ -65,6 +65,7 @@ async function addEntry(stores: UndoStorage, tx: Queryable, change: LineageChang
     packed: packReplaced({ targets: kept, records }),
     fileLists: records.flatMap(({ inputs }) => inputs.flatMap(({ fileList }) => fileList ?? [])),
     bytes: kept.reduce((sum, { bytes }) => sum + bytes, 0),
+    tableBytes: kept.reduce((sum, { target, bytes }) => sum + (target.kind === 'table' ? bytes : 0), 0),
     files: kept.reduce((sum, { files }) => sum + files, 0),
   });
 }

@@ -2,6 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assertInvariant } from '../../base/assert.ts';
+import { dataFileOf } from '../../base/deletion-vectors.ts';
 import { hasCode } from '../../base/errors.ts';
 import { ODPS_SERVICE } from '../contract.ts';
 import { batchOfFile, inBatch } from '../core/batches.ts';
@@ -21,13 +22,8 @@ const MERGES_MAX = 16;
 /** A change of one of the files wastes its rewrite, so a round is short. */
 const REWRITE_BYTES_MAX = 2 ** 30;
 
-/** One round of compaction. @param isOutdated chooses the files to write again. @returns the number of files that were replaced */
-export async function compactTable(
-  services: Services,
-  name: string,
-  signal: AbortSignal,
-  isOutdated: (file: TableFile) => boolean = needsRewrite,
-): Promise<number> {
+/** One round of compaction. @param rewrite data files to write again in any case. @returns the number of files that were replaced */
+export async function compactTable(services: Services, name: string, signal: AbortSignal, rewrite: ReadonlySet<string>): Promise<number> {
   const { database, storage, store, scratchDirectory } = services;
   const [table] = await store.read([name]);
   if (!table) return 0;
@@ -37,7 +33,7 @@ export async function compactTable(
   const grouped = new Set(groups.flat());
   let bytes = 0;
   const outdated = free
-    .filter((file) => !grouped.has(file) && isOutdated(file))
+    .filter((file) => !grouped.has(file) && (needsRewrite(file) || rewrite.has(dataFileOf(file.path))))
     .filter(({ size }) => (bytes += size) - size < REWRITE_BYTES_MAX);
   const needsTasks = sizeOfFiles(outdated) > SMALL_BYTES_MAX;
 

@@ -49,8 +49,12 @@ export interface UsedSpace {
 
 export interface Engine extends SqlEngine, QueryPlanner {
   used(): Promise<UsedSpace>;
-  /** @returns the number of files that were replaced */
-  compact(table: string, signal: AbortSignal): Promise<number>;
+  /** @param rewrite data files to write again in any case. @returns the number of files that were replaced */
+  compact(table: string, signal: AbortSignal, rewrite?: readonly string[]): Promise<number>;
+  /** The age of the oldest running statement or open transaction. */
+  busyMs(): number;
+  /** Deletes the cached parts of files and the cached results. What an open cursor uses goes when that closes. */
+  clearCaches(): Promise<void>;
 }
 
 /** Creates the engine, which runs queries in one in-process DuckDB. DuckDB is loaded on the first query. */
@@ -101,7 +105,9 @@ export async function createSqlEngine(options: EngineOptions): Promise<Engine> {
         await query.close();
       }
     },
-    compact: async (table, signal) => compactTable(await services(), table, signal),
+    compact: async (table, signal, rewrite) => compactTable(await services(), table, signal, new Set(rewrite)),
+    busyMs: () => Math.max(0, ...[...sessions].map(({ busyMs }) => busyMs)),
+    clearCaches: () => results.clear().then(() => local.clear()),
     async used() {
       const answer = await (await database.opened())?.connection.runAndReadAll(
         'select sum(memory_usage_bytes)::double, sum(temporary_storage_bytes)::double from duckdb_memory()',

@@ -45,6 +45,12 @@ export class ResultCache {
     if (performance.now() - startedMs >= CACHED_RUN_MS_MIN && !this.#files.has(key)) await this.#keep(query, key);
   }
 
+  async clear(): Promise<void> {
+    const paths = [...this.#files.values()];
+    this.#files.clear();
+    for (const path of paths) await rm(path, { force: true });
+  }
+
   async #keep(query: CacheableQuery, key: string): Promise<void> {
     const path = join(this.#directory, `${newId()}.parquet`);
     // A failure to cache, such as a full disk, must not fail the query.

@@ -65,6 +65,12 @@ export class Session implements SqlSession {
   readonly #pendingWork = new Set<Promise<unknown>>();
   /** Incremented by each change and transaction end in this session. Catalogue lookups from an earlier epoch may be stale. */
   #epoch = 0;
+  #busySinceMs = 0;
+
+  /** For how long the session has had a statement or a transaction without a break. A query has fetched its files when its run ends. */
+  get busyMs(): number {
+    return this.#pendingWork.size > 0 || this.#tables.transaction ? performance.now() - this.#busySinceMs : 0;
+  }
 
   /** @param services opens DuckDB on first use */
   constructor(
@@ -81,7 +87,7 @@ export class Session implements SqlSession {
   }
 
   async begin(isolation: IsolationLevel): Promise<SqlTransaction> {
-    await this.#tables.begin(isolation);
+    await this.#tracked(this.#tables.begin(isolation));
     return {
       savepoint: () => {
         const restore = this.#tables.savepoint();
@@ -341,6 +347,7 @@ export class Session implements SqlSession {
 
   /** Registers work that `close` must wait for. */
   #tracked<T>(working: Promise<T>): Promise<T> {
+    if (this.busyMs === 0) this.#busySinceMs = performance.now();
     this.#pendingWork.add(working);
     return working.finally(() => this.#pendingWork.delete(working));
   }

@@ -8,6 +8,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { mayUseTable } from '../engine/check-rights.ts';
 import { historyAt, readHistory, type TableHistory } from '../store/read-history.ts';
 import { filesAt } from '../store/read-table-at.ts';
+import { holdForIceberg } from '../store/readers.ts';
 import { readableFiles } from '../tasks/file-rows.ts';
 import { fileLocation, type Located, type MetadataKind, parseObjectKey } from './locations.ts';
 import { manifest, manifestList } from './manifest.ts';
@@ -47,7 +48,7 @@ async function openFile(
     db,
     sql`select name, bytes as size from odps.tables t, lateral (
         select bytes from odps.table_files where (path = ${path} or data_file = ${path}) and "table" = t.name
-        union all select bytes from odps.past_files where (path = ${path} or data_file = ${path}) and table_id = t.id
+        union all select bytes from odps.past_files where (path = ${path} or data_file = ${path}) and table_id = t.id and not is_released
       ) files where id = ${id} limit 1`,
   );
   if (!table || !mayUseTable(reader, 'read', table.name, cluster)) return undefined;
@@ -68,6 +69,7 @@ async function openMetadata(
   const history = historyAt(current, version);
   const state = history.states.at(-1);
   if (state?.version !== version || !fitsIceberg(history.columns.at(-1)!.columns)) return undefined;
+  if (what !== 'table' && !(await holdForIceberg(db, id, version))) return undefined;
   const bytes = await generateMetadata(db, history, what);
   return { size: bytes.length, modifiedAtMs: state.atMs, read: (start, end) => bytes.subarray(start, end) };
 }

@@ -75,7 +75,7 @@ export async function lockTable(tx: Queryable, name: string): Promise<Partitione
 
 export async function readPreviousVersion(tx: Queryable, name: string): Promise<PartitionedRows> {
   const table = (await readDefinition(tx, name))!;
-  const previous = await readTableRowAt(tx, table, { version: table.version - 1 });
+  const previous = await readTableRowAt(tx, table, { version: table.version - 1 }, { holds: false });
   // A partition column gets a new id only while the table has no files.
   return tableRows(previous.files.length > 0 ? previous : { ...previous, partitionedBy: [] }, previous.files);
 }

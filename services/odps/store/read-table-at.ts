@@ -3,6 +3,7 @@ import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
 import { FILES_JSON_SQL, TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
 import { readTrialTable } from './read-trial-table.ts';
+import { holdVersion } from './readers.ts';
 import type { StoredTable, TableRow, TrialChoice, VersionChoice } from './stored-table.ts';
 
 /** How long a version stays readable after it is superseded. */
@@ -27,11 +28,11 @@ export async function readTableAt(db: Queryable, name: string, choice: VersionCh
 }
 
 /** Like `readTableAt`, but ignores versions newer than the given row. Errors: UnknownState. */
-export async function readTableRowAt(db: Queryable, table: TableRow, choice: PastVersion): Promise<StoredTable> {
+export async function readTableRowAt(db: Queryable, table: TableRow, choice: PastVersion, { holds = true } = {}): Promise<StoredTable> {
   const { pastColumns, dependsOn: _, spelling: __, ...current } = table;
   const versions = (await readVersions(db, table.id)).filter(({ version }) => version <= table.version);
   const state = versions.findLast((each) => ('version' in choice ? each.version === choice.version : each.atMs <= choice.atMs));
-  if (!state?.isKept)
+  if (!state?.isKept || (holds && !(await holdVersion(db, table.id, state.version))))
     throw unknownVersion(
       table.name,
       choice,
@@ -47,7 +48,8 @@ export const readVersions = (db: Queryable, id: string): Promise<VersionInfo[]> 
   rows(
     db,
     sql`select version, (extract(epoch from at) * 1000)::bigint as "atMs", change,
-      coalesce(lead(at) over (order by version) > now() - ${RETENTION}, true) as "isKept"
+      coalesce(lead(at) over (order by version) > now() - ${RETENTION}, true)
+        and version >= (select coalesce(max(removed), 0) from odps.past_files where table_id = ${id} and is_released) as "isKept"
       from odps.table_states where table_id = ${id} order by version`,
   );
 
@@ -71,7 +73,7 @@ function unknownVersion(name: string, choice: PastVersion, kept: readonly Versio
   const wanted = 'version' in choice ? `version ${choice.version}` : `state at ${timeText(choice.atMs)}`;
   if (kept.length === 0) return new SqlError('UnknownState', `the table ${name} has no ${wanted}: it has no committed version`);
   const range = [kept[0]!, kept.at(-1)!].map(({ version, atMs }) => `${version} (${timeText(atMs)})`);
-  const hint = 'A version can be read for a day after the next one has come.';
+  const hint = 'A version can be read for a day after the next one has come, unless it is purged or the disks fill.';
   return new SqlError('UnknownState', `the table ${name} has no ${wanted}: it has the versions ${range.join(' to ')}`, {
     details: { hint },
   });

@@ -3,6 +3,7 @@ import { type Queryable, rows } from '../../base/database.ts';
 import { storedPathsOf } from '../../base/deletion-vectors.ts';
 import { SqlError } from '../contract.ts';
 import { trialTables } from '../tables.ts';
+import { holdVersion } from './readers.ts';
 import { isReferencedSql } from './remove-leftovers.ts';
 import { TABLES_DIRECTORY } from './store-files.ts';
 import type { StoredTable, TableFile, TrialChoice } from './stored-table.ts';
@@ -25,6 +26,7 @@ export async function readTrialTable(db: Queryable, name: string, { trial, only 
   const { after, removed } = found;
   const table =
     only === 'removed' ? (removed ?? { ...after, files: [] }) : only ? { ...after, files: after.files.filter(isOfTrial) } : after;
+  await holdVersion(db, after.id, removed?.version ?? 0);
   const deleted = await rows(
     db,
     sql`select from (${textRowsSql(table.files.flatMap(({ path }) => storedPathsOf(path)).filter((path) => !isOfTrial({ path })))}) as shared (path)

@@ -7,6 +7,7 @@ import { ignoreCodes } from '../../base/errors.ts';
 import { inBatches } from '../../base/in-batches.ts';
 import { HOUR_MS } from '../../base/units.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import { HAS_READER, noticeRemovals } from './readers.ts';
 import { TABLES_DIRECTORY } from './store-files.ts';
 import { declareFormat } from './table-format.ts';
 import { textRowsSql } from './text-list.ts';
@@ -17,7 +18,7 @@ const PAST_VERSION_MS = 25 * HOUR_MS;
 const UNPUBLISHED_MS = 24 * HOUR_MS;
 const FILES_AT_ONCE = 1_000;
 
-const IS_PINNED = sql`(exists (select from odps.pins where table_id = f.table_id and version = f.removed)
+export const IS_PINNED = sql`(exists (select from odps.pins where table_id = f.table_id and version = f.removed)
   or exists (select from odps.table_states s join odps.pins p using (table_id)
     where table_id = f.table_id and s.version = f.removed and s.change = 'compact' and p.version < f.removed))`;
 
@@ -25,10 +26,13 @@ type Files = Pick<PanguClient, 'glob' | 'unlink' | 'rm'>;
 
 export async function removeLeftovers(db: Database, pangu: Files, nowMs: number): Promise<void> {
   await removeExpiredVersions(db, pangu, new Date(nowMs - PAST_VERSION_MS).toISOString());
+  await db.execute(sql`delete from odps.pending_files where created_at < ${new Date(nowMs - UNPUBLISHED_MS).toISOString()}`);
   const found = await pangu.glob(`${TABLES_DIRECTORY}/**`);
   const old = found.filter(({ modifiedAtMs }) => modifiedAtMs < nowMs - UNPUBLISHED_MS).map(({ path }) => path);
   for await (const paths of inBatches(old, FILES_AT_ONCE)) await unlinkUnreferenced(db, pangu, paths);
-  await db.execute(sql`delete from odps.pending_files where created_at < ${new Date(nowMs - UNPUBLISHED_MS).toISOString()}`);
+  await db.execute(sql`delete from odps.readers where expires_at < now()`);
+  await db.execute(sql`delete from odps.former_names n where not exists (select from odps.tables where id = n.table_id)
+    and not exists (select from odps.past_files where table_id = n.table_id)`);
   await removeDirectories(db, pangu, nowMs - UNPUBLISHED_MS);
 }
 
@@ -41,10 +45,11 @@ async function removeExpiredVersions(db: Database, pangu: Files, until: string):
         and not exists (select from odps.pins where table_id = s.table_id and version < s.version)`,
     );
   });
+  await noticeRemovals(db);
   for (;;) {
     const past = await rows<{ path: string }>(
       db,
-      sql`select path from odps.past_files f where removed_at < ${until} and not ${IS_PINNED} limit ${FILES_AT_ONCE}`,
+      sql`select path from odps.past_files f where removed_at < ${until} and not ${IS_PINNED} and not ${HAS_READER} limit ${FILES_AT_ONCE}`,
     );
     if (past.length === 0) return;
     const paths = past.map(({ path }) => path);
@@ -55,9 +60,10 @@ async function removeExpiredVersions(db: Database, pangu: Files, until: string):
 
 export const isReferencedSql = (path: SQL): SQL =>
   sql`(exists (select from odps.table_files f where f.path = ${path} or f.data_file = ${path})
-    or exists (select from odps.past_files f where f.path = ${path} or f.data_file = ${path}))`;
+    or exists (select from odps.past_files f where (f.path = ${path} or f.data_file = ${path}) and not is_released)
+    or exists (select from odps.pending_files f where f.path = ${path} and not is_abandoned))`;
 
-async function unlinkUnreferenced(db: Queryable, pangu: Files, paths: readonly string[]): Promise<void> {
+export async function unlinkUnreferenced(db: Queryable, pangu: Files, paths: readonly string[]): Promise<void> {
   const unused = await rows<{ path: string }>(
     db,
     sql`select distinct path from (${textRowsSql(paths)}) as found(path) where not ${isReferencedSql(sql`found.path`)}`,

@@ -18,6 +18,7 @@ import { moveMarks } from './cursor-marks.ts';
 import { dropTable } from './drop-table.ts';
 import { publish } from './publish.ts';
 import { readDefinition } from './read-tables.ts';
+import { replacedFilesOf } from './release-files.ts';
 import type { TableFile, TableRow } from './stored-table.ts';
 import { readPrograms, setPrograms } from './table-programs.ts';
 import { textRowsSql } from './text-list.ts';
@@ -89,10 +90,7 @@ export const replacedRows: Reversible<LoadedParts, Definition | undefined, Saved
     if (!before && version > 1) throw new TransactionConflict(`${target.location} was created meanwhile`);
     const scope = scopeOf(target, before, after);
     const files = await filesIn(tx, target.location, scope);
-    const removed = await rows<Pick<TableFile, 'path' | 'size'>>(
-      tx,
-      sql`select path, bytes as size from odps.past_files where table_id = ${id} and removed = ${version}`,
-    );
+    const removed = await replacedFilesOf(tx, id, version);
     await tx.insert(pins).values({ tableId: id, version });
     const added = pathsOf(files.filter((file) => file.added === version));
     return {
@@ -115,7 +113,7 @@ export const replacedRows: Reversible<LoadedParts, Definition | undefined, Saved
     const revived = [...wanted].filter((path) => !current.has(path));
     const add = await rows<TableFile>(
       tx,
-      sql`update odps.past_files set removed_at = 'infinity' where isfinite(removed_at) and path in (${textRowsSql(revived)})
+      sql`update odps.past_files set removed_at = 'infinity' where isfinite(removed_at) and not is_released and path in (${textRowsSql(revived)})
         returning path, bytes as size, rows, partition, ranges`,
     );
     if (add.length < revived.length) return 'gone';

@@ -9,6 +9,7 @@ import { checkBytes, checkNewFile } from './check-options.ts';
 import { type ChunkRangeOwner, ChunkRangeWriter, type WritePiece } from './chunk-range-writer.ts';
 import type { ClientContext } from './context.ts';
 import { EarlySealTimer } from './early-seal.ts';
+import { pauseForSpace } from './masters.ts';
 import { retryWhileNoServer } from './retry-while-no-server.ts';
 
 /** Maximum number of unacknowledged bytes: enough to keep a chain of three servers busy, and to start the next chunk while one is being synced. */
@@ -289,9 +290,9 @@ export class FileWriter implements PanguFile, ChunkRangeOwner {
     }
   }
 
-  /** All servers reported a full disk, but a server may have other disks with space. So try all servers once more before giving up. */
-  #onOtherDisks(error: unknown, request: (avoid: readonly string[]) => Promise<Allocation>): Promise<Allocation> {
-    if (!hasCode(error, 'EIO') || this.#triedOtherDisks) throw error;
+  /** All servers reported a full disk, but a server may have other disks with space, or get space from kept data. So try all servers once more before giving up. */
+  async #onOtherDisks(error: unknown, request: (avoid: readonly string[]) => Promise<Allocation>): Promise<Allocation> {
+    if (!hasCode(error, 'EIO') || (!(await pauseForSpace(this.context.masters)) && this.#triedOtherDisks)) throw error;
     this.#triedOtherDisks = true;
     return request([]);
   }

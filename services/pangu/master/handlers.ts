@@ -20,6 +20,7 @@ import { create } from './ops/create.ts';
 import { findChunk } from './ops/find-chunk.ts';
 import { fsckChunks, fsckFiles } from './ops/fsck.ts';
 import { holdDeletions } from './ops/hold-deletions.ts';
+import { keptSpace, setKeptSpace } from './ops/kept-space.ts';
 import { ledger } from './ops/ledger.ts';
 import { heldChunks, heldReplicas, underReplicated } from './ops/list-chunks.ts';
 import { locate } from './ops/locate.ts';
@@ -114,6 +115,8 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
     emptyTrash: handle(emptyTrash),
     emptyOwnTrash: (request, { caller }) => guard(() => emptyOwnTrash(context, request, caller))(request),
     trashPressure: handle(trashPressure),
+    keptSpace: handle(keptSpace),
+    setKeptSpace: handle(setKeptSpace),
     space: handle(space),
     setQuota: handle(setQuota),
     quotasOf: handle(quotasOf),

@@ -129,8 +129,8 @@ export const taskTablesSuite = (cluster: () => TestCluster) =>
         type: 'CheckFailed',
         message: [
           'numbers has failed its checks: rowsMax 5: the number of rows is 7',
-          'sql: rows that the query returns: 1, such as {"id":6}',
-          'unique bucket: keys that occur more than once: 3, such as {"bucket":0}',
+          'sql: rows that the query returns: 1',
+          'unique bucket: keys that occur more than once: 3',
         ].join('\n'),
       });
       expect((await progressOf(handle)).tasks.reader!.done).toBe(0);

@@ -1,7 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { cleanKeptOutputs } from '../../../infra/worker/background/clean-kept-outputs.ts';
+import { expireKeptOutputs } from '../../../infra/kept/outputs.ts';
 import { createLogger } from '../../../services/base/log.ts';
 import { KEPT_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { JobResult } from '../../../services/fuxi/progress-contract.ts';
@@ -111,7 +111,7 @@ export const skippingSuite = (cluster: () => TestCluster) =>
       await run('lost', tasks);
       await put('/skip/lost/part-00000.csv', 'x\n2\n');
       expect((await run('lost', tasks)).ran).toEqual({ b: 1 });
-      await cleanKeptOutputs({
+      await expireKeptOutputs({
         sqlTables: undefined as never,
         pangu,
         log: createLogger({ role: 'test' }),

@@ -5,10 +5,10 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startWorkflow } from '../../../infra/cli/shared/start-workflow.ts';
+import { expireKeptOutputs } from '../../../infra/kept/outputs.ts';
 import { jobDocumentOf, requireJob } from '../../../infra/operations/existing-job.ts';
 import { promotionOf, resultOf, startDiff } from '../../../infra/operations/trials.ts';
 import { quantity } from '../../../infra/terminal/units.ts';
-import { cleanKeptOutputs } from '../../../infra/worker/background/clean-kept-outputs.ts';
 import { openDatabase } from '../../../services/base/database.ts';
 import { newId } from '../../../services/base/ids.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
@@ -244,7 +244,7 @@ it('a trial expires after a week, with its tables and files', async () => {
   onTestFinished(close);
   const services = { pangu: test.pangu, sqlTables: createSqlTables({ db, pangu: test.pangu, dataDir: test.dir }), log: silentLogger };
   const readAfter = (days: number) =>
-    cleanKeptOutputs({ ...services, nowMs: Date.now() + days * DAY_MS }).then(() => sql(`from expiring at (version => '${runId}')`));
+    expireKeptOutputs({ ...services, nowMs: Date.now() + days * DAY_MS }).then(() => sql(`from expiring at (version => '${runId}')`));
   expect([await readAfter(6), await exists(jobDirectory(runId))]).toEqual([[[1]], true]);
   await expect(readAfter(8)).rejects.toThrow('trial');
   await expect(promote(id)).rejects.toThrow('has expired');

@@ -48,3 +48,13 @@ function duplicateKeys(table: string, columns: readonly string[]): string {
 /** A query that counts the rows of `query` and shows one of them, or gives nothing if there are none. */
 const violations = (title: string, query: string): string =>
   `select ${quoted(`${title}: `)} || count(*) || ', such as ' || min(to_json(violating_row)::varchar) as problem from (${query}\n) as violating_row having count(*) > 0`;
+
+/** The text of a failed check without the row that `violations` has put after it. */
+export const withoutExample = (problem: string): string => problem.replace(/(?<=: \d+), such as .*/s, '');
+
+/** Puts the examples back into a message about failed checks. */
+export const withExamples = (message: string, problems: readonly string[]): string =>
+  message.replace(/.+/g, (line) => {
+    const problem = problems.find((each) => line.endsWith(withoutExample(each))) ?? '';
+    return line + problem.slice(withoutExample(problem).length);
+  });

@@ -3,7 +3,7 @@ import { MockActivityEnvironment } from '@temporalio/testing';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createCleanupJob } from '../../../../activities/fuxi/clean-up/cleanup-job.ts';
 import { takeOverFinished } from '../../../../activities/fuxi/reuse/finished-tasks.ts';
-import { cleanKeptOutputs } from '../../../../infra/worker/background/clean-kept-outputs.ts';
+import { expireKeptOutputs } from '../../../../infra/kept/outputs.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import type { FinishedTasks } from '../../../../services/fuxi/core/plan/planned-job.ts';
 import { noProgress } from '../../../../services/fuxi/core/task-master/progress.ts';
@@ -65,7 +65,7 @@ it('a failed run keeps just its finished tasks, and one other run gets them', as
 
 it('nothing is kept for ever, or of a run without finished tasks', async () => {
   const clean = (before: number) =>
-    cleanKeptOutputs({ sqlTables: undefined as never, pangu: cluster.pangu, log: silentLogger, nowMs: before + 86_400_000 });
+    expireKeptOutputs({ sqlTables: undefined as never, pangu: cluster.pangu, log: silentLogger, nowMs: before + 86_400_000 });
   await failedRun('old');
   await clean(Date.now() - 60_000);
   expect(await left()).toHaveLength(2);
@@ -83,7 +83,7 @@ it('the failed runs of an earlier release are taken over, and expire', async () 
     await cluster.pangu.rename(`/.fuxi/kept/.failed/${run}`, `/.fuxi/failed/${run}`);
   }
   expect(await takeOverFinished(cluster.pangu, { runId: 'new', from: 'retried', digests: ['d'] })).toMatchObject({ done: finished.done });
-  await cleanKeptOutputs({ sqlTables: undefined as never, pangu: cluster.pangu, log: silentLogger, nowMs: Date.now() + 2 * 86_400_000 });
+  await expireKeptOutputs({ sqlTables: undefined as never, pangu: cluster.pangu, log: silentLogger, nowMs: Date.now() + 2 * 86_400_000 });
   expect(await left()).toEqual(['new/finished.json', 'new/map/00000.1']);
 });
 

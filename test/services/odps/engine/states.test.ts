@@ -1,9 +1,12 @@
 import { sql } from 'drizzle-orm';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { rows } from '../../../../services/base/database.ts';
+import { holdForIceberg, noticeRemovals, reportReaders } from '../../../../services/odps/store/readers.ts';
+import { releaseOldFiles } from '../../../../services/odps/store/release-files.ts';
 import { removeLeftovers } from '../../../../services/odps/store/remove-leftovers.ts';
 import { TABLES_DIRECTORY } from '../../../../services/odps/store/store-files.ts';
-import { type EngineUnderTest, ROOT, startEngine } from './engine-under-test.ts';
+import { eventually } from '../../../helpers/eventually.ts';
+import { askIn, type EngineUnderTest, ROOT, startEngine } from './engine-under-test.ts';
 
 let odps: EngineUnderTest;
 beforeAll(async () => {
@@ -86,4 +89,29 @@ test('a table of the version before states opens whole, and that version can go 
   expect((await odps.ask('from kept')).rows).toEqual([[1], [5]]);
   expect((await odps.ask('from kept at (version => 1)')).rows).toEqual([[1]]);
   await odps.ask('drop table kept');
+});
+
+test('a past file stays while an earlier transaction or an Iceberg client may read it', async () => {
+  await odps.ask('create table leased as select 1 as n');
+  const [session, { id }] = [await odps.engine.open(ROOT), (await odps.store.read(['leased']))[0]!];
+  const transaction = await session.begin('repeatable read');
+  await odps.ask('truncate leased');
+  await noticeRemovals(odps.db);
+  const filesLeft = async (): Promise<number> => {
+    await reportReaders(odps.db, 'process', odps.engine.busyMs());
+    await releaseOldFiles(odps.db, odps.pangu, Date.now() + DAY_MS);
+    return (await odps.pangu.glob(`/.odps/tables/${id}/*`)).length;
+  };
+  // A report has a margin of one second.
+  await eventually(() => expect(odps.engine.busyMs()).toBeGreaterThan(2_500));
+  expect([await filesLeft(), (await askIn(session, 'from leased')).rows]).toEqual([1, [[1]]]);
+  await transaction.commit();
+  await session.close();
+  await holdForIceberg(odps.db, id, 1);
+  await odps.db.execute(sql`delete from odps.readers where table_id is null`);
+  await releaseOldFiles(odps.db, odps.pangu, Date.now() + DAY_MS);
+  expect(await filesLeft()).toBe(1);
+  await odps.db.execute(sql`update odps.readers set expires_at = now()`);
+  await eventually(async () => expect(await filesLeft()).toBe(0));
+  await expect(odps.ask('from leased at (version => 1)')).rejects.toMatchObject({ code: 'UnknownState' });
 });
