@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DuckDBValue } from '@duckdb/node-api';
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, messageOf } from '../../base/errors.ts';
 import { type SuggestedTypes, suggestionOf, withSuggestedTypes } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import type { Change } from '../core/change.ts';
 import { EditedSql } from '../core/edited-sql.ts';
 import { heldTables } from '../core/held-tables.ts';
+import { readValuesInsert } from '../core/plain-values.ts';
 import { readChange } from '../core/read-change.ts';
 import { type Explanation, readExplain } from '../core/read-explain.ts';
 import { readListing } from '../core/read-listing.ts';
@@ -23,9 +24,11 @@ import {
 import type { OnStageProgress, QueryRequest } from '../stages/run-stages.ts';
 import { SessionStore } from '../store/session-store.ts';
 import type { TableStore } from '../store/table-store.ts';
+import { findInsertTarget, prepareValuesInsert, type ValuesContext } from './changes/insert-values.ts';
 import { prepareChange } from './changes/prepare-change.ts';
 import { sqlErrorOf } from './errors.ts';
 import { explainQuery, planColumns } from './explain-query.ts';
+import { InsertBuffer } from './insert-buffer.ts';
 import { type OpenQuery, openQuery, type QueryOptions, type QueryServices } from './open-query.ts';
 import { isOtsTable } from './open-source.ts';
 import { qualifyNames } from './qualify-names.ts';
@@ -40,6 +43,8 @@ type RunQuery = (query: OpenQuery, values: readonly DuckDBValue[], signal: Abort
 interface PrepareContext {
   signal: AbortSignal;
   runsAtOnce: boolean;
+  /** The statement is an `insert … values`, which reads no table. */
+  isBuffered: boolean;
 }
 
 /** A prepared query. Each run needs its own `OpenQuery` (a DuckDB connection with the query's tables); `first` was opened to describe the columns. */
@@ -56,8 +61,10 @@ export interface PreparedQuery {
  */
 export class Session implements SqlSession {
   readonly #services: () => Promise<QueryServices>;
+  readonly #cluster: string;
   readonly #scratchDirectory: string;
   readonly #tables: SessionStore;
+  readonly #inserts: InsertBuffer;
   readonly #user: SqlUser;
   readonly #onProgress: OnStageProgress | undefined;
   readonly #closing = new AbortController();
@@ -75,13 +82,15 @@ export class Session implements SqlSession {
   /** @param services opens DuckDB on first use */
   constructor(
     services: () => Promise<QueryServices>,
-    { store, scratchDirectory }: { store: TableStore; scratchDirectory: string },
+    { cluster, store, scratchDirectory }: Pick<QueryServices, 'cluster' | 'store' | 'scratchDirectory'>,
     user: SqlUser,
     onProgress?: OnStageProgress,
   ) {
+    this.#cluster = cluster;
     this.#scratchDirectory = scratchDirectory;
     this.#tables = new SessionStore(store);
     this.#services = async () => ({ ...(await services()), store: this.#tables.store });
+    this.#inserts = new InsertBuffer(scratchDirectory);
     this.#user = user;
     this.#onProgress = onProgress;
   }
@@ -90,29 +99,82 @@ export class Session implements SqlSession {
     await this.#tracked(this.#tables.begin(isolation));
     return {
       savepoint: () => {
-        const restore = this.#tables.savepoint();
-        return () => this.#inNewEpoch(restore);
+        const [restore, restoreInserts] = [this.#tables.savepoint(), this.#inserts.savepoint()];
+        return () => {
+          restoreInserts();
+          this.#inNewEpoch(restore);
+        };
       },
       // A commit takes no abort signal, so it is never reported as cancelled.
       commit: async () => {
         if (this.#closing.signal.aborted) throw new SqlError('Cancelled', 'the transaction was rolled back, because the server stops');
-        await this.#tracked(this.#inNewEpoch(() => this.#tables.commit()));
+        await this.#tracked(this.#inNewEpoch(() => this.#commit()));
       },
-      rollback: () => this.#tracked(this.#inNewEpoch(() => this.#tables.rollback())),
+      rollback: () => this.#tracked(this.#inNewEpoch(() => this.#rollback())),
     };
   }
 
+  async #commit(): Promise<void> {
+    try {
+      await this.#flush(this.#closing.signal).catch((cause) => {
+        throw cause instanceof SqlError
+          ? cause
+          : new SqlError('Cancelled', `the transaction was rolled back: ${messageOf(cause)}`, { cause });
+      });
+      await this.#tables.commit();
+    } finally {
+      await this.#rollback();
+    }
+  }
+
+  async #rollback(): Promise<void> {
+    await this.#inserts.clear();
+    await this.#tables.rollback();
+  }
+
+  async #flush(signal: AbortSignal): Promise<void> {
+    this.#inserts.forgetTargets();
+    if (!this.#inserts.isEmpty) await this.#inNewEpoch(async () => this.#inserts.flush(await this.#services(), signal));
+  }
+
+  prepare(sql: string, signal?: AbortSignal, options: PrepareOptions = {}): Promise<PreparedSql> {
+    const insert = readValuesInsert(sql);
+    const prepare = (signal?: AbortSignal) => this.#prepareInEngine(sql, signal, options, insert !== undefined);
+    if (!insert) return prepare(signal);
+    const context: ValuesContext = {
+      buffer: () => this.#tables.transaction && this.#inserts,
+      user: this.#user,
+      prepare,
+      findTarget: (signal) =>
+        this.#statement(signal, true, async () =>
+          findInsertTarget({ services: await this.#services(), user: this.#user }, (await this.#qualify(sql)).sql),
+        ),
+      admit: async (change, signal) => {
+        this.#checkAllowed(change);
+        if (this.#inserts.isFull) await this.#runCancellable(signal, (signal) => this.#flush(signal));
+        await recordingChange(this.#user, change, this.#cluster, Promise.resolve());
+        this.#tables.transaction!.isObserved = true;
+      },
+    };
+    return prepareValuesInsert(context, sql, insert, signal, options);
+  }
+
   /** Each run resolves the names of tables again, because the search path and the tables on it can change. */
-  prepare(sql: string, signal?: AbortSignal, { runsAtOnce = false }: PrepareOptions = {}): Promise<PreparedSql> {
-    return this.#statement(signal, async (signal) => {
+  #prepareInEngine(
+    sql: string,
+    signal: AbortSignal | undefined,
+    { runsAtOnce = false }: PrepareOptions,
+    isBuffered: boolean,
+  ): Promise<PreparedSql> {
+    return this.#statement(signal, isBuffered, async (signal) => {
       let qualified = await this.#qualify(sql);
-      let prepared = await this.#prepareQualified(qualified, { signal, runsAtOnce });
+      let prepared = await this.#prepareQualified(qualified, { signal, runsAtOnce, isBuffered });
       // The keyword `default` is replaced at prepare time, and a column's default can change too.
       const mayHaveDefault = !runsAtOnce && /\bdefault\b/i.test(sql) && readChange(sql) !== undefined;
       const run: PreparedSql['run'] = async (values, signal, input) => {
         const current = runsAtOnce ? qualified : await this.#qualify(sql);
         if (current.sql !== qualified.sql || mayHaveDefault) {
-          const next = await this.#prepareQualified(current, { signal, runsAtOnce: true });
+          const next = await this.#prepareQualified(current, { signal, runsAtOnce: true, isBuffered });
           prepared.close();
           [qualified, prepared] = [current, next];
         }
@@ -124,13 +186,14 @@ export class Session implements SqlSession {
       };
       return {
         ...prepared,
-        run: (values, signal, input) => this.#statement(signal, (signal) => run(values, signal, input)),
+        run: (values, signal, input) => this.#statement(signal, isBuffered, (signal) => run(values, signal, input)),
         close: () => prepared.close(),
       };
     });
   }
 
-  dropTemporaryTables(): Promise<void> {
+  async dropTemporaryTables(): Promise<void> {
+    await this.#runCancellable(undefined, (signal) => this.#flush(signal));
     return this.#inNewEpoch(() => this.#tables.dropTemporaryTables());
   }
 
@@ -139,7 +202,7 @@ export class Session implements SqlSession {
     // A connection may be closed only after DuckDB has stopped using it.
     await Promise.allSettled(this.#pendingWork);
     await Promise.all([...this.#openQueries].map((query) => this.#close(query)));
-    await this.#tables.rollback();
+    await this.#rollback();
     await this.#tables.dropTemporaryTables();
   }
 
@@ -191,6 +254,7 @@ export class Session implements SqlSession {
           this.#prepareRuns(query.sql, { ...context, signal }, options).catch((error) => Promise.reject(query.relocated(error))),
         atomically: (work) => this.#tables.atomically(work),
         close: (query) => this.#close(query),
+        buffer: () => (context.isBuffered && this.#tables.transaction ? this.#inserts : undefined),
       },
       change,
     );
@@ -324,8 +388,9 @@ export class Session implements SqlSession {
     if (this.#openQueries.delete(query)) await query.close();
   }
 
-  #statement<T>(asked: AbortSignal | undefined, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  #statement<T>(asked: AbortSignal | undefined, isBuffered: boolean, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     return this.#runCancellable(asked, async (signal) => {
+      if (!isBuffered || this.#inserts.isFull) await this.#flush(signal);
       await this.#tables.transaction?.startStatement();
       return work(signal);
     });

@@ -5,6 +5,7 @@ import { WRONG_OBJECT_TYPE } from '../../core/sql-states.ts';
 import type { CopyInput, ResultColumn, SqlUser } from '../../session-contract.ts';
 import type { StoredTable } from '../../store/stored-table.ts';
 import { checkTableRight } from '../check-rights.ts';
+import type { InsertBuffer } from '../insert-buffer.ts';
 import type { OpenQuery, QueryOptions, QueryServices } from '../open-query.ts';
 import type { PreparedQuery } from '../session.ts';
 
@@ -18,6 +19,8 @@ export interface ChangeContext {
   /** Makes several changes of the catalogue one transaction. */
   atomically<T>(work: () => Promise<T>): Promise<T>;
   close(query: OpenQuery): Promise<void>;
+  /** Takes the rows of an `insert … values` in a transaction. */
+  buffer(): InsertBuffer | undefined;
 }
 
 export interface PreparedChange {

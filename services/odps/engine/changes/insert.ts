@@ -15,6 +15,7 @@ import { notesOf, RESULT_TABLE } from '../run-query.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
 import type { PreparedQuery } from '../session.ts';
 import { type ChangeContext, countRows, findWritableTable, type PreparedChange } from './context.ts';
+import { announceInsert } from './insert-values.ts';
 import { describeReturning, publishReturning } from './returning.ts';
 
 type Insert = ChangeOf<'insert'>;
@@ -72,7 +73,13 @@ export async function insertRows(
         const table = query.stored.find(({ id }) => id === found.id) ?? found;
         const targets = targetsOf(table, query);
         refuseRegionalText(query, targets);
-        const add = await store.store(table.id, await saveResult(query, table, targets, fixed), signal);
+        const [local, buffer] = [await saveResult(query, table, targets, fixed), context.buffer()];
+        if (buffer) {
+          await announceInsert(store, table);
+          await buffer.addFiles({ ...table, files: [] }, local);
+          return { command: 'INSERT', changed: countRows(local), notes: notesOf(query) };
+        }
+        const add = await store.store(table.id, local, signal);
         const publication: Publication = change.overwrites
           ? overwritePublication(table, change, fixed, add)
           : { change: 'insert', add, remove: [] };
