@@ -52,8 +52,11 @@ async function panguFilesWithValue(): Promise<string[]> {
 /** Chunks, caches, logs and Temporal's histories. */
 async function localFilesWithValue(): Promise<string[]> {
   const found: string[] = [];
-  for (const path of (await readdir(test.dir, { recursive: true })).filter((each) => !each.startsWith('postgres')))
-    if ((await readFile(join(test.dir, path)).catch(() => '')).includes(ERASED)) found.push(path);
+  for (const entry of await readdir(test.dir, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name);
+    if (entry.isFile() && !path.startsWith(join(test.dir, 'postgres')) && (await readFile(path).catch(() => '')).includes(ERASED))
+      found.push(path);
+  }
   return found;
 }
 
