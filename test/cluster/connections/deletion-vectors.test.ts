@@ -101,7 +101,7 @@ it('seeded merges, statements, compactions, undos and kills give the rows of Pos
     async kill(rows) {
       const job = await start(merge('t', rows));
       await eventually(async () => expect(['publishing', 'done']).toContain((await progressOf(job)).phase));
-      await test.cluster.kill('worker');
+      await test.cluster.kill('masters');
       await Promise.all([resultOf(job), mergeInPeer('t', rows)]);
       await eventually(() => sql('select 1'));
     },
@@ -150,7 +150,7 @@ it('a compaction in tasks, and a merge that changes no value, leave readers fres
 
   const changed = await start(merge('large', rowsOf('1, 700000, 800', 'if(i = 699201, 5, 1)')), { trial: true });
   await resultOf(changed);
-  expect(await answer('diff', changed.workflowId)).toMatchObject({ outputs: [{ rows: { added: 0, removed: 0, changed: 1 } }] });
+  expect(await answer('diff', changed.workflowId)).toMatchObject({ outputs: [{ rows: { added: { count: 0 }, removed: { count: 0 }, changed: { count: 1 } } }] });
   await answer('promote', changed.workflowId);
   expect(await freshness()).toBe('stale');
 });

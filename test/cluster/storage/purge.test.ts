@@ -94,7 +94,7 @@ it('after a purge, also one whose worker is killed, no file of Pangu or of a nod
   expect(await sql('select count(*)::int from people at (version => 1)')).toEqual([[20_000]]);
   const purging = purge('people', '--downstream', '--yes', '--json');
   await eventually(async () => expect(await entriesOf(test.pangu, TRIALS_DIRECTORY)).toEqual([]));
-  await test.cluster.kill('worker');
+  await test.cluster.kill('masters');
   const { code, stdout, stderr } = await purging;
   expect(code, stderr).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ paths: ['/report'], jobs: [{ job: 'failing' }, { job: 'load' }, { job: 'report' }] });
