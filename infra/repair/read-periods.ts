@@ -86,7 +86,7 @@ export async function readPeriods(
       records,
       steps: latest?.linked,
       formerRows: await former.findRows(latest ? { ...latest.linked, period: period.period } : job),
-      ...(isPipeline && !latest && { unknownSteps: { formerName: await former.findName(period.period) } }),
+      ...(isPipeline && !latest && { unknownSteps: { formerName: options.begun && (await former.findName(period.period)) } }),
       readTable: sources.readTable,
       ownInputs,
       presentReads,

@@ -45,7 +45,7 @@ export interface Rerun {
 interface PeriodFacts extends PeriodWrites, Pick<Evidence, 'ownInputs'> {
   records: readonly CheckedRecord[];
   presentReads: readonly PresentRead[];
-  /** Set for a pipeline of which no run shows the steps. `formerName` is from former-names.ts. */
+  /** Set for a pipeline of which no run shows the steps. `formerName` is from former-names.ts, and counts only if not even the open run shows them. */
   unknownSteps?: { formerName: string | undefined };
 }
 

@@ -37,6 +37,8 @@ it.skipIf(lacksMounts())('kept data gives way to a write, except what a running 
     const tasks = { a: query(rowsOf(v)), b: query('from a', { output: '/b' }), c: query('from a', { output: { table: 'c' } }) };
     await run(tasks, { name: 'writer' });
   }
+  // A version's age counts from its first measurement, and the trial is to be younger.
+  await eventually(async () => expect((await df()).keptBytes.versions).toBeGreaterThan(15 * MIB));
   await run({ t: query(rowsOf(3), { output: '/t' }) }, { name: 'tried', trial: true });
   const before = await eventually(async () => {
     const space = await df();

@@ -35,8 +35,6 @@ export async function repair(context: Context, { day, job: index, downstream, fo
     const isPlanned = runs.some((run) => run.job === nameOf(job) && run.period === date);
     assert(note || isPlanned || !wrong.includes(date), `the repair neither runs nor names ${date}`);
     if (!forces || !note?.includes(`feitian job backfill ${nameOf(job)} --from ${date} --to ${date}`)) continue;
-    // Such a note warns that rows may be repeated, and can't say which.
-    if (note.includes('may replace or repeat')) continue;
     for (const target of note.includes('delete those rows') ? job.targets : []) {
       await target.deleteBatches(date);
       job.damagedAt[target.side] = job.runs.length;
@@ -54,7 +52,7 @@ async function backfill({ client, jobs, say }: Context, root: PlayedJob, options
   await started.result().catch(() => {});
 
   for (const [workflowId] of await childIdsOf(started)) {
-    const { job: name, period: date, keepsRows } = plan.runs.find(({ job, date }) => backfilledJobId(job, date) === workflowId)!;
+    const { job: name, period: date, keepsRows, checksSteps } = plan.runs.find(({ job, date }) => backfilledJobId(job, date) === workflowId)!;
     const job = jobs.find((each) => nameOf(each) === name)!;
     const isHistory = options.only && keepsDays(job) && readsPresent(job);
     const run = await job.prepare(date, { input: isHistory ? lastRunOf(job, date)?.input : undefined });
@@ -63,7 +61,7 @@ async function backfill({ client, jobs, say }: Context, root: PlayedJob, options
       for (const jobName of options.only ? [false, true] : [job.code.jobName])
         run.load?.replaces.push(batchOf(date, { parameter, jobName }));
     const ended = await job.awaitEnd(run, client.workflow.getHandle(workflowId));
-    job.judge(ended, ...(keepsRows && run.load?.rows.length === 0 ? ['InputNotFound'] : []));
+    job.judge(ended, ...(keepsRows && run.load?.rows.length === 0 ? ['InputNotFound'] : []), ...(checksSteps ? ['InvalidBackfill'] : []));
     job.record(ended);
   }
   for (const job of jobs) await job.compare();
