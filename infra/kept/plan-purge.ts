@@ -7,7 +7,6 @@ import { type Queryable, rows } from '../../services/base/database.ts';
 import { deletedRowsOf } from '../../services/base/deletion-vectors.ts';
 import { quantity } from '../../services/base/units.ts';
 import { isOssPath } from '../../services/datasets/core/object-path.ts';
-import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
 import { FAILED_JOBS_DIRECTORY, TRIALS_DIRECTORY } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isPath } from '../../services/lineage/core/locations.ts';
 import { runs } from '../../services/lineage/tables.ts';
@@ -59,7 +58,7 @@ export async function planPurge(
   const made = all.locations.filter((location) => location !== table && mayWrite(location));
   const forbidden = wanted.jobs.length - jobs.length + wanted.locations.length - locations.length;
   const notReached = [
-    made.length > 0 && `the current content of ${briefly(made)}; their jobs must have run again since the rows were deleted`,
+    made.length > 0 && `the current content of ${made.join(', ')}; their jobs must have run again since the rows were deleted`,
     all.jobs.length + all.locations.length > wanted.jobs.length + wanted.locations.length &&
       'what is kept of the outputs that were made from the table; add --downstream',
     forbidden > 0 &&

@@ -109,7 +109,7 @@ const jobs: Row[] = [
 ];
 
 const data: Row[] = [
-  ...team("sql -e 'create table sales.tulip as select 1 as a'", "sql -e 'from sales.tulip'"),
+  ...team("sql -e 'create table sales.tulip as select 1 as a'", "sql -e 'from sales.tulip'", 'purge sales.tulip --yes'),
   ...filtered("sql -e 'show tables'", 'oss ls'),
   ...admin(
     ...['mb tulips', 'rb tulips', 'quota set sales --objects 1000', 'quota clear sales'].map((verb) => `oss ${verb}`),

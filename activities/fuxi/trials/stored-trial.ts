@@ -33,7 +33,8 @@ export interface StoredTrial extends TrialToHold {
 
 export const trialPath = (runId: string): string => `${TRIALS_DIRECTORY}/${runId}`;
 
-export const noTrial = (): Error => refuse('TrialOutdated', 'the trial is not kept any more: it was promoted already, or has expired');
+export const noTrial = (): Error =>
+  refuse('TrialOutdated', 'the trial is not kept any more: it was promoted already, has expired, or was removed for space or by a purge');
 
 export const readTrial = (pangu: PanguClient, runId: string): Promise<StoredTrial | undefined> =>
   readStored<StoredTrial>(pangu, trialPath(runId)).catch(ignoreCodes('ENOENT'));

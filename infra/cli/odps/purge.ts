@@ -42,9 +42,9 @@ export function register(program: Command): void {
 }
 
 async function purge(temporal: Temporal, table: string, { downstream, dryRun, yes, json }: PurgeOptions): Promise<PurgeResult> {
-  if (dryRun || !yes) {
-    const plan = await withWaitNotice('for the plan', resultOf<PurgeResult>(await start(temporal, { table, downstream, preview: true })));
-    if (dryRun) return plan;
+  const plan = await withWaitNotice('for the plan', resultOf<PurgeResult>(await start(temporal, { table, downstream, preview: true })));
+  if (dryRun) return plan;
+  if (!yes) {
     if (!json) print(sanitizeText(describePurge(plan)));
     const reply = json ? undefined : await ask("This can't be undone. Purge? [y/N]");
     if (reply === undefined) throw new UsageError('add --yes to purge, or --dry-run to see only the plan');

@@ -25,7 +25,7 @@ export const undoPublications = (storage: Storage, stores: UndoStorage): Partici
 });
 
 const NAMED_MAX = 3;
-const NOT_KEPT = 'is not kept any more, because its time was over or the space was needed';
+const NOT_KEPT = 'is not kept any more, because its time was over, the space was needed, or it was purged';
 
 async function undoEntry(storage: Storage, stores: UndoStorage, tx: Queryable, entry: typeof journal.$inferSelect): Promise<void> {
   if (entry.state !== 'kept')

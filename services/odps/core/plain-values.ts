@@ -81,7 +81,8 @@ const [DAY, TIME] = [String.raw`[1-9]\d{3}-\d\d-\d\d`, String.raw`([01]\d|2[0-3]
 const SPELLINGS: Readonly<Record<string, RegExp>> = {
   BOOLEAN: /^(true|false)$/,
   // Whole numbers with more digits might be rounded, which is an error.
-  DOUBLE: /^(?!-?\d{16,}$|-0[.0]*($|e))-?(0|[1-9]\d{0,30})(\.\d{1,30})?(e[-+]?\d\d?)?$/,
+  DOUBLE:
+    /^(?!-?\d{16,}$|-0[.0]*($|e))-?(0|[1-9]\d{0,30})(\.\d{1,30})?(e[-+]?\d\d?)?$|^-?[1-9](\.\d{1,30})?e[-+]?([12]\d\d|30[0-7])$|^(-?Infinity|NaN)$/,
   FLOAT: /^(?!-0[.0]*$)-?(0|[1-9]\d{0,6})(\.\d{1,20})?$/,
   UUID: /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/,
   DATE: new RegExp(`^${DAY}$`),

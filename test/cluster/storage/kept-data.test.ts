@@ -53,5 +53,5 @@ it.skipIf(lacksMounts())('kept data gives way to a write, except what a running 
   await test.pangu.unlink('/live', { skipTrash: true });
   await writeFile(join(dir, 'go-on'), '');
   expect((await resultOf(reader)).values).toEqual({ sum: [{ v: 1_300_000 }] });
-  expect(await sql("select (select sum(v)::int from c), sum(v)::int from '/b'")).toEqual([[2_600_000, 2_600_000]]);
+  expect(await sql("select (select sum(v)::int from c), sum(v)::int from 'pangu://local/b'")).toEqual([[2_600_000, 2_600_000]]);
 });

@@ -66,6 +66,7 @@ const TIMES = /^(19|20|00)[02][04]-(02|12|13)-(01|29|30)[ T]2[34]:59:(00|59|60)(
 
 test.each<[string, RegExp]>([
   ...['SMALLINT', 'BIGINT', 'DECIMAL(6,2)', 'DOUBLE', 'FLOAT'].map((type): [string, RegExp] => [type, NUMBERS]),
+  ['DOUBLE', /^-?(Infinity|NaN|[019](\.[0-9]{16})?e[-+][23]0[0-9])$/],
   ['VARCHAR', /^([0-9.]{1,3}|null|[a'"\\\né😀 ]{0,5})$/u],
   ['DATE', /^(19|20|00)[02][04]-(02|12|13)-(01|29|30)$/],
   ['TIMESTAMP', TIMES],
