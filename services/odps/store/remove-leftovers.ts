@@ -25,12 +25,12 @@ export const IS_PINNED = sql`(exists (select from odps.pins where table_id = f.t
 type Files = Pick<PanguClient, 'glob' | 'unlink' | 'rm'>;
 
 export async function removeLeftovers(db: Database, pangu: Files, nowMs: number): Promise<void> {
+  await db.execute(sql`delete from odps.readers where expires_at < ${new Date(nowMs - HOUR_MS).toISOString()}`);
   await removeExpiredVersions(db, pangu, new Date(nowMs - PAST_VERSION_MS).toISOString());
   await db.execute(sql`delete from odps.pending_files where created_at < ${new Date(nowMs - UNPUBLISHED_MS).toISOString()}`);
   const found = await pangu.glob(`${TABLES_DIRECTORY}/**`);
   const old = found.filter(({ modifiedAtMs }) => modifiedAtMs < nowMs - UNPUBLISHED_MS).map(({ path }) => path);
   for await (const paths of inBatches(old, FILES_AT_ONCE)) await unlinkUnreferenced(db, pangu, paths);
-  await db.execute(sql`delete from odps.readers where expires_at < now()`);
   await db.execute(sql`delete from odps.former_names n where not exists (select from odps.tables where id = n.table_id)
     and not exists (select from odps.past_files where table_id = n.table_id)`);
   await removeDirectories(db, pangu, nowMs - UNPUBLISHED_MS);

@@ -146,8 +146,8 @@ describe('a transaction', () => {
 
   test('gives its own files to a query that runs in stages', async () => {
     await a(`begin; ${FUNCTION}; insert into u values (7)`);
-    const own = await unpublishedFiles();
     await a('select f(n) from u');
+    const own = await unpublishedFiles();
     expect(own).toHaveLength(1);
     expect(JSON.stringify(odps.large.at(-1)!.plan)).toContain(own[0]);
   });
@@ -159,7 +159,7 @@ describe('a transaction', () => {
   });
 
   test('is refused when it is so old that its files may be deleted', async () => {
-    await a('begin; insert into t values (3)');
+    await a('begin; insert into t select 3');
     vi.spyOn(Date, 'now').mockReturnValueOnce(Date.now() + 13 * 3_600_000);
     expect(await a('commit')).toBe('53400');
     expect(await a(T)).toEqual([1, 2]);
