@@ -58,7 +58,8 @@ export async function planPurge(
   const made = all.locations.filter((location) => location !== table && mayWrite(location));
   const forbidden = wanted.jobs.length - jobs.length + wanted.locations.length - locations.length;
   const notReached = [
-    made.length > 0 && `the current content of ${made.join(', ')}; their jobs must have run again since the rows were deleted, and "feitian lineage ${table}" shows which are stale`,
+    made.length > 0 &&
+      `the current content of ${made.join(', ')}; their jobs must have run again since the rows were deleted, and "feitian lineage ${table}" shows which are stale`,
     all.jobs.length + all.locations.length > wanted.jobs.length + wanted.locations.length &&
       'what is kept of the outputs that were made from the table; add --downstream',
     forbidden > 0 &&

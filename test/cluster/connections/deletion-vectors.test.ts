@@ -150,7 +150,9 @@ it('a compaction in tasks, and a merge that changes no value, leave readers fres
 
   const changed = await start(merge('large', rowsOf('1, 700000, 800', 'if(i = 699201, 5, 1)')), { trial: true });
   await resultOf(changed);
-  expect(await answer('diff', changed.workflowId)).toMatchObject({ outputs: [{ rows: { added: { count: 0 }, removed: { count: 0 }, changed: { count: 1 } } }] });
+  expect(await answer('diff', changed.workflowId)).toMatchObject({
+    outputs: [{ rows: { added: { count: 0 }, removed: { count: 0 }, changed: { count: 1 } } }],
+  });
   await answer('promote', changed.workflowId);
   expect(await freshness()).toBe('stale');
 });

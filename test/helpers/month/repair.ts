@@ -52,7 +52,12 @@ async function backfill({ client, jobs, say }: Context, root: PlayedJob, options
   await started.result().catch(() => {});
 
   for (const [workflowId] of await childIdsOf(started)) {
-    const { job: name, period: date, keepsRows, checksSteps } = plan.runs.find(({ job, date }) => backfilledJobId(job, date) === workflowId)!;
+    const {
+      job: name,
+      period: date,
+      keepsRows,
+      checksSteps,
+    } = plan.runs.find(({ job, date }) => backfilledJobId(job, date) === workflowId)!;
     const job = jobs.find((each) => nameOf(each) === name)!;
     const isHistory = options.only && keepsDays(job) && readsPresent(job);
     const run = await job.prepare(date, { input: isHistory ? lastRunOf(job, date)?.input : undefined });
