@@ -1,5 +1,6 @@
 /** The features of jobs in combination, against a model. `npm run soak -- month` plays whole months. */
-import { afterAll, beforeAll, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { TABLES_DIRECTORY } from '../../../services/base/deletion-vectors.ts';
 import { checkScenario } from '../../helpers/month/check.ts';
 import { type Action, generateScenario, type JobShape } from '../../helpers/month/scenario.ts';
 import { type Servers, startServers } from '../../helpers/month/servers.ts';
@@ -70,7 +71,20 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
   ],
 };
 
-for (const [name, [job, ...days]] of Object.entries(CASES)) {
+function checkDays(job: JobShape, ...days: Action[][]): Promise<void> {
   const events = days.flatMap((actions, day) => actions.map((action) => ({ day, job: 0, ...action })));
-  it(name, { timeout }, () => checkScenario(servers, { jobs: [job], events }, 0));
+  return checkScenario(servers, { jobs: [job], events }, 0);
 }
+
+for (const [name, each] of Object.entries(CASES)) it(name, { timeout }, () => checkDays(...each));
+
+it('a table with marked rows is right after a promotion, an undo and a restore', { timeout }, async () => {
+  const vectors = async () => (await servers.cluster.pangu.glob(`${TABLES_DIRECTORY}/*/*.dv`)).length;
+  const before = await vectors();
+  await checkDays(
+    { reads: 'changes', mode: 'key', sides: ['inside'], isLarge: true, hasChecks: true },
+    [run, row, run, { ...row, id: 1 }, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, run],
+    [{ kind: 'damage', side: 'inside', how: 'restore' }, run],
+  );
+  expect(await vectors()).toBeGreaterThan(before);
+});

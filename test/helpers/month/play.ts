@@ -51,7 +51,8 @@ class Month {
     for (const [index, shape] of jobs.entries()) {
       const [id, { reads }] = [`m${prefix}_${index}`, shape];
       await servers.postgres(`create schema ${id}`);
-      const input = typeof reads === 'number' ? this.jobs[reads]! : await (reads === 'files' ? fileSource : databaseSource)(servers, id);
+      const input =
+        typeof reads === 'number' ? this.jobs[reads]! : await (reads === 'files' ? fileSource : databaseSource)(servers, id, shape);
       this.jobs.push(new PlayedJob(servers, id, shape, input, this.say));
     }
     await this.applySchedules();

@@ -16,6 +16,8 @@ export interface JobShape {
   hasScript?: boolean;
   /** A function with a `cursor` finds the changes, in place of `since`. */
   hasFunction?: boolean;
+  /** Its source has long rows that never change, so a merge marks rows in a deletion vector. */
+  isLarge?: boolean;
   /** Its tasks are the steps of a pipeline, which may await them before it publishes. */
   pipeline?: 'oneJob' | 'twoJobs';
   hasChecks?: boolean;
@@ -82,8 +84,9 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
   const exportsIds = sides.includes('outside') && random.int(3) === 0;
   const hasScript = reads === 'files' && !pipeline && random.int(2) === 0;
   const hasFunction = reads === 'changes' && random.int(3) === 0;
+  const isLarge = reads === 'changes' && !hasFunction && sides.includes('inside');
   const [hasChecks, hasAfter] = [random.int(2) === 0, isFed && random.int(3) > 0];
-  return { reads, mode, sides, exportsIds, hasScript, hasFunction, pipeline, hasChecks, hasAfter };
+  return { reads, mode, sides, exportsIds, hasScript, hasFunction, isLarge, pipeline, hasChecks, hasAfter };
 }
 
 /** Independent events would seldom meet: a retry needs a failure, and a restore needs a change. */

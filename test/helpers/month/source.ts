@@ -1,6 +1,7 @@
 /** The input of a job that no other job feeds. Each change is made to the real source and to its model. */
+import { createHash } from 'node:crypto';
 import type { Table } from './model.ts';
-import { STEADY_ID } from './scenario.ts';
+import { type JobShape, STEADY_ID } from './scenario.ts';
 import type { Servers } from './servers.ts';
 
 type Values = Map<number, number | null>;
@@ -36,19 +37,30 @@ export function fileSource({ put }: Servers, directory: string): Source {
   };
 }
 
-export async function databaseSource({ postgres }: Servers, schema: string): Promise<Source> {
+/** Together these exceed the size from which a file gets a deletion vector, also when they are compressed. */
+const LONG_ROWS = Array.from({ length: 32 }, (_, i) => ({
+  id: -1 - i,
+  v: i,
+  text: createHash('shake128', { outputLength: 10_000 }).update(String(i)).digest('base64'),
+}));
+
+export async function databaseSource({ postgres }: Servers, schema: string, { isLarge }: JobShape): Promise<Source> {
   const values = valuesOf([0, 1, 2, 3, STEADY_ID, STEADY_ID + 1], 10);
+  const longRows = isLarge ? LONG_ROWS : [];
   const has = { sourceColumn: false, sourceView: false };
   const lastId = () => STEADY_ID + Number(has.sourceView);
   const view = () =>
-    `create or replace view ${schema}.shown as select id, v, updated_at ${has.sourceColumn ? ', -id as tag' : ''}
+    `create or replace view ${schema}.shown as select id, v, ${isLarge ? 'text,' : ''} updated_at ${has.sourceColumn ? ', -id as tag' : ''}
      from ${schema}.source where id <= ${lastId()}`;
-  await postgres(`create table ${schema}.source (id int primary key, v int, updated_at timestamptz default now() - interval '2 days');
+  await postgres(`create table ${schema}.source (id int primary key, v int, updated_at timestamptz default now() - interval '2 days', text text);
     insert into ${schema}.source values ${[...values].map((row) => `(${row})`)}; ${view()}`);
+  for (const { id, v, text } of longRows) await postgres(`insert into ${schema}.source values (${id}, ${v}, '2020-01-01', '${text}')`);
   return {
     read: async () => ({
-      columns: { ...COLUMNS, ...(has.sourceColumn && { tag: 'INTEGER' }) },
-      rows: [...values].filter(([id]) => id <= lastId()).map(([id, v]) => ({ id, v, tag: -id })),
+      columns: { ...COLUMNS, ...(isLarge && { text: 'VARCHAR' }), ...(has.sourceColumn && { tag: 'INTEGER' }) },
+      rows: [...[...values].map(([id, v]) => ({ id, v })), ...longRows]
+        .filter(({ id }) => id <= lastId())
+        .map((row) => ({ ...row, tag: -row.id })),
     }),
     setRow(_date, id, v) {
       change(values, id, v);

@@ -34,7 +34,9 @@ export class Target {
     }
     const missing = wanted.filter((line) => !found.includes(line) || !found.splice(found.indexOf(line), 1));
     const lines = [...missing.map((line) => `  lacks ${line}`), ...found.map((line) => `  has   ${line}`)];
-    return lines.length > 0 ? [`the table ${this.name}`, ...lines].join('\n') : undefined;
+    return lines.length > 0
+      ? [`the table ${this.name}`, ...lines.map((line) => line.replace(/(text=.{8})\S+/, '$1…'))].join('\n')
+      : undefined;
   }
 
   async #rows(): Promise<Row[]> {
