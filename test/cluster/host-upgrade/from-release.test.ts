@@ -1,4 +1,4 @@
-/** Upgrades three hosts of the last release to this version under the workload, which has jobs and a schedule, and back. Needs root on Linux. */
+/** Upgrades hosts of the last release to this version, and takes them back. Needs root on Linux. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -20,8 +20,28 @@ async function installRelease(directory: string): Promise<string> {
   return join(directory, 'infra/bin/feitian.mjs');
 }
 
-test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))(
-  'hosts of the last release are upgraded and taken back, and lose nothing',
+const onHosts = test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()));
+
+onHosts('the way back is open until the first deletion vector is written', { timeout: 3_600_000 }, async () => {
+  await fetchPrograms();
+  await withHosts(1, async (hosts) => {
+    const host = hosts.all[0]!;
+    const sql = async (text: string) => (await host.feitian('sql', '--csv', '-e', text)).trim().split('\n').at(-1);
+    host.program = await installRelease(join(hosts.dir, 'release'));
+    await host.init(...HOST_FLAGS);
+    await sql('create table t as select range as id, md5(range::text) as text from range(100000)');
+    host.program = COMMAND;
+    await host.feitian('upgrade');
+    await host.feitian('upgrade', '--rollback', '--check');
+
+    await sql('delete from t where id = 7');
+    await expect(host.feitian('upgrade', '--rollback')).rejects.toThrow('cannot read tables data in format 2');
+    expect(await sql('select count(text) from t')).toBe('99999');
+  });
+});
+
+onHosts(
+  'three hosts are upgraded and taken back under a workload with jobs and a schedule, and lose nothing',
   { timeout: 7_200_000 },
   async () => {
     await fetchPrograms();
