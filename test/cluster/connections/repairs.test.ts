@@ -169,7 +169,7 @@ test('a repair spares the snapshots of a pipeline', async () => {
 });
 
 test('a repair assesses the steps of a new version of a pipeline before they publish', async () => {
-  await database.query('create table stock as select 1 as id, 99 as v');
+  await database.query('create table prices as select 1 as id, 99 as v');
   await mkdir(local('changing'));
   async function repairWith(rows: string, output = 'partition: { day: date }'): Promise<string> {
     await writeFile(
@@ -190,7 +190,7 @@ test('a repair assesses the steps of a new version of a pipeline before they pub
   expect(await repairWith('select 1 as id, 3 as v', 'append: true, partition: { day: date }')).toContain(
     'has written to changing without append',
   );
-  expect(await repairWith(`from \${table({ connection: 'shop', table: 'stock' })}`)).toContain("replaces that history with today's data");
+  expect(await repairWith(`from \${table({ connection: 'shop', table: 'prices' })}`)).toContain("replaces that history with today's data");
   expect(await all('changing')).toEqual([[1, 2]]);
 });
 
