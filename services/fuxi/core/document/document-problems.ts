@@ -35,17 +35,18 @@ export function usableParts(document: unknown): UsableDocument {
     quotaGroup: '',
     priority: 0,
     tasks: Object.fromEntries(
-      named.map(([name, task]) => [name, taskSchema.safeParse(task).data ?? { ...placeholderTask, run: usableRun(task) }]),
+      named.map(([name, task]) => [name, taskSchema.safeParse(task).data ?? { ...placeholderTask, ...usableProgram(task) }]),
     ),
     pipes: Array.isArray(pipes) ? pipes.map((pipe) => pipeSchema.safeParse(pipe).data ?? usablePipe(pipe)) : [],
   };
 }
 
-function usableRun(task: unknown): TaskSpec['run'] {
+/** A program that can be read keeps its input, which it may require. */
+function usableProgram(task: unknown): Pick<TaskSpec, 'run' | 'input'> {
+  const run = taskSchema.shape.run.safeParse(fieldOf(task, 'run')).data;
+  if (run) return { run, input: taskSchema.shape.input.safeParse(fieldOf(task, 'input')).data };
   const operator = fieldOf(fieldOf(task, 'run'), 'operator');
-  return (
-    taskSchema.shape.run.safeParse(fieldOf(task, 'run')).data ?? (typeof operator === 'string' ? { operator } : { command: ['unreadable'] })
-  );
+  return { run: typeof operator === 'string' ? { operator } : { command: ['unreadable'] } };
 }
 
 /** The source and destination of a pipe, if both can be read. */

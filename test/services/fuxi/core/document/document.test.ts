@@ -108,6 +108,14 @@ describe('parseJob', () => {
     ]);
   });
 
+  it('does not miss the input of a task whose other field is wrong', () => {
+    const told = problems((document) => {
+      document.tasks.rows = { run: { sql: 'select 1' } };
+      document.tasks.copy = { run: { command: ['cat'], stdin: 'csv' }, input: 'rows', instances: -1 };
+    });
+    expect(told).toEqual(['tasks.copy.instances: must be "auto" or a whole number from 1 to 100000']);
+  });
+
   it.each([
     ['nothing', undefined],
     ['an empty object', {}],
