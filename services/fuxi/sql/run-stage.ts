@@ -10,6 +10,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { vectorEndingOf } from '../../base/deletion-vectors.ts';
 import { MEMORY_SHARE, openDatabase } from '../../datasets/duckdb/database.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
@@ -109,8 +110,10 @@ async function writeTableFiles(
   const written = await doTableWork(await services.pangu(), { connection, directory }, stage.writes!.work as never, own, to);
   await withWriteErrors(list, () => list.write(Buffer.from(JSON.stringify(written))).then(() => list.close()));
   counts.bytesIn = own.reduce((sum, { size }) => sum + size, 0);
-  counts.recordsIn = written.add.reduce((sum, { rows }) => sum + rows, 0);
-  return { bytesOut: written.add.reduce((sum, { size }) => sum + size, 0), recordsOut: counts.recordsIn };
+  // A deletion vector has the rows and the size of its data file, which was not written again.
+  const dataFiles = written.add.filter(({ path }) => !vectorEndingOf(path));
+  counts.recordsIn = dataFiles.reduce((sum, { rows }) => sum + rows, 0);
+  return { bytesOut: dataFiles.reduce((sum, { size }) => sum + size, 0), recordsOut: counts.recordsIn };
 }
 
 async function publishRows(

@@ -126,7 +126,8 @@ it('seeded merges, statements, compactions, undos and kills give the rows of Pos
 it('a compaction in tasks, and a merge that changes no value, leave readers fresh and trials valid', async () => {
   await create('large', 700_000);
   const change = async (rows: string) => Promise.all([run(merge('large', rows)), mergeInPeer('large', rows)]);
-  await change(rowsOf('1, 700000, 8', 1));
+  const [{ tasks }] = await change(rowsOf('1, 700000, 8', 1));
+  expect(tasks['rows.merge']).toMatchObject({ recordsOut: 0, bytesOut: 0 });
   // Keeps the compaction back until the readers have run.
   const hold = `/.odps/tables/holds/${(await stored('large')).id}/test`;
   await catalogue.db.execute(statement`insert into odps.pending_files (path, writer, renewed_at) values (${hold}, 'test', 'infinity')`);

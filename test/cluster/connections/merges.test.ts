@@ -37,9 +37,9 @@ describe('an output with a key', () => {
   it('changes only the files that have its keys', async () => {
     const rows = (ids: string, v: number) =>
       load(`select range as id, md5(range::text) || md5((-range)::text) as text, ${v} as v from ${ids}`, { table: 'large', key: ['id'] });
-    await run(rows('range(1200000)', 1));
+    const first = await run(rows('range(1200000)', 1));
     const { tasks } = await run(rows('range(1199500, 1200500)', 2));
-    expect(tasks['rows.merge']!.recordsOut).toBeLessThan(600_000);
+    expect(tasks['rows.merge']!.bytesIn).toBeLessThan(first.tasks.rows!.bytesOut / 2);
     expect(await sql('select count(*)::int, count(distinct id)::int, sum(v)::int from large')).toEqual([[1_200_500, 1_200_500, 1_201_500]]);
     expect(Object.keys((await run(rows('range(2000000, 2000010)', 3))).tasks)).not.toContain('rows.merge');
   });

@@ -36,7 +36,7 @@ export function describeDiff({ outputs, notes }: TrialDiff): string {
 export function describeUndo({ job, isPreview, publishedAtMs, outputs, cursors, laterRuns, notUndone }: UndoResult): string {
   return [
     `these ${isPreview ? 'would be' : 'are'} as they were before ${job} published, at ${new Date(publishedAtMs).toISOString()}:`,
-    ...outputs.map(({ name, from }) => `  ${name}${from ? `, from ${from}` : ' (what the job has added is removed)'}`),
+    ...outputs.map(({ name, from }) => `  ${name}${from ? `, from ${from}` : ' (without what the job has written)'}`),
     ...(cursors > 0 ? [`  ${quantity(cursors, 'cursor')}`] : []),
     ...(laterRuns > 0 ? [`that includes ${quantity(laterRuns, 'later run')}`] : []),
     ...notUndone.map((effect) => `not taken back: ${effect}`),
