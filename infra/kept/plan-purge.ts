@@ -26,8 +26,8 @@ type Services = KeptServices & { db: Database };
 const NEVER_REACHED = [
   'backups and the WAL archive, until they expire',
   "the table's sources, exports to other databases and buckets, copies made in SQL or by hand, and the trash",
-  "Temporal's histories and the logs of attempts, which may have the text of queries, results, printed rows and values in errors",
-  "the minimum and maximum of each file's columns in Postgres's own files, until it reuses their space",
+  "Temporal's histories and the logs of attempts, which may have the text of queries, results, the examples of diffs, printed rows and values in errors",
+  "Postgres's own files and WAL, until it reuses their space; they had the examples of failed checks, and the minimum and maximum of columns",
 ];
 
 export async function planPurge(
@@ -55,7 +55,10 @@ export async function planPurge(
   }
   const plan = { table, tables, paths: locations.filter(isPath), jobs: jobs.map(({ job, quotaGroup }) => ({ job, quotaGroup })) };
 
-  const made = all.locations.filter((location) => location !== table && mayWrite(location));
+  // Failed runs and trials name tables that may not exist.
+  const made: string[] = [];
+  for (const location of all.locations.filter((each) => each !== table && mayWrite(each)))
+    if (isPath(location) || (await readDefinition(db, location))) made.push(location);
   const forbidden = wanted.jobs.length - jobs.length + wanted.locations.length - locations.length;
   const notReached = [
     made.length > 0 &&
@@ -77,7 +80,7 @@ async function assertTable(db: Queryable, name: string, isUsed: boolean): Promis
   const found = await readDefinition(db, name);
   if (found?.query) throw ApplicationFailure.nonRetryable(`${name} is a view; purge the tables that it reads`, 'InvalidPurge');
   if (!found && !isUsed && (await rows(db, sql`select from odps.former_names where name = ${name}`)).length === 0)
-    throw ApplicationFailure.nonRetryable(`there is no table ${name}; see: feitian sql "show tables"`, 'InvalidPurge');
+    throw ApplicationFailure.nonRetryable(`there is no table ${name}; see: feitian sql -e "show tables"`, 'InvalidPurge');
 }
 
 async function hasUnknownRuns({ db, pangu }: Services): Promise<boolean> {

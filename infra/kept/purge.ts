@@ -21,7 +21,7 @@ import { filesWithHiddenValues } from '../../services/odps/compaction/hidden-val
 import { ODPS_SERVICE, odpsService } from '../../services/odps/contract.ts';
 import type { PurgePlan, Purger, PurgeStep } from '../../services/odps/purge-contract.ts';
 import { readTables } from '../../services/odps/store/read-tables.ts';
-import { hasSessionBefore } from '../../services/odps/store/readers.ts';
+import { oldestSessionBefore } from '../../services/odps/store/readers.ts';
 import { purgeOrphans, purgePastFiles } from '../../services/odps/store/release-files.ts';
 import { entriesOf } from '../../services/pangu/client.ts';
 import { watchDeletions } from '../../services/pangu/master/chunks/watch-deletions.ts';
@@ -69,10 +69,10 @@ async function runningJob({ db, isRunning }: Services, plan: PurgePlan, before: 
 const awaitEarlier: Step = async (services, plan, signal) => {
   const time = await databaseTime(services.db);
   await waitWhile(signal, () => runningJob(services, plan, time));
-  await waitWhile(
-    signal,
-    async () => (await hasSessionBefore(services.db, time)) && 'an earlier SQL statement or transaction must end first',
-  );
+  await waitWhile(signal, async () => {
+    const since = await oldestSessionBefore(services.db, time);
+    return since !== undefined && `the SQL statement or transaction that began at about ${since} UTC must end first, whatever it has read`;
+  });
 };
 
 const removeOutputs: Step = async (services, plan, signal) => {

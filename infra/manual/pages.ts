@@ -44,6 +44,7 @@ const PAGES_BY_GROUP: PagesByGroup = {
   rds: '[Databases](databases.md)',
   restore: '[Backup](backup.md)',
   sql: '[SQL](sql.md)',
+  purge: '[Erase data](purge.md)',
   rpc: '[Kuafu](design/kuafu.md)',
   run: '[Roles by hand](roles-by-hand.md#multiple-hosts), [settings](configuration.md#settings-of-a-role)',
   up: '[Operations](operations.md#a-local-cluster)',

@@ -15,8 +15,7 @@ export function describePurge({ isPreview, tables, paths, jobs, trials, undos, n
           rewrittenBytes > 0
             ? `; ${quantity(deletedRows, 'deleted row')} and any dropped columns, in ${formatBytes(rewrittenBytes)} of files`
             : '';
-        const versions =
-          pastVersions > 0 ? quantity(pastVersions, 'past version') : 'any files of a dropped or replaced table of this name';
+        const versions = pastVersions > 0 ? quantity(pastVersions, 'past version') : 'no past version, but any files that are left over';
         return `table ${name}: ${versions}${rewrite}`;
       }),
     ),

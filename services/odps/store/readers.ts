@@ -50,6 +50,12 @@ export async function holdForIceberg(db: Queryable, id: string, version: number)
   return holdVersion(db, id, version);
 }
 
-/** Whether a statement or transaction that began before this time may still run. */
-export const hasSessionBefore = async (db: Queryable, time: string): Promise<boolean> =>
-  (await rows(db, sql`select from odps.readers where table_id is null and since < ${time}::timestamptz and expires_at > now()`)).length > 0;
+/** The start of the oldest statement or transaction that began before this time and may still run, in UTC. */
+export async function oldestSessionBefore(db: Queryable, time: string): Promise<string | undefined> {
+  const [oldest] = await rows<{ since: string }>(
+    db,
+    sql`select to_char(since at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS') as since from odps.readers
+      where table_id is null and since < ${time}::timestamptz and expires_at > now() order by 1 limit 1`,
+  );
+  return oldest?.since;
+}

@@ -90,13 +90,17 @@ it('after a purge, also one whose worker is killed, no file of Pangu or of a nod
   expect((await localFilesWithValue()).length).toBeGreaterThan(6);
 
   expect(await purge('people')).toMatchObject({ code: 2, stdout: expect.stringMatching(/1 deleted row.*1 trial.*--downstream.*backups/s) });
-  expect(await purge('nobody', '--yes')).toMatchObject({ code: 1, stderr: expect.stringContaining('there is no table nobody') });
+  const unknown = await purge('nobody', '--yes');
+  expect(unknown).toMatchObject({ code: 1, stderr: expect.stringContaining('there is no table nobody') });
+  const advice = /feitian (sql) (\S+) "(.*)"/.exec(unknown.stderr)!.slice(1);
+  expect((await feitian([...advice, '--dir', test.dir])).stdout).toContain('people');
   expect(await sql('select count(*)::int from people at (version => 1)')).toEqual([[20_000]]);
   const purging = purge('people', '--downstream', '--yes', '--json');
   await eventually(async () => expect(await entriesOf(test.pangu, TRIALS_DIRECTORY)).toEqual([]));
   await test.cluster.kill('masters');
   const { code, stdout, stderr } = await purging;
   expect(code, stderr).toBe(0);
+  expect(JSON.parse(stdout).notReached[0]).toMatch(/^the current content of (copied, \/report|\/report, copied);/);
   expect(JSON.parse(stdout)).toMatchObject({ paths: ['/report'], jobs: [{ job: 'failing' }, { job: 'load' }, { job: 'report' }] });
 
   expect([await panguFilesWithValue(), await localFilesWithValue()]).toEqual([[], []]);
