@@ -7,6 +7,7 @@ import { fileSelector, selectFiles } from '../../../services/fuxi/core/plan/tabl
 import type { ColumnCondition } from '../../../services/fuxi/tables-contract.ts';
 import type { Output } from '../../../services/lineage/contract.ts';
 import { forgetOld } from '../../../services/lineage/forget-old.ts';
+import { createRunLog } from '../../../services/lineage/runs.ts';
 import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
 import { type LineageUnderTest, startLineage } from './lineage-under-test.ts';
@@ -209,6 +210,15 @@ test('a caller learns no names that it may not read', async () => {
     withheld: 2,
   });
   await expect(service.describe({ location: 'secret_table' })).rejects.toMatchObject({ code: 'PermissionDenied' });
+});
+
+test('the examples of failed checks need the rights on all that their run reads and writes', async () => {
+  const [log, request] = [createRunLog(jobs.db), { runId: newId(), task: 'rows.checks' }];
+  const run = { runId: request.runId, workflowId: 'checked', job: 'checked', quotaGroup: 'sales', keptDirectory: '/kept', reused: [] };
+  await log.begin({ ...run, reads: ['/source'], writes: ['staff.people'] });
+  await log.keepExamples(request.runId, request.task, ['a row']);
+  const examplesWithout = async (word: string) => (await jobs.serviceFor(new RegExp(`^(?!.*${word})`)).checkExamples(request)).examples;
+  expect(await Promise.all(['other', 'source', 'staff', 'sales'].map(examplesWithout))).toEqual([['a row'], [], [], []]);
 });
 
 test('odd names are recorded as they are, and wrong targets are refused', async () => {
