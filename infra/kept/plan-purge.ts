@@ -48,6 +48,7 @@ export async function planPurge(
     const deletedRows = files.reduce((sum, { path }) => sum + deletedRowsOf(path), 0);
     tables.push({
       name,
+      ...(!found && { isMissing: true }),
       pastVersions: versions.slice(0, -1).filter(({ isKept }) => isKept).length,
       deletedRows,
       rewrittenBytes: sizeOfFiles(files),

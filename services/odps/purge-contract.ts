@@ -19,8 +19,8 @@ export interface PurgedJob {
 
 export interface PurgePlan {
   table: string;
-  /** `rewrittenBytes`: the current files with deleted rows or dropped columns. */
-  tables: { name: string; pastVersions: number; deletedRows: number; rewrittenBytes: number }[];
+  /** `rewrittenBytes`: the current files with deleted rows or dropped columns. A missing table was dropped, renamed or never published. */
+  tables: { name: string; isMissing?: boolean; pastVersions: number; deletedRows: number; rewrittenBytes: number }[];
   /** The directories and prefixes whose replaced content goes. */
   paths: string[];
   /** The jobs that lose their kept outputs, failed runs, trials and examples of failed checks. */

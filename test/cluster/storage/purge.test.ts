@@ -90,6 +90,7 @@ it('after a purge, also one whose worker is killed, no file of Pangu or of a nod
   expect((await localFilesWithValue()).length).toBeGreaterThan(6);
 
   expect(await purge('people')).toMatchObject({ code: 2, stdout: expect.stringMatching(/1 deleted row.*1 trial.*--downstream.*backups/s) });
+  expect((await purge('folks', '--dry-run')).stdout).toContain('folks, which was dropped, renamed or never published');
   const unknown = await purge('nobody', '--yes');
   expect(unknown).toMatchObject({ code: 1, stderr: expect.stringContaining('there is no table nobody') });
   const advice = /feitian (sql) (\S+) "(.*)"/.exec(unknown.stderr)!.slice(1);
