@@ -20,6 +20,7 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'planUndo',
   'checkAfter',
   'planQuery',
+  'planPurge',
 ] satisfies (keyof Activities)[];
 
 /** These types write the documents of the jobs that they start. */
