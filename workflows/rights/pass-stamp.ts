@@ -16,6 +16,7 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'planFailureTasks',
   'forecastJob',
   'admitPromotion',
+  'planBackfill',
   'planDiff',
   'planUndo',
   'checkAfter',

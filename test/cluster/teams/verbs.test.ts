@@ -32,6 +32,11 @@ const FILES = {
   'tulip.csv': 'a\ntulip-row\n',
   'job.json': JOB,
   'scheduled.json': { ...JOB, schedule: { cron: '0 0 1 1 *' } },
+  'feed.json': { ...job('feed', { run: { sql: 'select 1 as n' }, output: '/teams/sales/feed/{date}' }), schedule: { cron: '0 0 1 1 *' } },
+  'follower.json': {
+    ...job('follower', { run: { sql: "from '/teams/sales/feed/{date}'" }, output: '/teams/ads/follower/{date}' }),
+    ...{ quotaGroup: 'ads', schedule: { cron: '0 0 1 1 *' } },
+  },
   'waiting.json': job('tulip-waits', { run: { command: ['sleep', '600'] } }),
   'groups.json': { groups: {} },
   'flow/flow.ts': "export const config = { quotaGroup: 'sales' };\nexport async function tulipFlow() {}\n",
@@ -141,4 +146,13 @@ describe.each(Object.entries(ROWS))('%s', (_, rows) => {
     for (const caller of CALLERS) problems.push(await problemOf(row, caller));
     expect(problems.filter(Boolean)).toEqual([]);
   });
+});
+
+test("a member's repair plans no job of another team", async () => {
+  expect(await run('ann', 'job apply feed.json')).toMatchObject({ code: 0 });
+  expect(await run('admin', 'job apply follower.json')).toMatchObject({ code: 0 });
+  const line = 'job backfill feed --from 2026-01-01 --to 2026-01-01 --only missing --downstream --dry-run --json';
+  await vi.waitUntil(async () => (await run('admin', line)).stdout.includes('follower'), 60_000);
+  const { code, stdout, stderr } = await run('ann', line);
+  expect([code, stdout.includes('feed'), stdout.includes('follower')], stdout + stderr).toEqual([0, true, false]);
 });
