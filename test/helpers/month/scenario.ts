@@ -84,7 +84,7 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
   const exportsIds = sides.includes('outside') && random.int(3) === 0;
   const hasScript = reads === 'files' && !pipeline && random.int(2) === 0;
   const hasFunction = reads === 'changes' && random.int(3) === 0;
-  const isLarge = reads === 'changes' && !hasFunction && sides.includes('inside');
+  const isLarge = reads === 'changes' && !hasFunction && sides.includes('inside') && random.int(3) > 0;
   const [hasChecks, hasAfter] = [random.int(2) === 0, isFed && random.int(3) > 0];
   return { reads, mode, sides, exportsIds, hasScript, hasFunction, isLarge, pipeline, hasChecks, hasAfter };
 }
