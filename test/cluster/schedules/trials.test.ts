@@ -237,6 +237,17 @@ describe('the diff of a directory', () => {
   });
 });
 
+it('a trial that has skipped all its tasks can be promoted', async () => {
+  await sql('create table steady as select 1 as n');
+  const tasks = { t: query('from steady', { output: { table: 'steady_copy', key: ['n'] } }) };
+  await run(tasks);
+  await run(tasks);
+  const id = await run(tasks, { trial: true });
+  expect(await exists(`${jobDirectory((await requireJob(test.temporal, id)).runId)}/t`)).toBe(false);
+  await promote(id);
+  expect(await sql('from steady_copy')).toEqual([[1]]);
+});
+
 it('a trial expires after a week, with its tables and files', async () => {
   const id = await run({ t: query('select 1 as n', { output: { table: 'expiring' } }) }, { trial: true });
   const { runId } = await requireJob(test.temporal, id);
