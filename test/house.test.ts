@@ -72,7 +72,8 @@ const base: Rule = (target) => layerOf(target) === 'base';
 /** Fuxi's runner imports single files of `datasets`, so that it loads only what its task needs. */
 const datasetsForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && moduleOf(target) === 'services/datasets';
 /** Fuxi's runner loads ODPS's code for writing tables, and none of its servers. */
-const tablesForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && target === 'services/odps/tasks/do-table-work.ts';
+const tablesForFuxi: Rule = (target, from) =>
+  moduleOf(from) === 'services/fuxi' && /^services\/odps\/tasks\/(do-table-work|update-copy)\.ts$/.test(target);
 /** Fuxi's runner loads only the driver that its connection needs. */
 const driversForFuxi: Rule = (target, from) =>
   moduleOf(from) === 'services/fuxi' && /^services\/connections\/(databases|buckets)\.ts$/.test(target);

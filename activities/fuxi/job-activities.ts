@@ -13,6 +13,7 @@ import { createPrepareLoads } from './publish/prepare-loads.ts';
 import { createPublishJob } from './publish/publish-job.ts';
 import { createIndexOutputs } from './reuse/keep-outputs.ts';
 import { createExchange } from './run/exchange.ts';
+import { createMirrorSteps } from './run/mirror-steps.ts';
 import { createReadFacts } from './run/read-facts.ts';
 import { createReadRows } from './run/read-rows.ts';
 import { createCheckAfter } from './schedule/check-after.ts';
@@ -32,6 +33,7 @@ export const createJobActivities = (services: FuxiServices & ScheduleServices) =
   planFailureTasks: createPlanFailureTasks(services),
   sizeStage: createSizeStage(services),
   sizeExtract: createSizeExtract(services),
+  ...createMirrorSteps(services),
   readFacts: createReadFacts(services),
   exchange: createExchange(services),
   // The same, under the names that the Web UI shows (workflows/fuxi/short-steps.ts).

@@ -13,7 +13,8 @@ const HEADER = `// Generated from core/document/document-schema.ts by \`npm run 
 export type JobValue = string | number | boolean | null | JobValue[] | { [key: string]: JobValue };
 `;
 
-const { run, requirements, instances } = taskSchema.shape;
+const { requirements, instances } = taskSchema.shape;
+const run = taskSchema.shape.run.unwrap();
 const { source, destination } = pipeSchema.shape;
 
 const INTERFACES: Record<string, Schema> = {

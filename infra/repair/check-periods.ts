@@ -5,7 +5,7 @@ import { compareRecorded } from '../../activities/fuxi/reuse/recorded-programs.t
 import { outputKey, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
 import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import { onDemand } from '../../services/base/on-demand.ts';
-import { declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
+import { type DeclaredOutput, declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { IMAGE_DIGEST } from '../../services/fuxi/core/reuse/task-definition.ts';
@@ -145,7 +145,16 @@ async function checkPipeline(context: PeriodContext): Promise<Finding[]> {
 /** Compares each output that the schedule's document has for this period with its record. */
 async function checkDeclaredOutputs({ sources, history, records, period }: PeriodContext): Promise<Finding[]> {
   const job = await sources.jobAt(history.document!, period.run!.date);
-  const outputs = declaredOutputs(job);
+  // Only lineage knows the copies of a mirror. Those of its last run stand for them all.
+  const copiesOf = (task: string): DeclaredOutput[] => {
+    const own = [...records.byOutput.values()].filter((record) => record.task === task && record.job === job.name);
+    const lastMs = own.reduce((max, { publishedAtMs }) => Math.max(max, publishedAtMs), 0);
+    return own.filter(({ publishedAtMs }) => publishedAtMs === lastMs).map(({ output }) => ({ task, table: output.location }));
+  };
+  const outputs = declaredOutputs(job).flatMap((output) => {
+    const copies = job.tasks[output.task]!.program.kind === 'mirror' ? copiesOf(output.task) : [];
+    return copies.length > 0 ? copies : [output];
+  });
   if (outputs.length === 0) return [unknown('it publishes nothing, so it has no lineage')];
   const findings: Finding[] = [];
   const own: CheckedRecord[] = [];

@@ -10,7 +10,7 @@ import { quotedName } from '../../services/base/sql-quote.ts';
 import { openDatabase } from '../../services/datasets/duckdb/database.ts';
 import { parseSql } from '../../services/datasets/duckdb/syntax-tree.ts';
 import { type DeclaredInput, declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
-import { isExtract, type Job, type Task } from '../../services/fuxi/core/document/job.ts';
+import { isExtract, type Job, readsDatabase, type Task } from '../../services/fuxi/core/document/job.ts';
 import { sourcesOf, upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
@@ -50,7 +50,7 @@ export async function findPresentReads(document: JsonObject, job: Job, other: Jo
     const own = boundsByTask.get(name) ?? UNBOUNDED;
     const bounds = { isClosed: own.isClosed || later.isClosed, columns: [...own.columns, ...later.columns] };
     const reads: Read[] = bounds.isClosed ? ['byDay'] : [];
-    if (isExtract(task.program)) return [...reads, { kind: 'database', name: task.program.connection, isByDay: bounds.isClosed }];
+    if (readsDatabase(task.program)) return [...reads, { kind: 'database', name: task.program.connection, isByDay: bounds.isClosed }];
     const [{ inputs, sources }, twins] = [dataOf(job, task), dataOf(other, twin).inputs];
     const passed = { ...bounds, isClosed: bounds.isClosed && inputs.length + sources.length === 1 };
     for (const [i, input] of inputs.entries()) {

@@ -1,6 +1,7 @@
 /** What a container does with an outside database. All methods throw a ConnectionError whose message has no password. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { LooseColumn } from './keys-contract.ts';
+import type { MirrorSession } from './mirror-contract.ts';
 
 export type DatabaseKind = 'postgres' | 'mysql';
 
@@ -97,6 +98,7 @@ export interface DatabaseSession {
   join(snapshot: Snapshot): Promise<void>;
   /** Streams one part. `use` gets a DuckDB query that it may describe, and must run exactly once. Rejects unless that has seen all rows. */
   read(snapshot: Snapshot, part: Part, workspace: Workspace, use: (query: string) => Promise<unknown>): Promise<void>;
+  mirror: MirrorSession;
   /**
    * Changes nothing, and refuses what `writeAll` would refuse, except for the violations of constraints.
    * @returns for each table that needs all rows instead of the recent changes, what has happened to it

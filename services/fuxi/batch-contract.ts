@@ -6,6 +6,7 @@ import type { LibraryRequest } from '../libraries/contract.ts';
 import type { Container, FuxiCode, InstanceValues, Program, Resources, SideInputs, TaskInput, TaskOutput } from './contract.ts';
 import type { InputRight } from './debug-contract.ts';
 import type { FileSettings, Rejected, Rest, SliceOrder, UnitRange } from './files-contract.ts';
+import type { MirroredTable, MirrorProgress } from './mirror-contract.ts';
 
 export interface BatchRequest extends FileSettings {
   job: { workflowId: string; runId: string; name: string; user: string; quotaGroup?: string };
@@ -107,6 +108,8 @@ export interface AttemptReport {
   exports?: ({ rows?: number; whyIncomplete?: string | undefined } & Pick<AttemptReport, 'notes' | 'warnings'>)[];
   databaseId?: string;
   looseColumns?: LooseColumn[] | undefined;
+  /** The tables of a mirror. The workflow adds them. */
+  mirrored?: MirroredTable[];
 }
 
 export interface AttemptOutcome {
@@ -178,6 +181,8 @@ export interface PartialSignal extends BatchResult {
   isInstalling?: boolean;
   /** If set, the signal only says that the running attempt leaves these units to others. */
   left?: { instance: number; attempt: number; rest: Rest };
+  /** If set, the signal only says how far an attempt of a mirror is. */
+  mirrored?: MirrorProgress;
 }
 
 /** The activity's heartbeat details: `done` attempts out of a total `of`. */

@@ -4,6 +4,7 @@ import type { DatabaseExport, DatabaseSource } from '../connections/database-con
 import type { TableFormat } from '../datasets/contract.ts';
 import type { CursorCode, CursorStart, CursorTarget } from './cursors-contract.ts';
 import { savedDirectory } from './files-contract.ts';
+import type { MirrorProgram } from './mirror-contract.ts';
 
 export { connectionName, connectionReference } from '../connections/contract.ts';
 export { KEPT_ROWS_ADVICE, type KeyColumn } from '../connections/keys-contract.ts';
@@ -38,7 +39,7 @@ export interface ExportProgram {
 
 export const exportPortOf = (position: number): string => (position === 0 ? 'input' : `input${position}`);
 
-export type ConnectionProgram = ProbeProgram | ExtractProgram | ExportProgram;
+export type ConnectionProgram = ProbeProgram | ExtractProgram | ExportProgram | MirrorProgram;
 
 /** The key of the connection's URL among the secrets of these tasks. */
 export const URL_SECRET = 'URL';

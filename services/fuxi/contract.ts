@@ -183,7 +183,8 @@ export type Operator = SortProgram | CopyProgram | PartitionProgram | Connection
 
 export const USER_KINDS = ['command', 'function', 'module', 'sql'] as const;
 export const isOperator = (program: Program): program is Operator => !USER_KINDS.some((kind) => kind === program.kind);
-export const usesConnection = (program: Program): program is ConnectionProgram => ['probe', 'extract', 'export'].includes(program.kind);
+export const usesConnection = (program: Program): program is ConnectionProgram =>
+  ['probe', 'extract', 'export', 'mirror'].includes(program.kind);
 
 /** With `stdin` or `stdout`, the command reads or writes a table in that format, instead of lines or key-value records. */
 export interface CommandProgram {

@@ -82,8 +82,8 @@ export interface JobSchedule {
 }
 
 export interface JobTask {
-  /** Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. */
-  run: JobProgram;
+  /** Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. Only a mirror has none. */
+  run?: JobProgram;
   /** The name of an earlier task, a path, or an object with a `path` or a SQL `table`. */
   input?: string | JobInput;
   /** More tables or files, by name. Each instance gets them whole: a function as arguments, and a command as `FEITIAN_INPUT_<NAME>`. */
@@ -177,6 +177,10 @@ export interface JobInput {
   /** For `files` among the `inputs`: the file or directory of the project that they replace, such as `data/features`. A list takes these paths from them. */
   at?: string | string[];
   table?: string;
+  /** For a mirror: the tables and views to copy, such as `public.*`. */
+  tables?: string | string[];
+  /** The tables and columns that a mirror leaves out, such as `sessions` and `users.password_hash`. */
+  except?: string | string[];
   /** A query in the dialect of the connection's database. */
   query?: string;
   /** A column with the time of each row's last change. Each run reads only the rows that have changed since the last one. */
@@ -207,6 +211,8 @@ export interface JobOutput {
   parts?: boolean;
   /** A SQL table, which is created if it does not exist. Its rows, or those of `partition`, are replaced, unless there is `key` or `append`. */
   table?: string;
+  /** For a mirror: the schema of the copies, which is created if it does not exist. */
+  schema?: string;
   /** The rows replace those of `table` that have the same values in these columns, and all others stay. */
   key?: string[];
   /** The rows are added to `table`. Another run for the same date adds them only once. @default false */

@@ -2,6 +2,7 @@
 
 import type { InstanceValues, Resources } from './contract.ts';
 import type { Rejected } from './files-contract.ts';
+import type { MirroredTable } from './mirror-contract.ts';
 
 export const JOB_PHASES = ['waiting', 'planning', 'running', 'publishing', 'done', 'failed', 'cancelled'] as const;
 export type JobPhase = (typeof JOB_PHASES)[number];
@@ -69,6 +70,8 @@ export interface JobProgress extends JobNotes {
   outputs: string[];
   /** SQL tables and partitions that were or will be loaded, if there are any. */
   tables?: string[];
+  /** The tables of each mirror, by task, as far as they are known. */
+  mirrors?: Record<string, MirroredTable[]>;
   /** The outputs with a connection, if there are any. They are written after the publication. */
   exports?: { to: string; isDone: boolean }[];
   /** Set if the outputs are published, but the job is not done: it runs the tasks that come after that, or one of them has failed. */

@@ -5,6 +5,7 @@ import type { TableColumn, TableFormat } from '../datasets/contract.ts';
 import type { TaskCursor } from './connections-contract.ts';
 import type { SqlTableSource } from './core/document/job.ts';
 import type { StoredCursor } from './cursors-contract.ts';
+import type { Mirrors } from './mirror-contract.ts';
 import type { QueryPlan, SqlProgram } from './query-contract.ts';
 
 export interface TableDestination {
@@ -79,6 +80,8 @@ export interface StoredRows extends PartitionedRows {
   defaults: Record<string, string>;
   /** The first day in each column of dates or times. */
   firstDays: Record<string, string>;
+  /** Set if the table is a copy as its job will publish it: the last run that has changed its rows. */
+  changedBy?: string;
 }
 
 /** Files of the cluster, as a query names them. */
@@ -94,6 +97,8 @@ export interface QueryNames {
   tables: Record<string, SqlTableSource>;
   /** The tables' files are not listed, which is much quicker for a large table. */
   withoutFiles?: boolean;
+  /** The directories of mirrors that have run, but not published. Their copies count in place of the published ones. */
+  mirrors?: string[];
 }
 
 export interface ResolvedQuery {
@@ -143,6 +148,8 @@ export interface LoadedTable {
   namesAfter?: string;
   /** For a merge: how many rows of the table or partition it does not replace. */
   keptRows?: number | undefined;
+  /** It stands for all copies of a mirror, and `table` is their schema. */
+  isMirror?: true;
 }
 
 export interface LoadOptions {
@@ -158,6 +165,8 @@ export interface TriedTable {
   before: TriedTable['after'] | undefined;
   after: { columns: Pick<TableColumn, 'name' | 'type'>[]; files: number };
 }
+
+export type TrialRefusal = 'Conflict' | 'TransactionConflict' | 'ReadChanged';
 
 /** Methods throw a DatasetError for what no retry can fix. */
 export interface SqlTables {
@@ -184,16 +193,17 @@ export interface SqlTables {
     looseColumns?: LooseColumn[],
   ): Promise<LoadedTable & { plan?: QueryPlan }>;
   readCursor(cursor: TaskCursor): Promise<StoredCursor>;
+  mirrors: Mirrors;
   /**
    * The change for the participant `tables` of Pangu's `publish`, which makes the loads visible. It refuses with the code `Conflict` if a table's
    * columns are not those that a load has expected. Call `reload` then. After `TransactionConflict`, a merge must begin again.
-   * `destinations` has the names and values as the catalogue has them,
+   * `destinations` has the names and values as the catalogue has them, one for each copy of a mirror,
    * and nothing for a load that is committed already.
    */
   change(loads: readonly LoadedTable[]): Promise<{ change: unknown; destinations: (TableDestination | undefined)[] }>;
   /** Writes the files of these loads again, if their table was created, altered or dropped since. */
   reload(loads: readonly LoadedTable[], signal: AbortSignal): Promise<void>;
   /** Lets queries read the tables as `change` would leave them, with `at (version => '<runId>')`. It returns the codes of a refusal as above. */
-  storeTrial(runId: string, tables: readonly string[], change: unknown): Promise<TriedTable[] | 'Conflict' | 'TransactionConflict'>;
+  storeTrial(runId: string, tables: readonly string[], change: unknown): Promise<TriedTable[] | TrialRefusal>;
   forgetTrial(runId: string): Promise<void>;
 }

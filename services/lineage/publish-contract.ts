@@ -98,6 +98,8 @@ export interface RunLog {
   begin(
     run: Record<'runId' | 'workflowId' | 'job' | 'quotaGroup' | 'keptDirectory', string> & Record<'reads' | 'writes' | 'reused', string[]>,
   ): Promise<void>;
+  /** For the copies of a mirror, which its document does not name. */
+  addWrites(runId: string, tables: string[]): Promise<void>;
   end(runId: string): Promise<void>;
   keepExamples(runId: string, task: string, examples: string[]): Promise<void>;
 }

@@ -10,6 +10,12 @@ export const createRunLog = (db: Queryable): RunLog => ({
   async begin(run) {
     await db.insert(runs).values(run).onConflictDoNothing();
   },
+  async addWrites(runId, tables) {
+    await db.execute(
+      sql`update lineage.runs set writes = (select coalesce(jsonb_agg(distinct name), '[]') from jsonb_array_elements(writes || ${JSON.stringify(tables)}::jsonb) as name)
+        where run_id = ${runId}`,
+    );
+  },
   async end(runId) {
     await db.update(runs).set({ isOpen: false, reused: [] }).where(eq(runs.runId, runId));
   },

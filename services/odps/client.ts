@@ -4,4 +4,4 @@ export { type IcebergHandler, icebergHandler } from './iceberg/handler.ts';
 export { createSqlTables } from './loads/sql-tables.ts';
 export { createTaskCutter } from './stages/cut-task.ts';
 export { nameJobTables } from './stages/name-job-tables.ts';
-export { functionResource, tableResources } from './table-resources.ts';
+export { functionResource, schemaResource, tableResources } from './table-resources.ts';

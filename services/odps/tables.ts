@@ -2,6 +2,7 @@ import { boolean, index, jsonb, pgSchema, primaryKey, text, uuid } from 'drizzle
 import { count, time } from '../base/sql-columns.ts';
 import type { CursorCode } from '../fuxi/cursors-contract.ts';
 import type { SqlFunction } from '../fuxi/query-contract.ts';
+import type { CopyState } from './copies-contract.ts';
 import type { FileRanges, TableColumn } from './core/table-columns.ts';
 import type { CursorMark } from './core/writers.ts';
 import type { StoredTable } from './store/stored-table.ts';
@@ -49,6 +50,8 @@ export const sqlTables = odps.table('tables', {
   spelling: text('spelling'),
   /** Null unless a job has created the table, and empty if its program is unknown (store/table-programs.ts). */
   programs: jsonb('programs').$type<string[]>(),
+  /** Null unless a mirror has created the table (store/copy-states.ts). */
+  mirror: jsonb('mirror').$type<CopyState>(),
 });
 
 const file = { path: text('path').primaryKey(), bytes: count('bytes').notNull(), rows: count('rows').notNull() };

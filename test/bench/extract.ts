@@ -10,30 +10,20 @@ import { secretsClient } from '../../services/secrets/client.ts';
 import { openCluster } from '../helpers/cluster.ts';
 import { startOutsideDatabase } from '../helpers/outside-databases.ts';
 import { shortJobs } from '../helpers/short-jobs.ts';
+import { ordersSql, secondsOf, startDlt } from './extract/source.ts';
 import { containerPeaksMiB } from './functions/feitian.ts';
-import { untilQuiet } from './host-load.ts';
 import type { BenchOptions, Row } from './main.ts';
 import { median } from './nuwa/rounds.ts';
-import { startPythonPeers } from './peers/python-peers.ts';
 
-const DLT = { name: 'dlt', library: 'dlt', script: new URL('extract/on-dlt.py', import.meta.url) };
 const BACKENDS = [
   { backend: 'pyarrow', isParallel: false },
   { backend: 'connectorx', isParallel: false },
   { backend: 'connectorx', isParallel: true },
 ];
 
-const ordersSql = (table: string, rows: number): string => `
-  create unlogged table ${table} as
-  select id::bigint, abs(hashint4(id) % 100000) as customer, 'city ' || abs(hashint4(-id) % 500) as city, (abs(hashint4(id + 7) % 50000) / 100.0)::numeric(12, 2) as amount,
-    id % 7 = 0 as is_gift, left(md5(id::text), 16) as reference, timestamptz '2025-01-01' + id * interval '1.37 s' as updated_at
-  from generate_series(1, ${rows}) as id;
-  alter table ${table} add primary key (id), alter updated_at set not null;
-  create index on ${table} (updated_at)`;
-
-export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 0.1 : 1, peers: directory }: BenchOptions): Promise<Row[]> {
-  const [dlt] = (await startPythonPeers(directory, [DLT], say)).peers;
-  if (!dlt) throw new Error('give --peers a Python environment with dlt, connectorx and psycopg2');
+export async function run(options: BenchOptions): Promise<Row[]> {
+  const { quick, say, rounds = quick ? 1 : 3, scale = quick ? 0.1 : 1 } = options;
+  const dlt = await startDlt(options);
   const counts = { small: 1e6 * scale, large: 1e7 * scale };
   type Table = keyof typeof counts;
   const [source, test] = await Promise.all([
@@ -42,14 +32,7 @@ export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 
   ]);
   const jobs = shortJobs(() => test);
   const onDlt = (table: Table, backend: object) =>
-    secondsOf(() => dlt.run({ ...backend, url: source.url.replace(':', '+psycopg2:'), table, rows: counts[table] }));
-
-  async function secondsOf(work: () => Promise<unknown>): Promise<number> {
-    if (!quick) await untilQuiet();
-    const startMs = performance.now();
-    await work();
-    return (performance.now() - startMs) / 1_000;
-  }
+    secondsOf(options, () => dlt.run({ ...backend, url: source.url.replace(':', '+psycopg2:'), rows: { [table]: counts[table] } }));
 
   async function onFeitian(table: Table, { merges = false } = {}) {
     const task = {
@@ -61,7 +44,7 @@ export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 
     };
     let peakMiB = 0;
     const polling = setInterval(() => (peakMiB = Math.max(peakMiB, ...containerPeaksMiB(test))), 500);
-    const seconds = await secondsOf(() => jobs.run({ task })).finally(() => clearInterval(polling));
+    const seconds = await secondsOf(options, () => jobs.run({ task })).finally(() => clearInterval(polling));
     const totals = `select count(*)::text as rows, sum(amount)::text as amount from ${table}`;
     deepStrictEqual(await jobs.sql(totals), (await source.query(totals)).map(Object.values));
     if (!merges) await jobs.sql(`drop table ${table}`);

@@ -18,7 +18,7 @@ export interface BenchOptions {
   rounds?: number;
   /** How much data, for benches that have a scale of their own. */
   scale?: number;
-  /** Replaces `test/bench/peers`. For `batch`, `extract`, `files`, `functions`, `merge`, `models`, `odps`, `pipelines` and `scale`, a Python environment. */
+  /** Replaces `test/bench/peers`. For `batch`, `extract`, `files`, `functions`, `merge`, `mirror`, `models`, `odps`, `pipelines` and `scale`, a Python environment. */
   peers?: string;
   /** Some parts of the bench, by name with commas between. */
   only?: string;
@@ -43,6 +43,7 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   kuafu: () => import('./kuafu.ts'),
   'kuafu-proxy': () => import('./kuafu-proxy.ts'),
   merge: () => import('./merge.ts'),
+  mirror: () => import('./mirror.ts'),
   models: () => import('./models.ts'),
   nuwa: () => import('./nuwa.ts'),
   odps: () => import('./odps.ts'),

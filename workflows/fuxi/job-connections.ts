@@ -4,6 +4,7 @@ import { formatBytes, quantity } from '../../services/base/units.ts';
 import { type ExportProgram, type Publication, READER_BYTES_MIN, sizeTaskOf } from '../../services/fuxi/connections-contract.ts';
 import { encodeTask } from '../../services/fuxi/core/document/encoding.ts';
 import { isExport, outputModeOf, type Task } from '../../services/fuxi/core/document/job.ts';
+import { mirrorCursorOf } from '../../services/fuxi/core/document/link-cursors.ts';
 import { batchOf, seriesOf } from '../../services/fuxi/core/document/row-changes.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import type { ExportTask } from '../../services/fuxi/core/plan/export-groups.ts';
@@ -52,10 +53,13 @@ export function exportRunOf({ linkedJob, state }: JobRun, task: ExportTask, publ
   return { scope, publication, isIncremental };
 }
 
-export const cursorsOf = ({ linkedJob, state }: JobRun): Parameters<Activities['moveCursor']>[0]['cursor'][] =>
-  Object.values(linkedJob.tasks).flatMap(({ name, cursor }) =>
-    cursor ? { ...cursor, task: name, attempt: winningAttempt(state.winners(name), 0) } : [],
-  );
+type FinishedCursor = Parameters<Activities['moveCursor']>[0]['cursor'];
+
+export const cursorsOf = ({ linkedJob, state }: JobRun): FinishedCursor[] =>
+  Object.values(linkedJob.tasks).flatMap(({ name, cursor, program }): FinishedCursor[] => {
+    if (program.kind === 'mirror') return [{ ...mirrorCursorOf(linkedJob, program), task: name, attempt: 'given' }];
+    return cursor ? [{ ...cursor, task: name, attempt: winningAttempt(state.winners(name), 0) }] : [];
+  });
 
 export async function moveExportedCursors(run: JobRun): Promise<void> {
   for (const cursor of cursorsOf(run).filter(({ isExported }) => isExported))

@@ -48,7 +48,9 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
     masters.releaseSpareAmong(wanted.containers);
   });
   setHandler(partialSignal, (partial) =>
-    [...masters.inline.values()].find((task) => task.isRunningBatch(partial))?.onPartialResults(partial),
+    partial.mirrored
+      ? run.state.mirrors.record(partial.mirrored)
+      : [...masters.inline.values()].find((task) => task.isRunningBatch(partial))?.onPartialResults(partial),
   );
   setHandler(resyncSignal, ({ epoch }) => masters.resync(epoch));
   setHandler(pauseUpdate, (task?: string) => masters.setPaused(true, task), {

@@ -8,6 +8,7 @@ import { isSmallOutput } from '../../services/fuxi/core/plan/small-tasks.ts';
 import { withMovedTable } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { indexOutputs, outputsToIndex } from './job-kept.ts';
+import { mirrorLoadsOf } from './job-mirrors.ts';
 import { type JobRun, PUBLISH_OPTIONS, tableOf } from './job-run.ts';
 import { runStep } from './short-steps.ts';
 import { runMerge, runWriter, writerOf } from './table-writer.ts';
@@ -43,7 +44,11 @@ export async function prepareLoads(run: JobRun, masters: TaskMasters, { isRepeat
     }
   }
   await indexOutputs(run, index);
-  return [compared, tables];
+  const [copies, mirrors] = mirrorLoadsOf(run);
+  return [
+    [...compared, ...copies],
+    [...tables, ...mirrors],
+  ];
 }
 
 /** Such loads may replace each other's rows, which the commit explains only if it gets both. A name may leave out its schema. */

@@ -66,7 +66,7 @@ type CommitRequest = Parameters<Activities['holdTrial']>[0]['publish'] & { summa
 
 export function commitRequestOf(run: JobRun, compared: ComparedLoads, tables: LoadedTable[]): CommitRequest {
   const [publications, loads] = [run.state.publications(), run.state.loads()];
-  const summary = `publish ${briefly([...publications.map(({ directory }) => directory), ...loads.map(({ destination }) => destination.table)])}`;
+  const summary = `publish ${briefly([...publications.map(({ directory }) => directory), ...loads.map(({ destination }) => destination.table), ...tables.flatMap(({ table, isMirror }) => (isMirror ? table : []))])}`;
   const [cursors, forMs] = [cursorsOf(run), undoableMsOf(run.job)];
   const lineage = {
     ...lineageOf(run),

@@ -3,6 +3,7 @@
 import { CancellationScope, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { shellWord } from '../../services/base/shell-words.ts';
+import type { AttemptReport } from '../../services/fuxi/batch-contract.ts';
 import { checksNameOf } from '../../services/fuxi/core/document/checks.ts';
 import { publishedOutput } from '../../services/fuxi/core/document/job.ts';
 import { TRIAL_DAYS } from '../../services/fuxi/trials-contract.ts';
@@ -21,7 +22,11 @@ export async function hold(run: JobRun, publish: Parameters<Activities['holdTria
   const { tasks } = run.linkedJob;
   const rows = Object.values(tasks).map((task) => [
     task.name,
-    { key: task.load?.key ?? tasks[checksNameOf(task.name)]?.checks?.unique, format: publishedOutput(task)?.format },
+    {
+      key: task.load?.key ?? tasks[checksNameOf(task.name)]?.checks?.unique,
+      format: publishedOutput(task)?.format,
+      ...keysOf(run.state.reportOf(task.name)),
+    },
   ]);
   const notes = cursorsOf(run)
     .filter(({ task }) => run.state.reportOf(task).isIncremental)
@@ -30,13 +35,15 @@ export async function hold(run: JobRun, publish: Parameters<Activities['holdTria
   await publishing.holdTrial.executeWithOptions({ summary: 'keep the outputs for a promotion' }, [
     { publish, cleanup, notes, index: run.indexRequest, rows: Object.fromEntries(rows) },
   ]);
-  const table = run.state.loads()[0]?.destination.table;
+  const table = run.state.loads()[0]?.destination.table ?? Object.values(run.state.mirrors.byTask()).flat()[0]?.table;
   run.state.endNotes.push(
     ...notes,
     `a trial publishes nothing. Within ${TRIAL_DAYS} days, see the changes with "feitian job diff ${shellWord(workflowId)}", and publish them with "feitian job promote ${shellWord(workflowId)}"`,
     ...(table ? [`to query a table of the trial: from ${table} at (version => '${runId}')`] : []),
   );
 }
+
+const keysOf = ({ mirrored }: AttemptReport) => mirrored && { keys: Object.fromEntries(mirrored.map(({ table, key }) => [table, key])) };
 
 export async function promote(run: JobRun, trialRunId: string): Promise<void> {
   run.enter('publishing');

@@ -10,6 +10,7 @@ import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { TaskQueue } from '../../services/fuxi/core/job-master/task-queue.ts';
 import { isSkipped } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isLargeExtract, withPublication, withReaders } from './job-connections.ts';
+import { beginMirror, stageMirror } from './job-mirrors.ts';
 import type { JobRun } from './job-run.ts';
 import { hasSmallInput, planDeferred } from './plan-deferred.ts';
 import { startInOrder } from './run-tasks.ts';
@@ -90,11 +91,17 @@ const isSmallQuery = (run: JobRun, task: Task): boolean =>
 async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
   const { name } = task;
   if (run.planned!.tasks[name]!.isSizedLate) await sizeByInput(run, masters, task);
-  const toRun = isLargeExtract(run, task) ? await withReaders(run, masters, task) : withPublication(run, task);
+  const toRun =
+    task.program.kind === 'mirror'
+      ? await beginMirror(run, masters, task, task.program)
+      : isLargeExtract(run, task)
+        ? await withReaders(run, masters, task)
+        : withPublication(run, task);
   const { hasPassed, skipping } = run.planned!.tasks[name]!;
   const indexes = beginTask(run, task);
   const results = hasPassed ? [passWithoutAttempt(run, task)] : await Promise.all(startShards(run, masters, toRun, indexes));
   const outcome = outcomeOf(run, task, indexes, results);
+  if (toRun.program.kind === 'mirror') outcome.report = await stageMirror(run, name, toRun.program, outcome.winners);
   // The last stage of a query has the name of its task, but not its other fields.
   const declared = run.linkedJob.tasks[name];
   // Each row of checks is a problem. A skipped check has passed before, because the output of a failed one is never kept.

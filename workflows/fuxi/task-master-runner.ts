@@ -206,7 +206,8 @@ export class TaskMasterRunner {
     return this.#batches.containerOf(batch) === container;
   }
 
-  onPartialResults({ batch, results, used, released, isInstalling, left }: PartialSignal): void {
+  onPartialResults({ batch, results, used, released, isInstalling, left, mirrored }: PartialSignal): void {
+    if (mirrored) return;
     this.#recordResults({ results, used });
     if (left) this.#applyEvent(() => this.master.divide(batch, left, Date.now()));
     else if (isInstalling === undefined) this.#applyEvent(() => this.master.partial(batch, results, released, Date.now()));

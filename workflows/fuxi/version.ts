@@ -77,7 +77,9 @@ export function decideVersion(document: unknown): void {
   // The document is not validated yet.
   const tasks = Object.values<JsonObject | null>(Object((document as JsonObject | null)?.tasks));
   const hasChecksOrTable = tasks.some((task) => task?.checks || (task?.output as JsonObject | null)?.table);
-  if (patched('one-plan') || (tasks.length > EARLIER_TASKS_MAX && patched('many-tasks'))) version = 'one-plan';
+  const hasMirror = tasks.some((task) => (task?.output as JsonObject | null)?.schema);
+  if (patched('one-plan') || (tasks.length > EARLIER_TASKS_MAX && patched('many-tasks')) || (hasMirror && patched('mirrors')))
+    version = 'one-plan';
   else version = (hasChecksOrTable && firstPatched('job-version-7')) || firstPatched('quick-steps', 'one-marker');
 }
 

@@ -4,6 +4,7 @@ import { activityInfo } from '@temporalio/activity';
 import { describeProblems, type Problem } from '../../../services/base/problems.ts';
 import { type Job, ownerOf } from '../../../services/fuxi/core/document/job.ts';
 import { type JobLinks, linkTables } from '../../../services/fuxi/core/document/link-tables.ts';
+import { mirrorsOf } from '../../../services/fuxi/core/document/mirror-task.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import { lineageProblems } from '../../../services/fuxi/core/job-master/task-origins.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -47,6 +48,8 @@ export async function admitJob(services: FuxiServices, signed: Job, wanted: Job,
   for (const [name, task] of Object.entries(linked.job.tasks)) {
     const pendingLoads = pendingLoadsOf(resolved, resolved.tasks[name]!);
     if (pendingLoads.length > 0) links[name] = { tables: {}, ...links[name], pendingLoads };
+    const mirrors = mirrorsOf(resolved, resolved.tasks[name]!);
+    if (mirrors.length > 0) links[name] = { tables: {}, ...links[name], mirrors };
     if (!task.when && needsViewTask(task, resolved.tasks[name]!)) links[name] = { tables: {}, ...links[name], hasViewInput: true };
   }
   for (const [name, slots] of await findSlots(services, resolved)) links[name] = { tables: {}, ...links[name], slots };

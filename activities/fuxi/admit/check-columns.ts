@@ -85,10 +85,10 @@ async function inputColumns(
   return inputs;
 }
 
-/** The tasks whose files and SQL tables the job itself may create or change first: by publishing, or by a task that is named in `needs`. */
+/** The tasks whose files and SQL tables the job itself may create or change first: by publishing, by a mirror, or by a task that is named in `needs`. */
 function tasksWithNewInput({ tasks, order }: Job): Set<string> {
   const found = new Set<string>();
   for (const task of order.map((name) => tasks[name]!))
-    if (task.when || task.needs || predecessorsOf(task).some((earlier) => found.has(earlier))) found.add(task.name);
+    if (task.when || task.needs || task.mirrors || predecessorsOf(task).some((earlier) => found.has(earlier))) found.add(task.name);
   return found;
 }

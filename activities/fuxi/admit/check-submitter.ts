@@ -12,7 +12,7 @@ import { baseDirectoryOf, type FileAccess, fileAccessesOf } from '../../../servi
 import { quotaResource } from '../../../services/fuxi/master-contract.ts';
 import type { Caller } from '../../../services/kuafu/guard-contract.ts';
 import { resourceOf } from '../../../services/kuafu/resource-contract.ts';
-import { functionResource } from '../../../services/odps/client.ts';
+import { functionResource, schemaResource } from '../../../services/odps/client.ts';
 import { functionLocation, jobTableName } from '../../../services/odps/core/table-name.ts';
 import { keyResource } from '../../../services/oss/files-contract.ts';
 import { pathResource } from '../../../services/pangu/client.ts';
@@ -162,13 +162,14 @@ export const filePermission = ({ operation, path }: FileAccess, cluster: string)
 });
 
 function taskPermissions(signer: Pick<Caller, 'refusal'>, task: Task, cluster: string): RequiredPermission[] {
-  const { load, secrets = {}, bind = {} } = task;
+  const { load, program, secrets = {}, bind = {} } = task;
   return [
     ...secretPermissions(Object.values(secrets), cluster),
     ...bindingPermissions(bind, cluster),
     ...sqlTablesOf(task).map(([, { sqlTable }]) => tablePermission(signer, 'read', sqlTable, cluster)),
     ...functionsOf(task).map((name): RequiredPermission => ({ operation: 'read', resource: functionResource(name, cluster) })),
     ...(load ? [tablePermission(signer, 'write', load.table, cluster)] : []),
+    ...(program.kind === 'mirror' ? [{ operation: 'write', resource: schemaResource(program.schema, cluster) }] : []),
   ];
 }
 

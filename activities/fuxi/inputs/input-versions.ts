@@ -38,8 +38,8 @@ export function inputVersionsOf(found: TaskInputs): InputVersions[] {
     ...sqlTablesOf(task).flatMap(([name, source]) => {
       const [sqlTable, { selected }] = [jobTableName(source.sqlTable), tables[name]!];
       const pending = loadsInto(source, task.pendingLoads);
-      // A past version never changes.
-      if (source.at || pending.some(replacesAll)) return [];
+      // A past version never changes, and a copy that the job mirrors counts as its source.
+      if (source.at || selected?.changedBy || pending.some(replacesAll)) return [];
       const read = { source: { ...source, sqlTable }, files: selected ? tableVersionList(sqlTable, selected) : [] };
       return { ...read, ...(pending.length > 0 ? { isOnlyChecked: true as const } : usedFirstDays(task, selected!)) };
     }),

@@ -8,6 +8,7 @@ import { textsOf } from '../../../services/datasets/core/query-texts.ts';
 import { filesSourceOf } from '../../../services/fuxi/core/document/files-source.ts';
 import { asInputs, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Job, TableSource, Task } from '../../../services/fuxi/core/document/job.ts';
+import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
 import type { ResolvedQuery, SqlTables, StoredRows } from '../../../services/fuxi/tables-contract.ts';
 import { functionAt } from '../../../services/odps/core/table-name.ts';
 import { asReadFailure } from '../failures.ts';
@@ -58,6 +59,12 @@ export function withCachedFunctions(services: FuxiServices): FuxiServices {
   const resolve: SqlTables['resolve'] = (query) =>
     Object.keys(query.tables).length > 0 ? sqlTables.resolve(query) : known.orCompute(query.sql, () => sqlTables.resolve(query));
   return { ...services, sqlTables: { ...sqlTables, resolve } };
+}
+
+/** For a task whose mirrors have run: it finds their copies as this run will publish them. */
+export function withMirroredTables(services: FuxiServices, runId: string, { mirrors: names }: Task): FuxiServices {
+  const [{ sqlTables }, mirrors] = [services, names?.map((name) => mirrorDirectory(runId, name))];
+  return mirrors ? { ...services, sqlTables: { ...sqlTables, resolve: (query) => sqlTables.resolve({ ...query, mirrors }) } } : services;
 }
 
 const unresolved = (task: Task): ResolvedTask => ({ task, stored: {}, definitions: {} });

@@ -75,7 +75,8 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
     if ('task' in source) continue;
     const { files, reading, selected } = (tables[table] = await findTableFiles(services, resolved, table));
     // The files of a SQL table never change.
-    if ('sqlTable' in source) {
+    if ('sqlTable' in source && selected?.changedBy) add(`the table ${source.sqlTable}`, [reading, selected.changedBy]);
+    else if ('sqlTable' in source) {
       const defaults = task.pendingLoads && stored[table]?.defaults;
       const version = selected && hashFileList(tableVersionList(source.sqlTable, selected));
       add(`the table ${source.sqlTable}`, [reading, files.map(({ path }) => path), defaults], [reading, version, defaults]);

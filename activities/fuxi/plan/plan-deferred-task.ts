@@ -7,6 +7,7 @@ import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings
 import type { KeptIndex, KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
+import { withMirroredTables } from '../inputs/resolve-task.ts';
 import { keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts';
 import { planOrSkip } from '../reuse/plan-or-skip.ts';
 import { FILES, type TaskPrograms } from '../reuse/program-hashes.ts';
@@ -45,12 +46,13 @@ async function programsOf(
 }
 
 /** Plans a task whose predecessors are done. `planJob` has checked the submitter's rights. Idempotent. Failures: those of `planTask`. */
-export function createPlanDeferredTask(services: FuxiServices) {
+export function createPlanDeferredTask(published: FuxiServices) {
   // An index lists all tasks of its job, and is never wrong when it is out of date. So a run reads it once.
   const indexes = new GenerationCache<KeptIndex[]>(RUNS_CACHED);
   return ({ runId, task: encoded, deferred, shuffleSources, tables, secrets, shared = {}, hints, kept }: DeferredTask): Promise<TaskPlan> =>
     withHeartbeats(async () => {
       const task: Task = { ...decodeTask(encoded), isUnsized: hints?.isUnsized, checks: hints?.checks };
+      const services = withMirroredTables(published, runId, task);
       try {
         // The records of a hash shuffle are already partitioned for the planned number of readers.
         const isFixed = shuffleSources.some((source) => shuffleBetween(source, task.name) === 'hash');

@@ -18,6 +18,8 @@ export interface ComparedLoad {
   task: string;
   /** A hash of the destination, the task's files and the defaults that the rows get. Absent if these don't determine the result. */
   content?: string;
+  /** For a mirror's copy: its table in the database, which is its only input. */
+  source?: string;
   /** Set if the destination has these rows already. */
   unchanged?: UnchangedLoad | undefined;
 }

@@ -44,7 +44,7 @@ const FILE_LISTS_LENGTH_MAX = 16 << 20;
 /** SQL statements and the builds of apps run as jobs, whose outputs are temporary. */
 const UNRECORDED_DIRECTORIES = [QUERIES_DIRECTORY, BUILDS_DIRECTORY];
 
-type Written = Omit<PublishedOutput, 'programs' | 'inputs' | 'untracked'>;
+type Written = Omit<PublishedOutput, 'programs' | 'inputs' | 'untracked'> & Pick<ComparedLoad, 'source'>;
 
 /** @param destinations of the loaded tables. @returns undefined if there is nothing to record */
 export async function lineageChange(
@@ -59,14 +59,17 @@ export async function lineageChange(
   const programs = new Map<string, Fingerprints>();
   for (const [name, { programs: hashes, used }] of Object.entries(tasks))
     if (hashes) programs.set(name, await withUsedFiles(pangu, shared, hashes, used));
-  const outputs = written.map((output): PublishedOutput => {
+  const outputs = written.map(({ source, ...output }): PublishedOutput => {
     const taskAndAncestors = new Set([output.task]);
     for (const name of taskAndAncestors) for (const earlier of tasks[name]!.predecessors) taskAndAncestors.add(earlier);
     const names = [...taskAndAncestors];
+    const reads = names.flatMap((name) =>
+      inputs.get(name)!.map((read) => (source && name === output.task ? { ...read, source: { pattern: source } } : read)),
+    );
     return {
       ...output,
       programs: Object.fromEntries([...programs].filter(([name]) => taskAndAncestors.has(name))),
-      inputs: distinctReads(names.flatMap((name) => inputs.get(name)!)).filter(({ isOnlyChecked }) => !isOnlyChecked),
+      inputs: distinctReads(reads).filter(({ isOnlyChecked }) => !isOnlyChecked),
       untracked: names.flatMap((name) => (tasks[name]!.untracked ? [`task ${name}: ${tasks[name]!.untracked}`] : [])),
     };
   });
@@ -107,10 +110,12 @@ export const writtenFiles = (publications: readonly ComparedPublication[]): Writ
 
 export function writtenTables(loads: readonly ComparedLoad[], destinations: readonly (TableDestination | undefined)[]): Written[] {
   const remaining = [...destinations];
-  return loads.flatMap(({ task, content, unchanged }): Written[] => {
+  return loads.flatMap(({ task, content, unchanged, source }): Written[] => {
     if (unchanged) return [{ task, content, output: unchanged.output, keptVersion: unchanged.version }];
     const destination = remaining.shift();
-    return destination ? [{ task, content, output: { location: destination.table, partition: recordedPartition(destination) } }] : [];
+    return destination
+      ? [{ task, content, source, output: { location: destination.table, partition: recordedPartition(destination) } }]
+      : [];
   });
 }
 

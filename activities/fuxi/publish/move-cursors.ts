@@ -9,8 +9,8 @@ import type { JobLineage } from './lineage-change.ts';
 /** Builds the part of a publication that moves the job's cursors. */
 export interface FinishedCursor extends TaskCursor {
   task: string;
-  /** The winning attempt of instance 0. */
-  attempt: number;
+  /** The winning attempt of instance 0, if that has written a value. */
+  attempt: number | 'given';
 }
 
 /** A container has written the file, so it must not set other fields of the change. */

@@ -125,7 +125,9 @@ async function dropOutdated(
   const changes = new Map<string, string[] | undefined>();
   for (const name of Object.keys(finished.done)) {
     const task = job.tasks[name]!;
-    changes.set(name, changesSincePlan(task, finished.planned[name]!, await examineTask(services, runId, task, programs[name]!)));
+    // The tables that such a task has read are gone with its mirror's files.
+    const examined = task.mirrors ? undefined : await examineTask(services, runId, task, programs[name]!);
+    changes.set(name, examined && changesSincePlan(task, finished.planned[name]!, examined));
     if (!task.cursor || changes.get(name)?.length !== 0) continue;
     if (!(await isGivenCursorValid(services, runId, task, await planCode(services, job, task, programs))))
       changes.set(name, ['its cursor']);

@@ -65,7 +65,7 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
   }
   // A task in `needs` may still create the files that this one reads.
   const own = programs[task.name]!;
-  const known = task.needs ? own.hashes : (await examineTask(services, runId, task, own)).versions;
+  const known = task.needs || task.mirrors ? own.hashes : (await examineTask(services, runId, task, own)).versions;
   const changes = keptRuns.map(({ key }) => {
     const comparable = Object.entries(key.versions).filter(([name]) => Object.hasOwn(known, name));
     return changesSince(Object.fromEntries(comparable), { ...own, hashes: known });
@@ -73,7 +73,13 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
   if (changes.every((names) => names.length > 0)) return runs(`runs again: ${describeChanges(changes[0]!)}`);
   if (hasShuffle(task)) return runs(`runs again: it has a shuffle, and comes after ${waitsFor.join(', ')}`);
   const conditions = waitsFor.map((name) =>
-    task.needs?.includes(name) ? `${name} is skipped` : task.afterChecks?.includes(name) ? `${name} pass` : `${name} gives the same output`,
+    task.needs?.includes(name)
+      ? `${name} is skipped`
+      : task.afterChecks?.includes(name)
+        ? `${name} pass`
+        : task.mirrors?.includes(name)
+          ? `${name} changes none of its tables`
+          : `${name} gives the same output`,
   );
   return { outcome: 'depends', because: `skipped if ${conditions.join(', and ')}` };
 }

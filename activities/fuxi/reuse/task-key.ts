@@ -2,7 +2,7 @@
 
 import { readSplits } from '../../../services/datasets/client.ts';
 import type { InstanceValues } from '../../../services/fuxi/contract.ts';
-import { type Input, isExtract, programFiles, rejectedNameOf, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { type Input, programFiles, readsDatabase, rejectedNameOf, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { rejectersOf, tableSourcesOf, treeSourcesOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { Fingerprints, PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
@@ -89,7 +89,7 @@ export const changesOf = ({ versions, programs }: Pick<ExaminedTask, 'versions' 
 export function changesSincePlan(task: Task, planned: PlannedTask, { found, versions, programs }: ExaminedTask): string[] | undefined {
   // A SQL stage has no fingerprints: its files are in the query's plan, and are checked only when they are opened.
   const isStage = task.program.kind === 'query';
-  if (isStage || isExtract(task.program) || (!planned.fingerprints && Object.keys(found.fingerprints).length > 0)) return undefined;
+  if (isStage || readsDatabase(task.program) || (!planned.fingerprints && Object.keys(found.fingerprints).length > 0)) return undefined;
   const { fingerprints = {} } = planned;
   // A plan of an older version has no hashes of programs, and is taken over only with the same programs.
   if (!planned.programs) return changedNames(fingerprints, found.fingerprints);

@@ -9,9 +9,12 @@ import {
   declaredInputs,
   declaredOutputs,
 } from '../../../services/fuxi/core/document/declared-data.ts';
+import { asInputs } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Job, SqlTableSource, Task } from '../../../services/fuxi/core/document/job.ts';
+import { mirrorsOf } from '../../../services/fuxi/core/document/mirror-task.ts';
 import { ancestorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
+import { allCopiesIn, schemaOfTable } from '../../../services/fuxi/mirror-contract.ts';
 import type { Output } from '../../../services/lineage/contract.ts';
 import { outputName, plainPath, prefixBelow } from '../../../services/lineage/core/locations.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
@@ -58,6 +61,7 @@ function matchesBelow(pattern: string, directory: string): boolean {
 }
 
 function selectsPartition(source: SqlTableSource, { location, partition = {} }: Output): boolean {
+  if (location === allCopiesIn(schemaOfTable(source.sqlTable))) return true;
   if (jobTableName(source.sqlTable) !== location) return false;
   const columns = Object.entries(partition).map(([name, value]) => ({ name, type: typeOf(value) }));
   const files = [{ path: '', size: 0, partition: Object.values(partition) }];
@@ -68,10 +72,14 @@ function selectsPartition(source: SqlTableSource, { location, partition = {} }: 
 const typeOf = (value: string): string =>
   /^-?\d+$/.test(value) ? 'BIGINT' : /^\d{4}-\d\d-\d\d($|[T ]\d\d:)/.test(value) ? 'TIMESTAMP' : 'VARCHAR';
 
-/** The inputs of a resolved task that can change. Checks see the job's own tables as they will be, so those don't count. */
+const isMirrored = (job: Job, task: Task, source: SqlTableSource): boolean =>
+  mirrorsOf(job, { ...task, checksOf: undefined, inputs: asInputs({ source }) }).length > 0;
+
+/** The inputs of a resolved task that can change. It sees its mirrors' copies, and checks see all of the job's tables, as they will be, so those don't count. */
 export const changingInputs = (job: Job, task: Task): DeclaredInput[] =>
   declaredInputs({ ...job, tasks: { task } }).filter(
-    (input) => 'filePattern' in input || (!input.at && loadsInto(input, pendingLoadsOf(job, task)).length === 0),
+    (input) =>
+      'filePattern' in input || (!input.at && !isMirrored(job, task, input) && loadsInto(input, pendingLoadsOf(job, task)).length === 0),
   );
 
 /** Tells of a task that reads what its job is about to replace. That is intended if the new rows are made from it. @param job resolved */

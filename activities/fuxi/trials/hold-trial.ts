@@ -29,6 +29,7 @@ export function createHoldTrial(services: FuxiServices) {
         loads.map(({ output }) => output.location),
         change,
       );
+      if (tables === 'ReadChanged') throw refuse('Conflict', 'a copy changed after the job read it', { details: [{ mayRestart: true }] });
       const isOutdated = written.some(({ keptVersion }, i) => keptVersion !== undefined && keptVersion !== versions[i]!.version);
       if (tables === 'TransactionConflict' || isOutdated) throw refuse('OutputChanged', 'a table has changed while the trial loaded it');
       if (tables !== 'Conflict') {

@@ -5,6 +5,7 @@ import { isExport, type Job, programFiles } from '../../../services/fuxi/core/do
 import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { changedNames, describeChanges } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { asJobFailure, refuse } from '../failures.ts';
+import { withMirroredTables } from '../inputs/resolve-task.ts';
 import { findTaskInputs } from '../inputs/task-inputs.ts';
 import type { FuxiServices } from '../services.ts';
 import { changedTargets, otherRunsOf, type StoredTrial } from './stored-trial.ts';
@@ -16,10 +17,10 @@ const outdated = (reason: string): Error =>
   );
 
 /** A database has no versions, and counts as of the trial's snapshot. */
-async function changedInputs(services: FuxiServices, job: Job, { planned, done }: FinishedTasks): Promise<string[]> {
+async function changedInputs(services: FuxiServices, job: Job, { runId, planned, done }: FinishedTasks): Promise<string[]> {
   const changed: string[] = [];
   for (const task of Object.keys(done).map((name) => job.tasks[name]!)) {
-    const { fingerprints } = await findTaskInputs(services, task);
+    const { fingerprints } = await findTaskInputs(withMirroredTables(services, runId, task), task);
     changed.push(
       ...changedNames(planned[task.name]!.fingerprints ?? {}, fingerprints).filter((name) => !programFiles(task).includes(name)),
     );

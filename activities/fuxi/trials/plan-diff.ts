@@ -32,7 +32,7 @@ function compareTable({ publish: { runId }, targets, rows }: StoredTrial, { name
     from: files > 0 ? `${name.split('.').map(quotedName).join('.')} at (version => '${runId} ${only}')` : undefined,
   });
   const loads = targets.filter(({ output }) => output.location === name);
-  const { key } = rows[loads[0]!.task]!;
+  const { keys, key = keys?.[name] } = rows[loads[0]!.task]!;
   const partitionColumns = loads.length > 1 ? Object.keys(loads[0]!.output.partition!) : [];
   return {
     diff: { name, isNew: !before },

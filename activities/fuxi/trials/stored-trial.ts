@@ -22,8 +22,8 @@ export interface TrialToHold {
   cleanup: Pick<Cleanup, 'finished' | 'keep' | 'shared'>;
   /** What a reader of the diff must know. */
   notes: string[];
-  /** By task: how a diff reads and matches its rows. */
-  rows: Record<string, { key?: string[] | undefined; format?: TableFormat | undefined }>;
+  /** By task: how a diff reads and matches its rows. A mirror has `keys` by table. */
+  rows: Record<string, { key?: string[] | undefined; keys?: Record<string, string[] | undefined>; format?: TableFormat | undefined }>;
 }
 
 export interface StoredTrial extends TrialToHold {

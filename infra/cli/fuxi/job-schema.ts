@@ -20,7 +20,7 @@ export function jobJsonSchema(): object {
       const isAt = (end: string): boolean => path.join('.').endsWith(end);
       // The names in `after.jobs` are checked after their placeholders are filled in.
       if (jsonSchema.pattern?.includes('pangu:') || isAt('jobs.items')) delete jsonSchema.pattern;
-      if (zodSchema === taskSchema.shape.run.shape.options) {
+      if (zodSchema === taskSchema.shape.run.unwrap().shape.options) {
         delete jsonSchema.propertyNames;
         Object.assign(jsonSchema, z.toJSONSchema(sortOptionsSchema, { io: 'input' }));
         delete jsonSchema.$schema;

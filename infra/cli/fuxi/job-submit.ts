@@ -111,5 +111,5 @@ async function submit({ document: given, source }: PreparedJob, options: SubmitO
 const hasData = ({ tasks = {}, pipes }: JsonObject): boolean =>
   pipes !== undefined ||
   Object.values(tasks as Record<string, { run: object }>).some(
-    (task) => 'sql' in task.run || ['input', 'inputs', 'output'].some((field) => field in task),
+    (task) => 'sql' in (task.run ?? {}) || ['input', 'inputs', 'output'].some((field) => field in task),
   );

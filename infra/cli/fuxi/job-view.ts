@@ -3,6 +3,7 @@
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { describeValues } from '../../../services/fuxi/core/document/for-each.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
+import { describeMirror, mirrorCells } from '../../../services/fuxi/core/job-master/mirror-tables.ts';
 import { plainNotes } from '../../../services/fuxi/core/job-master/warnings.ts';
 import type { JobProgress, JobResult } from '../../../services/fuxi/progress-contract.ts';
 import type { ListedJob } from '../../operations/job-list.ts';
@@ -61,6 +62,8 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   const state = progress?.trial ? ' (trial: not published)' : '';
   for (const directory of (published && progress?.outputs) || []) lines.push(`output   ${directory}${state}`);
   for (const table of (published && progress?.tables) || []) lines.push(`table    ${table}${state}`);
+  const mirrors = Object.entries((published && progress?.mirrors) || {});
+  for (const [task, tables] of mirrors) lines.push(`mirror   ${task}: ${describeMirror(tables)}${state}`);
   for (const { to, isDone } of progress?.exports ?? []) lines.push(`export   ${to}${isDone ? '' : `: ${whyNotExported(job)}`}`);
   for (const [task, rows] of Object.entries(job.values ?? {}))
     for (const row of rows) lines.push(`result   ${task}: ${describeValues(row)}`);
@@ -68,6 +71,7 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   if (job.page) lines.push(`page     ${job.page}`);
   for (const note of plainNotes(progress)) lines.push(`note     ${note}`);
   if (progress && Object.keys(progress.tasks).length > 0) lines.push('', taskTable(progress, nowMs));
+  for (const [, tables] of mirrors) lines.push('', renderTable(MIRROR_COLUMNS, tables.map(mirrorCells)));
   if (progress && !ended) for (const line of waitLines(progress.tasks)) lines.push('', line);
   if (job.status === 'PAUSED') lines.push('', 'the workflow is paused in Temporal. After a restore, see: feitian restored');
   else if (!progress && !hasEnded(job.status))
@@ -98,6 +102,8 @@ function timeOfPhases(progress: JobProgress | undefined): string {
   if (progress?.publishMs !== undefined) parts.push(`publish ${formatMs(progress.publishMs)}`);
   return parts.length > 0 ? ` (${parts.join(', ')})` : '';
 }
+
+const MIRROR_COLUMNS = ['copy', right('rows'), right('added'), right('removed'), 'read'];
 
 const COLUMNS = [
   'task',

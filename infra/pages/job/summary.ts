@@ -45,7 +45,8 @@ export async function renderSummary({ client, cluster, kuafu }: Viewer, { descri
   const calendar = job && !document.trial && `${document.partOf ?? job}`;
   const phase = status === 'running' && progress && phaseOf(progress);
   const ui = workflowRunUrl(cluster, id, runId);
-  const outputs = lines([...(progress?.outputs ?? []), ...(progress?.tables ?? [])].map((name) => dataLink(name)));
+  const copies = Object.values(progress?.mirrors ?? {}).flatMap((tables) => tables.map(({ table }) => table));
+  const outputs = lines([...(progress?.outputs ?? []), ...(progress?.tables ?? []), ...copies].map((name) => dataLink(name)));
   const isRepeatable = !isOpen && job !== undefined && !whyNotRerun(id, document);
   const target = { id, run: runId };
   const isTrial = Boolean(document.trial ?? progress?.trial);

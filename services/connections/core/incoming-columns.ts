@@ -18,10 +18,14 @@ export interface IncomingColumn {
   selectSql: string;
   /** The cast that a refusal advises. */
   asTextSql: string;
+  /** For a decimal whose source allows more digits after the point. DuckDB would round these, so they are refused. */
+  scaleMax?: number;
+  /** What a refusal advises instead of that cast. */
+  advice?: string;
 }
 
 export const TIMESTAMPTZ = 'TIMESTAMP WITH TIME ZONE';
-const DECIMAL_DIGITS_MAX = 38;
+export const DECIMAL_DIGITS_MAX = 38;
 /** These hold every value of their source types, so the CSV reader can convert them itself. */
 const TOTAL_TYPES = /^(BOOLEAN|U?(TINYINT|SMALLINT|INTEGER|BIGINT)|FLOAT|DOUBLE)$/;
 const FORMAT_OPTIONS = "auto_detect = false, header = true, delim = '\t', quote = '', escape = '', new_line = '\\n', nullstr = '\\N'";
@@ -38,10 +42,13 @@ export function checkColumnNames(columns: readonly IncomingColumn[]): void {
     throw new ConnectionError('Refused', `the source has two columns named ${quotedName(repeated)}; rename one in a "query"`);
 }
 
+export const isNumberAsText = ({ type, sourceType }: IncomingColumn): boolean =>
+  type === 'VARCHAR' && /^(numeric|decimal)\b/.test(sourceType);
+
 /** Numbers that arrive as text would sort as text, so the user is told. */
 export const numbersAsTextNotes = (columns: readonly IncomingColumn[]): string[] =>
   columns
-    .filter(({ type, sourceType }) => type === 'VARCHAR' && /^(numeric|decimal)\b/.test(sourceType))
+    .filter(isNumberAsText)
     .map(
       ({ name, sourceType }) =>
         `The column ${quotedName(name)} arrives as text, because ${sourceType} can have more than ${DECIMAL_DIGITS_MAX} digits. Cast it to a decimal to calculate or sort.`,
@@ -78,15 +85,16 @@ function listSql(column: IncomingColumn, text: string): string {
 }
 
 function valueSql(column: IncomingColumn, text: string): string {
-  const { type } = column;
+  const { type, scaleMax } = column;
   if (type === 'VARCHAR' || TOTAL_TYPES.test(type)) return `${text}::${type}`;
   if (type === 'BLOB') return `unhex(ltrim(${text}, '\\x'))`;
   // DuckDB would ignore the way in which Postgres writes the era.
   const spelled = /^(DATE|TIMESTAMP)/.test(type)
     ? `if(ends_with(${text}, 'C'), regexp_replace(${text}, '^(\\S+)(.*) BC$', '\\1 (BC)\\2'), ${text})`
     : text;
-  return `coalesce(try_cast(${spelled} as ${type}), case when ${text} is not null then ${refusalSql(column, text, type)} end)`;
+  const exact = scaleMax === undefined ? spelled : `if(regexp_matches(${text}, '\\.\\d{${scaleMax},}[1-9]'), null, ${text})`;
+  return `coalesce(try_cast(${exact} as ${type}), case when ${text} is not null then ${refusalSql(column, text, type)} end)`;
 }
 
-const refusalSql = ({ name, sourceType, asTextSql }: IncomingColumn, text: string, holder: string): string =>
-  refuseValueSql(name, sourceType, text, `which ${holder} can't hold; read it with a "query" that has ${asTextSql}`);
+const refusalSql = ({ name, sourceType, asTextSql, advice }: IncomingColumn, text: string, holder: string): string =>
+  refuseValueSql(name, sourceType, text, `which ${holder} can't hold; ${advice ?? `read it with a "query" that has ${asTextSql}`}`);

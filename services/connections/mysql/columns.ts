@@ -30,11 +30,14 @@ const BINARY_CHARSET = 63;
 
 /** The columns of a table expression. In a transaction, they then can't change. */
 export async function describeColumns(link: MysqlLink, relation: string, isTable: boolean): Promise<IncomingColumn[]> {
-  const describe = (list: string): Promise<FieldPacket[]> => link.stream(`select ${list} from ${relation} limit 0`, () => {});
-  const visible = await describe('*');
+  const visible = await describeList(link, relation, '*');
   // The star leaves out INVISIBLE columns.
   const names = isTable ? (await link.query(`show columns from ${relation}`)).map(({ Field }) => backquoted(Field!)) : [];
-  return (names.length > visible.length ? await describe(names.join(', ')) : visible).map((field) => {
+  return names.length > visible.length ? describeList(link, relation, names.join(', ')) : visible;
+}
+
+export async function describeList(link: MysqlLink, relation: string, list: string): Promise<IncomingColumn[]> {
+  return (await link.stream(`select ${list} from ${relation} limit 0`, () => {})).map((field) => {
     const [sourceType, type] = typesOf(field);
     const value = backquoted(field.name);
     return { name: field.name, sourceType, type, selectSql: selectSql(value, sourceType), asTextSql: `cast(${value} as char)` };

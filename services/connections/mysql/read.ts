@@ -61,7 +61,7 @@ export async function readPart(
 }
 
 /** Latin-1 maps bytes to characters one to one, so UTF-8 passes without being decoded. @returns warnings */
-async function sendRows(link: MysqlLink, selection: Selection, write: WriteRows): Promise<string[]> {
+export async function sendRows(link: MysqlLink, selection: Selection, write: WriteRows): Promise<string[]> {
   const formats = selection.columns.map((column): ((value: Buffer) => string) => {
     if (column.type === 'BLOB') return (value) => value.toString('hex');
     if (isText(column)) return (value) => value.toString('latin1').replace(/[\\\t\n\r]/g, (character) => ESCAPES[character]!);

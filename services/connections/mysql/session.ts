@@ -3,6 +3,7 @@ import type { Connect } from '../database-contract.ts';
 import { exportMethods } from '../export/export-rows.ts';
 import { openExport } from './export-database.ts';
 import { openLink } from './link.ts';
+import { mirrorSession } from './mirror.ts';
 import { beginRead, type MysqlSnapshot, readPart } from './read.ts';
 
 export const connect: Connect = async (url, { ca }) => {
@@ -14,6 +15,7 @@ export const connect: Connect = async (url, { ca }) => {
     begin: (source, cursor) => beginRead(link, source, cursor),
     join: async () => void (await link.query('start transaction read only')),
     read: (snapshot, part, workspace, use) => readPart(link, snapshot as MysqlSnapshot, part, workspace, use),
+    mirror: mirrorSession(link),
     ...exportMethods(link.url, (options) => openExport(link, options)),
     close: link.close,
   };

@@ -1,6 +1,7 @@
 import { quotedName } from '../../base/sql-quote.ts';
 import { decimalOrText, type IncomingColumn, TIMESTAMPTZ } from '../core/incoming-columns.ts';
 import type { PostgresLink } from './link.ts';
+import type { ResultField } from './message-tap.ts';
 
 /** All other types arrive as text. So do interval and timetz, because Parquet would change their values. */
 const TYPES: Record<string, string> = {
@@ -23,7 +24,10 @@ const TYPES: Record<string, string> = {
 
 /** The columns of a table expression. Postgres describes a domain as its base type. */
 export async function describeColumns(link: PostgresLink, relation: string): Promise<IncomingColumn[]> {
-  const fields = await link.describe(`select * from ${relation}`);
+  return columnsOfFields(link, await link.describe(`select * from ${relation}`));
+}
+
+export async function columnsOfFields(link: PostgresLink, fields: readonly ResultField[]): Promise<IncomingColumn[]> {
   const types = await link.query(
     `select format_type(t.oid, f.modifier) as name, item.oid as item,
        case when t.typnamespace = 'pg_catalog'::regnamespace then coalesce(item.typname, t.typname) end as built_in

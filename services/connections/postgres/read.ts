@@ -21,7 +21,7 @@ import { caselessColumns, paddedColumns } from './loose-columns.ts';
 import { hasRowSecurity, ROW_SECURITY_WARNING } from './row-security.ts';
 import { lockedTables, measureTable } from './source-tables.ts';
 
-const READ_ONLY = 'isolation level repeatable read read only';
+export const READ_ONLY = 'isolation level repeatable read read only';
 const BEGIN_TRIES = 3;
 /** A joining session can wait behind DDL that waits for the first session. Postgres can't see that deadlock. */
 const JOIN_LOCK_MS = 5_000;
@@ -106,13 +106,17 @@ async function findOlderRows(
   return undefined;
 }
 
-export async function joinRead(link: PostgresLink, { id, relation }: PostgresSnapshot): Promise<void> {
+export async function joinSnapshot(link: PostgresLink, id: string): Promise<void> {
   await link.begin(READ_ONLY);
   await link.query(`set transaction snapshot ${quoted(id)}`).catch((error) => {
     throw hasCode(error, 'Refused')
       ? new ConnectionError('Unavailable', `the snapshot has ended, or is on another server. ${error.reason}`)
       : error;
   });
+}
+
+export async function joinRead(link: PostgresLink, { id, relation }: PostgresSnapshot): Promise<void> {
+  await joinSnapshot(link, id);
   await link.query(`set local lock_timeout = ${JOIN_LOCK_MS}`);
   await link.query(`select * from ${relation} limit 0`);
 }
@@ -132,7 +136,7 @@ export async function readPart(
   if (isChanged || (part.count > 1 && blocks > 0 && hash !== tables)) throw tablesChanged();
 }
 
-function partSql(blocks: number, { index, count }: Part): string {
+export function partSql(blocks: number, { index, count }: Part): string {
   if (blocks === 0 || count === 1) return String(index === 0);
   const start = (part: number): string => `'(${Math.floor((blocks * part) / count)},0)'::tid`;
   return `ctid >= ${start(index)}${index + 1 < count ? ` and ctid < ${start(index + 1)}` : ''}`;

@@ -3,6 +3,7 @@ import type { Connect } from '../database-contract.ts';
 import { exportMethods } from '../export/export-rows.ts';
 import { openExport } from './export-database.ts';
 import { openLink } from './link.ts';
+import { mirrorSession } from './mirror.ts';
 import { beginRead, divisibleBytes, joinRead, type PostgresSnapshot, readPart } from './read.ts';
 import { rowSecurityWarnings } from './row-security.ts';
 
@@ -14,6 +15,7 @@ export const connect: Connect = async (url, { ca }) => {
     begin: (source, cursor) => beginRead(link, source, cursor),
     join: (snapshot) => joinRead(link, snapshot as PostgresSnapshot),
     read: (snapshot, part, workspace, use) => readPart(link, snapshot as PostgresSnapshot, part, workspace, use),
+    mirror: mirrorSession(link),
     ...exportMethods(link.url, (options) => openExport(link, options)),
     close: link.close,
   };

@@ -4,7 +4,7 @@ import type { PostgresLink } from './link.ts';
 
 export const FIRST_USER_OID = 16_384;
 /** Older versions scan the whole table for a range of blocks. */
-const TID_RANGE_VERSION = 140_000;
+export const TID_RANGE_VERSION = 140_000;
 
 /** Defines `tree`, the ids of a table and of all its partitions and children. */
 export const tableTreeSql = (table: string): string =>

@@ -1,15 +1,17 @@
-/** Runs the operators `probe`, `extract` and `export`. They connect as the sandbox user, so the firewall treats them like the job's own programs. */
+/** Runs the operators `probe`, `extract`, `mirror` and `export`. They connect as the sandbox user, so the firewall treats them like the job's own programs. */
 
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ConnectionError, kindOfUrl } from '../../connections/contract.ts';
 import type { DatabaseSession, Workspace } from '../../connections/database-contract.ts';
 import { loadDriver } from '../../connections/databases.ts';
+import type { Database } from '../../datasets/duckdb/database.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { createMask } from '../../secrets/client.ts';
 import { type ConnectionProgram, URL_SECRET } from '../connections-contract.ts';
 import { FuxiError } from '../contract.ts';
-import { withDatabase } from '../functions/attempt-database.ts';
+import { readsDatabase } from '../core/document/job.ts';
+import { openAttemptDatabase } from '../functions/attempt-database.ts';
 import { becomeUser } from '../runner/isolation/sandbox.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { AttemptOutput } from '../runner/output/output.ts';
@@ -23,6 +25,8 @@ export interface ConnectionAttempt {
   assignment: AttemptAssignment;
   services: RunnerServices;
   workspace: Workspace;
+  /** Opens another connection to the workspace's DuckDB. */
+  connect: Database['connect'];
   input: OpenInput;
   output: AttemptOutput;
   counts: InputCounts;
@@ -39,7 +43,9 @@ export async function prepareConnection(
   const options = { ca: assignment.caFile && (await readFile(assignment.caFile, 'utf8')) };
   const kind = kindOfUrl(url)!;
   const work =
-    kind === 's3' ? await bucketWork(program, url, options) : databaseWork(program, (await loadDriver(kind)).bind(null, url, options));
+    kind === 's3'
+      ? await bucketWork(program, url, options)
+      : await databaseWork(program, (await loadDriver(kind)).bind(null, url, options));
   if (services.sandbox) {
     // The sandbox user may be unable to read Feitian's code.
     await Promise.all([services.fileInput({ kind: 'parquet' }), import('@duckdb/node-api')]);
@@ -49,13 +55,10 @@ export async function prepareConnection(
   return {
     async run(input, output, counts) {
       const directory = await mkdtemp(join(services.scratchDirectory, 'connection-'));
+      const database = await openAttemptDatabase(assignment.resources, directory, [], readsDatabase(program) ? EXTRACT_DATABASE : {});
+      const { connection, connect } = database;
       try {
-        return await withDatabase(
-          assignment.resources,
-          directory,
-          (connection) => work({ assignment, services, workspace: { connection, directory }, input, output, counts }),
-          program.kind === 'extract' ? EXTRACT_DATABASE : {},
-        );
+        return await work({ assignment, services, workspace: { connection, directory }, connect, input, output, counts });
       } catch (error) {
         if (!(error instanceof ConnectionError)) throw error;
         // A failed job would notify the team of each mistake in `connection set`.
@@ -65,6 +68,7 @@ export async function prepareConnection(
           `connection ${program.connection}: ${error.reason}`,
         );
       } finally {
+        database.close();
         await rm(directory, { recursive: true });
       }
     },
@@ -73,7 +77,8 @@ export async function prepareConnection(
 
 const kindChanged = (): ConnectionError => new ConnectionError('Refused', 'it has changed its kind since the job began');
 
-function databaseWork(program: ConnectionProgram, connect: () => Promise<DatabaseSession>): Work {
+async function databaseWork(program: ConnectionProgram, connect: () => Promise<DatabaseSession>): Promise<Work> {
+  const mirrors = program.kind === 'mirror' ? await import('./mirror.ts') : undefined;
   return async (attempt) => {
     const connecting = connect();
     // The container's slot is free only when the server has let go too.
@@ -85,6 +90,7 @@ function databaseWork(program: ConnectionProgram, connect: () => Promise<Databas
     try {
       const session = await connecting;
       if (program.kind === 'extract') return await extract(session, program, attempt);
+      if (program.kind === 'mirror') return await mirrors!.mirror(session, program, attempt);
       if (program.kind === 'probe')
         return {
           report: program.source

@@ -20,6 +20,7 @@ import type { ObjectFiles } from '../../datasets/files/object-files.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { SHARED_MEMORY } from '../../sandbox/contract.ts';
 import type { Rest, UnitRange } from '../files-contract.ts';
+import type { MirroredTable } from '../mirror-contract.ts';
 import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
 import { ForkServer } from './command/fork-server.ts';
@@ -60,7 +61,11 @@ let given: InitialFiles | undefined;
 let connecting: Promise<Storage> | undefined;
 let identity: RunnerIdentity | undefined;
 let isTlsEnabled = false;
-const control = { isStopping: false, leave: (rest: Rest): void => sendToTubo({ kind: 'rest', rest }) };
+const control = {
+  isStopping: false,
+  leave: (rest: Rest): void => sendToTubo({ kind: 'rest', rest }),
+  reportTables: (tables: MirroredTable[]): void => sendToTubo({ kind: 'tables', tables }),
+};
 const history = new RunnerHistory();
 const forkServer = new ForkServer(killOwnGroup);
 

@@ -4,6 +4,7 @@ import type { SecurityConfig } from '../../zhongkui/contract.ts';
 import type { AttemptResult, BatchRequest } from '../batch-contract.ts';
 import type { InstanceValues, Program } from '../contract.ts';
 import type { FileSettings, Rest, SliceOrder } from '../files-contract.ts';
+import type { MirroredTable } from '../mirror-contract.ts';
 
 /** Tubo → runner: run this attempt. Only one at a time: the next assignment comes after the result of the previous one. */
 export interface AttemptAssignment
@@ -81,6 +82,8 @@ export type RunnerMessage =
   | Stopping
   /** The running attempt leaves these units to others. */
   | { kind: 'rest'; rest: Rest }
+  /** A mirror has found or finished these tables. */
+  | { kind: 'tables'; tables: MirroredTable[] }
   /** Sent about every half second while an attempt runs. */
   | { kind: 'progress'; bytesIn: number; recordsIn: number }
   /** `isTidy`: the working directory was restored for the next attempt. `isSpent`: the runner must not be reused for another task. */

@@ -6,6 +6,7 @@ import type { AttemptOutcome } from '../batch-contract.ts';
 import type { Combine } from '../core/records/combine.ts';
 import type { Rest, TreeEntry } from '../files-contract.ts';
 import type { RunningFunction } from '../functions/prepare-function.ts';
+import type { MirroredTable } from '../mirror-contract.ts';
 import type { ForkServer } from './command/fork-server.ts';
 import type { RunnerSandbox } from './messages.ts';
 import type { RunnerHistory } from './module/history.ts';
@@ -25,7 +26,7 @@ export interface RunnerServices {
   /** The splits of the task's table inputs, by their path. */
   splits?: Map<string, SplitsFile>;
   /** The runner's link to Tubo. `isStopping`: the program may have got SIGTERM. */
-  control?: { isStopping: boolean; leave(rest: Rest): void };
+  control?: { isStopping: boolean; leave(rest: Rest): void; reportTables(tables: MirroredTable[]): void };
   /** Runs before Tubo stops the attempt. */
   onStop?: (() => Promise<void>) | undefined;
   node: string;

@@ -5,6 +5,7 @@
  * the workflow when it gives up the whole node. Both can compute its id (`tokenIdOf`).
  */
 
+import { posix } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { bucketsResource } from '../../connections/objects-contract.ts';
@@ -25,6 +26,7 @@ import { hasCursor } from '../core/document/job.ts';
 import { coveringPaths, inputFilesOf } from '../core/node/attempt-inputs.ts';
 import { filesOfStage } from '../core/plan/stage-part.ts';
 import { type FileRows, fileRowsPath, savedDirectory } from '../files-contract.ts';
+import { type GivenMirror, mirrorDirectory } from '../mirror-contract.ts';
 import type { QueryPlan } from '../query-contract.ts';
 import type { AttemptIdentity } from '../runner/messages.ts';
 
@@ -150,6 +152,10 @@ export class AttemptIdentities {
       const { writes } = plan.stages.find(({ name }) => name === program.stage) ?? {};
       if (writes) directories.push(writes.directory);
     }
+    if (program.kind === 'mirror') {
+      const { copies } = await this.#readJson<GivenMirror>(program.run!.given);
+      reads.push(program.run!.given, ...copies.flatMap(({ files }) => files.slice(0, 1).map(({ path }) => posix.dirname(path))));
+    }
     if (input.kind === 'shuffle') reads.push(...input.from.map(({ directory }) => directory));
     if (program.kind === 'module' && program.module.startsWith('pangu://')) reads.push(program.module.replace(/#[^#]*$/, ''));
     const resources = coveringPaths([...new Set(reads.map((path) => pathOf(pathResource(path, cluster))))], FILES_MAX);
@@ -162,6 +168,7 @@ export class AttemptIdentities {
     const savesWork =
       savesState || isDivided || narrowing || outputsOf<OneOutput>(output).some((each) => each.kind === 'files' && each.isTree);
     const writes = [
+      ...(program.kind === 'mirror' ? [mirrorDirectory(runId, task)] : []),
       ...(savesWork ? [savedDirectory(runId, task)] : []),
       ...directories.map((directory) => attemptPath(directory, instance, attempt)),
       ...copyPaths(program, attemptPath(taskDirectory(runId, task), instance, attempt)),

@@ -11,6 +11,7 @@ import { describeValues } from '../core/document/for-each.ts';
 import { hasOwnProcess } from '../core/document/task-options.ts';
 import { hasCheckpoints } from '../files/local-files.ts';
 import { type FileSettings, GRACE_MS_DEFAULT, NODE_GRACE_MS_MAX, type Rest, type SliceOrder } from '../files-contract.ts';
+import type { MirroredTable } from '../mirror-contract.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import { type Checkpoint, CheckpointStore } from './checkpoint-store.ts';
 import { Checkpoints } from './checkpoints.ts';
@@ -26,6 +27,7 @@ interface Surroundings {
   container: Container;
   pangu: PanguClient;
   onRest(rest: Rest): void;
+  onTables(tables: MirroredTable[]): void;
 }
 
 export class AttemptRun {
@@ -84,6 +86,8 @@ export class AttemptRun {
       this.stop(new FuxiError('TimedOut', `the attempt did not end within the task's timeout of ${timeoutMs! / 1_000} s`));
     const timer = timeoutMs === undefined ? undefined : setTimeout(late, timeoutMs);
     runner.onRest = (rest) => this.#leave(rest);
+    // A user's module runs in the runner, and could send such a message too.
+    runner.onTables = assignment.program.kind === 'mirror' ? this.#surroundings.onTables : () => {};
     this.#runner = runner;
     const running = runner.run(assignment, onProgress).then(async (result) => {
       this.#runner = undefined;

@@ -19,6 +19,7 @@ import type { NodeHealth } from '../core/node/node-health.ts';
 import { joinUsedFiles } from '../core/reuse/used-files.ts';
 import type { CallStore } from '../debug/call-store.ts';
 import type { Rest } from '../files-contract.ts';
+import type { MirroredTable } from '../mirror-contract.ts';
 import { attemptFailure, storageFailure } from '../runner/failures.ts';
 import type { Assignments } from './assignments.ts';
 import type { AttemptIdentities, RunningIdentity } from './attempt-identity.ts';
@@ -143,10 +144,11 @@ class Batch {
     let result: AttemptResult | undefined;
     let identity: RunningIdentity | undefined;
     const onRest = (rest: Rest): void => this.#report({ left: { instance, attempt, rest } });
+    const onTables = (tables: MirroredTable[]): void => this.#report({ mirrored: { task, attempt, tables } });
     const run = (this.#current = new AttemptRun(
       this.#request,
       { instance, attempt, backup, ...order },
-      { container: this.#container, pangu: this.#services.pangu, onRest },
+      { container: this.#container, pangu: this.#services.pangu, onRest, onTables },
     ));
     try {
       const settings = await assignments.settingsOf(this.#request, instance, this.#control.devices, this.#signal, run.earlierCheckpoints);
@@ -243,7 +245,7 @@ class Batch {
   }
 
   /** The signals go out in order. A lost one is not sent again: it only informs the user, or the attempt's result repeats it. */
-  #report(news: Pick<PartialSignal, 'isInstalling' | 'left'>): void {
+  #report(news: Pick<PartialSignal, 'isInstalling' | 'left' | 'mirrored'>): void {
     const { workflows, log } = this.#services;
     const { container, batch, taskWorkflowId, taskRunId } = this.#request;
     const partial: PartialSignal = { container: container.id, batch, results: [], released: [], ...news };

@@ -17,6 +17,7 @@ import { createMask } from '../../secrets/client.ts';
 import type { AttemptResult } from '../batch-contract.ts';
 import { FuxiError } from '../contract.ts';
 import type { Rest } from '../files-contract.ts';
+import type { MirroredTable } from '../mirror-contract.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
 import type { AttemptAssignment, AttemptIdentity, EndTask, IdentityRenewal, Reusable, RunnerMessage } from '../runner/messages.ts';
 import { progressMsMax, type Stopping } from '../runner/messages.ts';
@@ -74,6 +75,7 @@ export class RunnerProcess {
   whyKilled: () => string | undefined = () => undefined;
   /** Called when the running attempt leaves units to others. */
   onRest: (rest: Rest) => void = () => {};
+  onTables: (tables: MirroredTable[]) => void = () => {};
   readonly #child: ChildProcess;
   #onStopping: (() => void) | undefined;
   #ended = false;
@@ -232,6 +234,7 @@ export class RunnerProcess {
     if (message.kind === 'progress') this.#pending?.onProgress(message);
     else if (message.kind === 'taskEnded') this.#onTaskEnded?.(message.reusable);
     else if (message.kind === 'rest') this.onRest(message.rest);
+    else if (message.kind === 'tables') this.onTables(message.tables);
     else if (message.kind === 'stopping') this.#onStopping?.();
     else if (message.kind === 'unfit') this.#settle(undefined);
     else if (message.kind === 'result') {

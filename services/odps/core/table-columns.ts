@@ -46,3 +46,7 @@ export interface ColumnRange {
 
 /** Column statistics by column id, and `batch` (batches.ts). */
 export type FileRanges = Readonly<Record<string, ColumnRange>>;
+
+/** The statistics without the tags. */
+export const columnRanges = (ranges: FileRanges | null): FileRanges | null =>
+  ranges && Object.fromEntries(Object.entries(ranges).filter(([id]) => /^\d+$/.test(id)));

@@ -30,13 +30,20 @@ interface Entry<Value> {
   value: Value;
 }
 
+interface FileSizes {
+  fileSize?: string | undefined;
+  groupRows?: number;
+  /** For rows of unknown width. DuckDB allows it only without `preserve_insertion_order`. */
+  limitsGroupBytes?: true;
+}
+
 /** @param query SQL that returns the table's columns in order. If it returns no rows, no file is written */
 export async function writeFiles(
   connection: DuckDBConnection,
   query: string,
   { columns, partitionedBy }: Pick<StoredTable, 'columns' | 'partitionedBy'>,
   directory: string,
-  { fileSize = FILE_SIZE, groupRows = GROUP_ROWS_MAX }: { fileSize?: string | undefined; groupRows?: number } = {},
+  { fileSize = FILE_SIZE, groupRows = GROUP_ROWS_MAX, limitsGroupBytes }: FileSizes = {},
 ): Promise<TableFile[]> {
   const selected = columns.map((column, i) => `cast(c${i} as ${column.type}) as ${quotedName(nameInFiles(column))}`);
   const rows = `select ${selected.join(', ')} from (${query}\n) as given(${columns.map((_, i) => `c${i}`).join(', ')})`;
@@ -49,9 +56,10 @@ export async function writeFiles(
     keys.length > 0
       ? `partition_by (${keys.map(quotedName).join(', ')}), write_partition_columns, filename_pattern '{uuid}'`
       : `file_size_bytes '${fileSize}'`;
+  const groupOptions = `row_group_size ${groupRows}${limitsGroupBytes ? `, row_group_size_bytes ${GROUP_BYTES}` : ''}`;
   const to = await mkdtemp(join(directory, 'written-'));
   const answer = await connection.runAndReadAll(
-    `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, row_group_size ${groupRows}, field_ids {${ids.join(', ')}}, ${splitOptions})`,
+    `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, ${groupOptions}, field_ids {${ids.join(', ')}}, ${splitOptions})`,
   );
   const written = answer.getRowObjectsJS() as unknown as WrittenFile[];
   return written

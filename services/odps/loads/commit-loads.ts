@@ -19,14 +19,16 @@ import { readDefinition } from '../store/read-tables.ts';
 import { withTablePaths } from '../store/store-files.ts';
 import type { TableFile, TableRow } from '../store/stored-table.ts';
 import { readPrograms, setPrograms } from '../store/table-programs.ts';
+import { commitMirror } from './commit-mirror.ts';
 import { type LoadChange, manifestPath, overlap, type StagedLoad } from './manifest.ts';
 
-/** Errors: Conflict if a load was written for another layout than its table has now; TransactionConflict for a merge; InvalidSql, UnknownTable. */
+/** Errors: Conflict if a load was written for another layout than its table has now; TransactionConflict for a merge; ReadChanged for a mirror; InvalidSql, UnknownTable. */
 export const commitLoads: Participant<readonly LoadChange[]>['commit'] = async (transaction, changes) => {
-  const loads = changes.map(({ directory, staged }) => {
-    if (!staged) throw new SqlError('InvalidSql', `the new files of a table are gone from ${directory}; run the job again`);
-    return staged;
+  const loads = changes.flatMap(({ directory, staged, mirror }) => {
+    if (!(staged ?? mirror)) throw new SqlError('InvalidSql', `the new files of a table are gone from ${directory}; run the job again`);
+    return staged ?? [];
   });
+  for (const { mirror } of changes) if (mirror) await commitMirror(transaction, mirror);
   // Tables are locked in the order of their names, to avoid deadlocks.
   for (const name of [...new Set(loads.map(({ table }) => table))].sort())
     await commitTable(

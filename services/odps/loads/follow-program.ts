@@ -26,7 +26,7 @@ export function followsLoad(existing: ExistingLayout, destination: TableDestinat
 }
 
 /** Numbers the `wanted` columns. A changed column gets a new id, because an id has one type in all versions of a table. */
-export function followColumns({ columns, past }: ExistingLayout, wanted: readonly RowColumn[]): TableColumn[] {
+export function followColumns({ columns, past }: Pick<ExistingLayout, 'columns' | 'past'>, wanted: readonly RowColumn[]): TableColumn[] {
   const known = [...past, ...columns];
   return wanted.map(({ name, type }) => {
     const old = findColumn(columns, name);

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { LoadProgram, TableDestination, TableLoad } from '../../fuxi/tables-contract.ts';
+import type { CopyState, StagedMirror } from '../copies-contract.ts';
 import type { TableLayout } from '../core/load-target.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 
@@ -42,15 +43,22 @@ export interface Manifest {
   foreign?: string[];
 }
 
+export interface MirrorManifest {
+  mirror: StagedMirror;
+  /** The copies as the job's later tasks see them. `changedBy` identifies their rows. */
+  pending: (StoredTable & Pick<CopyState, 'changedBy'>)[];
+}
+
 export const manifestPath = (directory: string): string => `${directory}/manifest.json`;
 
 /** Where a manifest is while tasks write its files, so that it can't be committed without them. */
 export const draftPath = (directory: string): string => `${directory}/draft.json`;
 
-/** One load in the change of the participant `tables`. `staged` is absent if the manifest is gone, as it is after the commit. */
+/** One load in the change of the participant `tables`. It has neither `staged` nor `mirror` if the manifest is gone, as it is after the commit. */
 export interface LoadChange {
   directory: string;
   staged?: StagedLoad;
+  mirror?: StagedMirror;
 }
 
 export const overlap = (a: TableFile['partition'], b: TableFile['partition']): boolean =>

@@ -15,10 +15,12 @@ import { DatasetError } from '../../datasets/contract.ts';
 import {
   type LoadedTable,
   type QueryNames,
+  type ResolvedQuery,
   replacesAll,
   type SqlTables,
   type TableDestination,
   type TableLoad,
+  type TrialRefusal,
 } from '../../fuxi/tables-contract.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
@@ -43,7 +45,8 @@ import { addProgram } from '../store/table-programs.ts';
 import { planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
 import { describeColumnChanges, followsLoad, mayFollow } from './follow-program.ts';
-import { draftPath, type LoadChange, type Manifest, manifestPath, overlap, type StagedLoad } from './manifest.ts';
+import { draftPath, type LoadChange, type Manifest, type MirrorManifest, manifestPath, overlap, type StagedLoad } from './manifest.ts';
+import { createMirrors } from './mirrors.ts';
 import { findLayout, type LoadPlan, planLoads, type Workspace } from './plan-load.ts';
 import { mergeCandidates } from './plan-merge.ts';
 import { queryAfterLoads } from './query-after.ts';
@@ -79,11 +82,30 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
   }
 
   const parser = onDemand(() => openDatabase({ threads: 1, memoryMiB: 64, directories: [], spillDirectory: '' }));
-  const namesFor = ({ withoutFiles }: QueryNames): NameCatalogue => ({
-    read: (tables) => readTables(catalogue(), tables, { withoutFiles }),
-    readAt: (table, choice) => readTableAt(catalogue(), table, choice),
-    functions: db ? createFunctionStore(db) : { read: async () => [] },
-  });
+  const { mirrors, readPending } = createMirrors(catalogue, pangu, vectors);
+
+  async function resolve(request: QueryNames): Promise<ResolvedQuery> {
+    const { withoutFiles, mirrors = [] } = request;
+    const pending = await readPending(mirrors);
+    const names: NameCatalogue = {
+      read: async (tables) => {
+        const stored = await readTables(
+          catalogue(),
+          tables.filter((name) => !pending.has(name)),
+          { withoutFiles },
+        );
+        return [...stored, ...[...new Set(tables)].flatMap((name) => pending.get(name) ?? [])];
+      },
+      readAt: (table, choice) => readTableAt(catalogue(), table, choice),
+      functions: db ? createFunctionStore(db) : { read: async () => [] },
+    };
+    const resolved = await resolveJobQuery((await parser.get()).connection, names, request);
+    for (const { source, rows } of Object.values(resolved.tables)) {
+      const copy = pending.get(jobTableName(source.sqlTable));
+      if (copy && rows && !source.at) rows.changedBy = copy.changedBy;
+    }
+    return resolved;
+  }
 
   async function plan(loads: Parameters<typeof planLoads>[1], existing: ExistingLayout | undefined): Promise<LoadPlan[]> {
     return withPlanner((workspace) => planLoads(workspace, loads, existing));
@@ -110,7 +132,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
     return files;
   }
 
-  async function readManifest({ directory }: LoadedTable): Promise<Manifest | undefined> {
+  async function readManifest<Kind = Manifest>({ directory }: LoadedTable): Promise<Kind | undefined> {
     const bytes = await pangu.readFile(manifestPath(directory)).catch(ignoreCodes('ENOENT'));
     return bytes && JSON.parse(bytes.toString());
   }
@@ -123,7 +145,9 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
       return { version: table.version, ...storedRows(table) };
     },
 
-    resolve: (request) => withJobErrors(async () => resolveJobQuery((await parser.get()).connection, namesFor(request), request)),
+    resolve: (request) => withJobErrors(() => resolve(request)),
+
+    mirrors,
 
     queryAfter: (loads, stored) =>
       withJobErrors(async () => {
@@ -244,7 +268,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
     storeTrial: (runId, tables, change) =>
       withJobErrors(() =>
         storeTrialTables(catalogue(), runId, tables, change as LoadChange[]).catch((error) =>
-          hasCode(error, 'Conflict', 'TransactionConflict') ? (error.code as 'Conflict' | 'TransactionConflict') : Promise.reject(error),
+          hasCode(error, 'Conflict', 'TransactionConflict', 'ReadChanged') ? (error.code as TrialRefusal) : Promise.reject(error),
         ),
       ),
 
@@ -252,20 +276,24 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
 
     async change(loads) {
       const changes = await mapInParallel(loads, MANIFESTS_AT_ONCE, async (load): Promise<LoadChange> => {
-        const manifest = await readManifest(load);
+        const manifest = await readManifest<Manifest | MirrorManifest>(load);
+        if (manifest && 'mirror' in manifest) return { directory: load.directory, mirror: manifest.mirror };
         // An older worker may have staged the load, and has kept the writer only in the request.
         const writer = manifest?.request.destination.writer;
         return { directory: load.directory, ...(manifest && { staged: { ...manifest.staged, ...(writer && { writer }) } }) };
       });
-      return { change: changes, destinations: changes.map(({ staged }) => staged && destinationOf(staged)) };
+      const destinations = changes.flatMap(
+        ({ staged, mirror }) => mirror?.changes.map(({ state }) => ({ table: state.name })) ?? [staged && destinationOf(staged)],
+      );
+      return { change: changes, destinations };
     },
 
     reload: (loads, signal) =>
       withJobErrors(async () => {
         let hasStaged = false;
-        for (const table of new Set(loads.map((load) => load.table))) {
+        for (const table of new Set(loads.flatMap(({ table, isMirror }) => (isMirror ? [] : table)))) {
           const own = loads.filter((load) => load.table === table);
-          const manifests = (await Promise.all(own.map(readManifest))).filter((manifest) => manifest !== undefined);
+          const manifests = (await Promise.all(own.map((load) => readManifest(load)))).filter((manifest) => manifest !== undefined);
           if (manifests.length < own.length || manifests[0]!.staged.key) continue;
           const plans = await plan(
             manifests.map(({ request }) => request),

@@ -6,6 +6,7 @@ import { markMixed } from '../core/batches.ts';
 import type { PartitionPattern } from '../core/replaced-partitions.ts';
 import { fitsColumns, type TableColumn } from '../core/table-columns.ts';
 import { type RowChange, sparesRows, writerOfFile, writtenBy } from '../core/writers.ts';
+import { MOVED_STATE_SQL } from './copy-states.ts';
 import { hideCursors, moveMarks } from './cursor-marks.ts';
 import { claimFiles, isHeld } from './pending-files.ts';
 import { withColumnIds } from './read-tables.ts';
@@ -32,7 +33,7 @@ export interface Publication extends Pick<RowChange, 'key'> {
 export async function publish(tx: Queryable, id: string, { change, add, remove, replaced, columns, key }: Publication): Promise<void> {
   const [table] = await rows<{ name: string; version: number; columns: TableColumn[]; isAltered: boolean }>(
     tx,
-    sql`update odps.tables set version = version + 1 where id = ${id}
+    sql`update odps.tables set version = version + 1, mirror = ${change === 'compact' ? MOVED_STATE_SQL : sql`mirror`} where id = ${id}
       returning name, version, columns, past_columns @> jsonb_build_array(jsonb_build_object('until', version)) as "isAltered"`,
   );
   if (!table) throw new SqlError('UnknownTable', 'the table was dropped while it was changed');

@@ -8,12 +8,14 @@ import { type Queryable, rows, TransactionConflict } from '../../base/database.t
 import { jsonHash } from '../../base/json-hash.ts';
 import { BATCH_COLUMN } from '../../fuxi/tables-contract.ts';
 import type { Reversible } from '../../pangu/participant-contract.ts';
+import type { CopyState } from '../copies-contract.ts';
 import { isSameLayout, partitionColumns } from '../core/load-target.ts';
 import { provisionalIds } from '../core/provisional-columns.ts';
 import { pins } from '../tables.ts';
 import { sizeOfFiles } from '../tasks/table-work.ts';
 import { setNextLayout } from './alter-table.ts';
 import { recentCompactions } from './compactions-since.ts';
+import { readCurrentState, restoreState } from './copy-states.ts';
 import { moveMarks } from './cursor-marks.ts';
 import { dropTable } from './drop-table.ts';
 import { publish } from './publish.ts';
@@ -30,7 +32,10 @@ interface LoadedParts {
 }
 
 type Scope = 'all' | { batch: string } | { partitions: string[][] };
-type Definition = Pick<TableRow, 'id' | 'version' | 'columns' | 'partitionedBy'> & { programs?: string[] | undefined };
+type Definition = Pick<TableRow, 'id' | 'version' | 'columns' | 'partitionedBy'> & {
+  programs?: string[] | undefined;
+  mirror?: CopyState | undefined;
+};
 
 /** Null if the loads have changed nothing. */
 type SavedRows = {
@@ -51,6 +56,7 @@ async function lockDefinition(tx: Queryable, { location }: LoadedParts): Promise
       columns: table.columns,
       partitionedBy: table.partitionedBy,
       programs: await readPrograms(tx, location),
+      mirror: await readCurrentState(tx, table.id),
     }
   );
 }
@@ -120,6 +126,7 @@ export const replacedRows: Reversible<LoadedParts, Definition | undefined, Saved
     if (before && scope === 'all') await setNextLayout(tx, table, before, provisionalIds(before));
     if (before?.programs && scope === 'all') await setPrograms(tx, name, before.programs);
     await publish(tx, table.id, { change: 'undo', add, remove: [...current].filter((path) => !wanted.has(path)) });
+    if (before?.mirror && scope === 'all') await restoreState(tx, table.id, before.mirror);
     // The table is as it was, so the cursors that held then hold again.
     if (before && (scope === 'all' || table.version === after.version)) await moveMarks(tx, before, table.version + 1, () => true);
     if (!before && (await filesIn(tx, name, 'all')).length === 0) await dropTable(tx, name);

@@ -49,9 +49,14 @@ export async function doTableWork(
       }
     return joinWrittenFiles(done);
   } catch (cause) {
-    const error = cause instanceof DatasetError ? cause : sqlErrorOf(cause);
-    if (!(error instanceof SqlError)) throw error;
-    const isOutOfMemory = error.code === 'TooLarge';
-    throw new DatasetError(isOutOfMemory ? 'ProgramFailed' : 'InvalidJob', error.reason, { cause, details: { isOutOfMemory } });
+    throw asTaskError(cause);
   }
+}
+
+/** Gives the errors of DuckDB the codes of a task's failure. */
+export function asTaskError(cause: unknown, prefix = ''): unknown {
+  const error = cause instanceof DatasetError ? cause : sqlErrorOf(cause);
+  if (!(error instanceof SqlError)) return error;
+  const isOutOfMemory = error.code === 'TooLarge';
+  return new DatasetError(isOutOfMemory ? 'ProgramFailed' : 'InvalidJob', prefix + error.reason, { cause, details: { isOutOfMemory } });
 }

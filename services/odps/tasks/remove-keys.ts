@@ -1,26 +1,19 @@
 /** One instance of a merge. It fetches only the key columns of its files, and removes the rows that have keys of the new rows. */
 
-import { mapInParallel } from '../../base/in-parallel.ts';
 import { loosenessOf, normalizedSql } from '../../connections/keys-contract.ts';
 import { quotedName } from '../../datasets/client.ts';
 import { knownColumn } from '../core/alter-columns.ts';
 import { inBatch } from '../core/batches.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import type { WrittenFiles } from '../engine/changes/rewrite-file.ts';
-import { FILE_COLUMN, ROW_COLUMN } from '../engine/target.ts';
-import { MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
-import { columnListSql, differsSql, type FileWorkspace, type Upload, uploadAndRemove, withFileRows } from './file-rows.ts';
+import { differsSql, type FileWorkspace, type Upload, uploadAndRemove, withFileRows } from './file-rows.ts';
+import { FILE, type MatchedFile, matchedFiles, ROW, removeMatches } from './remove-rows.ts';
 import type { Files, TableWork } from './table-work.ts';
-import { positionsToMark, writeVector } from './write-vector.ts';
 
 type Merge = Extract<TableWork, { kind: 'merge' }>;
 
-const [FILE, ROW] = [quotedName(FILE_COLUMN), quotedName(ROW_COLUMN)];
-const VECTORS_AT_ONCE = 8;
-
 /** The temporary table `matches` has the id of each replaced row, and that of its new row. */
-const matchesIn = (index: number): string => `(from matches where ${FILE} = ${index})`;
 const NEW_ROW = `((new.${FILE} << 36) + new.${ROW} + 1)`;
 
 /** @param files some of the table's, and then all new ones */
@@ -28,21 +21,14 @@ export async function removeKeys(workspace: FileWorkspace, work: Merge, files: F
   const { layout, newFiles, batches, partitions, markable } = work;
   const [old, fresh] = [files.slice(0, -newFiles), files.slice(-newFiles)];
   const checksums = await findMatches(workspace, work, old, fresh);
-  const found = await workspace.connection.runAndReadAll(`select ${FILE}::int, min(${ROW})::double from matches group by all order by all`);
-  const changed = (found.getRows() as [number, number][]).map(([index, firstRow]) => ({ ...old[index]!, index, firstRow }));
+  const changed = await matchedFiles(workspace, old);
   const changesNothing = work.comparesValues && (await haveSameValues(workspace, layout.columns, changed, fresh));
 
   const save = async (path: string, written: TableFile[]): Promise<TableFile[]> =>
     (await uploadAndRemove(upload, inBatch(written, batches[path]))).map((file) => ({ ...file, partition: partitions[path]! }));
-  const added = await mapInParallel(changed, VECTORS_AT_ONCE, async ({ path, index }) => {
-    const positions = await positionsToMark(workspace, markable?.[path], matchesIn(index));
-    return positions && save(path, [await writeVector(workspace, markable![path]!, positions)]);
-  });
-  for (const [i, file] of changed.entries()) added[i] ??= await save(file.path, await writeOtherRows(workspace, layout.columns, file));
-  return { add: added.flatMap((each) => each!), remove: changed.map(({ path }) => path), returned: [], changesNothing, checksums };
+  const add = await removeMatches(workspace, { columns: layout.columns, markable }, changed, save);
+  return { add, remove: changed.map(({ path }) => path), returned: [], changesNothing, checksums };
 }
-
-type MatchedFile = Files[number] & { index: number; firstRow: number };
 
 /** Creates `matches`. If the checksums of all instances add up, each new row replaces exactly one old row. */
 function findMatches(
@@ -92,12 +78,3 @@ async function haveSameValues(
     return true;
   });
 }
-
-const writeOtherRows = (workspace: FileWorkspace, columns: TableColumn[], file: MatchedFile): Promise<TableFile[]> =>
-  withFileRows(workspace, { files: [file], columns }, (rows, groupRows) => {
-    const others = `select ${columnListSql(columns)} from ${rows} anti join ${matchesIn(file.index)} using (${ROW})`;
-    return writeFiles(workspace.connection, others, { columns, partitionedBy: [] }, workspace.directory, {
-      fileSize: MERGED_FILE_SIZE,
-      groupRows,
-    });
-  });

@@ -1,4 +1,5 @@
 /** Marks rows of one file as deleted. */
+
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -7,6 +8,7 @@ import { vectorAt, vectorEnding } from '../../base/deletion-vectors.ts';
 import { newId } from '../../base/ids.ts';
 import { emptyVector, markDeleted, quotedName, readFooter, readFooterBytes, readVector } from '../../datasets/client.ts';
 import { prefersVector } from '../core/deleted-share.ts';
+import { columnRanges } from '../core/table-columns.ts';
 import { ROW_COLUMN } from '../engine/target.ts';
 import type { Workspace } from '../loads/plan-load.ts';
 import type { TableFile } from '../store/stored-table.ts';
@@ -33,6 +35,6 @@ export async function writeVector({ pangu, directory }: FileWorkspace, file: Tab
   markDeleted(vector, before.dataBytes, positions);
   const path = join(directory, newId() + vectorEnding({ ...before, deletedRows: before.deletedRows + positions.length }));
   await writeFile(path, await promisify(gzip)(vector));
-  const ranges = file.ranges && Object.fromEntries(Object.entries(file.ranges).filter(([id]) => /^\d+$/.test(id)));
+  const ranges = columnRanges(file.ranges);
   return { path, size: before.dataBytes + vector.length, rows: file.rows - positions.length, partition: file.partition, ranges };
 }

@@ -30,14 +30,14 @@ function set({ variables }: Member, input: string, ...args: string[]): Pick<Ende
   return { code: status, stderr };
 }
 
-async function copy(member: Member, input: object, output: object): Promise<Ended> {
+async function submit(member: Member, tasks: object): Promise<Ended> {
   const file = join(test.dir, 'copy.json');
-  await writeFile(
-    file,
-    JSON.stringify({ name: 'copy', tasks: { copy: query('from input', { input, output, retry: { maxAttempts: 1 } }) } }),
-  );
+  await writeFile(file, JSON.stringify({ name: 'copy', tasks }));
   return member.feitian('job', 'submit', file, '--wait');
 }
+
+const copy = (member: Member, input: object, output: object): Promise<Ended> =>
+  submit(member, { copy: query('from input', { input, output, retry: { maxAttempts: 1 } }) });
 
 const expectSuccess = ({ code, stderr }: Pick<Ended, 'code' | 'stderr'>): void => expect(code, stderr).toBe(0);
 const failure = (reason: RegExp): object => ({ code: 1, stderr: expect.stringMatching(reason) });
@@ -52,6 +52,26 @@ it("merges from a team's connection, which another team can't use", async () => 
   expect((await ann.feitian('sql', '-e', 'select sum(id)::text from sales.orders')).stdout).toContain('4712');
   expect(await copy(bob, input, { table: 'ads.orders', key: ['id'] })).toMatchObject(failure(/connection set shop/));
   expect(set(bob, open.url, 'shop', '--group', 'sales')).toMatchObject(failure(/PermissionDenied/));
+});
+
+it("mirrors into the team's own schema, and into no other", async () => {
+  const { ann, bob } = test;
+  await open.query("create table stock as select 'pears' as item");
+  const mirror = (member: Member, schema: string, more: object = {}) =>
+    submit(member, { copy: { input: { connection: 'shop', tables: 'stock' }, output: { schema } }, ...more });
+  const read = (table: string) => ({ read: query(`from ${table}`, { output: { table: 'sales.seen' } }) });
+  expectSuccess(await mirror(ann, 'sales', read('sales.stock')));
+  await open.query("update stock set item = 'plums'");
+  expectSuccess(await mirror(ann, 'sales', read('sales.stock')));
+  expect((await ann.feitian('sql', '-e', 'from sales.seen')).stdout).toContain('plums');
+  expect(await mirror(ann, 'ads')).toMatchObject(failure(/PermissionDenied/));
+  expect(await mirror(bob, 'ads')).toMatchObject(failure(/connection set shop/));
+
+  expectSuccess(set(bob, open.url, 'shop'));
+  expect(await mirror(bob, 'sales')).toMatchObject(failure(/PermissionDenied/));
+  expect(await mirror(bob, 'ads', { read: query('from sales.stock', { output: { table: 'ads.seen' } }) })).toMatchObject(
+    failure(/PermissionDenied/),
+  );
 });
 
 it.skipIf(lacksFirewall() || lacks('a checkout that all users may read', canSandbox))(

@@ -65,6 +65,11 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     [run],
     [{ kind: 'edit', edit: 'jobName' }, { kind: 'repair' }, run, { kind: 'repair', forces: true }],
   ],
+  'the reader of a mirror keeps its history, and follows a trial, an undo and a renamed job': [
+    { reads: 'database', mode: 'partition', sides: ['inside'], hasMirror: true, hasChecks: true },
+    [run, row, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, run],
+    [{ kind: 'row', id: 1 }, { kind: 'edit', edit: 'query' }, { kind: 'repair' }, { kind: 'overlap', edit: 'jobName' }, run],
+  ],
   'a replaced table loses a column together with its query, until the undo': [
     { reads: 'files', mode: 'replace', sides: ['inside'] },
     [run, { kind: 'edit', edit: 'column' }, run, { kind: 'undo' }],

@@ -65,6 +65,9 @@ function plainDocumentOf(job: JobDefinition) {
     ...(shape.hasFunction && { files: { 'changes.mjs': CHANGES } }),
     tasks: {
       ...(shape.hasFunction && { changes: { run: { typescript: 'changes.mjs#changes' }, inputs: { source: viewOf(id) }, cursor: true } }),
+      ...(shape.hasMirror && {
+        mirror: { input: { connection: CONNECTION, tables: [`${id}.source`, `${id}.shown`] }, output: { schema: id } },
+      }),
       ...(shape.hasScript && { script: scriptOf(job) }),
       [taskOf(job)]: { ...input, run: { sql: `select ${select.join(', ')} from (${from})` }, ...checks, output },
       ...(shape.exportsIds && {
@@ -91,7 +94,10 @@ const CHANGES = `export const changes = ({ source, cursor }) => ({
 
 const viewOf = (id: string) => ({ connection: CONNECTION, table: `${id}.shown` });
 
-function inputOf({ id, shape: { reads, hasScript, hasFunction }, upstream }: JobDefinition) {
+function inputOf({ id, shape: { reads, hasScript, hasFunction, hasMirror }, upstream }: JobDefinition) {
+  // Only the table is read by its changes, so the values come from there.
+  if (hasMirror)
+    return { from: `select shown.* exclude (updated_at) replace (source.v as v) from ${id}.shown join ${id}.source using (id)` };
   if (hasFunction) return { from: 'select columns(* exclude (updated_at))::int from "changes"' };
   if (hasScript) return { from: 'select id::int as id, v::int as v from script' };
   if (reads === 'files') return { from: `select id::int as id, v::int as v from '/${id}/{date}.csv'` };

@@ -16,6 +16,8 @@ export interface JobShape {
   hasScript?: boolean;
   /** A function with a `cursor` finds the changes, in place of `since`. */
   hasFunction?: boolean;
+  /** A mirror copies the view and its table, and the job's query reads the copies. */
+  hasMirror?: boolean;
   /** Its source has long rows that never change, so a merge marks rows in a deletion vector. */
   isLarge?: boolean;
   /** Its tasks are the steps of a pipeline, which may await them before it publishes. */
@@ -76,7 +78,7 @@ export function generateScenario(seed: number, days = MONTH_DAYS): Scenario {
 function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
   const tables = earlier.flatMap(({ sides }, index) => (sides.includes('inside') ? index : []));
   const isFed = tables.length > 0 && (earlier.length === 2 || random.int(4) === 0);
-  const reads = isFed ? pick(random, tables) : pick(random, ['database', 'changes', 'changes', 'files', 'files'] as const);
+  const reads = isFed ? pick(random, tables) : pick(random, ['database', 'database', 'changes', 'changes', 'files', 'files'] as const);
   const mode = reads === 'changes' ? 'key' : pick(random, ['replace', 'partition', 'key', 'append'] as const);
   const pipeline = pick(random, [undefined, undefined, undefined, 'oneJob', reads === 'changes' ? 'oneJob' : 'twoJobs'] as const);
   const staysInside = mode === 'partition' || (pipeline && mode === 'append');
@@ -86,7 +88,8 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
   const hasFunction = reads === 'changes' && random.int(3) === 0;
   const isLarge = reads === 'changes' && !hasFunction && sides.includes('inside') && random.int(3) > 0;
   const [hasChecks, hasAfter] = [random.int(2) === 0, isFed && random.int(3) > 0];
-  return { reads, mode, sides, exportsIds, hasScript, hasFunction, isLarge, pipeline, hasChecks, hasAfter };
+  const hasMirror = reads === 'database' && !pipeline && random.int(3) > 0;
+  return { reads, mode, hasMirror, sides, exportsIds, hasScript, hasFunction, isLarge, pipeline, hasChecks, hasAfter };
 }
 
 /** Independent events would seldom meet: a retry needs a failure, and a restore needs a change. */

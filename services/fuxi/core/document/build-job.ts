@@ -15,6 +15,7 @@ import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import type { TaskFacts } from './features.ts';
 import type { Job, ParsedJob, Task } from './job.ts';
 import { hasCursor } from './job.ts';
+import { parseMirror } from './mirror-task.ts';
 import { splitPartitions } from './partition-task.ts';
 import { refuseCombinations } from './refusals.ts';
 import { expandShortForms, givenInputsOf } from './short-forms.ts';
@@ -101,7 +102,7 @@ function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string
   for (const [name, spec] of Object.entries(document.tasks)) {
     if (spec.gang && spec.instances !== 'auto' && spec.instances > INSTANCES_IN_JOB_MAX)
       refuse(`tasks.${name}.instances`, `is ${spec.instances}; at most ${INSTANCES_IN_JOB_MAX} instances of a "gang" can start at once`);
-    const program = programOf(spec, `tasks.${name}.run`, refuse);
+    const program = spec.run ? programOf(spec.run, spec, `tasks.${name}.run`, refuse) : parseMirror(spec, `tasks.${name}`, refuse);
     const options = taskOptionsOf(document, spec, program, `tasks.${name}`, refuse);
     const { cpu = 1, memoryMiB = program.kind === 'function' ? FUNCTION_MEMORY_MIB_DEFAULT : MEMORY_MIB_DEFAULT, virtual } = spec.resources;
     if (memoryMiB > (options.memoryMiBMax ?? memoryMiB))
@@ -149,7 +150,7 @@ function expandTasks(document: UsableDocument, tasks: Record<string, Task>, refu
 function labelsOf({ labels, image, network, run, requirements }: TaskSpec): { labels?: Record<string, string> } {
   if (image === undefined && network) return labels ? { labels } : {};
   // Older nodes have images only as tar files, for commands without libraries.
-  const isNew = image !== undefined && (isInRegistry(image) || !run.command || Boolean(requirements));
+  const isNew = image !== undefined && (isInRegistry(image) || !run?.command || Boolean(requirements));
   return { labels: { ...labels, ...SANDBOX_NODE_LABEL, ...(isNew && NODE_LABEL_0_4) } };
 }
 
@@ -160,7 +161,7 @@ function checkTask(facts: TaskFacts, refuse: ReportProblem): void {
     if (typeof given === 'object') refuseCombinations('input', { ...facts, fields: given, port }, path, refuse);
 }
 
-function programOf({ run, batches, cursor }: TaskSpec, at: string, refuse: ReportProblem): Program {
+function programOf(run: NonNullable<TaskSpec['run']>, { batches, cursor }: TaskSpec, at: string, refuse: ReportProblem): Program {
   const { python, typescript, command, stdin, stdout, module, sql, operator, options } = run;
   const calls = { ...(batches && { batchRows: batches === true ? BATCH_ROWS_DEFAULT : batches }), ...(cursor && { hasCursor: cursor }) };
   if (python !== undefined) return { kind: 'function', function: python, language: 'python', ...calls };

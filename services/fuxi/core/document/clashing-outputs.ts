@@ -31,6 +31,13 @@ export function refuseClashingOutputs(document: UsableDocument, tasks: Record<st
     if (other) refuse(`tasks.${task.name}.output`, `overlaps with the destination of tasks.${other.name}.output`);
     loadersByTable.set(task.load!.table, [...loaders, task]);
   }
+  const mirrors = new Map<string, string>();
+  for (const { name, program } of Object.values(tasks)) {
+    if (program.kind !== 'mirror') continue;
+    const other = mirrors.get(program.schema);
+    if (other) refuse(`tasks.${name}.output`, `is also the schema of ${other}; give each mirror its own, or give one a list of "tables"`);
+    mirrors.set(program.schema, name);
+  }
   const exporters = new Map<string, string>();
   for (const { name, program } of Object.values(tasks)) {
     if (!isExport(program)) continue;

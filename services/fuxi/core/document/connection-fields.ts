@@ -52,7 +52,7 @@ export function connectInput(field: Field, port: string, input: Input): TaskSpec
 
 /** Such a task can read the database itself, which spares writing all rows twice. */
 function onlyCopies({ tasks, pipes }: UsableDocument, { name }: Task): boolean {
-  const { run, inputs, forEach, cache, mayFail, gang, instances } = tasks[name]!;
+  const { run = {}, inputs, forEach, cache, mayFail, gang, instances } = tasks[name]!;
   const [text = '', ...rest] = (run.sql ?? '').split(';').map((part) => part.trim());
   const isCopy = COPY_SPELLINGS.includes(text.toLowerCase().split(/\s+/).join(' ')) && !rest.some(Boolean);
   return isCopy && !(inputs || forEach || cache || mayFail || gang) && instances === 'auto' && pipes.length === 0;
@@ -85,17 +85,15 @@ export function parseProbe(options: Record<string, unknown> | undefined, at: str
   return { kind: 'probe', connection: connection ?? '' };
 }
 
-function connectionTask({ document, task }: Field, suffix: string, program: ConnectionProgram): Task {
-  const { memoryMiB = MEMORY_MIB_DEFAULT } = document.tasks[task.name]!.resources;
-  return helperOf(task, {
-    name: `${task.name}.${suffix}`,
-    program,
-    instances: 1,
-    resources: helperResources(task, memoryMiB),
-    backup: { ...task.backup, enabled: false },
-    retryDelayMs: task.retryDelayMs ?? RETRY_DELAY_MS,
-  });
-}
+export const connectionSettings = (task: Task, { resources }: TaskSpec) => ({
+  instances: 1,
+  resources: helperResources(task, resources.memoryMiB ?? MEMORY_MIB_DEFAULT),
+  backup: { ...task.backup, enabled: false },
+  retryDelayMs: task.retryDelayMs ?? RETRY_DELAY_MS,
+});
+
+const connectionTask = ({ document, task }: Field, suffix: string, program: ConnectionProgram): Task =>
+  helperOf(task, { name: `${task.name}.${suffix}`, program, ...connectionSettings(task, document.tasks[task.name]!) });
 
 function keyOf({ at, refuse }: Field, path: string): string {
   if (/^\w+:\/\//.test(path)) refuse(at, 'must have a path within the bucket of its connection, such as clicks/*.parquet');

@@ -1,5 +1,6 @@
 /** The stored data that a job reads and publishes, as far as its document tells. */
 
+import { allCopiesIn } from '../../mirror-contract.ts';
 import type { TableDestination } from '../../tables-contract.ts';
 import { recordedPartition } from '../../tables-contract.ts';
 import { fileSourcesOf, sqlTablesOf } from './inputs.ts';
@@ -19,6 +20,7 @@ export const declaredOutputs = (job: Job): DeclaredOutput[] =>
     const files = publishedOutput(task);
     return [
       ...(files ? [{ task: task.name, directory: files.directory }] : []),
+      ...(task.program.kind === 'mirror' ? [{ task: task.name, table: allCopiesIn(task.program.schema) }] : []),
       ...(task.load ? [{ task: task.name, ...task.load, ...(task.load.batch && { partition: recordedPartition(task.load) }) }] : []),
     ];
   });

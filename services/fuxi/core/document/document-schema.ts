@@ -8,6 +8,7 @@ import { isInRegistry } from '../images/reference.ts';
 import { STEP_TABLES_DIRECTORY } from '../job-master/pipelines.ts';
 import { INSTANCES_MAX } from '../plan/shards.ts';
 import { ATTEMPTS_DEFAULT } from '../task-master/failure-policy.ts';
+import { isOfMirror } from './mirror-task.ts';
 import { optional } from './optional.ts';
 import { RUN_FIELDS, timeSchema } from './run-fields.ts';
 import {
@@ -85,8 +86,8 @@ const librariesSchema = z.union([requirementsSchema, z.boolean(), z.literal('aut
   error: 'must be a list such as ["pandas==2.3"], true or false',
 });
 
-export const taskSchema = z.strictObject({
-  run: runSchema.describe('Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`.'),
+const taskFields = z.strictObject({
+  run: optional(runSchema, 'Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. Only a mirror has none.'),
   input: optional(inputSchema, 'The name of an earlier task, a path, or an object with a `path` or a SQL `table`.'),
   inputs: optional(
     inputsSchema,
@@ -179,6 +180,12 @@ export const taskSchema = z.strictObject({
     })
     .prefault({})
     .describe('Starts a second attempt for an instance that is much slower than the others.'),
+});
+
+export const taskSchema = taskFields.refine((task) => task.run !== undefined || isOfMirror(task), {
+  path: ['run'],
+  message: `must be an object with ${PROGRAM_MISSING}`,
+  when: ({ value }) => typeof value === 'object' && value !== null,
 });
 
 export const TABLE_NAMES = TABLE_FORMATS.map((name) => `"${name}"`);

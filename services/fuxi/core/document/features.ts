@@ -74,12 +74,13 @@ export const PROGRAM = {
   operator: programs('an operator', isOperator),
   ofRecords: programs('a module or an operator', (program) => program.kind === 'module' || isOperator(program)),
   uncached: programs('an operator other than `sort`', (program) => isOperator(program) && program.kind !== 'sort'),
+  mirror: programs('a mirror', (program) => program.kind === 'mirror'),
   copy: programs('operator `copy`', (program) => program.kind === 'copy', 'run'),
 };
 
 export const TASK = {
-  typescript: feature('TypeScript', ({ fields: { run } }) => run.module ?? run.typescript),
-  functionUrl: feature('a function by URL', ({ fields: { run } }) => (run.python ?? run.typescript)?.includes('://'), 'run'),
+  typescript: feature('TypeScript', ({ fields: { run } }) => run?.module ?? run?.typescript),
+  functionUrl: feature('a function by URL', ({ fields: { run } }) => (run?.python ?? run?.typescript)?.includes('://'), 'run'),
   packageList: feature('a list of `requirements`', ({ fields }) => Array.isArray(fields.requirements), 'requirements'),
   registry: feature('`image` in a registry', ({ fields }) => isInRegistry(fields.image)),
   offline: feature('`network: false`', ({ fields }) => !fields.network, 'network'),
@@ -95,7 +96,7 @@ export const TASK = {
   ),
   shuffleIn: feature('a shuffle as input', ({ task }) => task.inputs.input?.kind === 'shuffle'),
   shuffleOut: feature('a shuffle as output', ({ task }) => outputsOf<OneDestination>(task.output).some(({ kind }) => kind === 'shuffle')),
-  publishes: feature('an output', ({ task }) => task.load ?? publishedOutput(task)),
+  publishes: feature('an output', ({ task }) => task.load ?? publishedOutput(task) ?? task.program.kind === 'mirror'),
   load: feature('a SQL table as `output`', ({ task }) => task.load, 'output'),
   export: { ...field('output.connection'), path: 'output' },
   inTrial: feature('a trial', ({ document, task }) => document.trial && !task.when),

@@ -14,6 +14,7 @@ import {
   type TableOptions,
 } from '../../contract.ts';
 import type { FixedPaths } from '../../files-contract.ts';
+import type { MirrorProgram } from '../../mirror-contract.ts';
 import { type ColumnCondition, modeOf, type OutputMode, type TableDestination } from '../../tables-contract.ts';
 import { imageFileOf, isInRegistry } from '../images/reference.ts';
 import { isStepTable } from '../job-master/pipelines.ts';
@@ -137,6 +138,8 @@ export interface Task {
   checks?: Checks;
   /** For checks: the job's loads into the tables that they read. Checks see these tables as they will be. */
   pendingLoads?: ({ task: string } & TableDestination)[];
+  /** The mirrors of the job whose copies it may read. It sees these as they will be published. */
+  mirrors?: string[];
   /** Tasks with checks that must pass before this one starts. */
   afterChecks?: string[];
   needs?: string[];
@@ -209,6 +212,8 @@ export type ParsedJob = { ok: true; job: Job } | { ok: false; problems: Problem[
 
 export const isExtract = (program: Program): program is ExtractProgram => program.kind === 'extract';
 export const isExport = (program: Program): program is ExportProgram => program.kind === 'export';
+export const readsDatabase = (program: Program): program is ExtractProgram | MirrorProgram =>
+  isExtract(program) || program.kind === 'mirror';
 export const hasCursor = (program: Program): boolean =>
   program.kind === 'function' ? program.hasCursor === true : isExtract(program) && program.source.since !== undefined;
 
@@ -249,7 +254,7 @@ export const publishedOutput = ({ output }: Task): FilesDestination | undefined 
 /** How a task's rows change its directory, table or outside target. Undefined if it has none. */
 export function outputModeOf(task: Task): OutputMode | undefined {
   const table = targetTableOf(task);
-  return table ? modeOf(table) : isExport(task.program) || publishedOutput(task) ? 'replace' : undefined;
+  return table ? modeOf(table) : isExport(task.program) || task.program.kind === 'mirror' || publishedOutput(task) ? 'replace' : undefined;
 }
 
 /** Whether a result may be written by more instances than its document implies. Programs may read a directory's only file by its name. */

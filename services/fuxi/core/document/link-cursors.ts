@@ -3,6 +3,7 @@
 import type { ReportProblem } from '../../../base/problems.ts';
 import type { TaskCursor } from '../../connections-contract.ts';
 import { APPENDER_PREFIX, type CursorTarget } from '../../cursors-contract.ts';
+import type { MirrorProgram } from '../../mirror-contract.ts';
 import type { TableDestination } from '../../tables-contract.ts';
 import { describeExport } from './connection-fields.ts';
 import { isExport, isExtract, type Job, type Task } from './job.ts';
@@ -26,6 +27,14 @@ export function tasksOfCursor({ tasks, order }: Job, source: Task): Task[] {
   const found = new Set(upstreamOf(tasks, ...writers));
   return order.map((name) => tasks[name]!).filter((task) => found.has(task));
 }
+
+/** It has no value, since each copy has its own state. Its version orders the runs, so that an older snapshot never replaces a newer one. */
+export const mirrorCursorOf = (job: Job, { schema }: MirrorProgram): TaskCursor => ({
+  name: JSON.stringify([seriesOf(job), 'mirror', schema]),
+  tables: [],
+  isAppended: false,
+  isExported: false,
+});
 
 /** Call when all tables of the job are linked. */
 export function cursorOf(job: Job, source: Task, refuse: ReportProblem): TaskCursor {

@@ -7,17 +7,19 @@
 import type { Problem, ReportProblem } from '../../../base/problems.ts';
 import { outputsOf, type Resources } from '../../contract.ts';
 import { FILES_NODE_LABEL } from '../../files-contract.ts';
+import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
 import { checksNameOf } from './checks.ts';
 import { helperQueryOf } from './helper-task.ts';
 import { hasInput, inputsOf, sqlTablesOf } from './inputs.ts';
 import { hasCursor, type Job, type OneDestination, ownerOf, type ParsedJob, type TableSource, type Task } from './job.ts';
 import { cursorOf, writerOf } from './link-cursors.ts';
+import { mirrorsOf } from './mirror-task.ts';
 import { batchOf, refuseVagueAppend, supersededBatches } from './row-changes.ts';
 import { connectionsOf } from './task-connections.ts';
 import { ancestorsOf, orderTasks, predecessorsOf, tableSourcesOf, upstreamOf } from './task-graph.ts';
 
 /** The tables that a query names. `sql` is set if the query had to be rewritten, so that each of them has a single identifier. */
-export interface QueryLinks extends Pick<Task, 'pendingLoads' | 'isSelfContained' | 'imageDigest'> {
+export interface QueryLinks extends Pick<Task, 'pendingLoads' | 'mirrors' | 'isSelfContained' | 'imageDigest'> {
   tables: Record<string, TableSource>;
   sql?: string;
   /** The task's `input` is a view, which it can't query itself. The task `<name>.input` does that. */
@@ -37,6 +39,8 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
     tasks[name] = Object.hasOwn(links, name) ? withLinks(task, links[name]!) : { ...task };
   for (const task of Object.values(tasks)) refuseUnused(task, refuse);
   for (const [name, { hasViewInput }] of Object.entries(links)) if (hasViewInput) addViewTask(tasks, tasks[name]!);
+  if (Object.values(tasks).some(({ program }) => program.kind === 'mirror'))
+    for (const task of Object.values(tasks)) linkMirrors(tasks, task);
   orderTasks(tasks, refuse);
   if (problems.length > 0) return { ok: false, problems };
 
@@ -59,9 +63,10 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
   return { ok: true, job: { ...job, tasks, order: orderTasks(tasks, refuse) } };
 }
 
-const withLinks = (task: Task, { tables, sql, pendingLoads, isSelfContained, imageDigest, slots = {} }: QueryLinks): Task => ({
+const withLinks = (task: Task, { tables, sql, pendingLoads, mirrors, isSelfContained, imageDigest, slots = {} }: QueryLinks): Task => ({
   ...task,
   ...(pendingLoads && { pendingLoads }),
+  ...(mirrors && { mirrors }),
   ...(Object.keys(slots).length > 0 && { resources: { ...task.resources, slots } }),
   ...(sql === undefined ? {} : { program: { kind: 'sql', sql } }),
   ...(imageDigest && { imageDigest }),
@@ -75,8 +80,14 @@ const withLinks = (task: Task, { tables, sql, pendingLoads, isSelfContained, ima
   ]),
 });
 
+function linkMirrors(tasks: Record<string, Task>, task: Task): void {
+  const mirrors = [...new Set([...(task.mirrors ?? []), ...mirrorsOf({ tasks }, task)])];
+  if (mirrors.length > 0) task.mirrors = mirrors;
+  if (task.program.kind === 'mirror') task.labels = { ...task.labels, ...NODE_LABEL_0_4 };
+}
+
 function addViewTask(tasks: Record<string, Task>, task: Task): void {
-  const { needs, types } = task;
+  const { needs, types, mirrors } = task;
   const name = `${task.name}.input`;
   tasks[name] = {
     ...helperQueryOf(task, name, 'from input'),
@@ -84,6 +95,7 @@ function addViewTask(tasks: Record<string, Task>, task: Task): void {
     isSelfContained: true,
     ...(needs && { needs }),
     ...(types && { types }),
+    ...(mirrors && { mirrors }),
   };
   task.inputs = { ...task.inputs, input: { kind: 'table', source: { task: name } } };
 }

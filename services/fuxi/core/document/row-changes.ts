@@ -18,7 +18,7 @@ export function rowChangesOf(output: TaskSpec['output'], at: string, refuse: Rep
 
 /** Databases and queries have fixed columns, so a missing one was dropped. The objects of a function may lack a key by chance. */
 export const needsAllColumns = ({ input, run }: TaskSpec, { key }: RowChanges): boolean =>
-  (typeof input === 'object' && isDatabaseInput(input)) || (key !== undefined && run.sql !== undefined);
+  (typeof input === 'object' && isDatabaseInput(input)) || (key !== undefined && run?.sql !== undefined);
 
 /** The schedule decides the period of a run. Without one, the placeholders do, and without those only the very same date counts. */
 export function periodOfRows(document: JsonObject, date: string): string {

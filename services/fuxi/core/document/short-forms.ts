@@ -13,6 +13,7 @@ import { addExport, connectInput, waitForExports } from './connection-fields.ts'
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import { addFileInput, addTree, setFileBatches } from './file-fields.ts';
 import { readsTables, rejectedNameOf, type TableSource, type Task, writesTable } from './job.ts';
+import { completeMirror, isOfMirror } from './mirror-task.ts';
 import { needsAllColumns, rowChangesOf } from './row-changes.ts';
 import { ANY_PATH } from './task-fields.ts';
 
@@ -30,6 +31,12 @@ export function expandShortForms(document: UsableDocument, tasks: Record<string,
   const names = new Set(Object.keys(document.tasks));
   for (const [name, spec] of Object.entries(document.tasks)) {
     const [task, at] = [tasks[name]!, `tasks.${name}`];
+    const checks = checksOfSpec(spec);
+    if (isOfMirror(spec)) {
+      completeMirror(task, spec);
+      if (checks) tasks[checksNameOf(name)] = checksTaskOf(task, checks);
+      continue;
+    }
     for (const { port, given, path } of givenInputsOf(spec, at)) {
       const input =
         typeof given === 'object' && given.connection ? connectInput({ document, tasks, task, at: path, refuse }, port, given) : given;
@@ -43,7 +50,6 @@ export function expandShortForms(document: UsableDocument, tasks: Record<string,
       addExport({ document, tasks, task, at: `${at}.output`, refuse }, spec.output, changes);
     else if (spec.output !== undefined) addDestination(task, spec.output, `${at}.output`, refuse);
     if (task.load) Object.assign(task.load, changes, needsAllColumns(spec, changes) && { needsAllColumns: true });
-    const checks = checksOfSpec(spec);
     if (checks) tasks[checksNameOf(name)] = checksTaskOf(task, checks);
   }
   waitForExports(tasks);

@@ -25,10 +25,10 @@ export function parseStage(options: object | undefined, at: string, refuse: Repo
 /** Validates a stage task once its pipes are connected. `tasks`: all tasks of the document. */
 export function checkStage(
   { name, instances, inputs, output }: Task,
-  tasks: Readonly<Record<string, { run: { operator?: string | undefined } }>>,
+  tasks: Readonly<Record<string, { run?: { operator?: string | undefined } | undefined }>>,
   refuse: ReportProblem,
 ): void {
-  const at = `tasks.${name}.run.operator`;
+  const at = `tasks.${name}.run?.operator`;
   if (instances === 'auto') refuse(`tasks.${name}.instances`, 'must be a number for the operator "query": that in its plan');
   if (inputs.input?.kind === 'files') refuse(at, '"query" reads the files that its plan names; remove the pipe from files');
   const outputs = outputsOf<OneDestination>(output);

@@ -24,6 +24,8 @@ const atSchema = z.union([z.string().min(1), z.array(z.string().min(1)).min(1)],
   error: 'must be a path in the project, or a list of paths',
 });
 
+const patternsSchema = z.union([z.string(), z.array(z.string())], { error: 'must be a name or a pattern, or a list of them' });
+
 const hasOneOf =
   (...names: string[]) =>
   (fields: object): boolean =>
@@ -38,7 +40,7 @@ function checkLocation(fields: Record<string, unknown>, context: z.RefinementCtx
   if (fields.connection !== undefined) return;
   for (const [field, schema] of Object.entries({ path: pathSchema, table: sqlTableSchema }))
     for (const { message } of schema.optional().safeParse(fields[field]).error?.issues ?? []) refuse(field, message);
-  for (const field of ['query', 'since', 'overlap']) if (field in fields) refuse(field, 'needs a "connection"');
+  for (const field of ['query', 'since', 'overlap', 'tables']) if (field in fields) refuse(field, 'needs a "connection"');
 }
 
 export const inputSchema = z.union(
@@ -60,6 +62,8 @@ export const inputSchema = z.union(
           'For `files` among the `inputs`: the file or directory of the project that they replace, such as `data/features`. A list takes these paths from them.',
         ),
         table: z.string().min(1).optional(),
+        tables: optional(patternsSchema, 'For a mirror: the tables and views to copy, such as `public.*`.'),
+        except: optional(patternsSchema, 'The tables and columns that a mirror leaves out, such as `sessions` and `users.password_hash`.'),
         query: optional(querySchema, "A query in the dialect of the connection's database."),
         since: optional(
           z.string().min(1),
@@ -76,7 +80,7 @@ export const inputSchema = z.union(
         ),
         options: tableOptionsSchema.optional(),
       })
-      .refine(hasOneOf('path', 'table', 'files', 'query'), `${ONE_LOCATION}, or a "query"`)
+      .refine(hasOneOf('path', 'table', 'files', 'query', 'tables'), `${ONE_LOCATION}, or a "query"`)
       .superRefine(checkLocation),
   ],
   { error: 'must be the name of a task, a path, { "path", "format"? } or { "table", "partition"? }' },
@@ -119,12 +123,16 @@ export const outputSchema = z.union(
           z.string().min(1),
           'A SQL table, which is created if it does not exist. Its rows, or those of `partition`, are replaced, unless there is `key` or `append`.',
         ),
+        schema: optional(
+          z.string().regex(/^[^\s./\\"*]+$/, 'must be the name of a schema, such as "shop"'),
+          'For a mirror: the schema of the copies, which is created if it does not exist.',
+        ),
         key: optional(columnsSchema, 'The rows replace those of `table` that have the same values in these columns, and all others stay.'),
         append: optional(z.boolean(), 'The rows are added to `table`. Another run for the same date adds them only once. Default: false'),
         newColumns: optional(z.enum(['add', 'fail']), "What happens if the rows have a column that `table` lacks. Default: 'fail'"),
         partition: partitionSchema.optional(),
       })
-      .refine(hasOneOf('path', 'table', 'files'), ONE_LOCATION)
+      .refine(hasOneOf('path', 'table', 'files', 'schema'), ONE_LOCATION)
       .superRefine(checkLocation),
   ],
   { error: 'must be a path, { "path", "format"? } or { "table", "partition"? }' },

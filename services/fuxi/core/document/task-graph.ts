@@ -25,10 +25,11 @@ export const rejectersOf = (task: Task): string[] =>
 export const plannedSourcesOf = (task: Task): string[] => [...tableSourcesOf(task), ...treeSourcesOf(task), ...rejectersOf(task)];
 
 /** The tasks whose output a task reads. */
-export const sourcesOf = (task: Task): string[] => [...shuffleSourcesOf(task), ...plannedSourcesOf(task)];
+export const sourcesOf = (task: Task): string[] => [...shuffleSourcesOf(task), ...plannedSourcesOf(task), ...(task.mirrors ?? [])];
 
 export const nonShufflePredecessorsOf = (task: Task): string[] => [
   ...plannedSourcesOf(task),
+  ...(task.mirrors ?? []),
   ...(task.needs ?? []),
   ...(task.afterChecks ?? []),
 ];
@@ -38,7 +39,7 @@ export const predecessorsOf = (task: Task): string[] => [...new Set([...shuffleS
 
 /** Whether the task's input may not exist before other tasks have run. */
 export const waitsForInput = (task: Task): boolean =>
-  plannedSourcesOf(task).length > 0 || task.needs !== undefined || task.when !== undefined;
+  plannedSourcesOf(task).length > 0 || (task.needs ?? task.mirrors ?? task.when) !== undefined;
 
 export function ancestorsOf(tasks: Tasks, name: string): Set<string> {
   const ancestors = new Set(predecessorsOf(tasks[name]!));
@@ -90,7 +91,9 @@ function refuseDependencies(tasks: Tasks, task: Task, refuse: ReportProblem): vo
   }
   for (const name of tableSourcesOf(task)) {
     const source = find(name, at);
-    if (source && !writesTable(source.program)) refuse(at, `reads ${name}, which ${NO_TABLE_OUTPUT}`);
+    if (source?.program.kind === 'mirror')
+      refuse(at, `reads the mirror ${name}; name one of its copies, such as ${source.program.schema}.orders`);
+    else if (source && !writesTable(source.program)) refuse(at, `reads ${name}, which ${NO_TABLE_OUTPUT}`);
   }
   for (const name of treeSourcesOf(task)) {
     const source = find(name, at);

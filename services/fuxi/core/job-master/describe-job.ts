@@ -17,6 +17,7 @@ export function describeProgram({ program, checksOf }: Task): string {
     }
     if (isExtract(program))
       return `read ${program.source.table ?? 'a query'} of ${program.connection}${program.source.since ? `, by ${program.source.since}` : ''}`;
+    if (program.kind === 'mirror') return `mirror ${program.tables.join(', ')} of ${program.connection}`;
     if (program.kind === 'probe') return `connect to ${program.connection}`;
     if (program.kind === 'copy') return `copy to ${program.to}`;
     return program.kind === 'query' ? `stage ${program.stage} of a query` : program.kind;
@@ -68,7 +69,7 @@ function describeInput(input: Input): [sources: string[], carries: string] {
   ];
 }
 
-function pipesOutOf({ name, output, load, isResult }: Task): PipeDescription[] {
+function pipesOutOf({ name, program, output, load, isResult }: Task): PipeDescription[] {
   const from = `${name}:output`;
   const piped = outputsOf<OneDestination>(output).flatMap((one): PipeDescription[] => {
     if (one.kind === 'shuffle') return [{ from, to: `${one.to}:input`, carries: `${one.by ?? 'hash'} shuffle` }];
@@ -85,6 +86,7 @@ function pipesOutOf({ name, output, load, isResult }: Task): PipeDescription[] {
           },
         ]
       : []),
+    ...(program.kind === 'mirror' ? [{ from, to: `SQL schema ${program.schema}`, carries: 'tables' }] : []),
     ...(isResult ? [{ from, to: "the job's result", carries: 'values' }] : []),
   ];
 }

@@ -4,6 +4,7 @@ import { encodeForLink } from '../../../base/page-links.ts';
 import { formatBytes } from '../../../base/units.ts';
 import { DETAILS_WIDTH } from '../../../base/wrap.ts';
 import type { EarlierRun, JobPlan, JobProgress, TaskProgress } from '../../progress-contract.ts';
+import { describeMirror } from './mirror-tables.ts';
 import { plainNotes } from './warnings.ts';
 
 /** The workflow's details in Temporal's Web UI: the DAG and a table of tasks, as a code block, since the UI renders no diagrams or tables. */
@@ -26,6 +27,8 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, nam
   const ended = progress.trial || ((progress.phase === 'failed' || progress.phase === 'cancelled') && !progress.isPublished);
   if (progress.outputs.length > 0 && !ended) lines.push('', `Output: ${progress.outputs.map(codeSpan).join(', ')}`);
   if (progress.tables && !ended) lines.push('', 'Tables:', ...codeBlock(progress.tables.join('\n')));
+  for (const [task, tables] of Object.entries(ended ? {} : (progress.mirrors ?? {})))
+    lines.push('', `Mirror ${codeSpan(task)}: ${describeMirror(tables)}`);
   return lines.join('\n');
 }
 

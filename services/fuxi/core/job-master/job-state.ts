@@ -31,6 +31,7 @@ import { noProgress, sumProgress } from '../task-master/progress.ts';
 import { describeFailures, describeRejected } from '../task-master/task-limits.ts';
 import { BusyTime } from './busy-time.ts';
 import { describeDestination, describeProgram } from './describe-job.ts';
+import { MirrorTables } from './mirror-tables.ts';
 import { jobNotesOf, StepWarnings } from './warnings.ts';
 
 const DECISIONS_MAX = 500;
@@ -68,6 +69,7 @@ export class JobState {
   definitions: JobControls['definitions'];
   readonly decisions: Decision[] = [];
   readonly busy = new BusyTime();
+  readonly mirrors = new MirrorTables();
   readonly stepWarnings = new StepWarnings();
   /** Those of the `endNotes` that are warnings. */
   readonly #endWarnings = new Set<string>();
@@ -187,6 +189,7 @@ export class JobState {
   finishTask(task: string, { winners, ...outcome }: TaskOutcome, nowMs: number): void {
     this.#winners.set(task, winners);
     this.#outcomes.set(task, outcome);
+    if (outcome.report?.mirrored) this.mirrors.finish(task, outcome.report.mirrored);
     if (!this.#job.tasks[task]!.when) this.#publishingAtMs = nowMs;
   }
 
@@ -369,6 +372,8 @@ export class JobState {
     if (this.cameAfter.length > 0) progress.after = this.cameAfter;
     const tables = this.loads().map(({ destination }) => describeDestination(destination));
     if (this.#planned && tables.length > 0) progress.tables = tables;
+    const mirrors = this.mirrors.byTask();
+    if (Object.keys(mirrors).length > 0) progress.mirrors = mirrors;
     const exports = Object.values(this.#declaredJob.tasks).flatMap(({ name, program }) =>
       isExport(program) ? { to: describeExport(program), isDone: this.isFinished(name) } : [],
     );
@@ -404,6 +409,7 @@ export class JobState {
       ...(partition && { partition }),
       rows: tasks[task]!.recordsOut,
     }));
+    for (const { table, rows = 0 } of Object.values(this.mirrors.byTask()).flat()) tables.push({ table, rows });
     const byTask = <Key extends 'values' | 'failed'>(key: Key) => {
       const entries = [...this.#outcomes].flatMap(([task, outcome]) => (outcome[key] ? [[task, outcome[key]]] : []));
       return entries.length > 0 ? { [key]: Object.fromEntries(entries) } : {};

@@ -2,8 +2,9 @@
 
 import type { Problem } from '../../../base/problems.ts';
 import type { ExtractProgram } from '../../connections-contract.ts';
+import type { MirrorProgram } from '../../mirror-contract.ts';
 import type { Job } from '../document/job.ts';
-import { isExtract, publishedOutput } from '../document/job.ts';
+import { publishedOutput, readsDatabase } from '../document/job.ts';
 import { ancestorsOf, predecessorsOf } from '../document/task-graph.ts';
 import type { FinishedTasks, PlannedTask, TaskOutcome } from '../plan/planned-job.ts';
 import { whyNeverSkipped } from '../reuse/skipping.ts';
@@ -28,14 +29,16 @@ export function taskOrigins(
     if (valuesFrom === 'many')
       return 'its pipeline has read values from too many tables to record them, or has gone on after a terminated step';
     // A database is an input of its own, and counts as of the time of its snapshot.
-    return isExtract(tasks[name]!.program) ? undefined : whyNeverSkipped(tasks[name]!, skipping !== undefined);
+    return readsDatabase(tasks[name]!.program) ? undefined : whyNeverSkipped(tasks[name]!, skipping !== undefined);
   };
   const names = Object.keys(tasks).filter((name) => !tasks[name]!.when && planned[name] && !planned[name].isDeferred);
   return Object.fromEntries(
     names.map((name) => {
       const { program } = tasks[name]!;
       const { programs } = planned[name]!;
-      const inputs = isExtract(program) ? [{ source: { pattern: databasePath(quotaGroup, program) }, files: [] }] : planned[name]!.inputs;
+      const inputs = readsDatabase(program)
+        ? [{ source: { pattern: databasePath(quotaGroup, program.connection, sourceOf(program)) }, files: [] }]
+        : planned[name]!.inputs;
       return [
         name,
         { predecessors: predecessorsOf(tasks[name]!), inputs, programs, used: done[name]?.used, untracked: whyUntracked(name) },
@@ -44,8 +47,11 @@ export function taskOrigins(
   );
 }
 
-const databasePath = (group: string, { connection, source }: ExtractProgram): string =>
-  `database://${connection}@${encodeURIComponent(group)}/${source.table ?? 'query'}`;
+const sourceOf = (program: ExtractProgram | MirrorProgram): string =>
+  program.kind === 'mirror' ? program.tables.join(',') : (program.source.table ?? 'query');
+
+export const databasePath = (group: string, connection: string, source: string): string =>
+  `database://${connection}@${encodeURIComponent(group)}/${source}`;
 
 /** The record of an output lists all tasks before it. This many entries take about half of what one commit can carry. */
 const RECORDED_TASKS_MAX = 200_000;

@@ -5,7 +5,7 @@
 
 import { textHash } from '../../../base/text-hash.ts';
 import { keepsRows, type LoadProgram } from '../../tables-contract.ts';
-import { isExtract, type Job, type Task } from '../document/job.ts';
+import { isExtract, type Job, readsDatabase, type Task } from '../document/job.ts';
 import { type JobOrigin, writtenProgramOf } from '../document/origin.ts';
 import { isObject } from '../document/query-files.ts';
 import { sourcesOf } from '../document/task-graph.ts';
@@ -52,7 +52,7 @@ export function loadPrograms(written: JobOrigin['programs'], job: Job, planned: 
 
 /** Whether the task's columns follow from its program and from the types of its sources, whatever the rows are. */
 function declaresColumns({ program, inputs }: Task, { sourceTypes }: Plan): boolean {
-  if (program.kind !== 'sql') return isExtract(program);
+  if (program.kind !== 'sql') return readsDatabase(program);
   const hasTypedInputs = Object.values(inputs).every(
     (input) => input.kind === 'table' || (input.kind === 'files' && input.format.kind === 'parquet'),
   );

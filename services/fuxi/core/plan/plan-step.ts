@@ -6,7 +6,7 @@ import { splitsOfTable } from '../../batch-contract.ts';
 import { attemptPath, outputDirectory } from '../../contract.ts';
 import { refusedColumn } from '../columns/column-support.ts';
 import { hasInput, inputsOf, tablesOf } from '../document/inputs.ts';
-import { hasCursor, isExtract, programFiles, type Task } from '../document/job.ts';
+import { hasCursor, programFiles, readsDatabase, type Task } from '../document/job.ts';
 import { engineFingerprint } from '../reuse/task-definition.ts';
 import { winningAttempt } from '../task-master/winners.ts';
 import type { PlannedTask, TaskTable } from './planned-job.ts';
@@ -19,7 +19,7 @@ export function readsStorage(task: Task): boolean {
     hasInput(task, 'files', 'local') ||
     hasStoredProgram ||
     hasCursor(task.program) ||
-    isExtract(task.program) ||
+    readsDatabase(task.program) ||
     inputsOf(task, 'table').some(([, { source }]) => !('task' in source))
   );
 }

@@ -69,3 +69,26 @@ it.each([
 ])('keeps the released tasks for the query %j', (sql, order) => {
   expect(link({ a: { run: { sql }, input } }).order).toEqual(order);
 });
+
+const mirror = { input: { connection: 'shop', tables: 'public.*' }, output: { schema: 'shop' } };
+
+it.each([
+  [{ run }, 'has no "run"'],
+  [{ output: { table: 't' } }, 'must be like { "schema": "shop" }'],
+  [{ input }, 'must be like { "connection": "shop", "tables": "public.*" }'],
+  [{ input: { ...mirror.input, since: 'at' } }, 'finds the changes'],
+  [{ input: { ...mirror.input, tables: 'a.b.c' } }, 'a name with a dot needs double quotes'],
+  [{ input: { tables: 'public.*' } }, 'connection'],
+  [{ output: { schema: 'shop', key: ['id'] } }, 'follow their sources'],
+  [{ output: { schema: 'information_schema' } }, 'schema of the system'],
+  [{ checks: { unique: ['id'] } }, 'needs a single table'],
+  [{ instances: 2 }, '"atOnce" limits them'],
+])('refuses a mirror with %j', (fields, problem) => {
+  expect(() => link({ copy: { ...mirror, ...fields } })).toThrow(problem);
+});
+
+it('refuses two mirrors into one schema, a mirror as the input of a task, and a task with neither a program nor tables', () => {
+  expect(() => link({ a: mirror, b: mirror })).toThrow('is also the schema of a');
+  expect(() => link({ copy: mirror, next: { run, input: 'copy' } })).toThrow('tasks.next.input');
+  expect(() => link({ copy: { input } })).toThrow('tasks.copy.run');
+});

@@ -1,0 +1,1 @@
+ALTER TABLE "odps"."tables" ADD COLUMN "mirror" jsonb;

@@ -1,0 +1,82 @@
+/** What a mirror does with an outside database: it reads many tables in one snapshot. All methods throw a ConnectionError. */
+import type { IncomingColumn } from './core/incoming-columns.ts';
+import type { Part, Workspace } from './database-contract.ts';
+
+export { namesTable } from './core/choose-tables.ts';
+export { isNumberAsText } from './core/incoming-columns.ts';
+export { patternProblem } from './core/name-patterns.ts';
+
+export const MIRRORED_TABLES_MAX = 1_000;
+
+/** Patterns such as `public.*`. Those of `except` may also name a column, as in `users.password_hash`. */
+export interface TableChoice {
+  tables: string[];
+  except: string[];
+}
+
+export interface SourceColumn extends IncomingColumn {
+  comment?: string | undefined;
+}
+
+export interface SourceTable {
+  schema: string;
+  name: string;
+  comment: string | null;
+  columns: SourceColumn[];
+  key?: string[] | undefined;
+  /** An estimate, or 0. */
+  bytes: number;
+  /** Several sessions can each read a part. */
+  isDivisible: boolean;
+  /** A hash of all that can change rows without a transaction that writes them. */
+  identity: string;
+  /** Why its changes can't be found, as a clause. Each run then reads it whole. */
+  whyWhole?: string | undefined;
+}
+
+/** Plain JSON, which is valid while the session that began it is open. Each driver adds its own fields. */
+export interface MirrorSnapshot {
+  tables: SourceTable[];
+  /** The entries of `tables` that match nothing. */
+  unmatched: string[];
+  /** What keeps the tables from being read. */
+  problems: string[];
+  notes: string[];
+  warnings: string[];
+  /** A hash that changes whenever the server may have lost or reused a transaction id. */
+  server: string;
+  /** Ids of 64 bits. The snapshot has all transactions before `oldest`, and none from `next` on. Absent if the server has no such ids. */
+  transactions?: { oldest: string; next: string } | undefined;
+}
+
+export interface TableSurvey {
+  /** The types of decimals have been fitted to their values. */
+  columns: SourceColumn[];
+  /** Set if the survey had a `since`. */
+  counts?: { rows: number; changed: number };
+}
+
+export interface RowChoice {
+  columns: SourceColumn[];
+  /** Only the rows that this transaction or a later one may have written. */
+  since?: string | undefined;
+  part?: Part | undefined;
+}
+
+export interface TableReader {
+  survey(since?: string): Promise<TableSurvey>;
+  /** As `DatabaseSession.read`. @returns warnings */
+  read(rows: RowChoice, workspace: Workspace, use: (query: string) => Promise<unknown>): Promise<string[]>;
+}
+
+export interface MirrorSession {
+  begin(choice: TableChoice): Promise<MirrorSnapshot>;
+  /** Enters the snapshot of another session, which may end once this has resolved. */
+  join(snapshot: MirrorSnapshot): Promise<void>;
+  /** The server's id of this session. */
+  id(): Promise<string>;
+  /** Rejects with Unavailable if a migration has changed the table since the snapshot. */
+  withTable<T>(snapshot: MirrorSnapshot, table: SourceTable, use: (reader: TableReader) => Promise<T>): Promise<T>;
+  /** For a session that reads nothing: what another client is waiting for, if one of these sessions keeps it waiting for over a second. */
+  findBlocked(snapshot: MirrorSnapshot, sessions: readonly string[]): Promise<string | undefined>;
+}

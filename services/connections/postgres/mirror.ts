@@ -1,0 +1,167 @@
+/**
+ * Reads the tables of a mirror in one snapshot, and finds their changes without a log.
+ *
+ * Each row has the id of the transaction that wrote it, `xmin`. A row that an earlier snapshot lacked was written by that snapshot's oldest open
+ * transaction, or by a later one. Asking instead whether that snapshot saw `xmin` would miss rows: a snapshot does not list the ids of savepoints.
+ *
+ * A table is locked only while it is read, so a migration may come between the snapshot and the lock. Its entries in the catalogue then show that.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { hasCode } from '../../base/errors.ts';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { ConnectionError } from '../contract.ts';
+import { nameOf } from '../core/choose-tables.ts';
+import { tableSql } from '../core/database-names.ts';
+import { decimalRangesSql, fitDecimals } from '../core/fit-decimal.ts';
+import { selectListSql } from '../core/incoming-columns.ts';
+import type { MirrorSession, MirrorSnapshot, TableChoice, TableReader } from '../mirror-contract.ts';
+import { shortHash } from '../source-identity.ts';
+import { streamRows } from '../stream-rows.ts';
+import type { PostgresLink } from './link.ts';
+import { type PostgresTable, readCatalogue } from './mirror-catalogue.ts';
+import { joinSnapshot, partSql, READ_ONLY } from './read.ts';
+import { FIRST_USER_OID } from './source-tables.ts';
+
+/** Shorter than `deadlock_timeout`, so that Postgres never ends a migration for the sake of a mirror. */
+const LOCK_MS = 300;
+const LOCK_TRIES = 200;
+/** Most tables are read sooner than this, so a migration that has just begun to wait is no reason to start again. */
+const PATIENCE_MS = 1_000;
+const VERSION_MIN = 120_000;
+const MIN_SCALE_VERSION = 130_000;
+
+interface PostgresMirror extends MirrorSnapshot {
+  id: string;
+  version: number;
+  transactions: NonNullable<MirrorSnapshot['transactions']>;
+}
+
+/** A crash resets the statistics, also if the postmaster survives it. The settings decide how ranges and money are written. */
+const SERVER_SQL = `select pg_postmaster_start_time(), (select stats_reset from pg_stat_bgwriter), current_database(),
+  current_setting('timezone') as zone, current_setting('lc_monetary') as money`;
+const TIMELINE_SQL = 'select system_identifier, timeline_id from pg_control_system(), pg_control_checkpoint()';
+
+export const mirrorSession = (link: PostgresLink): MirrorSession => ({
+  begin: (choice) => begin(link, choice),
+  async join(snapshot) {
+    await joinSnapshot(link, (snapshot as PostgresMirror).id);
+    await prepareLocks(link);
+  },
+  id: async () => (await link.query('select pg_backend_pid() as id'))[0]!.id!,
+  withTable: (snapshot, table, use) => withTable(link, snapshot as PostgresMirror, table as PostgresTable, use),
+  async findBlocked(_, sessions) {
+    const waiting = (): Promise<{ pid?: string | null; name?: string | null }[]> =>
+      link.query(`select pid, relation::regclass as name from pg_locks where not granted and pg_blocking_pids(pid) && '{${sessions}}'`);
+    const first = await waiting();
+    if (first.length === 0) return undefined;
+    await delay(PATIENCE_MS);
+    const still = (await waiting()).find(({ pid }) => first.some((each) => each.pid === pid));
+    return still && (still.name ? `a lock on ${still.name}` : 'older snapshots, as "create index concurrently" does');
+  },
+});
+
+async function begin(link: PostgresLink, choice: TableChoice): Promise<PostgresMirror> {
+  await link.begin(READ_ONLY);
+  // Compiling the queries of the catalogue would take longer than running them.
+  await link.query('set local jit = off');
+  const [taken] = await link.query(
+    `select pg_export_snapshot() as id, txid_snapshot_xmin(s) as oldest, txid_snapshot_xmax(s) as next,
+       current_setting('server_version_num') as version from txid_current_snapshot() as s`,
+  );
+  const version = Number(taken!.version);
+  if (version < VERSION_MIN) throw new ConnectionError('Refused', 'a mirror needs Postgres 12 or later');
+  const facts = [await link.query(SERVER_SQL), (await link.accepts(TIMELINE_SQL)) && (await link.query(TIMELINE_SQL))];
+  const catalogue = await readCatalogue(link, choice, version);
+  await prepareLocks(link);
+  return {
+    ...catalogue,
+    id: taken!.id!,
+    version,
+    server: shortHash(facts),
+    transactions: { oldest: taken!.oldest!, next: taken!.next! },
+  };
+}
+
+async function prepareLocks(link: PostgresLink): Promise<void> {
+  await link.query(`set local lock_timeout = ${LOCK_MS}`);
+  await link.query('savepoint unlocked');
+}
+
+async function withTable<T>(
+  link: PostgresLink,
+  snapshot: PostgresMirror,
+  table: PostgresTable,
+  use: (reader: TableReader) => Promise<T>,
+): Promise<T> {
+  const relation = `${table.isPlain ? 'only ' : ''}${tableSql(table, quotedName)}`;
+  const unlock = (): Promise<unknown> => link.query('rollback to unlocked');
+  const assertUnchanged = async (): Promise<void> => {
+    if (await isMigrated(link, snapshot, table))
+      throw new ConnectionError('Unavailable', `a migration has changed ${nameOf(table)} since the snapshot was taken`);
+  };
+  for (let tries = 1; table.isPopulated; tries++) {
+    const failure = await link.query(`select from ${relation} limit 0`).then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+    if (!failure) break;
+    await unlock().catch(() => Promise.reject(failure));
+    await assertUnchanged();
+    if (hasCode(failure, 'Refused') || tries === LOCK_TRIES) throw failure;
+  }
+  await assertUnchanged();
+  const result = await use(readerOf(link, snapshot, table, relation));
+  // No lock keeps a partition from being attached, or a label from being renamed.
+  if (!table.isPlain || table.types.length > 0) await assertUnchanged();
+  await unlock();
+  return result;
+}
+
+/** The snapshot still shows the old entries of the catalogue. Their `xmax` names the transaction that has replaced them. */
+async function isMigrated(link: PostgresLink, { transactions }: PostgresMirror, table: PostgresTable): Promise<boolean> {
+  const oldestAge = ageSql(transactions.oldest);
+  const [row] = await link.query(
+    `with used as (select array(select oid from pg_class where relkind not in ('i', 'I', 't') and oid = any (array(
+       select relation from pg_locks where pid = pg_backend_pid() and locktype = 'relation' and relation >= ${FIRST_USER_OID}
+     ) || '{${[table.oid, ...table.types]}}'::oid[])) as ids)
+     select to_regclass(${quoted(tableSql(table, quotedName))})::oid is distinct from ${table.oid} or exists (select from used, lateral (
+       select xmax from pg_class where oid = any (ids)
+       union all select xmax from pg_attribute where attrelid = any (ids)
+       union all select xmax from pg_rewrite where ev_class = any (ids)
+       union all select xmax from pg_inherits where inhparent = any (ids)
+       union all select xmax from pg_policy where polrelid = any (ids)
+       union all select xmax from pg_enum where enumtypid = any ('{${table.types}}')) as entry
+     where case when age(entry.xmax) <= ${oldestAge}
+       then txid_status(${transactions.oldest}::bigint + ${oldestAge} - age(entry.xmax)) = 'committed' end) as is_migrated`,
+  );
+  return row!.is_migrated === 't';
+}
+
+/** `age` counts back from one id for the whole transaction, modulo 2^32. */
+const ageSql = (transaction: string): string => `(select age('${BigInt.asUintN(32, BigInt(transaction))}'::xid))`;
+
+/** Both ends matter: after a wraparound, the `xmin` of a frozen row can seem to lie in the future. */
+const changedSql = (since: string): string => `age(xmin) between 0 and ${ageSql(since)}`;
+
+function readerOf(link: PostgresLink, { version }: PostgresMirror, table: PostgresTable, relation: string): TableReader {
+  const { columns, isPopulated, isStored, blocks } = table;
+  return {
+    async survey(since) {
+      const ranges = decimalRangesSql(columns, (value) => `${version < MIN_SCALE_VERSION ? '' : 'min_'}scale(${value})`);
+      // Some servers that speak this protocol have no `xmin`.
+      const hasCounts = since !== undefined && (await link.accepts(`select xmin from ${relation} limit 0`));
+      const list = [...(hasCounts ? [`count(*) as rows, count(*) filter (where ${changedSql(since)}) as changed`] : []), ...ranges];
+      const [row = {}] = list.length > 0 && isPopulated ? await link.query(`select ${list.join(', ')} from ${relation}`) : [];
+      const counts = hasCounts && { counts: { rows: Number(row.rows), changed: Number(row.changed) } };
+      return { columns: fitDecimals(columns, row, !isStored), ...counts };
+    },
+    async read({ columns, since, part = { index: 0, count: 1 } }, workspace, use) {
+      // TimescaleDB refuses `ctid` in compressed chunks.
+      const isDivided = part.count > 1 && (await link.accepts(`select ctid from ${relation} limit 0`));
+      const filter = `${partSql(isDivided ? blocks : 0, part)}${since === undefined ? '' : ` and ${changedSql(since)}`}`;
+      const copy = `copy (select ${selectListSql(columns)} from ${relation} where ${filter}) to stdout (encoding 'UTF8')`;
+      await streamRows(columns, workspace, async (write) => (isPopulated ? link.copyOut(copy, write) : undefined), use);
+      return [];
+    },
+  };
+}

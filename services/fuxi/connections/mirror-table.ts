@@ -1,0 +1,181 @@
+/** Reads one table of a mirror, and finds what its copy needs. */
+
+import { mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { asWarnings, joinNotes, type Notes, notesAbout } from '../../base/notes.ts';
+import { ConnectionError } from '../../connections/contract.ts';
+import {
+  applyChanges,
+  applyDifference,
+  asTaskError,
+  type CopyWorkspace,
+  copyColumns,
+  download,
+  replacing,
+  rowsOf,
+  storeRows,
+  upload,
+} from '../../odps/tasks/update-copy.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import { awaitJson } from '../await-json.ts';
+import { sourceNameOf, type TableRead } from '../core/plan/mirror-reads.ts';
+import {
+  type Copy,
+  type CopyChange,
+  type CopyFile,
+  changesRows,
+  type FileChanges,
+  type GivenMirror,
+  isNumberAsText,
+  isSameLayout,
+  type MirrorProgram,
+  type MirrorSession,
+  type MirrorSnapshot,
+  type ReaderResult,
+  type RowChoice,
+  type SourceColumn,
+  type TableReader,
+} from '../mirror-contract.ts';
+import type { ConnectionAttempt } from './prepare-connection.ts';
+
+export interface MirrorRun extends ConnectionAttempt {
+  session: MirrorSession;
+  snapshot: MirrorSnapshot;
+  program: MirrorProgram;
+  given: GivenMirror;
+  pangu: PanguClient;
+  /** The directory in Pangu that all instances of this attempt share. */
+  round: string;
+  notes: Notes[];
+}
+
+type Done = ReaderResult['tables'][number];
+
+/** One table while it is read. `copy` is set only if it has the right columns already. */
+interface Target {
+  workspace: CopyWorkspace;
+  source: SourceColumn[];
+  columns: CopyChange['columns'];
+  copy: Copy | undefined;
+}
+
+const ADVICE = 'add the column to "except", or mirror a view that converts it';
+
+export const mirrorTable = (run: MirrorRun, read: TableRead): Promise<Done> =>
+  withWorkspace(run, read, (workspace) =>
+    run.session.withTable(run.snapshot, run.snapshot.tables[read.index]!, async (reader) => {
+      const { since } = read;
+      const { columns, counts } = await reader.survey(since);
+      const target = await targetOf(run, read, workspace, columns);
+      if (target.copy && counts && 2 * counts.changed <= counts.rows)
+        return doneOf(run, read, target, await changesSince(run, read, reader, target, counts));
+      const why = !target.copy ? 'its decimals need another type' : counts ? 'most of its rows were written' : 'the server has no xmin';
+      const local = await readRows(run, read, reader, target, {});
+      const changes = target.copy && (await applyDifference(workspace, target.copy, local));
+      const whole = { ...read, whyWhole: read.whyWhole ?? why };
+      return doneOf(run, whole, target, changes ?? replacing(copyOf(run, read), await upload(workspace, local)));
+    }),
+  );
+
+/** @returns for the first part's reader, the comparison that needs all parts but no session */
+export async function mirrorPart(run: MirrorRun, read: TableRead, columns: SourceColumn[]): Promise<(() => Promise<Done>)[]> {
+  const { session, snapshot, pangu, round } = run;
+  const part = { index: read.readers.indexOf(run.assignment.instance), count: read.readers.length };
+  const listOf = (index: number): string => `${round}/part.${read.index}.${index}`;
+  await withWorkspace(run, read, async (workspace) => {
+    const target = await targetOf(run, read, workspace, columns);
+    const local = await session.withTable(snapshot, snapshot.tables[read.index]!, (reader) =>
+      readRows(run, read, reader, target, { part }),
+    );
+    await pangu.writeFile(listOf(part.index), JSON.stringify(await upload(workspace, local)));
+  });
+  const compare = async (workspace: CopyWorkspace): Promise<Done> => {
+    const target = await targetOf(run, read, workspace, columns);
+    const stored = (await Promise.all(read.readers.map((_, index) => awaitJson<CopyFile[]>(pangu, listOf(index))))).flat();
+    const changes = target.copy && (await applyDifference(workspace, target.copy, await download(workspace, stored)));
+    return doneOf(run, read, target, changes ?? replacing(copyOf(run, read), stored));
+  };
+  return part.index === 0 ? [() => withWorkspace(run, read, compare)] : [];
+}
+
+async function changesSince(
+  run: MirrorRun,
+  read: TableRead,
+  reader: TableReader,
+  target: Target,
+  { rows, changed }: { rows: number; changed: number },
+): Promise<FileChanges> {
+  const [{ workspace, source }, key] = [target, run.snapshot.tables[read.index]!.key!];
+  const changes = await applyChanges(workspace, target.copy!, {
+    key,
+    rows,
+    local: changed > 0 ? await readRows(run, read, reader, target, { since: read.since }) : [],
+    allKeys: (use) => reader.read({ columns: source.filter(({ name }) => key.includes(name)) }, workspace, use),
+  });
+  if (changes) return changes;
+  throw new ConnectionError('Refused', `with all changes, the copy would not have the source's ${rows} rows; run the job with --fresh`);
+}
+
+async function readRows(
+  run: MirrorRun,
+  read: TableRead,
+  reader: TableReader,
+  target: Target,
+  choice: Partial<RowChoice>,
+): Promise<CopyFile[]> {
+  const { workspace, source, columns } = target;
+  const local = await storeRows(workspace, columns, async (use) => {
+    const warnings = await reader.read({ ...choice, columns: source }, workspace, use);
+    run.notes.push(notesAbout(read.name, asWarnings(warnings)));
+  });
+  run.counts.recordsIn += rowsOf(local);
+  return local;
+}
+
+const copyOf = ({ given }: MirrorRun, { name }: TableRead): Copy | undefined => given.copies.find(({ state }) => state.name === name);
+
+async function targetOf(run: MirrorRun, read: TableRead, workspace: CopyWorkspace, source: SourceColumn[]): Promise<Target> {
+  const copy = copyOf(run, read);
+  const wanted = source.map(({ name, type, isList, comment }) => ({ name, type: isList ? `${type}[]` : type, comment }));
+  const columns = await copyColumns(workspace, copy, wanted);
+  const fits = copy && isSameLayout({ columns, partitionedBy: [] }, { columns: copy.columns, partitionedBy: [] });
+  return { workspace, source: source.map((column) => ({ ...column, advice: ADVICE })), columns, copy: fits ? copy : undefined };
+}
+
+function doneOf(run: MirrorRun, read: TableRead, { columns, source }: Target, changes: FileChanges): Done {
+  const [{ snapshot, program, given, assignment }, copy] = [run, copyOf(run, read)];
+  const [{ runId, quotaGroup }, table] = [assignment.job, snapshot.tables[read.index]!];
+  const { schema, name, comment, identity, bytes, key } = table;
+  const asText = source.filter(isNumberAsText).map((column) => column.name);
+  if (asText.length > 0) run.notes.push(joinNotes([`${read.name}: no decimal of 38 digits fits ${asText.join(', ')}, so that is text`]));
+  const state: CopyChange['state'] = {
+    ...{ name: read.name, job: given.job, source: { group: quotaGroup!, connection: program.connection, schema, name } },
+    ...{ runId, changedBy: !copy || copy.isEdited || changesRows(changes) ? runId : copy.state.changedBy },
+    ...{ identity, bytes, server: snapshot.server, oldest: snapshot.transactions?.oldest },
+  };
+  const { addedRows, removedRows } = changes;
+  const rows = rowsOf(copy?.files ?? []) + addedRows - removedRows;
+  return {
+    summary: { table: read.name, source: sourceNameOf(table), rows, addedRows, removedRows, whyWhole: read.whyWhole, key },
+    change: { ...changes, state, base: copy?.stamp, columns, comment },
+  };
+}
+
+/** Each table gets its own temporary tables and local files. A failure names the table. */
+async function withWorkspace<T>(run: MirrorRun, { index }: TableRead, use: (workspace: CopyWorkspace) => Promise<T>): Promise<T> {
+  const { pangu, round, given, snapshot } = run;
+  const [connection, directory] = [await run.connect(), await mkdtemp(join(run.workspace.directory, 'table-'))];
+  // A container is stopped by killing it.
+  const { signal } = new AbortController();
+  try {
+    return await use({ connection, directory, pangu, signal, to: round, mayWriteVectors: given.mayWriteVectors });
+  } catch (error) {
+    const subject = sourceNameOf(snapshot.tables[index]!);
+    throw error instanceof ConnectionError
+      ? new ConnectionError(error.code, `${subject}: ${error.reason}`)
+      : asTaskError(error, `${subject}: `);
+  } finally {
+    connection.closeSync();
+    await rm(directory, { recursive: true, force: true });
+  }
+}

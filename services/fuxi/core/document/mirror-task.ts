@@ -1,0 +1,48 @@
+/** A task with `tables` in its input and a `schema` as its output is a mirror. It has no `run`. */
+
+import type { ReportProblem } from '../../../base/problems.ts';
+import { isUserSchema, type MirrorProgram, patternProblem, schemaOfTable } from '../../mirror-contract.ts';
+import { ATTEMPTS_DEFAULT } from '../task-master/failure-policy.ts';
+import { connectionSettings } from './connection-fields.ts';
+import type { TaskSpec } from './document-schema.ts';
+import { sqlTablesOf } from './inputs.ts';
+import type { Job, Task } from './job.ts';
+
+/** A migration of many steps can make a mirror give way several times. */
+const MIRROR_ATTEMPTS_DEFAULT = 10;
+
+/** It may still have a `run` or lack a field, which refusals.ts reports. */
+export const isOfMirror = ({ input, inputs, output }: Partial<Record<'input' | 'inputs' | 'output', unknown>>): boolean =>
+  [input, ...Object.values(inputs ?? {})].some((each) => 'tables' in Object(each)) || 'schema' in Object(output);
+
+export function parseMirror({ input, output }: TaskSpec, at: string, refuse: ReportProblem): MirrorProgram {
+  const { connection = '', tables = [], except = [] } = typeof input === 'object' ? input : {};
+  const { schema = '' } = typeof output === 'object' ? output : {};
+  const program: MirrorProgram = {
+    kind: 'mirror',
+    connection,
+    tables: [tables].flat(),
+    except: [except].flat(),
+    schema: schemaOfTable(`${schema}.`),
+  };
+  const check = (field: string, problem: string | undefined): void => void (problem && refuse(`${at}.${field}`, problem));
+  for (const pattern of program.tables) check('input.tables', patternProblem(pattern, 2, 'orders, public.orders or public.*'));
+  for (const pattern of program.except) check('input.except', patternProblem(pattern, 3, 'sessions, tmp_* or users.password_hash'));
+  if (!isUserSchema(program.schema)) check('output.schema', 'is a schema of the system; choose another name');
+  return program;
+}
+
+export function completeMirror(task: Task, spec: TaskSpec): void {
+  Object.assign(task, connectionSettings(task, spec));
+  task.resources = { ...task.resources, virtual: spec.resources.virtual };
+  if (task.maxAttempts === ATTEMPTS_DEFAULT) task.maxAttempts = MIRROR_ATTEMPTS_DEFAULT;
+}
+
+/** The mirrors whose copies a task may read. Which tables these are is known only when they have run. */
+export function mirrorsOf({ tasks }: Pick<Job, 'tasks'>, task: Task): string[] {
+  const schemas = new Set(sqlTablesOf(task).flatMap(([, { sqlTable, at }]) => (at ? [] : schemaOfTable(sqlTable))));
+  if (task.when || (schemas.size === 0 && task.checksOf === undefined)) return [];
+  return Object.values(tasks).flatMap(({ name, program }) =>
+    program.kind === 'mirror' && (schemas.has(program.schema) || task.checksOf === name) ? name : [],
+  );
+}

@@ -1,0 +1,85 @@
+/** Mirrors in the worker: what a run begins with, its manifest, and the tables that its later tasks see. */
+import type { Database } from '../../base/database.ts';
+import { dataFileOf, vectorAt } from '../../base/deletion-vectors.ts';
+import { GenerationCache } from '../../base/generation-cache.ts';
+import { newId } from '../../base/ids.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import type { Copy, CopyChange, Mirrors } from '../copies-contract.ts';
+import { columnRanges } from '../core/table-columns.ts';
+import { isEdited, readSchemaTables, stampOf } from '../store/copy-states.ts';
+import { readTables } from '../store/read-tables.ts';
+import type { TableFile } from '../store/stored-table.ts';
+import type { VectorGate } from '../store/table-format.ts';
+import { isBaseOf } from './commit-mirror.ts';
+import { type MirrorManifest, manifestPath } from './manifest.ts';
+
+const MANIFESTS_CACHED = 2;
+
+type PendingCopy = MirrorManifest['pending'][number];
+
+const withoutStatistics = (files: readonly TableFile[]): TableFile[] => files.map((file) => ({ ...file, ranges: null }));
+
+export function createMirrors(catalogue: () => Database, pangu: PanguClient, vectors: VectorGate | undefined) {
+  const cached = new GenerationCache<PendingCopy[]>(MANIFESTS_CACHED);
+
+  const readWithFiles = (schema: string) =>
+    catalogue().transaction(
+      async (tx) => {
+        const tables = await readSchemaTables(tx, schema);
+        const names = [...tables.values()].flatMap(({ name, state }) => (state ? name : []));
+        return { tables, files: new Map((await readTables(tx, names)).map(({ name, files }) => [name, files])) };
+      },
+      { isolationLevel: 'repeatable read' },
+    );
+
+  const mirrors: Mirrors = {
+    async readSchema(schema) {
+      const { tables, files } = await readWithFiles(schema);
+      const copies = [...tables.values()].flatMap((table): Copy[] => {
+        const { name, state, columns } = table;
+        const pastColumns = table.pastColumns.flatMap((past) => past.columns);
+        const own = withoutStatistics(files.get(name) ?? []);
+        return state ? [{ state, isEdited: isEdited(table), stamp: stampOf(table), columns, pastColumns, files: own }] : [];
+      });
+      const markable = await vectors!.markable(copies.flatMap((copy) => copy.files));
+      return { copies, others: [...tables.keys()].filter((name) => !files.has(name)), mayWriteVectors: Object.keys(markable).length > 0 };
+    },
+
+    async stage(mirror, directory) {
+      const { tables, files } = await readWithFiles(mirror.schema);
+      const manifest: MirrorManifest = { mirror: { ...mirror, changes: [] }, pending: [] };
+      for (const change of mirror.changes) {
+        const { state, columns, comment, remove } = change;
+        const [table, before] = [tables.get(state.name), files.get(state.name) ?? []];
+        const removed = new Set(remove === 'all' ? before.map(({ path }) => path) : remove);
+        const kept = before.filter(({ path }) => !removed.has(path));
+        if (!isBaseOf(change, table) || kept.length + removed.size > before.length || !(await vectors!.admits(change.add)))
+          return state.name;
+        manifest.mirror.changes.push({ ...change, add: withStatistics(change, before) });
+        manifest.pending.push({
+          ...{ id: table?.id ?? '', name: state.name, owner: mirror.owner, version: table?.version ?? 0, changedBy: state.changedBy },
+          ...{ columns, comment, partitionedBy: [], query: null, files: withoutStatistics([...kept, ...change.add]) },
+        });
+      }
+      // A call that has timed out may still be running.
+      const draft = `${directory}/${newId('draft')}`;
+      await pangu.writeFile(draft, JSON.stringify(manifest));
+      await pangu.rename(draft, manifestPath(directory));
+      return undefined;
+    },
+  };
+
+  async function readPending(directories: readonly string[]): Promise<Map<string, PendingCopy>> {
+    const read = async (path: string): Promise<PendingCopy[]> => (JSON.parse(String(await pangu.readFile(path))) as MirrorManifest).pending;
+    const all = await Promise.all(directories.map(manifestPath).map((path) => cached.orCompute(path, () => read(path))));
+    return new Map(all.flat().map((table) => [table.name, table]));
+  }
+
+  return { mirrors, readPending };
+}
+
+/** A deletion vector has the statistics of its data file's columns. */
+function withStatistics({ add }: CopyChange, before: readonly TableFile[]): TableFile[] {
+  const known = new Map(before.map(({ path, ranges }) => [dataFileOf(path), ranges]));
+  return add.map((file) => (vectorAt(file.path) ? { ...file, ranges: columnRanges(known.get(dataFileOf(file.path)) ?? null) } : file));
+}

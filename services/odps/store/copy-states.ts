@@ -1,0 +1,52 @@
+/** The states of the tables that mirrors keep (copies-contract.ts). */
+import { type SQL, sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../base/database.ts';
+import type { CopyChange, CopyState } from '../copies-contract.ts';
+import { DEFAULT_SCHEMA } from '../core/table-name.ts';
+import { TABLE_ROW_SQL } from './read-tables.ts';
+import type { TableRow } from './stored-table.ts';
+
+export type TableWithState = TableRow & { state: CopyState | null };
+
+/** The tables and views of a schema, by name. */
+export async function readSchemaTables(db: Queryable, schema: string): Promise<Map<string, TableWithState>> {
+  const isInSchema = schema === DEFAULT_SCHEMA ? sql`strpos(name, '.') = 0` : sql`starts_with(name, ${`${schema}.`})`;
+  const found = await rows<TableWithState>(
+    db,
+    sql`select ${TABLE_ROW_SQL}, case when mirror ->> 'name' = name then mirror end as state from odps.tables where ${isInSchema} order by name`,
+  );
+  return new Map(found.map((table) => [table.name, table]));
+}
+
+export const isEdited = ({ state, version }: TableWithState): boolean => state?.version !== version;
+
+export const stampOf = (table: TableWithState): string => `${table.id} ${isEdited(table) ? table.version : table.state!.runId}`;
+
+/** Says that the current versions of these tables equal their sources. Comments need no version of their own. */
+export async function writeStates(tx: Queryable, changes: readonly CopyChange[]): Promise<void> {
+  const given = changes.map(({ state, columns, comment }) => ({ name: state.name, state, columns, comment }));
+  await tx.execute(
+    sql`update odps.tables t set mirror = given.state || jsonb_build_object('version', t.version), columns = given.columns, comment = given.comment
+      from jsonb_to_recordset(${JSON.stringify(given)}::jsonb) as given (name text, state jsonb, columns jsonb, comment text) where t.name = given.name`,
+  );
+}
+
+/** The state for a table's next version, if that has the rows of the present one. */
+export const MOVED_STATE_SQL: SQL = sql`case when mirror -> 'version' = to_jsonb(version)
+  then jsonb_set(mirror, '{version}', to_jsonb(version + 1)) else mirror end`;
+
+/** Undefined unless the table's current version equals its source. */
+export async function readCurrentState(db: Queryable, id: string): Promise<CopyState | undefined> {
+  const [found] = await rows<{ mirror: CopyState }>(
+    db,
+    sql`select mirror from odps.tables where id = ${id} and mirror -> 'version' = to_jsonb(version)`,
+  );
+  return found?.mirror;
+}
+
+/** For an undo, which has given the table the rows of an earlier state. */
+export async function restoreState(tx: Queryable, id: string, state: CopyState): Promise<void> {
+  await tx.execute(
+    sql`update odps.tables set mirror = ${JSON.stringify(state)}::jsonb || jsonb_build_object('version', version) where id = ${id}`,
+  );
+}
