@@ -10,6 +10,8 @@ import type { Job, Task } from './job.ts';
 
 /** A migration of many steps can make a mirror give way several times. */
 const MIRROR_ATTEMPTS_DEFAULT = 10;
+/** One instance only watches, so three fit on two cores. */
+const INSTANCE_CPU = 0.66;
 
 /** It may still have a `run` or lack a field, which refusals.ts reports. */
 export const isOfMirror = ({ input, inputs, output }: Partial<Record<'input' | 'inputs' | 'output', unknown>>): boolean =>
@@ -34,7 +36,7 @@ export function parseMirror({ input, output }: TaskSpec, at: string, refuse: Rep
 
 export function completeMirror(task: Task, spec: TaskSpec): void {
   Object.assign(task, connectionSettings(task, spec));
-  task.resources = { ...task.resources, virtual: spec.resources.virtual };
+  task.resources = { ...task.resources, cpu: Math.min(task.resources.cpu, INSTANCE_CPU), virtual: spec.resources.virtual };
   if (task.maxAttempts === ATTEMPTS_DEFAULT) task.maxAttempts = MIRROR_ATTEMPTS_DEFAULT;
 }
 
