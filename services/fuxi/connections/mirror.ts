@@ -4,6 +4,7 @@
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
+import { vectorAt } from '../../base/deletion-vectors.ts';
 import { asWarnings, joinNotes } from '../../base/notes.ts';
 import { ConnectionError } from '../../connections/contract.ts';
 import type { DatabaseSession } from '../../connections/database-contract.ts';
@@ -75,7 +76,11 @@ export async function mirror(database: DatabaseSession, program: MirrorProgram, 
   const ofSnapshot = instance === 0 ? joinNotes(snapshot.notes, asWarnings([...snapshot.warnings, ...meeting.warnings])) : undefined;
   const result: ReaderResult = { tables, ...joinNotes(ofSnapshot, ...run.notes) };
   await pangu.writeFile(readerResultPath(directory, instance, assignment.attempt), JSON.stringify(result));
-  return { recordsOut: tables.reduce((sum, { change }) => sum + change.addedRows, 0) };
+  const written = tables.flatMap(({ change }) => change.add).filter(({ path }) => !vectorAt(path));
+  return {
+    recordsOut: tables.reduce((sum, { change }) => sum + change.addedRows, 0),
+    bytesOut: written.reduce((sum, { size }) => sum + size, 0),
+  };
 }
 
 async function begin(session: MirrorSession, program: MirrorProgram, given: GivenMirror, group: string): Promise<Meeting> {

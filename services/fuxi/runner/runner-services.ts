@@ -55,6 +55,7 @@ export interface PreparedProgram {
 export interface ProgramOutcome extends AttemptOutcome {
   /** The files that it has uploaded, if the task has a tree. */
   tree?: TreeEntry[];
-  /** The number of rows, if they did not pass through the output. */
+  /** The number of rows and their size, if they did not pass through the output. */
   recordsOut?: number;
+  bytesOut?: number;
 }

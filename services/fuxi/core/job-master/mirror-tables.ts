@@ -24,10 +24,10 @@ export class MirrorTables {
 
 const isChanged = ({ addedRows = 0, removedRows = 0 }: MirroredTable): boolean => addedRows + removedRows > 0;
 
-/** Such as `15 tables, 2 changed`. */
+/** Such as `15 tables, 2 with changed rows`. */
 export function describeMirror(tables: readonly MirroredTable[]): string {
   const done = tables.filter(({ rows }) => rows !== undefined).length;
-  return `${done < tables.length ? `${done} of ` : ''}${quantity(tables.length, 'table')}, ${tables.filter(isChanged).length} changed`;
+  return `${done < tables.length ? `${done} of ` : ''}${quantity(tables.length, 'table')}, ${tables.filter(isChanged).length} with changed rows`;
 }
 
 /** The copy, its rows, the added and removed rows, and how it was read. A changed row counts as both. */
