@@ -2,7 +2,7 @@
 import type { IncomingColumn } from './core/incoming-columns.ts';
 import type { Part, Workspace } from './database-contract.ts';
 
-export { namesTable } from './core/choose-tables.ts';
+export { nameOf as sourceNameOf, namesTable } from './core/choose-tables.ts';
 export { isNumberAsText } from './core/incoming-columns.ts';
 export { patternProblem } from './core/name-patterns.ts';
 
@@ -23,6 +23,8 @@ export interface SourceTable {
   name: string;
   comment: string | null;
   columns: SourceColumn[];
+  /** The columns that `except` leaves out, with their positions among all columns. */
+  excepted: { name: string; position: number }[];
   key?: string[] | undefined;
   /** An estimate, or 0. */
   bytes: number;

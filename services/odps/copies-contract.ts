@@ -27,6 +27,7 @@ export interface CopyState {
   changedBy: string;
   /** As the snapshot had them (services/connections/mirror-contract.ts). */
   identity: string;
+  excepted: { name: string; position: number }[];
   server: string;
   oldest?: string | undefined;
   bytes: number;

@@ -1,6 +1,6 @@
 /** Applies a mirror's `tables` and `except` to what a catalogue lists. */
 import { quotedName } from '../../base/sql-quote.ts';
-import type { TableChoice } from '../mirror-contract.ts';
+import type { SourceTable, TableChoice } from '../mirror-contract.ts';
 import { endsWithWildcard, matching, partCount } from './name-patterns.ts';
 
 interface Named {
@@ -37,7 +37,7 @@ export function matchTables<Table extends ListedTable>(
 export function applyExcept<Table extends Named & { columns: { name: string }[] }>(
   tables: readonly Table[],
   { except }: TableChoice,
-): { chosen: Table[]; problems: string[] } {
+): { chosen: (Table & Pick<SourceTable, 'excepted'>)[]; problems: string[] } {
   const columns = tables.flatMap((table) => table.columns.map((column) => ({ column, path: [...pathOf(table), column.name] })));
   const found = except.map((pattern): object[] => [
     ...matching(pattern, tables, pathOf),
@@ -46,7 +46,11 @@ export function applyExcept<Table extends Named & { columns: { name: string }[] 
   const left = new Set(found.flat());
   const chosen = tables
     .filter((table) => !left.has(table))
-    .map((table) => ({ ...table, columns: table.columns.filter((column) => !left.has(column)) }));
+    .map((table) => ({
+      ...table,
+      columns: table.columns.filter((column) => !left.has(column)),
+      excepted: table.columns.flatMap((column, position) => (left.has(column) ? { name: column.name, position } : [])),
+    }));
   const unmatched = except
     .filter((_, i) => found[i]!.length === 0)
     .map((entry) => `"except" has ${entry}, which matches no table or column; if that was renamed, write its new name`);

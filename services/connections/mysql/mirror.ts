@@ -44,12 +44,12 @@ async function begin(link: MysqlLink, choice: TableChoice): Promise<MirrorSnapsh
   await link.query('start transaction read only');
   const [tables, problems]: [MysqlTable[], string[]] = [[], []];
   for (const table of before.chosen) {
-    const { schema, name, comment, bytes, isView, key } = table;
+    const { schema, name, comment, bytes, isView, key, excepted } = table;
     try {
       const described = await describeList(link, relationOf(table), table.columns.map((each) => backquoted(each.name)).join(', '));
       const columns = described.map((column, i) => ({ ...column, comment: table.columns[i]!.comment }));
       const whyWhole = "the server can't tell which rows have changed";
-      tables.push({ schema, name, comment, bytes, isView, key, columns, isDivisible: false, identity: '', whyWhole });
+      tables.push({ schema, name, comment, bytes, isView, key, columns, excepted, isDivisible: false, identity: '', whyWhole });
     } catch (error) {
       if (!hasCode(error, 'Refused')) throw error;
       if (table.columns.length > 0) problems.push(`${nameOf(table)} can't be read, so correct it or add it to "except": ${error.reason}`);

@@ -118,18 +118,26 @@ export async function readCatalogue(link: PostgresLink, choice: TableChoice, ver
   const incoming = (await columnsOfFields(link, fields)).values();
 
   const tables = chosen.map((table): PostgresTable => {
-    const { oid, schema, name, comment, kind, files, isPopulated, isHeap, maySelect, isFiltered } = table;
+    const { oid, schema, name, comment, excepted, kind, files, isPopulated, isHeap, maySelect, isFiltered } = table;
     const columns = table.columns.map((field) => ({ ...incoming.next().value!, comment: field.comment ?? undefined }));
     // A key does not hold across the children of a table.
     const keys = kind === 'r' && files.length > 1 ? [] : (table.keys ?? []);
     const key = keys.find((names) => names.every((each) => columns.some((column) => column.name === each)));
+    const why = whyWhole(table, key !== undefined);
     return {
-      ...{ oid, schema, name, comment, columns, key, isPopulated, types: table.types ?? [] },
+      ...{ oid, schema, name, comment, columns, excepted, key, isPopulated, types: table.types ?? [] },
       ...{ bytes: table.bytes ?? 0, blocks: table.blocks ?? 0, isPlain: kind === 'r' && files.length === 1 },
       isStored: kind !== 'v' && !table.isForeign && !isFiltered,
       isDivisible: isHeap && maySelect && !isFiltered && version >= TID_RANGE_VERSION,
-      identity: shortHash([files, table.labels, key, table.columns.map((each) => [each.origin, each.name, each.typeId, each.modifier])]),
-      whyWhole: whyWhole(table, key !== undefined),
+      // Changes can't build on a read that needed to be whole, such as one that row security has filtered.
+      identity: shortHash([
+        why,
+        files,
+        table.labels,
+        key,
+        table.columns.map((each) => [each.origin, each.name, each.typeId, each.modifier]),
+      ]),
+      whyWhole: why,
     };
   });
   const about = (isMeant: (facts: Facts) => boolean, text: string): string[] =>

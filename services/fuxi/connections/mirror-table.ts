@@ -18,7 +18,7 @@ import {
 } from '../../odps/tasks/update-copy.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { awaitJson } from '../await-json.ts';
-import { sourceNameOf, type TableRead } from '../core/plan/mirror-reads.ts';
+import type { TableRead } from '../core/plan/mirror-reads.ts';
 import {
   type Copy,
   type CopyChange,
@@ -34,6 +34,7 @@ import {
   type ReaderResult,
   type RowChoice,
   type SourceColumn,
+  sourceNameOf,
   type TableReader,
 } from '../mirror-contract.ts';
 import type { ConnectionAttempt } from './prepare-connection.ts';
@@ -145,13 +146,15 @@ async function targetOf(run: MirrorRun, read: TableRead, workspace: CopyWorkspac
 function doneOf(run: MirrorRun, read: TableRead, { columns, source }: Target, changes: FileChanges): Done {
   const [{ snapshot, program, given, assignment }, copy] = [run, copyOf(run, read)];
   const [{ runId, quotaGroup }, table] = [assignment.job, snapshot.tables[read.index]!];
-  const { schema, name, comment, identity, bytes, key } = table;
-  const asText = source.filter(isNumberAsText).map((column) => column.name);
-  if (asText.length > 0) run.notes.push(joinNotes([`${read.name}: no decimal of 38 digits fits ${asText.join(', ')}, so that is text`]));
+  const { schema, name, comment, identity, excepted, bytes, key } = table;
+  for (const { name: column, isList } of source.filter(isNumberAsText)) {
+    const why = isList ? 'an array gets no decimal type without a declared precision' : 'no decimal of 38 digits fits its values';
+    run.notes.push(joinNotes([`${read.name}.${column} has text, because ${why}`]));
+  }
   const state: CopyChange['state'] = {
     ...{ name: read.name, job: given.job, source: { group: quotaGroup!, connection: program.connection, schema, name } },
     ...{ runId, changedBy: !copy || copy.isEdited || changesRows(changes) ? runId : copy.state.changedBy },
-    ...{ identity, bytes, server: snapshot.server, oldest: snapshot.transactions?.oldest },
+    ...{ identity, excepted, bytes, server: snapshot.server, oldest: snapshot.transactions?.oldest },
   };
   const { addedRows, removedRows } = changes;
   const rows = rowsOf(copy?.files ?? []) + addedRows - removedRows;

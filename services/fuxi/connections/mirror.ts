@@ -10,7 +10,7 @@ import { ConnectionError } from '../../connections/contract.ts';
 import type { DatabaseSession } from '../../connections/database-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { awaitJson } from '../await-json.ts';
-import { type MirrorPlan, planMirror, sourceNameOf } from '../core/plan/mirror-reads.ts';
+import { type MirrorPlan, planMirror } from '../core/plan/mirror-reads.ts';
 import {
   type GivenMirror,
   type MirrorProgram,
@@ -20,6 +20,7 @@ import {
   type ReaderResult,
   readerResultPath,
   type SourceColumn,
+  sourceNameOf,
 } from '../mirror-contract.ts';
 import type { ProgramOutcome } from '../runner/runner-services.ts';
 import { createTableReports } from './mirror-progress.ts';

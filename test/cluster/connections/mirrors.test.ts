@@ -133,6 +133,29 @@ it('reports all problems before it reads, and replaces no table that it did not 
   expect(other.message).toContain('faults.users is the copy that the job short keeps of faults.users');
 });
 
+it('reads a table whole when its row security has ended', async () => {
+  await inSchema('secured', `${SHOP}; alter table orders enable row level security; create policy late on orders using (id > 3)`);
+  const tasks = { copy: mirrorOf('secured') };
+  expect((await mirror(tasks)).tables.orders).toMatchObject({ rows: 7, whyWhole: 'it has row security' });
+  await inSchema('secured', 'alter table orders disable row level security; delete from orders where id > 7');
+  await mirror(tasks);
+  expect(await sql('select min(id), max(id) from secured.orders')).toEqual([[1, 7]]);
+});
+
+it('stops at a renamed column and a detached partition that may have what "except" leaves out', async () => {
+  await inSchema(
+    'leaks',
+    `create table users (id int, pin text); create table staff (no int, pin text);
+     create table events (id int, ssn text) partition by list (id); create table old partition of events default`,
+  );
+  const copy = (...more: string[]) => ({ copy: mirrorOf('leaks', { except: ['*.pin', 'events.ssn', ...more] }) });
+  await mirror(copy());
+  await inSchema('leaks', 'alter table staff rename pin to code; alter table events detach partition old');
+  expect((await fail(copy())).message).toMatch(/leaks.old.ssn may repeat leaks.events.ssn.*leaks.staff.code may be the renamed pin/s);
+  expect((await mirror(copy('old.ssn'), { fresh: true })).warnings).toContain('staff.code');
+  expect((await mirror(copy('old.ssn'))).warnings).not.toContain('staff.code');
+});
+
 it('reads an edited copy whole, but goes on from its changes after a compaction and a rename of the job', async () => {
   await inSchema('edits', SHOP);
   const tasks = { copy: mirrorOf('edits', { except: 'notes' }) };

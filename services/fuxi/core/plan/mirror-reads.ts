@@ -11,7 +11,9 @@ import {
   type MirrorSnapshot,
   namesTable,
   type SourceTable,
+  sourceNameOf,
 } from '../../mirror-contract.ts';
+import { possibleLeaks } from './mirror-leaks.ts';
 
 /** Postgres compares transaction ids modulo 2^32. The rest of 2^31 is for the ids that are used up while a run reads. */
 const TRANSACTIONS_MAX = 2n ** 31n - 2n ** 27n;
@@ -38,8 +40,6 @@ export interface MirrorPlan {
   warnings: string[];
 }
 
-export const sourceNameOf = ({ schema, name }: { schema: string; name: string }): string => `${schema}.${name}`;
-
 /** @param group the job's quota group */
 export function planMirror(snapshot: MirrorSnapshot, given: GivenMirror, program: MirrorProgram, group: string): MirrorPlan {
   const { tables, unmatched } = snapshot;
@@ -65,6 +65,7 @@ export function planMirror(snapshot: MirrorSnapshot, given: GivenMirror, program
   };
   const chosen = new Set(names);
   const left = given.copies.map(({ state }) => state).filter((state) => !chosen.has(state.name) && state.job === given.job);
+  const leaks = tables.flatMap((table, i) => possibleLeaks(table, copies.get(names[i]!), tables));
   const problems = [
     ...(tables.length > MIRRORED_TABLES_MAX
       ? [`"tables" matches ${tables.length} tables; a mirror has at most ${MIRRORED_TABLES_MAX}, so divide them among several jobs`]
@@ -73,12 +74,16 @@ export function planMirror(snapshot: MirrorSnapshot, given: GivenMirror, program
       .filter((pattern) => !left.some(({ source }) => namesTable(pattern, source)))
       .map((pattern) => `"tables" has ${pattern}, which matches no table that the login can see`),
     ...snapshot.problems,
+    ...(given.isFresh
+      ? []
+      : leaks.map((leak) => `${leak}; add it to "except". Only if it is meant to be copied, run the job once with --fresh`)),
     ...tables.flatMap((table, i) => problemOf(table, names[i]!) ?? []),
   ];
   const warnings = left.map(
     ({ name, source }) =>
       `${name} keeps its last rows, because ${sourceNameOf(source)} has vanished or is left out now. If nothing needs them, drop that copy`,
   );
+  warnings.push(...leaks.map((leak) => `${leak}; this fresh run copies it`));
   const reads = tables.map((table, index): TableRead => {
     const copy = copies.get(names[index]!);
     const whyWhole = !copy ? 'it is new' : (table.whyWhole ?? whyOutdated(copy, table, snapshot, given, isOf(copy.state, table)));
@@ -100,7 +105,7 @@ function whyOutdated(
   const passed = transactions && state.oldest !== undefined ? BigInt(transactions.next) - BigInt(state.oldest) : -1n;
   if (state.server !== server || passed < 0n) return 'the server has restarted, failed over or changed its settings, or is another one';
   if (passed >= TRANSACTIONS_MAX) return 'two billion transactions have passed';
-  return state.identity === identity ? undefined : 'its columns, key, types, partitions or files have changed';
+  return state.identity === identity ? undefined : 'its definition or its files have changed';
 }
 
 /** Gives each table, from the largest down, to the readers that have the least work so far. */

@@ -4,11 +4,14 @@ import type { Copy, MirrorProgram, SourceTable } from '../../../../../services/f
 
 const OLDEST = 2n ** 32n - 5n;
 const table = (name: string, mib = 0): SourceTable => ({
-  ...{ schema: 'public', name, comment: null, columns: [], key: ['id'] },
+  ...{ schema: 'public', name, comment: null, columns: [], excepted: [], key: ['id'] },
   ...{ bytes: mib * 2 ** 20, isDivisible: true, identity: 'same' },
 });
 const source = { group: 'default', connection: 'shop', schema: 'public', name: 'orders' };
-const copy = { state: { name: 'shop.orders', job: 'job', source, server: 'a', identity: 'same', oldest: `${OLDEST}` } } as Copy;
+const copy = {
+  state: { name: 'shop.orders', job: 'job', source, server: 'a', identity: 'same', excepted: [], oldest: `${OLDEST}` },
+  columns: [],
+} as unknown as Copy;
 
 function plan({ tables = [table('orders')], passed = 10n, server = 'a', readers = 1 }) {
   const transactions = { oldest: `${OLDEST + passed}`, next: `${OLDEST + passed}` };
@@ -25,7 +28,7 @@ it.each([
   ['two billion transactions', { passed: 2n ** 31n }],
   ['failed over', { passed: -1n }],
   ['failed over', { server: 'b' }],
-  ['its columns', { tables: [{ ...table('orders'), identity: 'other' }] }],
+  ['its definition', { tables: [{ ...table('orders'), identity: 'other' }] }],
 ])('reads a table whole, and says "%s"', (reason, change) => {
   expect(plan(change).reads).toMatchObject([{ whyWhole: expect.stringContaining(reason) }]);
 });
