@@ -28,14 +28,14 @@ export function checkStage(
   tasks: Readonly<Record<string, { run?: { operator?: string | undefined } | undefined }>>,
   refuse: ReportProblem,
 ): void {
-  const at = `tasks.${name}.run?.operator`;
+  const at = `tasks.${name}.run.operator`;
   if (instances === 'auto') refuse(`tasks.${name}.instances`, 'must be a number for the operator "query": that in its plan');
   if (inputs.input?.kind === 'files') refuse(at, '"query" reads the files that its plan names; remove the pipe from files');
   const outputs = outputsOf<OneDestination>(output);
   const shuffles = outputs.filter((one) => one.kind === 'shuffle');
   const published = outputs.find((one) => one.kind === 'files');
   const peers = [...shuffleSourcesOf({ inputs }), ...shuffles.map(({ to }) => to)];
-  const nonQueryPeer = peers.find((each) => tasks[each]?.run.operator !== 'query');
+  const nonQueryPeer = peers.find((each) => tasks[each]?.run?.operator !== 'query');
   if (nonQueryPeer !== undefined)
     refuse(at, `"query" can exchange rows only with other tasks that run "query", and not with ${nonQueryPeer}`);
   if (shuffles.some(({ by = 'hash' }) => by !== 'hash' && by !== 'broadcast'))
