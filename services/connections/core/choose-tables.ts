@@ -53,7 +53,10 @@ export function applyExcept<Table extends Named & { columns: { name: string }[] 
     }));
   const unmatched = except
     .filter((_, i) => found[i]!.length === 0)
-    .map((entry) => `"except" has ${entry}, which matches no table or column; if that was renamed, write its new name`);
+    .map(
+      (entry) =>
+        `"except" has ${entry}, which matches no table or column; write its new name if it was renamed, or remove the entry if it was dropped`,
+    );
   return { chosen, problems: [...unmatched, ...chosen.flatMap(columnProblems)] };
 }
 

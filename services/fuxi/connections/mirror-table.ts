@@ -148,7 +148,7 @@ function doneOf(run: MirrorRun, read: TableRead, { columns, source }: Target, ch
   const [{ runId, quotaGroup }, table] = [assignment.job, snapshot.tables[read.index]!];
   const { schema, name, comment, identity, excepted, bytes, key } = table;
   for (const { name: column, isList } of source.filter(isNumberAsText)) {
-    const why = isList ? 'an array gets no decimal type without a declared precision' : 'no decimal of 38 digits fits its values';
+    const why = isList ? 'its type allows items of more than 38 digits' : 'no decimal of 38 digits fits its values';
     run.notes.push(joinNotes([`${read.name}.${column} has text, because ${why}`]));
   }
   const state: CopyChange['state'] = {

@@ -151,7 +151,7 @@ it('stops at a renamed column and a detached partition that may have what "excep
   const copy = (...more: string[]) => ({ copy: mirrorOf('leaks', { except: ['*.pin', 'events.ssn', ...more] }) });
   await mirror(copy());
   await inSchema('leaks', 'alter table staff rename pin to code; alter table events detach partition old');
-  expect((await fail(copy())).message).toMatch(/leaks.old.ssn may repeat leaks.events.ssn.*leaks.staff.code may be the renamed pin/s);
+  expect((await fail(copy())).message).toMatch(/leaks.old.ssn may have .* leaks.events.ssn.*leaks.staff.code may have .* leaks.staff.pin/s);
   expect((await mirror(copy('old.ssn'), { fresh: true })).warnings).toContain('staff.code');
   expect((await mirror(copy('old.ssn'))).warnings).not.toContain('staff.code');
 });

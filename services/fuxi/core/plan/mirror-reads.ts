@@ -65,7 +65,11 @@ export function planMirror(snapshot: MirrorSnapshot, given: GivenMirror, program
   };
   const chosen = new Set(names);
   const left = given.copies.map(({ state }) => state).filter((state) => !chosen.has(state.name) && state.job === given.job);
-  const leaks = tables.flatMap((table, i) => possibleLeaks(table, copies.get(names[i]!), tables));
+  const leaks = possibleLeaks(
+    tables,
+    given.copies.filter(({ state }) => state.job === given.job || isOfConnection(state)),
+    (index) => copies.get(names[index]!),
+  );
   const problems = [
     ...(tables.length > MIRRORED_TABLES_MAX
       ? [`"tables" matches ${tables.length} tables; a mirror has at most ${MIRRORED_TABLES_MAX}, so divide them among several jobs`]
@@ -105,7 +109,7 @@ function whyOutdated(
   const passed = transactions && state.oldest !== undefined ? BigInt(transactions.next) - BigInt(state.oldest) : -1n;
   if (state.server !== server || passed < 0n) return 'the server has restarted, failed over or changed its settings, or is another one';
   if (passed >= TRANSACTIONS_MAX) return 'two billion transactions have passed';
-  return state.identity === identity ? undefined : 'its definition or its files have changed';
+  return state.identity === identity ? undefined : 'its definition, privileges or files have changed';
 }
 
 /** Gives each table, from the largest down, to the readers that have the least work so far. */

@@ -3,31 +3,32 @@ import { applyExcept } from '../../../../../services/connections/core/choose-tab
 import { possibleLeaks } from '../../../../../services/fuxi/core/plan/mirror-leaks.ts';
 import type { Copy, SourceTable } from '../../../../../services/fuxi/mirror-contract.ts';
 
-function tableOf(name: string, columns: string, except = '*.pin'): SourceTable {
-  const listed = { schema: 's', name, columns: columns.split(' ').map((name) => ({ name })) };
-  return applyExcept([listed], { tables: [], except: [except] }).chosen[0] as unknown as SourceTable;
+/** Each table is its name and its columns, with spaces between. */
+function tablesOf(tables: string[], except: string): SourceTable[] {
+  const listed = tables
+    .map((table) => table.split(' '))
+    .map(([name, ...columns]) => ({ schema: 's', name: name!, columns: columns.map((name) => ({ name })) }));
+  return applyExcept(listed, { tables: [], except: [except] }).chosen as unknown as SourceTable[];
 }
-const before = tableOf('users', 'id city pin');
-const copy = { state: { excepted: before.excepted }, columns: before.columns } as unknown as Copy;
-const columnsIn = (leaks: string[]) => leaks.map((leak) => leak.split(' ')[0]);
 
 it.each([
-  ['id city code', ['s.users.code']],
-  ['id city old_pin pin', ['s.users.old_pin']],
-  ['id city', []],
-  ['id city pin age', []],
-  ['id pin age', []],
-  ['id age city pin', []],
-])('after "id city pin", the columns "%s" may leak %j', (columns, leaks) => {
-  expect(columnsIn(possibleLeaks(tableOf('users', columns), copy, []))).toEqual(leaks);
-});
-
-it.each([
-  ['pin id city', 'users.pin', ['s.new.pin']],
-  ['id city pin since', 'users.pin', ['s.new.pin']],
-  ['id city pin', '*.pin', []],
-  ['id pin', 'users.pin', []],
-])('a new table with "%s", except %s, may leak %j', (columns, except, leaks) => {
-  const table = tableOf('new', columns, except);
-  expect(columnsIn(possibleLeaks(table, undefined, [before, table]))).toEqual(leaks);
+  [['users id city code'], '*.pin', ['users.code']],
+  [['users id city old_pin pin'], 'users.pin', ['users.old_pin']],
+  [['users id pin city'], 'users.pin', ['users.city']],
+  [['people id city code'], '*.pin', ['people.code']],
+  [['users id city pin', 'child id city pin since'], 'users.pin', ['child.pin']],
+  [['users id town pin age', 'backup id city pin'], 'users.pin', ['backup.pin']],
+  [['users id city pin', 'backup id city pin'], '*.pin', []],
+  [['users id city pin', 'shops id city name', 'cards id pin'], 'users.pin', []],
+  [['people id city pin age'], '*.pin', []],
+  [['users id city'], '*.pin', []],
+  [['users id town pin age'], '*.pin', []],
+  [['users id pin age'], '*.pin', []],
+  [['users id age city pin'], '*.pin', []],
+])('after "users id city pin", %j except %s may leak %j', (now, except, leaks) => {
+  const [before] = tablesOf(['users id city pin'], except);
+  const copy = { state: { source: before, excepted: before!.excepted }, columns: before!.columns } as unknown as Copy;
+  const tables = tablesOf(now, except);
+  const found = possibleLeaks(tables, [copy], (index) => (tables[index]!.name === 'users' ? copy : undefined));
+  expect(found).toEqual(leaks.map((column) => expect.stringContaining(`s.${column} may have the values of s.users.pin`)));
 });
