@@ -25,6 +25,8 @@ export interface LogEntry {
   columns: string[];
   /** The names of the cursors that it moves. */
   cursors: string[];
+  /** It has only the changes since these cursors. */
+  isIncremental?: true;
   /** The log no longer knows which rows it has written. It also stands for the older entries of its series. */
   isSummary?: true;
   /** What has happened to the table since, such as "was emptied". */

@@ -60,6 +60,7 @@ function entryOf({ table, target, file, assignments }: StagedExport, rows: numbe
     ...shape,
     rows,
     cursors,
+    ...(target.isIncremental && { isIncremental: true }),
     ...(rows < file.count && { invalidated: OVERWRITTEN }),
   };
 }
@@ -84,6 +85,9 @@ async function leaveOutNewerKeys({ table, target, file, state, assignments }: St
     const overlap = await findOverlap(table, columns, assignments, merges);
     if (!overlap) continue;
     if (!overlap.conditionSql || !assignments.every(({ to }) => merges[0]!.columns.includes(to.name))) throw outOfOrder(target);
+    // The changes of another cursor also stand for its unchanged rows, which this export would overwrite.
+    const isOwn = (name: string): boolean => target.cursors?.some((cursor) => cursor.name === name) ?? false;
+    if (merges.every(({ isIncremental, cursors }) => isIncremental && !cursors.every(isOwn))) throw outOfOrder(target);
     await table.unstage(keyOf(assignments), overlap.conditionSql);
   }
   return newer.length === 0 ? file.count : Number((await table.query(`select count(*) as staged from ${table.stagedSql}`))[0]!.staged);

@@ -162,6 +162,17 @@ export function exportLogTests(h: Harness): void {
     await expect(append()).rejects.toThrow('all of them were changed or deleted');
   });
 
+  test("a late merge is refused if it shares keys with another cursor's newer changes, which stand for all its rows", async () => {
+    const table = h.newName();
+    const { source, run } = seriesOf(table, 'a');
+    await run(range(2, (i) => [i, 1]));
+    const late = { table, key, ...at(++clock), cursors: [{ name: 'b' }] };
+    await run([[1, 2]]);
+    await expect(h.write(late, rowsOf(range(2, (i) => [i, 9])))).rejects.toThrow('submit the job again');
+    await h.write(late, rowsOf([[5, 9]]));
+    expect(await stored(table)).toEqual(sorted([...source, [5, 9]]));
+  });
+
   test('a late merge is refused if a newer one has written only some of its columns', async () => {
     const table = await h.table('id int primary key, v int, w int');
     await h.write({ table, key, ...at(2) }, rowsOf([[1, 2]]));
