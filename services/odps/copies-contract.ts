@@ -5,8 +5,6 @@
 import type { FileRanges, TableColumn } from './core/table-columns.ts';
 import { catalogueName, isSystemSchema, jobTableName, splitTableName } from './core/table-name.ts';
 
-export { isSameLayout } from './core/load-target.ts';
-
 export const copyNameOf = (schema: string, table: string): string => catalogueName(`${schema}.${table.toLowerCase()}`);
 /** Stands for the copies of a mirror where only its document is known. */
 export const allCopiesIn = (schema: string): string => copyNameOf(schema, '*');

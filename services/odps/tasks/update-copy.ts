@@ -17,6 +17,7 @@ import type { TableFile } from '../store/stored-table.ts';
 import { type FileWorkspace, uploadAndRemove, withFileRows } from './file-rows.ts';
 import { FILE, type MatchedFile, matchedFiles, ROW, removeMatches } from './remove-rows.ts';
 
+export { isSameLayout } from '../core/load-target.ts';
 export { asTaskError } from './do-table-work.ts';
 
 export interface CopyWorkspace extends FileWorkspace {

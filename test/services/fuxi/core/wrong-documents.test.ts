@@ -97,8 +97,8 @@ test.each<[string, (document: Anything) => void, string[]]>([
     'command beside run',
     (d) => (d.tasks.map = { command: ['cat'] }),
     [
-      'tasks.map.run: must be an object with "python", "typescript", "sql", "command", "module" or "operator"',
       'tasks.map.command: is not a known field here; did you mean "run.command"?',
+      'tasks.map.run: must be an object with "python", "typescript", "sql", "command", "module" or "operator"',
     ],
   ],
   ['package relative', (d) => (d.tasks.map.package = 'prog.tgz'), ['tasks.map.package: must be a path such as pangu://local/books/*.txt']],
