@@ -15,12 +15,14 @@ export type JobValue = string | number | boolean | null | JobValue[] | { [key: s
 
 const { requirements, instances } = taskSchema.shape;
 const run = taskSchema.shape.run.unwrap();
+const tasks = jobSchema.shape.tasks;
 const { source, destination } = pipeSchema.shape;
 
 const INTERFACES: Record<string, Schema> = {
-  JobDocument: jobSchema,
+  'JobDocument<Task = JobTask>': jobSchema,
   JobSchedule: scheduleSchema,
-  JobTask: taskSchema,
+  // Released programs rely on `run`. A document with a mirror is a `JobDocument<Partial<JobTask>>`.
+  JobTask: z.object({ ...taskSchema.shape, run: run.describe(taskSchema.shape.run.description!) }),
   JobInput: inputSchema.options[1],
   JobOutput: outputSchema.options[1],
   JobChecks: checksSchema,
@@ -41,6 +43,7 @@ const ALIASES: Record<string, Schema> = {
 /** The named types, and those that code checks instead of the schema. */
 const KNOWN_TYPES = new Map<Schema, string>([
   ...Object.entries({ ...INTERFACES, ...ALIASES }).map(([name, schema]) => [schema, name] as const),
+  [tasks, 'Record<string, Task>'],
   [destination.options[1], 'JobAccessPoint'],
   [forEachSchema.options[1].element, 'JobValue'],
   [instances, "number | 'auto'"],
@@ -55,7 +58,7 @@ export const documentTypes = (): string =>
     ...Object.entries(ALIASES).map(([name, schema]) => `export type ${name} = ${definitionOf(schema)};\n`),
   ].join('\n');
 
-const typeOf = (schema: Schema): string => KNOWN_TYPES.get(schema) ?? definitionOf(schema);
+const typeOf = (schema: Schema): string => KNOWN_TYPES.get(schema) ?? KNOWN_TYPES.get(schema._zod.parent!) ?? definitionOf(schema);
 const literalOf = (value: unknown): string => JSON.stringify(value).replace(/^"([^']*)"$/, "'$1'");
 
 function definitionOf(schema: Schema): string {

@@ -2,7 +2,7 @@
 
 export type JobValue = string | number | boolean | null | JobValue[] | { [key: string]: JobValue };
 
-export interface JobDocument {
+export interface JobDocument<Task = JobTask> {
   /** 1 to 100 letters, digits, `_`, `.` or `-`. */
   name: string;
   /** @default 'default' */
@@ -37,7 +37,7 @@ export interface JobDocument {
   /** Deadline after which the job's team is notified: a time of day such as `06:00`, or a duration from the start such as `3h`. */
   due?: string;
   /** Tasks by name. A name is 1 to 64 letters, digits, `_` or `-`. */
-  tasks: Record<string, JobTask>;
+  tasks: Record<string, Task>;
   /** Each connects files to a task, two tasks, or a task to files. @default [] */
   pipes?: JobPipe[];
   /** A workflow of your own, which the job runs as its child. `tasks` is then empty. Another `version` makes earlier days stale, unless `codeVersion` is the same and their steps have read no changed file. Written by `feitian pipeline`. */
@@ -82,8 +82,8 @@ export interface JobSchedule {
 }
 
 export interface JobTask {
-  /** Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. Only a mirror has none. */
-  run?: JobProgram;
+  /** Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. A mirror has none, and the type `Partial<JobTask>`. */
+  run: JobProgram;
   /** The name of an earlier task, a path, or an object with a `path` or a SQL `table`. */
   input?: string | JobInput;
   /** More tables or files, by name. Each instance gets them whole: a function as arguments, and a command as `FEITIAN_INPUT_<NAME>`. */

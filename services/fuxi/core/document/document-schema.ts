@@ -87,7 +87,10 @@ const librariesSchema = z.union([requirementsSchema, z.boolean(), z.literal('aut
 });
 
 const taskFields = z.strictObject({
-  run: optional(runSchema, 'Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. Only a mirror has none.'),
+  run: optional(
+    runSchema,
+    'Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. A mirror has none, and the type `Partial<JobTask>`.',
+  ),
   input: optional(inputSchema, 'The name of an earlier task, a path, or an object with a `path` or a SQL `table`.'),
   inputs: optional(
     inputsSchema,
