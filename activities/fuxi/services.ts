@@ -17,6 +17,7 @@ import type { Secrets } from '../../services/secrets/client.ts';
 import type { shennongService } from '../../services/shennong/contract.ts';
 import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
 import type { Submitters } from './admit/check-submitter.ts';
+import type { PlannedFile } from './inputs/find-input.ts';
 
 /** How many of a job's tasks one activity works on at once. Most of that work waits for Pangu or Postgres. */
 export const TASKS_AT_ONCE = 8;
@@ -35,6 +36,8 @@ export interface FuxiServices {
   sql: SqlPlanner;
   cutTask: CutTask;
   sqlTables: SqlTables;
+  /** Set for a trial that reads other trials: puts their files in place of the published ones. */
+  withTriedFiles?(pattern: string, findPublished: () => Promise<PlannedFile[]>): Promise<PlannedFile[]>;
   findUnchangedLoad: FindUnchangedLoad;
   findAppendTimes: FindAppendTimes;
   secrets: Secrets;

@@ -1,6 +1,7 @@
 import type { Client } from '@temporalio/client';
 import { ignoreCodes } from '../../services/base/errors.ts';
 import { type Job, publishedOutput } from '../../services/fuxi/core/document/job.ts';
+import { formerNamesOf } from '../../services/fuxi/core/document/job-names.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
 import { keepsRows } from '../../services/fuxi/tables-contract.ts';
@@ -18,7 +19,8 @@ export async function replacedOutputNotes(client: Client, lineage: Pick<LineageC
     ];
   });
   const found = outputs.length > 0 ? await lineage.publishersOf({ outputs }).catch(ignoreCodes('InvalidTarget')) : undefined;
-  const others = found?.publishers.filter((each) => each.job !== (job.partOf ?? job.name) || each.quotaGroup !== job.quotaGroup) ?? [];
+  const names = [job.partOf ?? job.name, ...formerNamesOf(job)];
+  const others = found?.publishers.filter((each) => !names.includes(each.job) || each.quotaGroup !== job.quotaGroup) ?? [];
   const notes: string[] = [];
   for (const { job: name, quotaGroup, location } of new Map(others.map((each) => [`${each.job} ${each.quotaGroup}`, each])).values()) {
     const schedule = await findVisibleSchedule(client, name);

@@ -71,6 +71,8 @@ export async function promotionOf(client: Client, run: Run): Promise<JsonObject>
   const { document } = await submittedJob(client, run);
   const problem = whyNoTrial(run.workflowId, document, run.status.name === 'COMPLETED');
   if (problem) throw new Error(problem);
+  if (document.readsTrials)
+    throw new Error(`${run.workflowId} has read other trials, so it can't be promoted; use: feitian apply --repair`);
   const { trial: _trial, user: _user, ...fields } = document;
   return { promotes: run.runId, ...fields };
 }

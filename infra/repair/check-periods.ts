@@ -1,37 +1,22 @@
 /** Finds the successful periods of a job that are stale: lineage reports changed data, or the job's schedule now has different programs. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { compareRecorded } from '../../activities/fuxi/reuse/recorded-programs.ts';
 import { outputKey, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
-import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import { onDemand } from '../../services/base/on-demand.ts';
 import { type DeclaredOutput, declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
-import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
-import { IMAGE_DIGEST } from '../../services/fuxi/core/reuse/task-definition.ts';
-import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
-import { isManifest } from '../../services/fuxi/project-contract.ts';
 import type { CheckedRecord, Output } from '../../services/lineage/contract.ts';
 import { describeReason } from '../../services/lineage/core/describe-reason.ts';
 import { isStale } from '../../services/lineage/core/freshness.ts';
 import { outputName } from '../../services/lineage/core/locations.ts';
-import { ignoreNotFound } from '../temporal/paused-work.ts';
-import { workflowInputOf } from '../temporal/running-workflows.ts';
 import { append } from './append.ts';
+import type { Finding } from './check-programs.ts';
+import { pipelineFindings, recordComparer, stale, unknown } from './check-programs.ts';
 import { supersededRecords } from './earlier-rows.ts';
 import type { JobHistory } from './job-history.ts';
 import { mergedOutputs } from './job-outputs.ts';
 import { type DateRange, type Period, ranWith } from './periods.ts';
-import { hasSamePrograms } from './pipeline-programs.ts';
 import type { Sources } from './sources.ts';
-
-interface Finding {
-  state: 'stale' | 'unknown';
-  reason: string;
-  isInherited?: boolean;
-}
-const stale = (reason: string): Finding => ({ state: 'stale', reason });
-const unknown = (reason: string): Finding => ({ state: 'unknown', reason });
 
 export interface JobRecords {
   byOutput: Map<string, CheckedRecord>;
@@ -113,33 +98,11 @@ function checkRecordedOutputs({ history, records, period }: PeriodContext, since
   return own.length > 0 ? findings : [...findings, unknown('it has published nothing, or other runs have replaced its outputs')];
 }
 
-/** The document of a period's run, for as long as Temporal keeps its history. */
-async function readRun({
-  sources: { client },
-  period: { run },
-}: PeriodContext): Promise<{ document: JsonObject; startMs: number } | undefined> {
-  const described = await client.workflow.getHandle(run!.workflowId, run!.runId).describe().catch(ignoreNotFound);
-  return described && { document: (await workflowInputOf(client, run!)) as JsonObject, startMs: described.startTime.getTime() };
-}
-
-/** `pipeline run` has a task queue of its own, so the queue counts only for a team's own worker, which has no version. */
-export function pipelineVersionOf({ pipeline = {} }: JsonObject): unknown[] {
-  const { workflow, version, taskQueue } = pipeline as JsonObject;
-  return [workflow, version ?? taskQueue];
-}
-
 async function checkPipeline(context: PeriodContext): Promise<Finding[]> {
-  const run = await readRun(context);
-  // An earlier run may have taken another branch. No repair would renew what only that one has published.
-  const findings = checkRecordedOutputs(context, run?.startMs);
-  if (!run) return [...findings, unknown('Temporal no longer knows which version of the pipeline ran')];
   const { sources, history, records, period } = context;
-  const isCurrent =
-    isDeepStrictEqual(pipelineVersionOf(run.document), pipelineVersionOf(history.document!)) ||
-    (await hasSamePrograms(sources, { ...period.run!, ...run }, history.document!, records.byPeriod.get(period.period) ?? []).catch(
-      ignoreCodes('PermissionDenied', 'EACCES'),
-    ));
-  return isCurrent ? findings : [...findings, stale('another version of the pipeline is deployed')];
+  const { startMs, findings } = await pipelineFindings(sources, history.document!, period.run!, records.byPeriod.get(period.period) ?? []);
+  // An earlier run may have taken another branch. No repair would renew what only that one has published.
+  return [...checkRecordedOutputs(context, startMs), ...findings];
 }
 
 /** Compares each output that the schedule's document has for this period with its record. */
@@ -147,7 +110,7 @@ async function checkDeclaredOutputs({ sources, history, records, period }: Perio
   const job = await sources.jobAt(history.document!, period.run!.date);
   // Only lineage knows the copies of a mirror. Those of its last run stand for them all.
   const copiesOf = (task: string): DeclaredOutput[] => {
-    const own = [...records.byOutput.values()].filter((record) => record.task === task && record.job === job.name);
+    const own = [...records.byOutput.values()].filter((record) => record.task === task);
     const lastMs = own.reduce((max, { publishedAtMs }) => Math.max(max, publishedAtMs), 0);
     return own.filter(({ publishedAtMs }) => publishedAtMs === lastMs).map(({ output }) => ({ task, table: output.location }));
   };
@@ -157,7 +120,8 @@ async function checkDeclaredOutputs({ sources, history, records, period }: Perio
   });
   if (outputs.length === 0) return [unknown('it publishes nothing, so it has no lineage')];
   const findings: Finding[] = [];
-  const own: CheckedRecord[] = [];
+  const own: Finding[] = [];
+  const compare = recordComparer(sources, job);
   const merged = mergedOutputs(history.document!, job).map(outputKey);
   // The catalogue may spell the values of a partition in another way than the document.
   const partitionLoadedBy = (task: string, { location }: Output): CheckedRecord | undefined =>
@@ -184,32 +148,10 @@ async function checkDeclaredOutputs({ sources, history, records, period }: Perio
       if (record.isFedBack || record.ownInputs?.some((each) => outputKey(each) === outputKey(record.output)))
         findings.push(unknown(`later periods have built ${name} on its result, and lineage no longer knows whether its input has changed`));
     } else if (madeFor !== period.period) findings.push(stale(`${name} has the data of ${madeFor}`));
-    else if (!isDeepStrictEqual({ ...record.parameters }, history.parameters)) findings.push(stale(ranWith(record.parameters)));
-    else if (record.task !== declared.task) findings.push(stale(`${name} now comes from the task ${declared.task}`));
-    else own.push(record);
+    else own.push(...(await compare(record, declared.task)), ...dataFindings(record));
   }
   for (const { output, parameters, reasons } of supersededRecords(history, job, records.byPeriod.get(period.period) ?? []))
     if (!reasons.some(({ kind }) => kind === 'outputGone' || kind === 'outputChanged'))
       findings.push(stale(`${output.location} still has its rows from when ${ranWith(parameters)}`));
-  return [...findings, ...(await programFindings(sources, job, own)), ...own.flatMap(dataFindings)];
-}
-
-/** No registry is asked, so an image counts by its name. */
-async function programFindings(sources: Sources, job: Job, records: readonly CheckedRecord[]): Promise<Finding[]> {
-  try {
-    const present = await sources.programs(job);
-    return records
-      .flatMap(({ programs }) => Object.entries(programs))
-      .flatMap(([task, { [IMAGE_DIGEST]: _, ...recorded }]) => {
-        if (!present[task]) return [stale(`the task ${task} was removed`)];
-        const { changed, unrecorded } = compareRecorded(recorded, present[task]);
-        // Only a schedule that was applied after the upgrade has a manifest.
-        const isInDoubt = unrecorded.length > 0 && isManifest(job.tasks[task]!.programs);
-        const doubts = isInDoubt ? [unknown(`task ${task}: an older version of Feitian has not recorded which files it read`)] : [];
-        return [...changed.map((name) => stale(`task ${task}: ${name} changed`)), ...doubts];
-      });
-  } catch (error) {
-    if (!hasCode(error, 'PermissionDenied', 'EACCES')) throw error;
-    return [unknown('you may not read its programs')];
-  }
+  return [...findings, ...own];
 }

@@ -1,15 +1,17 @@
 /**
- * Finds the periods that a job may have appended under a former name. A batch belongs to a job's name, so a run would append them again. Nothing
- * records a rename, so each other job that has appended to the table and has no schedule counts.
+ * Finds the periods that a job may have appended under a former name. A batch belongs to a job's name, so a run would append them again. Without
+ * `renamedFrom`, nothing records a rename, so each other job that has appended to the table and has no schedule counts.
  */
 
 import { ignoreCodes } from '../../services/base/errors.ts';
 import { memoize } from '../../services/base/memoize.ts';
+import { onDemand } from '../../services/base/on-demand.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
+import { formerNamesOf } from '../../services/fuxi/core/document/job-names.ts';
 import { tableWriteOf } from '../../services/fuxi/core/schedule/run-writes.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
-import { clientSchedules } from '../temporal/job-schedules.ts';
+import { clientSchedules, jobSchedules } from '../temporal/job-schedules.ts';
 import { findVisibleSchedule } from '../temporal/visible-schedule.ts';
 import { appendsBatch } from './earlier-rows.ts';
 import type { JobHistory } from './job-history.ts';
@@ -32,13 +34,12 @@ const monthOf = (period: string): string => period.slice(0, 'yyyy-MM'.length);
 
 export function formerJobsOf(
   { client, shennong, readTable }: Pick<PlannerSources, 'client' | 'shennong' | 'readTable'>,
-  { name: ownName, quotaGroup }: Pick<JobHistory, 'name' | 'quotaGroup'>,
+  { name: ownName, quotaGroup, document = {} }: Pick<JobHistory, 'name' | 'quotaGroup' | 'document'>,
 ): FormerJobs {
-  let ofClients: ReturnType<typeof clientSchedules> | undefined;
+  const schedules = onDemand(async () => [...(await clientSchedules(client)), ...(await jobSchedules(client))]);
   const isFormer = memoize(async (name: string) => {
-    if (name === ownName || (await findVisibleSchedule(client, name))) return false;
-    ofClients ??= clientSchedules(client);
-    return !(await ofClients).some(({ document }) => document.name === name);
+    if ([ownName, ...formerNamesOf(document)].includes(name) || (await findVisibleSchedule(client, name))) return false;
+    return !(await schedules.get()).some((each) => [each.document.name, ...formerNamesOf(each.document)].includes(name));
   });
 
   const storedAppends = memoize(async (table: string) => {

@@ -14,7 +14,8 @@ import { areSameParameters } from '../../services/shennong/core/schedule-paramet
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { workflowInputOf } from '../temporal/running-workflows.ts';
 import { append } from './append.ts';
-import { type JobRecords, pipelineVersionOf } from './check-periods.ts';
+import type { JobRecords } from './check-periods.ts';
+import { pipelineVersionOf } from './check-programs.ts';
 import { formerJobsOf } from './former-names.ts';
 import type { JobHistory } from './job-history.ts';
 import { exportedOutputs, mergedOutputs, rereadExports, writtenOutputs } from './job-outputs.ts';

@@ -35,6 +35,7 @@ export { hiddenFileTest, type VisibleFiles, visibleFiles } from './files/hidden-
 export { FileInput, type InputSlice, type Storage } from './files/input-files.ts';
 export { withLogLengths } from './files/log-lengths.ts';
 export { connectObjects } from './files/object-files.ts';
+export { patternMatcher } from './files/pattern-matcher.ts';
 export { readSplits } from './files/read-splits.ts';
 export { SharedFiles } from './files/shared-files.ts';
 export { asTableFiles } from './files/table-files.ts';

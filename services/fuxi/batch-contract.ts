@@ -9,7 +9,7 @@ import type { FileSettings, Rejected, Rest, SliceOrder, UnitRange } from './file
 import type { MirroredTable, MirrorProgress } from './mirror-contract.ts';
 
 export interface BatchRequest extends FileSettings {
-  job: { workflowId: string; runId: string; name: string; user: string; quotaGroup?: string };
+  job: { workflowId: string; runId: string; name: string; renamedFrom?: string[]; user: string; quotaGroup?: string };
   task: string;
   /** The workflow that receives the `partial` signal. */
   taskWorkflowId: string;

@@ -5,6 +5,8 @@ export type JobValue = string | number | boolean | null | JobValue[] | { [key: s
 export interface JobDocument<Task = JobTask> {
   /** 1 to 100 letters, digits, `_`, `.` or `-`. */
   name: string;
+  /** The job's former names, the oldest first. It keeps their cursors, appends, days and kept outputs. `[]` confirms that the job is new. */
+  renamedFrom?: string | string[];
   /** @default 'default' */
   user?: string;
   /** @default 'default' */
@@ -36,6 +38,8 @@ export interface JobDocument<Task = JobTask> {
   };
   /** Deadline after which the job's team is notified: a time of day such as `06:00`, or a duration from the start such as `3h`. */
   due?: string;
+  /** A directory. Each `.sql` file in or below it becomes a task and a table of its name, in `schema` if that is given. */
+  models?: string | { directory?: string; schema?: string };
   /** Tasks by name. A name is 1 to 64 letters, digits, `_` or `-`. */
   tasks: Record<string, Task>;
   /** Each connects files to a task, two tasks, or a task to files. @default [] */
@@ -60,6 +64,10 @@ export interface JobDocument<Task = JobTask> {
   retryOf?: string;
   /** The job reads production, and publishes nothing until it is promoted. Written by `--trial`. @default false */
   trial?: boolean;
+  /** The run ids of other trials, whose outputs this trial reads in place of the published ones. Written by `feitian plan --try`. */
+  readsTrials?: string[];
+  /** The document has only some tasks of its job, so no `after` counts the run. These are the hashes of their definitions in the whole job. Written by `--select`. */
+  selection?: Record<string, string>;
   /** The run id of a trial of this document, whose outputs the job publishes. Written by `feitian job promote`. */
   promotes?: string;
   /** How long the job can be undone, up to `30d`. With `0s`, what it replaces is deleted at once. @default "7d" */
@@ -88,8 +96,10 @@ export interface JobTask {
   input?: string | JobInput;
   /** More tables or files, by name. Each instance gets them whole: a function as arguments, and a command as `FEITIAN_INPUT_<NAME>`. */
   inputs?: Record<string, string | JobInput>;
-  /** A directory, or an object with a `path` or a SQL `table`. */
-  output?: string | JobOutput;
+  /** A directory, or an object with a `path` or a SQL `table`. A list can have one of each, and exports. */
+  output?: string | JobOutput | (string | JobOutput)[];
+  /** What the task's output holds. Its lineage shows that. */
+  description?: string;
   /** Nothing is published, and no later task starts, unless the task's rows pass these. */
   checks?: JobChecks;
   /** DuckDB types by table and column, for CSV and JSON files whose types would be inferred wrongly. */

@@ -99,6 +99,8 @@ export interface QueryNames {
   withoutFiles?: boolean;
   /** The directories of mirrors that have run, but not published. Their copies count in place of the published ones. */
   mirrors?: string[];
+  /** By table: the run id of the trial whose version counts in place of the published one. */
+  trials?: Record<string, string>;
 }
 
 export interface ResolvedQuery {
@@ -177,6 +179,10 @@ export interface SqlTables {
   queryAfter(loads: readonly PendingLoad[], stored: string | undefined): Promise<string | undefined>;
   /** Why rows with these columns can't go there. Called while a job is planned; without `columns` if they aren't known yet. */
   loadProblem(destination: TableDestination, columns?: TableColumn[]): Promise<string | undefined>;
+  /** The columns that the table has after a changed program has loaded rows with these. */
+  columnsAfter(destination: TableDestination, columns: TableColumn[]): Promise<TableColumn[]>;
+  /** All tables and views, in one query. */
+  list(): Promise<{ name: string; columns: readonly TableColumn[]; isView: boolean }[]>;
   /** What a load changes in a table that follows its program, such as `drops payment`. Empty for any other table. */
   columnChanges(destination: TableDestination, rows: TableRows): Promise<string[]>;
   /** For a load that is left out, because this version of the table has its rows and columns: its program no longer counts as changed. */

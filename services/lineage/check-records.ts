@@ -1,5 +1,6 @@
 /** Compares records with the data, and does the same for all records upstream of them. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { inParallel } from '../base/in-parallel.ts';
 import { isStepTable } from '../fuxi/inputs-contract.ts';
 import { inputReasons, ownInputsOf } from './check-inputs.ts';
@@ -91,5 +92,12 @@ async function ownReasons(snapshot: Snapshot, record: StoredRecord): Promise<Loc
     reasons.push({ kind: version ? 'outputChanged' : 'outputGone', subject: outputName(output), location });
   for (const input of inputs)
     for (const reason of await inputReasons(snapshot, record, input)) reasons.push({ ...reason, location: input.root });
+  for (const source of await snapshot.recordsBefore(record))
+    if (source.version !== record.madeFrom![source.id] && isRerunOf(source, record))
+      reasons.push({ kind: 'inputChanged', subject: outputName(source.output), location: source.location });
   return [...reasons, ...truncateReasons(untracked.map((subject): LocatedReason => ({ kind: 'untracked', subject, location })))];
 }
+
+/** Such as a run with `--select`. A run for another period may replace a table that only held this period's intermediate rows. */
+const isRerunOf = (later: StoredRecord, { job, isDated, period, parameters }: StoredRecord): boolean =>
+  later.job === job && (!isDated || later.period === period) && isDeepStrictEqual(later.parameters, parameters);

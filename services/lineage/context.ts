@@ -26,7 +26,15 @@ export function publicRecord(record: StoredRecord): LineageRecord {
     parameters,
     ...(record.parentRunId && { parentRunId: record.parentRunId }),
   };
-  return { ...run, output, version, publishedAtMs: publishedAt.getTime(), task, programs };
+  return {
+    ...run,
+    output,
+    version,
+    publishedAtMs: publishedAt.getTime(),
+    task,
+    programs,
+    ...(record.description && { description: record.description }),
+  };
 }
 
 export const checkedRecord = ({ mayRead }: LineageContext, { record, reasons, ownInputs, isFedBack }: Checked): CheckedRecord => ({

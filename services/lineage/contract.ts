@@ -40,12 +40,20 @@ export type Output = z.output<typeof outputSchema>;
 export const FRESHNESS = ['fresh', 'unknown', 'stale'] as const;
 export type Freshness = (typeof FRESHNESS)[number];
 
-export const STALE_REASONS = ['outputChanged', 'outputGone', 'inputNew', 'inputChanged', 'inputGone', 'inputStale'] as const;
+export const STALE_REASONS = [
+  'outputChanged',
+  'outputGone',
+  'inputNew',
+  'inputChanged',
+  'inputGone',
+  'inputStale',
+  'programChanged',
+] as const;
 export const UNKNOWN_REASONS = ['unversioned', 'untracked', 'inputUnknown'] as const;
 
 const reasonSchema = z.object({
   kind: z.enum([...STALE_REASONS, ...UNKNOWN_REASONS]),
-  /** The file, table or output that the reason is about; for `untracked`, a sentence. Absent if the caller may not read it. */
+  /** The file, table or output that the reason is about; for `untracked` and `programChanged`, a sentence. Absent if the caller may not read it. */
   subject: z.string().optional(),
   /** How many further files of the same input have this reason, but are not listed. */
   more: z.int().optional(),
@@ -75,12 +83,13 @@ export const recordSchema = runSchema.extend({
   version: z.string(),
   publishedAtMs: z.number(),
   task: z.string(),
+  description: z.string().optional(),
   /** `PlannedTask.programs` of the task and of its ancestors, by task. */
   programs: z.record(z.string(), textsSchema),
 });
 export type LineageRecord = z.output<typeof recordSchema>;
 
-/** Freshness is about data alone. Only the holder of a job's document can tell whether its programs have changed. */
+/** The service judges data alone. The command and the pages add `programChanged`, from the job's schedule. */
 const checkedRecordSchema = recordSchema.extend({
   freshness: z.enum(FRESHNESS),
   reasons: z.array(reasonSchema),
@@ -105,11 +114,14 @@ export type RecordedInput = z.output<typeof inputSchema>;
 
 const checkedRecordsSchema = z.object({ records: z.array(checkedRecordSchema), withheld: z.int() });
 
+/** `madeFrom`: the outputs of the same job that it is directly made from. Their inputs are among its own. */
+const describedRecordSchema = checkedRecordSchema.extend({ inputs: z.array(inputSchema), madeFrom: z.array(outputSchema).optional() });
+
 const lineageSchema = z.object({
   /** The outputs at, above or below the target. */
-  records: z.array(checkedRecordSchema.extend({ inputs: z.array(inputSchema) })),
+  records: z.array(describedRecordSchema),
   /** The outputs that those were made from, directly or not. */
-  upstream: z.array(checkedRecordSchema.extend({ inputs: z.array(inputSchema) })),
+  upstream: z.array(describedRecordSchema),
   /** The outputs that were made directly from the target. */
   downstream: z.array(checkedRecordSchema),
   /** The records beyond `LISTED_MAX`: the oldest ones, and those furthest upstream. */

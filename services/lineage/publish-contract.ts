@@ -20,7 +20,9 @@ export interface PartNames {
   isTree?: true | undefined;
 }
 
-export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' | 'programs'> {
+export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' | 'programs' | 'description'> {
+  /** The other outputs of the publication that it is directly made from. */
+  madeFrom?: Output[];
   /** The inputs of the task and of its ancestors. */
   inputs: ReadInput[];
   /** Sentences about tasks that may depend on more than their inputs. */

@@ -71,6 +71,13 @@ export class Snapshot {
     async (source: InputSource): Promise<StoredRecord[]> => (await this.#recordSelectorAt(rootOf(source)))(source),
   );
 
+  /** The present records of the outputs of the same job that a record is made from. */
+  async recordsBefore({ madeFrom }: StoredRecord): Promise<StoredRecord[]> {
+    return (await Promise.all(Object.keys(madeFrom ?? {}).map(this.#recordsWithId))).flat();
+  }
+
+  readonly #recordsWithId = memoize((id: string) => readRecords(this.db, eq(records.id, id)));
+
   readonly #recordSelectorAt = memoize(async (root: string) =>
     this.outputSelector(root, await readRecords(this.db, overlaps(records.location, root))),
   );

@@ -38,6 +38,9 @@ export const records = lineage.table(
     task: text('task').notNull(),
     programs: jsonb('programs').$type<LineageRecord['programs']>().notNull(),
     untracked: jsonb('untracked').$type<string[]>().notNull(),
+    description: text('description'),
+    /** The versions of the publication's other outputs that it is directly made from, by the ids of their records. */
+    madeFrom: jsonb('made_from').$type<Record<string, string>>(),
     /** The outputs of the publication, and of its pipeline's later steps, that overlap its inputs. Releases before 0.4 list the others too. */
     publishedWith: jsonb('published_with').$type<Output[]>().notNull(),
   },

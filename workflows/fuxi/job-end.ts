@@ -115,5 +115,7 @@ export function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
   };
 }
 
-const grownMemory = ({ job: { name, user, quotaGroup }, planned, grownMiB }: JobRun) =>
-  Object.keys(grownMiB).length > 0 && { memory: { name, user, quotaGroup, needed: { ...planned!.neededMemory, ...grownMiB } } };
+const grownMemory = ({ job: { name, renamedFrom, user, quotaGroup }, planned, grownMiB }: JobRun) =>
+  Object.keys(grownMiB).length > 0 && {
+    memory: { name, renamedFrom, user, quotaGroup, needed: { ...planned!.neededMemory, ...grownMiB } },
+  };

@@ -15,7 +15,7 @@ export function lineageOf({ origin, linkedJob, planned, state, sharedFiles }: Jo
   return {
     run: { job: partOf ?? name, quotaGroup, workflowId, runId, ...step, date, period, isDated, parameters },
     startedAtMs: runStartTime.getTime(),
-    tasks: taskOrigins(linkedJob, { planned: planned?.tasks ?? {}, done: state.finishedTasks() }),
+    tasks: taskOrigins(linkedJob, { planned: planned?.tasks ?? {}, done: state.finishedTasks() }, origin.descriptions),
     shared: sharedFiles,
     ...(Array.isArray(valuesFrom) && { valuesFrom }),
   };

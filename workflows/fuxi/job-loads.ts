@@ -63,6 +63,7 @@ export const taskLoadsOf = (run: JobRun, loads = run.state.loads()): TaskLoad[] 
     owner: run.job.user,
     writer: writerOf(run, task),
     isOfQuery: run.linkedJob.tasks[task]!.program.kind === 'sql',
+    ...(Object.hasOwn(run.linkedJob.tasks, `${task}.export`) && { isExported: true as const }),
   }));
 
 export const describeLoads = (loads: readonly TaskLoad[]): string =>

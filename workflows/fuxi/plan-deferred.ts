@@ -61,6 +61,7 @@ export function callTaskPlanner(
       tables: Object.fromEntries(plannedSourcesOf(task).map((name) => [name, tableOf(run, name)])),
       secrets: run.secrets,
       shared: run.sharedFiles,
+      trials: run.job.readsTrials,
       hints: {
         isUnsized: task.isUnsized,
         checks: task.checks,

@@ -51,7 +51,16 @@ import { exchangeOf, runStep } from './short-steps.ts';
 import { has } from './version.ts';
 
 export interface TaskMasterRunnerInput {
-  job: { workflowId: string; runId: string; name: string; user: string; quotaGroup: string; priority: number; startedAtMs?: number };
+  job: {
+    workflowId: string;
+    runId: string;
+    name: string;
+    renamedFrom?: string[];
+    user: string;
+    quotaGroup: string;
+    priority: number;
+    startedAtMs?: number;
+  };
   task: Task;
   /** The document's resources, if the task starts with more. It falls back to them if it can't get that. */
   declared?: Resources;
@@ -369,7 +378,14 @@ export class TaskMasterRunner {
       cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED,
     });
     const request = {
-      job: { workflowId: job.workflowId, runId: job.runId, name: job.name, user: job.user, quotaGroup: job.quotaGroup },
+      job: {
+        workflowId: job.workflowId,
+        runId: job.runId,
+        name: job.name,
+        renamedFrom: job.renamedFrom,
+        user: job.user,
+        quotaGroup: job.quotaGroup,
+      },
       task: task.name,
       taskWorkflowId: workflowId,
       taskRunId: runId,

@@ -90,6 +90,7 @@ export class TaskMasters {
         workflowId,
         runId,
         name: this.#run.job.name,
+        renamedFrom: this.#run.job.renamedFrom,
         user: this.#run.job.user,
         quotaGroup: this.#run.job.quotaGroup,
         priority: this.#run.state.priority,

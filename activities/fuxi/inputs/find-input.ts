@@ -35,6 +35,9 @@ export interface PlannedFile extends InputFile {
   contentVersion?: string | undefined;
   /** Modification time. Reveals changes that keep the size and the version, such as writes to a random-access file. */
   changedAtMs?: number | undefined;
+  /** The file of another trial is found by the path that it would be published at, and then read where it is stored. */
+  storedAt?: string;
+  publishedPath?: string;
   /** The file pattern that matched this file. */
   pattern?: string;
   /** Notices about the hidden files that the pattern matches, for the log and for the job's status. Set on one file per pattern. */
@@ -42,7 +45,7 @@ export interface PlannedFile extends InputFile {
   note?: string;
 }
 
-export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles' | 'outsideObjects' | 'sqlTables'>;
+export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles' | 'outsideObjects' | 'sqlTables' | 'withTriedFiles'>;
 
 interface FindOptions {
   /** Includes `.*` and `_*` files. @default false */
@@ -62,7 +65,8 @@ export async function findInput(
 ): Promise<PlannedFile[]> {
   const files: PlannedFile[] = [];
   for (const { filePattern, splitBytes } of sources) {
-    const found = await find(services, filePattern, { withNodes, asRows }).catch((error) => {
+    const findPublished = (): Promise<PlannedFile[]> => find(services, filePattern, { withNodes, asRows });
+    const found = await (services.withTriedFiles?.(filePattern, findPublished) ?? findPublished()).catch((error) => {
       if (hasCode(error, 'InvalidJob')) throw refuse('InvalidJob', `task ${task}: ${error.reason}`);
       if (hasCode(error, 'BucketUnreachable') && activityInfo().attempt >= UNREACHABLE_ATTEMPTS)
         throw refuse('StorageFailed', `task ${task}: ${filePattern} can't be read: ${error.reason}`, { cause: error });
@@ -83,7 +87,13 @@ export async function findInput(
         'InputNotFound',
         `task ${task}: ${filePattern} matches only hidden files, such as ${found[0]!.path}; they are read only if the pattern names them, as /.* and /_* do`,
       );
-    for (const file of input) files.push({ ...file, splitBytes: splitBytes ?? file.splitBytes, pattern: filePattern });
+    for (const { storedAt, ...file } of input)
+      files.push({
+        ...file,
+        ...(storedAt && { path: storedAt, publishedPath: file.path }),
+        splitBytes: splitBytes ?? file.splitBytes,
+        pattern: filePattern,
+      });
     Object.assign(files.at(-1)!, notices);
   }
   return files;

@@ -1,6 +1,7 @@
 import { GenerationCache } from '../../../services/base/generation-cache.ts';
 import { joinNotes } from '../../../services/base/notes.ts';
 import { decodeTask, type EncodedTask } from '../../../services/fuxi/core/document/encoding.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
@@ -15,6 +16,7 @@ import { NO_FILES, readProgramFiles } from '../reuse/read-program-files.ts';
 import { examineTask, type Predecessors } from '../reuse/task-key.ts';
 import type { JobSecrets } from '../run/read-rows.ts';
 import type { FuxiServices } from '../services.ts';
+import { withTrials } from '../trials/read-trials.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
 import { planTask, type TaskToPlan } from './plan-task.ts';
 
@@ -29,6 +31,7 @@ interface DeferredTask {
   tables: Record<string, TaskTable>;
   secrets: JobSecrets;
   shared?: SharedFiles;
+  trials?: Job['readsTrials'];
   hints?: Pick<Task, 'isUnsized' | 'checks'> & Pick<TaskToPlan, 'isFresh' | 'hasPassedInAttempt'>;
   /** Set if the task may be skipped. */
   kept?: KeptScope & Pick<Predecessors, 'ranIn'>;
@@ -49,10 +52,21 @@ async function programsOf(
 export function createPlanDeferredTask(published: FuxiServices) {
   // An index lists all tasks of its job, and is never wrong when it is out of date. So a run reads it once.
   const indexes = new GenerationCache<KeptIndex[]>(RUNS_CACHED);
-  return ({ runId, task: encoded, deferred, shuffleSources, tables, secrets, shared = {}, hints, kept }: DeferredTask): Promise<TaskPlan> =>
+  return ({
+    runId,
+    task: encoded,
+    deferred,
+    shuffleSources,
+    tables,
+    secrets,
+    shared = {},
+    trials,
+    hints,
+    kept,
+  }: DeferredTask): Promise<TaskPlan> =>
     withHeartbeats(async () => {
       const task: Task = { ...decodeTask(encoded), isUnsized: hints?.isUnsized, checks: hints?.checks };
-      const services = withMirroredTables(published, runId, task);
+      const services = withMirroredTables(withTrials(published, trials), runId, task);
       try {
         // The records of a hash shuffle are already partitioned for the planned number of readers.
         const isFixed = shuffleSources.some((source) => shuffleBetween(source, task.name) === 'hash');

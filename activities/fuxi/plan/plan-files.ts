@@ -59,8 +59,8 @@ export async function planFiles({ pangu }: FuxiServices, request: TaskToPlan, fo
   return planned;
 }
 
-const namedFileOf = ({ pattern, path, size, version, contentVersion, changedAtMs }: PlannedFile): NamedFile => ({
-  name: nameBelow(pattern!, path),
+const namedFileOf = ({ pattern, path, publishedPath = path, size, version, contentVersion, changedAtMs }: PlannedFile): NamedFile => ({
+  name: nameBelow(pattern!, publishedPath),
   size,
   path,
   version,

@@ -38,6 +38,7 @@ import { examineTask } from '../reuse/task-key.ts';
 import { ownOutputNotes } from '../schedule/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
+import { withTrials } from '../trials/read-trials.ts';
 import { findCapacity } from './find-capacity.ts';
 import { logRun } from './log-run.ts';
 import { pinImages } from './pin-images.ts';
@@ -69,7 +70,8 @@ interface PlanRequest {
  * StorageFailed, InvalidJob (a mistake in a query, paths of another cluster, too many instances in a task or in a `gang`).
  */
 export function createPlanJob(services: FuxiServices) {
-  return (request: PlanRequest): Promise<PlannedJob> => withHeartbeats(() => planJob(withCachedFunctions(services), request));
+  return (request: PlanRequest): Promise<PlannedJob> =>
+    withHeartbeats(() => planJob(withCachedFunctions(withTrials(services, request.job.readsTrials)), request));
 }
 
 async function planJob(
@@ -86,7 +88,8 @@ async function planJob(
   const neededMemory = readNeededMemory(pangu, job);
   try {
     const programs = await admittedPrograms(pangu, admitted);
-    for (const [name, hash] of Object.entries(definitions)) programs[name]!.hashes[DEFINITION] = hash;
+    for (const [name, hash] of Object.entries({ ...job.selection, ...definitions }))
+      if (Object.hasOwn(programs, name)) programs[name]!.hashes[DEFINITION] = hash;
     const scope = await findKeptScope(services, job);
     const indexes = skips ? await readIndexes(pangu, scope) : [];
     await logRun(services, runId, resolved, indexes);

@@ -2,7 +2,9 @@
 
 import { BUILDS_DIRECTORY } from '../../../services/ace/contract.ts';
 import { isWithin } from '../../../services/base/is-within.ts';
+import { memoize } from '../../../services/base/memoize.ts';
 import { findFiles } from '../../../services/datasets/client.ts';
+import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import type { TaskOrigin } from '../../../services/fuxi/core/job-master/task-origins.ts';
 import type { Fingerprints, TaskPublication } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
@@ -11,7 +13,7 @@ import { QUERIES_DIRECTORY } from '../../../services/fuxi/query-contract.ts';
 import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
 import { recordedPartition } from '../../../services/fuxi/tables-contract.ts';
 import { hashFileList, packFileList } from '../../../services/lineage/client.ts';
-import type { Run } from '../../../services/lineage/contract.ts';
+import type { Output, Run } from '../../../services/lineage/contract.ts';
 import { plainPath } from '../../../services/lineage/core/locations.ts';
 import {
   distinctReads,
@@ -20,6 +22,7 @@ import {
   type ReadInput,
   type StepFailure,
 } from '../../../services/lineage/publish-contract.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { withUsedFiles } from '../reuse/program-hashes.ts';
@@ -59,6 +62,7 @@ export async function lineageChange(
   const programs = new Map<string, Fingerprints>();
   for (const [name, { programs: hashes, used }] of Object.entries(tasks))
     if (hashes) programs.set(name, await withUsedFiles(pangu, shared, hashes, used));
+  const madeFrom = nearestOutputs(tasks, written);
   const outputs = written.map(({ source, ...output }): PublishedOutput => {
     const taskAndAncestors = new Set([output.task]);
     for (const name of taskAndAncestors) for (const earlier of tasks[name]!.predecessors) taskAndAncestors.add(earlier);
@@ -68,6 +72,8 @@ export async function lineageChange(
     );
     return {
       ...output,
+      madeFrom: madeFrom(output.task),
+      description: tasks[output.task]!.description,
       programs: Object.fromEntries([...programs].filter(([name]) => taskAndAncestors.has(name))),
       inputs: distinctReads(reads).filter(({ isOnlyChecked }) => !isOnlyChecked),
       untracked: names.flatMap((name) => (tasks[name]!.untracked ? [`task ${name}: ${tasks[name]!.untracked}`] : [])),
@@ -79,6 +85,29 @@ export async function lineageChange(
     undoable,
     expected,
   };
+}
+
+/** For a task: the outputs of its job that it reads, directly or through tasks that publish nothing. */
+function nearestOutputs(tasks: JobLineage['tasks'], written: readonly Written[]): (task: string) => Output[] {
+  const byTask = new Map<string, Written[]>();
+  for (const each of written)
+    if (!each.isRemoved && !isStepTable(each.output.location)) byTask.get(each.task)?.push(each) ?? byTask.set(each.task, [each]);
+  const nearest: (task: string) => Output[] = memoize((task) => {
+    const { sources = [], copies = [] } = tasks[task]!;
+    const isRead = ({ source, output }: Written): boolean => !source || copies.some((copy) => jobTableName(copy) === output.location);
+    return [
+      ...new Set(
+        sources.flatMap(
+          (name) =>
+            byTask
+              .get(name)
+              ?.filter(isRead)
+              .map(({ output }) => output) ?? nearest(name),
+        ),
+      ),
+    ];
+  });
+  return nearest;
 }
 
 /** The change for a step of a pipeline that publishes nothing. */

@@ -24,6 +24,8 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   /** The settings for a task that writes the files. Workflows of releases before 0.3 can run none. */
   writer?: EncodedTask;
   isOfQuery?: boolean;
+  /** An export reads the task's files after the publication, so these must stay. */
+  isExported?: true;
   /** Load the rows even if the table has them already. */
   isForced?: boolean;
 }
@@ -43,18 +45,18 @@ const WRITER_MIB = 2_048;
 /** Writes the table of a finished task as new files of a SQL table, for `publishJob`. Failures: those of `loadTable`. */
 export async function loadRows(
   services: FuxiServices,
-  { runId, table, writer, isOfQuery = false, ...load }: TaskLoad,
+  { runId, table, writer, isOfQuery = false, isExported, ...load }: TaskLoad,
   rows: TableRows,
 ): Promise<BegunLoad> {
   const request = { runId, task: table.task, rows, ...load };
   const bytes = rows.files.reduce((sum, { size }) => sum + size, 0);
   if (!writer || rows.isEmpty) return loadTable(services, request);
+  const mayMove = !table.reused && !isExported;
   // A task can't be skipped once its table has lost the file. Other loads are soon compacted, and other programs may cost much to repeat.
-  if (bytes <= SMALL_BYTES_MAX)
-    return loadTable(services, request, { mayMove: isOfQuery && !table.reused && replacesAll(load.destination) });
+  if (bytes <= SMALL_BYTES_MAX) return loadTable(services, request, { mayMove: isOfQuery && mayMove && replacesAll(load.destination) });
   const capacity = await findCapacity(services, writer.resources);
   const { plan, ...loaded } = await loadTable(services, request, {
-    mayMove: !table.reused,
+    mayMove,
     instances: instancesFor(bytes, PART_BYTES, capacity.slots),
   });
   return plan ? { ...loaded, writing: await planWriter(services.pangu, { runId, loaded, writer }, plan, capacity) } : loaded;

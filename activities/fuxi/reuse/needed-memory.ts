@@ -6,7 +6,7 @@ import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
 import { readStored } from '../plan/store-plan.ts';
 
-type JobName = Pick<Job, 'name' | 'user' | 'quotaGroup'>;
+type JobName = Pick<Job, 'name' | 'renamedFrom' | 'user' | 'quotaGroup'>;
 export type MemoryRecord = JobName & { needed: NeededMemory };
 
 const pathOf = (job: JobName): string => `${keptDirectoryOf(job)}/memory-${hashOf(job.user)}.json`;

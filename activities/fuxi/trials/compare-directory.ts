@@ -56,7 +56,7 @@ async function publishedFiles({ pangu, ossFiles }: FuxiServices, location: strin
   return found.map(({ path, size, version }) => ({ name: plainPath(path).slice(location.length + 1), path, size, version }));
 }
 
-async function trialFiles(pangu: PanguClient, runId: string, publication: TaskPublication): Promise<ListedFile[]> {
+export async function trialFiles(pangu: PanguClient, runId: string, publication: TaskPublication): Promise<ListedFile[]> {
   const { directory, isTree, ending = '' } = publication;
   if (isTree) return (await treeFiles(pangu, runId, publication)).map((file) => ({ ...file, version: file.content }));
   return (await outputFiles(pangu, runId, { ...publication, position: 0 })).map(({ instance, path, size, version }) => ({

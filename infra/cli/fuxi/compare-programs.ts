@@ -1,6 +1,7 @@
 /** Before a job is rerun: checks whether the programs that were uploaded with it still match the local files next to its document. */
 
 import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../services/base/errors.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
@@ -12,6 +13,7 @@ import { readDocument } from '../shared/read-document.ts';
 import type { JsonObject } from './job-values.ts';
 import { packPrograms, withCluster } from './local-programs.ts';
 import type { PackedPrograms, PackOptions } from './packing.ts';
+import { withModelFiles } from './project/model-files.ts';
 import type { PreparedJob } from './send-job.ts';
 
 export type ProgramComparison = {
@@ -29,6 +31,7 @@ export async function comparePrograms({ document, source }: PreparedJob, cluster
   const tasks = withQueryPaths(withLocalNames(document.tasks as Tasks, currentDocument?.tasks as Tasks | undefined), currentDocument);
   const isEdited =
     currentDocument !== undefined &&
+    !document.selection &&
     !isDeepStrictEqual(asJson([currentDocument.tasks, currentDocument.pipes]), asJson([tasks, document.pipes]));
   const unknown = (why: string): ProgramComparison => ({ isEdited, state: 'unknown', why });
   if (document.pipeline !== undefined) return { isEdited, state: 'same' };
@@ -69,10 +72,9 @@ const asJson = (value: unknown): unknown => JSON.parse(withoutOrder(JSON.stringi
 
 /** @returns the document in the file, or undefined if the file is missing or cannot be parsed */
 const readCurrentDocument = (file: string, cluster: string): Promise<JsonObject | undefined> =>
-  readDocument(file).then(
-    ({ document }) => (withCluster(document, cluster) ?? undefined) as JsonObject | undefined,
-    () => undefined,
-  );
+  readDocument(file)
+    .then(({ document }) => (withCluster(withModelFiles(document, dirname(file)), cluster) ?? undefined) as JsonObject | undefined)
+    .catch(() => undefined);
 
 /** Replaces each query that the document's file has as a `.sql` file by that path. */
 function withQueryPaths(tasks: Tasks, currentDocument: JsonObject | undefined): Tasks {

@@ -28,5 +28,11 @@ export function jobJsonSchema(): object {
       for (const [end, addition] of Object.entries(ADDITIONS)) if (isAt(end)) Object.assign(jsonSchema, addition);
     },
   });
-  return { ...schema, title: 'Feitian job', properties: { $schema: { type: 'string' }, ...schema.properties } };
+  return {
+    ...schema,
+    title: 'Feitian job',
+    required: ['name'],
+    anyOf: [{ required: ['tasks'] }, { required: ['models'] }],
+    properties: { $schema: { type: 'string' }, ...schema.properties },
+  };
 }

@@ -20,6 +20,7 @@ interface SubmitOptions extends StartOptions {
   sign?: boolean;
   fresh?: boolean;
   trial?: boolean;
+  select?: string[];
 }
 
 const FRESH_HELP = 'run all tasks, also those whose programs and inputs are unchanged';
@@ -49,6 +50,11 @@ export function registerSubmit(job: Command): void {
     .option('--id <id>', 'workflow id (default: the name of the job and a short random id)')
     .option('--date <date>', 'for {date} and {hour}, such as 2026-01-31 or 2026-01-31T02:15 (default: now)')
     .option('--trial', 'read production, but publish nothing until "job promote"')
+    .option(
+      '--select <task>',
+      'run only this task, with those after it (orders+) or before it (+orders), and read the others as published; can be repeated',
+      (text: string, before: string[] = []) => [...before, ...text.trim().split(/\s+/)],
+    )
     .option('--fresh', FRESH_HELP)
     .option(
       '--sign',
@@ -61,12 +67,13 @@ export function registerSubmit(job: Command): void {
       options.dir,
       (document) =>
         withDate({ ...withParametersAndDate(document, options), ...(options.trial && { trial: true }) }, Date.now()) as JsonObject,
+      options.select,
     );
     if (hasUnfilledDate(sent.document))
       process.stderr.write(
         'warning: {date} and {hour} stay plain text here; to fill them in, add --date, or a "timezone" to the document\n',
       );
-    if (sent.document.schedule && !options.date && !options.trial)
+    if (sent.document.schedule && !options.date && !options.trial && !options.select)
       process.stderr.write(withNpxPrefix('feitian: this runs it once; to run it by its schedule: feitian job apply FILE\n'));
     await submit(sent, options);
   });

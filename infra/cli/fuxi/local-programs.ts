@@ -42,6 +42,7 @@ import {
 } from './packing.ts';
 import { choosePackageEntries } from './project/choose-files.ts';
 import { findProject } from './project/find-project.ts';
+import { withModelFiles } from './project/model-files.ts';
 import { packArchive } from './project/pack-archive.ts';
 import type { PackedProject } from './project/pack-project.ts';
 import { readQueryFiles } from './project/query-files.ts';
@@ -50,7 +51,7 @@ import { packSharedFiles } from './shared-files.ts';
 
 /** @param directory that of the document. Errors: UsageError. */
 export async function packPrograms(given: unknown, directory: string, cluster: string, options: PackOptions = {}): Promise<PackedPrograms> {
-  const written = withCluster(withoutSchema(given), cluster);
+  const written = withCluster(withModelFiles(withoutSchema(given), directory), cluster);
   const packed: PackedPrograms = { document: written, archives: [], images: [], tooLarge: [], missing: [], warnings: [] };
   if (!isObject(written) || !isObject(written.tasks)) return packed;
   const project = findProject(written.project, directory, { mayBeImplied: options.source !== 'stdin' && !options.asReleased });

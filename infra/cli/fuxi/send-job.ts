@@ -14,6 +14,7 @@ import type { JsonObject } from './job-values.ts';
 import { sendArchives } from './local-programs.ts';
 import type { PackedPrograms } from './packing.ts';
 import { listNames } from './project/choose-files.ts';
+import { selectPart } from './select-part.ts';
 
 /** Where a job's document came from. It is kept in the workflow's memo, so that the job's programs can be found again. */
 export interface JobSource {
@@ -27,12 +28,20 @@ export interface PreparedJob {
   source?: JobSource | undefined;
 }
 
-export async function prepareJob(file: string, dir: string, transform: DocumentTransform): Promise<PreparedJob> {
+export async function prepareJob(
+  file: string,
+  dir: string,
+  transform: DocumentTransform,
+  selectors?: readonly string[],
+): Promise<PreparedJob> {
   const cluster = await readClusterFile(dir);
   const packed = await readJobDocument(file, cluster.name, transform, (await commandPrincipal(cluster))?.team);
-  const source = file === '-' ? { directory: resolve() } : { directory: resolve(dirname(file)), file: resolve(file) };
-  return { document: await uploadPrograms(packed, dir), source };
+  if (selectors) packed.document = selectPart(packed.document as JsonObject, packed.job, selectors);
+  return { document: await uploadPrograms(packed, dir), source: sourceOfFile(file) };
 }
+
+export const sourceOfFile = (file: string): JobSource =>
+  file === '-' ? { directory: resolve() } : { directory: resolve(dirname(file)), file: resolve(file) };
 
 export const APPLY_AGAIN = 'to change that, use `feitian job apply` or `feitian job schedule` again';
 

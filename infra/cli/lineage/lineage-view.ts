@@ -24,12 +24,14 @@ function details(record: Lineage['records'][number]): string {
   const { output, freshness, reasons, job, task, workflowId, isDated, period, parameters, publishedAtMs, inputs } = record;
   const fields = {
     output: [outputName(output)],
+    description: record.description?.trim().split('\n') ?? [],
     state: [freshness],
     because: reasons.map(describeReason),
     'made by': [`job ${job}, task ${task}${isDated ? `, for ${period}` : ''}`],
     run: [workflowId],
     parameters: Object.entries(parameters).map((pair) => pair.join('=')),
     published: [formatTime(publishedAtMs)],
+    'made from': record.madeFrom?.map(outputName) ?? [],
     inputs: inputs.map(describeInput),
   };
   return Object.entries(fields)

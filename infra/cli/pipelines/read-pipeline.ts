@@ -23,6 +23,9 @@ import type { JobSource } from '../fuxi/send-job.ts';
 const NAME = /^[a-z0-9]([a-z0-9-]{0,29}[a-z0-9])?$/;
 const RESERVED_FIELDS = [
   'tasks',
+  'models',
+  'selection',
+  'readsTrials',
   'pipes',
   'pipeline',
   'partOf',

@@ -7,6 +7,8 @@ import { lineageClient } from '../../../services/lineage/client.ts';
 import type { CheckedRecord, Lineage, Output } from '../../../services/lineage/contract.ts';
 import { isOfConnection, isPath, outputName, rootOf } from '../../../services/lineage/core/locations.ts';
 import { withoutBatch } from '../../../services/lineage/versions.ts';
+import { withProgramChanges } from '../../repair/check-outputs.ts';
+import { useSources } from '../../repair/sources.ts';
 import { workflowInputOf } from '../../temporal/running-workflows.ts';
 import { formatTime, quantity } from '../../terminal/units.ts';
 import type { Viewer } from '../contract.ts';
@@ -35,9 +37,10 @@ export async function renderLineage(viewer: Viewer, target: Output): Promise<Con
   const batch = target.partition?.[BATCH_COLUMN];
   const steps = found.downstream.filter(({ output }) => isStepTable(output.location));
   const pipelines = new Map(steps.map(({ job, quotaGroup: group }) => [pageUrl('calendar', { job, group }), job]));
+  const checked = await useSources(viewer.client, viewer, (sources) => withProgramChanges(sources, found));
   const lineage = hideSteps({
-    ...found,
-    records: found.records.filter(({ output }) => batch === undefined || output.partition?.[BATCH_COLUMN] === batch),
+    ...checked,
+    records: checked.records.filter(({ output }) => batch === undefined || output.partition?.[BATCH_COLUMN] === batch),
     downstream: found.downstream.filter((record) => !steps.includes(record)),
   });
   const { records, upstream, downstream, withheld, omitted } = lineage;
@@ -67,6 +70,7 @@ async function describeRecord(viewer: Viewer, record: CheckedRecord): Promise<Co
     lines(reasons.map(linkedReason)),
     facts({
       Output: outputName(output),
+      Description: record.description,
       'Made by': [runLink(record), `, task ${task}`],
       Published: formatTime(publishedAtMs),
       Version: html`<code>${version.slice(0, 12)}</code>`,
@@ -124,6 +128,7 @@ function nodesOf(target: string, { records, upstream, downstream }: Lineage, isG
   );
   Object.assign(nodes.get(target)!, { isCurrent: true, url: dataUrl(target) });
   for (const { output } of downstream) nodes.get(nameOf(output))!.after.push(target);
+  for (const { output, madeFrom = [] } of [...records, ...upstream]) nodes.get(nameOf(output))!.after.push(...madeFrom.map(nameOf));
   for (const { output, inputs } of [...records, ...upstream])
     for (const { source, outputs } of inputs) {
       const { after } = nodes.get(nameOf(output))!;

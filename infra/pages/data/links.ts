@@ -16,7 +16,7 @@ export function dataLink(name: string, text: string = name): Content {
 
 export function linkedReason(reason: Reason): Content {
   const [text, { kind, subject }] = [describeReason(reason), reason];
-  if (subject === undefined || kind === 'untracked') return text;
+  if (subject === undefined || kind === 'untracked' || kind === 'programChanged') return text;
   // Lineage names a table's columns and a view's definition like files.
   const name = subject.replace(/^the (columns|definition) of /, '');
   return [dataLink(name, isStepTable(name) ? "a pipeline's step" : subject), text.slice(subject.length)];

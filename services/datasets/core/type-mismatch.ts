@@ -48,7 +48,7 @@ export function withPipeTypes(document: unknown, task: string, suggested: TypeSu
 
 /** Corrects the column types in the task's own `types`, for an input table that no pipe names. */
 export function withTaskTypes(document: unknown, task: string, suggested: TypeSuggestion): unknown {
-  const { tasks } = document as { tasks: Record<string, { types?: SuggestedTypes }> };
+  const { tasks = {} } = document as { tasks?: Record<string, { types?: SuggestedTypes }> };
   const types = withSuggestedTypes(tasks[task]?.types ?? {}, suggested);
   return types && { ...(document as Fields), tasks: { ...tasks, [task]: { ...tasks[task], types } } };
 }

@@ -35,10 +35,10 @@ export async function inputVersionsOf(call: FailedCall, read: ReadStored): Promi
 }
 
 /** Where a file may be now. When a job ends, the files of its finished tasks move to those kept for later runs, or for a retry. */
-export function locationsOf(path: string, { runId, name, quotaGroup }: FailedCall['request']['job']): string[] {
+export function locationsOf(path: string, { runId, quotaGroup, ...names }: FailedCall['request']['job']): string[] {
   const [, inside] = path.split(`${jobDirectory(runId)}/`);
   if (inside === undefined) return [path];
   const [task, ...rest] = inside.split('/').filter((part) => part !== SAVED_DIRECTORY);
-  const kept = keptTaskDirectory(keptDirectoryOf({ name, quotaGroup: quotaGroup! }), runId, task!);
+  const kept = keptTaskDirectory(keptDirectoryOf({ ...names, quotaGroup: quotaGroup! }), runId, task!);
   return [path, [kept, ...rest].join('/'), `${FAILED_JOBS_DIRECTORY}/${runId}/${inside}`];
 }

@@ -22,6 +22,9 @@ export type PipelineConfig = Partial<
   Omit<
     JobDocument,
     | 'tasks'
+    | 'models'
+    | 'selection'
+    | 'readsTrials'
     | 'pipes'
     | 'pipeline'
     | 'partOf'

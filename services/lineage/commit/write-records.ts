@@ -17,7 +17,7 @@ export async function writeRecords(storage: Storage, tx: Queryable, change: Line
   const published = outputs.map(({ output }) => withoutBatch(output));
   const ids = outputs.map(({ output }) => recordId(output));
   const added: (typeof records.$inferInsert)[] = [];
-  for (const [i, { output, keptVersion, isRemoved, inputs: reads, ...fields }] of outputs.entries()) {
+  for (const [i, { output, keptVersion, isRemoved, inputs: reads, madeFrom: _, ...fields }] of outputs.entries()) {
     const version = await publishedVersion(storage, tx, output);
     const isReplacedTwice = ids.indexOf(ids[i]!) !== ids.lastIndexOf(ids[i]!);
     if (version === undefined || (keptVersion !== undefined && (version !== keptVersion || isReplacedTwice)))
@@ -26,6 +26,10 @@ export async function writeRecords(storage: Storage, tx: Queryable, change: Line
     const publishedWith = published.filter(({ location }) => roots.some((root) => areOverlapping(root, location)));
     if (!isRemoved) added.push({ id: ids[i]!, ...output, ...run, ...fields, version, publishedWith });
   }
+  const byId = new Map(added.map((record) => [record.id, record]));
+  for (const [i, { madeFrom = [], isRemoved }] of outputs.entries())
+    if (madeFrom.length > 0 && !isRemoved)
+      byId.get(ids[i]!)!.madeFrom = Object.fromEntries(madeFrom.map(recordId).map((id) => [id, byId.get(id)!.version]));
   await tx.delete(records).where(inArray(records.id, ids));
   if (run.parentRunId !== undefined) await addToEarlierSteps(tx, run.parentRunId, published);
   await tx.insert(records).values(added);

@@ -1,6 +1,6 @@
 import type { Reason } from '../contract.ts';
 
-const PREDICATES: Readonly<Record<Exclude<Reason['kind'], 'untracked'>, string>> = {
+const PREDICATES: Readonly<Record<Exclude<Reason['kind'], 'untracked' | 'programChanged'>, string>> = {
   outputChanged: 'was changed after it was published',
   outputGone: 'was removed',
   inputNew: 'is new',
@@ -14,6 +14,9 @@ const PREDICATES: Readonly<Record<Exclude<Reason['kind'], 'untracked'>, string>>
 /** Such as `/orders/a.csv changed (and 7 more)`. */
 export function describeReason({ kind, subject, more }: Reason): string {
   const hidden = 'an input that you may not read';
-  const sentence = kind === 'untracked' ? (subject ?? `${hidden} may have changed`) : `${subject ?? hidden} ${PREDICATES[kind]}`;
+  const sentence =
+    kind === 'untracked' || kind === 'programChanged'
+      ? (subject ?? `${hidden} may have changed`)
+      : `${subject ?? hidden} ${PREDICATES[kind]}`;
   return more ? `${sentence} (and ${more} more)` : sentence;
 }

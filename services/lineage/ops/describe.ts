@@ -1,4 +1,6 @@
 /** The RPC method `describe`: the records of a path or table, and those upstream and downstream of it, each with its freshness. */
+
+import { sql } from 'drizzle-orm';
 import { hasCode } from '../../base/errors.ts';
 import { isWithin } from '../../base/is-within.ts';
 import { KuafuError } from '../../kuafu/contract.ts';
@@ -37,12 +39,17 @@ export async function describe(context: LineageContext, request: Output): Promis
   };
   const own = listed(found.own.toReversed()).reverse();
   const upstream = listed(await findUpstream(context, own));
-  const downstream = listed((await readRecords(snapshot.db, isAnyOf(records.id, found.readers))).reverse()).reverse();
-  const checked = await checkRecords(snapshot, [...own, ...downstream]);
+  const downstream = listed(
+    (await readRecords(snapshot.db, isAnyOf(records.id, [...found.readers, ...(await readersInJobs(snapshot, found.own))]))).reverse(),
+  ).reverse();
+  const checked = await checkRecords(snapshot, [...own, ...upstream, ...downstream]);
   const check = ({ id }: StoredRecord): CheckedRecord => checkedRecord(context, checked.get(id)!);
   const shown = new Set([...own, ...upstream].map(({ id }) => id));
   const withInputs = async (record: StoredRecord): Promise<Lineage['records'][number]> => ({
     ...check(record),
+    ...(record.madeFrom && {
+      madeFrom: (await snapshot.recordsBefore(record)).filter(({ id }) => shown.has(id)).map(({ output }) => output),
+    }),
     inputs: await Promise.all(record.inputs.map((input) => describeInput(context, input, shown))),
   });
   return {
@@ -84,12 +91,24 @@ async function findAtTable(snapshot: Snapshot, { location, partition }: Output):
   return { own, readers, exists: table !== undefined || own.length + readers.length > 0 };
 }
 
+/** The ids of the records that the same jobs have made from these. */
+async function readersInJobs({ db }: Snapshot, own: readonly StoredRecord[]): Promise<string[]> {
+  const ids = sql`array(select jsonb_array_elements_text(${JSON.stringify(own.map(({ id }) => id))}::jsonb))`;
+  const found = await db
+    .select({ id: records.id })
+    .from(records)
+    .where(sql`${isAnyOf(records.job, [...new Set(own.map(({ job }) => job))])} and ${records.madeFrom} ?| ${ids}`);
+  return found.map(({ id }) => id);
+}
+
 /** The nearest records come first. The search ends at those that the caller may not read. */
 async function findUpstream({ snapshot, mayRead }: LineageContext, own: readonly StoredRecord[]): Promise<StoredRecord[]> {
   const found = new Map(own.map((record) => [record.id, record]));
-  for (const { location, inputs } of found.values())
-    for (const { source } of mayRead(location) ? inputs : [])
-      for (const record of await snapshot.recordsReadBy(source)) found.set(record.id, record);
+  for (const reader of found.values()) {
+    if (!mayRead(reader.location)) continue;
+    for (const record of await snapshot.recordsBefore(reader)) found.set(record.id, record);
+    for (const { source } of reader.inputs) for (const record of await snapshot.recordsReadBy(source)) found.set(record.id, record);
+  }
   return [...found.values()].slice(own.length);
 }
 

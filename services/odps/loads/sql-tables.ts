@@ -36,6 +36,7 @@ import type { NameCatalogue } from '../engine/resolve-names.ts';
 import { resolveJobQuery } from '../stages/resolve-job-query.ts';
 import { readCursor } from '../store/cursors.ts';
 import { createFunctionStore } from '../store/function-store.ts';
+import { listDefinitions } from '../store/list-tables.ts';
 import { readTableAt } from '../store/read-table-at.ts';
 import { readDefinition, readTables } from '../store/read-tables.ts';
 import { TABLES_DIRECTORY } from '../store/store-files.ts';
@@ -85,15 +86,17 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
   const { mirrors, readPending } = createMirrors(catalogue, pangu, vectors);
 
   async function resolve(request: QueryNames): Promise<ResolvedQuery> {
-    const { withoutFiles, mirrors = [] } = request;
+    const { withoutFiles, mirrors = [], trials = {} } = request;
     const pending = await readPending(mirrors);
     const names: NameCatalogue = {
       read: async (tables) => {
+        const tried = [...new Set(tables)].filter((name) => Object.hasOwn(trials, name) && !pending.has(name));
         const stored = await readTables(
           catalogue(),
-          tables.filter((name) => !pending.has(name)),
+          tables.filter((name) => !pending.has(name) && !tried.includes(name)),
           { withoutFiles },
         );
+        for (const name of tried) stored.push(await readTableAt(catalogue(), name, { trial: trials[name]! }));
         return [...stored, ...[...new Set(tables)].flatMap((name) => pending.get(name) ?? [])];
       },
       readAt: (table, choice) => readTableAt(catalogue(), table, choice),
@@ -110,6 +113,14 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
   async function plan(loads: Parameters<typeof planLoads>[1], existing: ExistingLayout | undefined): Promise<LoadPlan[]> {
     return withPlanner((workspace) => planLoads(workspace, loads, existing));
   }
+
+  const columnsAfter: SqlTables['columnsAfter'] = (destination, columns) =>
+    withJobErrors(async () => {
+      const existing = await findLayout(catalogue(), destination);
+      // Whether the table follows is known only when the task's sources have been read.
+      const layout = existing && mayFollow(existing, destination) ? undefined : existing;
+      return layout || columns.length > 0 ? (await plan([{ destination, rows: { columns, files: [] } }], layout))[0]!.layout.columns : [];
+    });
 
   /** @param source the new files, or who writes them. @returns the files, unless tasks have to write them */
   async function stage(
@@ -164,13 +175,11 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
         );
       }),
 
+    columnsAfter,
+    list: async () => (db ? listDefinitions(db) : []),
+
     loadProblem: (destination, columns = []) =>
-      withJobErrors(async () => {
-        const existing = await findLayout(catalogue(), destination);
-        // Whether the table follows is known only when the task's sources have been read.
-        const layout = existing && mayFollow(existing, destination) ? undefined : existing;
-        if (layout || columns.length > 0) await plan([{ destination, rows: { columns, files: [] } }], layout);
-      }).then(
+      columnsAfter(destination, columns).then(
         () => undefined,
         (error) => (error instanceof DatasetError ? error.reason : Promise.reject(error)),
       ),

@@ -23,6 +23,9 @@ export const listTables = (db: Queryable): Promise<TableSummary[]> =>
       from odps.tables t left join odps.table_files f on f."table" = t.name group by t.name order by t.name`,
   );
 
+export const listDefinitions = (db: Queryable): Promise<Pick<TableSummary, 'name' | 'columns' | 'isView'>[]> =>
+  rows(db, sql`select name, columns, query is not null as "isView" from odps.tables order by name`);
+
 /** Row and byte counts of the tables at these versions, by table id. @param excludedPaths files that are not counted */
 export async function sizesAt(
   db: Queryable,

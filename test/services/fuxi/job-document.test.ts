@@ -6,7 +6,7 @@ import type { z } from 'zod';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import type { jobSchema } from '../../../services/fuxi/core/document/document-schema.ts';
 import type { sortOptionsSchema } from '../../../services/fuxi/core/document/sort-options.ts';
-import type { JobDocument, SortOptions } from '../../../services/fuxi/job-document.d.ts';
+import type { JobDocument, JobTask, SortOptions } from '../../../services/fuxi/job-document.d.ts';
 
 const { exports } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'));
 const path = new URL(`../../../${exports['./sdk'].default}`, import.meta.url);
@@ -23,7 +23,8 @@ type Fields<T> = T extends readonly (infer Item)[]
 
 test('the type of job documents in feitian/sdk has the fields of the schema', () => {
   expectTypeOf<JobDocument>().toExtend<z.input<typeof jobSchema>>();
-  expectTypeOf<z.input<typeof jobSchema>>().toExtend<JobDocument>();
+  expectTypeOf<z.input<typeof jobSchema>>().toExtend<JobDocument<Partial<JobTask>>>();
+  expectTypeOf<JobDocument['tasks'][string]>().toExtend<{ run: object }>();
   expectTypeOf<Fields<JobDocument>>().toEqualTypeOf<Fields<z.input<typeof jobSchema>>>();
   expectTypeOf<Fields<SortOptions>>().toEqualTypeOf<Fields<z.input<typeof sortOptionsSchema>>>();
   expectTypeOf<'pipes.source.table.decimal' | 'tasks.retry.maxAttempts'>().toExtend<Fields<JobDocument>>();

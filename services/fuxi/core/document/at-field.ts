@@ -17,7 +17,7 @@ export function setFixedPaths(task: Task, { inputs = {}, output }: TaskSpec, fie
     const sourceName = /\/([^/]+)$/.exec(given.files ?? '')?.[1];
     task.fixedPaths = { inputs: { ...task.fixedPaths?.inputs, [port]: { at, ...(sourceName && { sourceName }) } } };
   }
-  if (typeof output !== 'object' || !output.at) return;
+  if (typeof output !== 'object' || Array.isArray(output) || !output.at) return;
   const refuseOutput = (message: string): void => refuse(`${field}.output.at`, message);
   task.fixedPaths = { ...task.fixedPaths, output: parseAt(output.at, [], refuseOutput) };
 }

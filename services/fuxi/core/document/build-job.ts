@@ -15,7 +15,10 @@ import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import type { TaskFacts } from './features.ts';
 import type { Job, ParsedJob, Task } from './job.ts';
 import { hasCursor } from './job.ts';
+import { formerNamesOf } from './job-names.ts';
 import { parseMirror } from './mirror-task.ts';
+import { modelsOf } from './models.ts';
+import { givenOutputsOf, isSqlTableOutput } from './output-list.ts';
 import { splitPartitions } from './partition-task.ts';
 import { refuseCombinations } from './refusals.ts';
 import { expandShortForms, givenInputsOf } from './short-forms.ts';
@@ -68,7 +71,8 @@ export function buildJob(document: UsableDocument): ParsedJob {
   if (problems.length > 0) return { ok: false, problems };
 
   const { name, user, quotaGroup, priority, timeout, retryOf, files, submitter, pipeline, partOf, valuesFrom } = document;
-  const { trial, promotes, keepReplaced } = document;
+  const { trial, readsTrials, promotes, keepReplaced, selection } = document;
+  const [renamedFrom, modelSchema] = [formerNamesOf(document), modelsOf(document).schema?.toLowerCase()];
   const limits = timeout === undefined ? {} : { timeoutMs: parseMs(timeout)! };
   const retry = retryOf === undefined ? {} : { retryOf };
   const job: Job = {
@@ -79,6 +83,10 @@ export function buildJob(document: UsableDocument): ParsedJob {
     ...limits,
     ...retry,
     ...(trial && { trial }),
+    ...(readsTrials && { readsTrials }),
+    ...(selection && { selection }),
+    ...(renamedFrom.length > 0 && { renamedFrom }),
+    ...(modelSchema && { modelSchema }),
     ...(promotes && { promotes }),
     ...(keepReplaced && { keepReplacedMs: parseMs(keepReplaced)! }),
     ...(fresh ? { fresh } : {}),
@@ -156,7 +164,16 @@ function labelsOf({ labels, image, network, run, requirements }: TaskSpec): { la
 
 function checkTask(facts: TaskFacts, refuse: ReportProblem): void {
   const at = `tasks.${facts.task.name}`;
-  refuseCombinations('task', facts, at, refuse);
+  const { fields, task } = facts;
+  if (!Array.isArray(fields.output)) refuseCombinations('task', facts, at, refuse);
+  else {
+    const problems = new Map<string, string>();
+    for (const { given, path } of givenOutputsOf(fields, at)) {
+      const alone = { ...facts, fields: { ...fields, output: given }, task: isSqlTableOutput(given) ? task : { ...task, load: undefined } };
+      refuseCombinations('task', alone, at, (field, message) => void problems.set(field.replace(`${at}.output`, path), message));
+    }
+    for (const [path, message] of problems) refuse(path, message);
+  }
   for (const { port, given, path } of givenInputsOf(facts.fields, at))
     if (typeof given === 'object') refuseCombinations('input', { ...facts, fields: given, port }, path, refuse);
 }

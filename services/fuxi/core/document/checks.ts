@@ -7,12 +7,14 @@ import { quoted, quotedName } from '../../../base/sql-quote.ts';
 import type { TaskSpec } from './document-schema.ts';
 import { helperQueryOf } from './helper-task.ts';
 import type { Task } from './job.ts';
+import { outputFieldsOf } from './output-list.ts';
 import type { Checks } from './task-fields.ts';
 
 export const checksNameOf = (task: string): string => `${task}.checks`;
 
 export function checksOfSpec({ checks, output }: Pick<TaskSpec, 'checks' | 'output'>): Checks | undefined {
-  return typeof output === 'object' && output.key ? { ...checks, key: output.key } : checks;
+  const key = outputFieldsOf({ output }).find((each) => each.key)?.key;
+  return key ? { ...checks, key } : checks;
 }
 
 export function checksTaskOf(task: Task, checks: Checks): Task {

@@ -6,15 +6,18 @@ import { withoutCluster } from '../plan/holds-input.ts';
 import { describeExport } from './connection-fields.ts';
 import type { UsableDocument } from './document-schema.ts';
 import { isExport, ownerOf, type Task } from './job.ts';
+import { givenOutputsOf } from './output-list.ts';
 
 export function refuseClashingOutputs(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
   const piped = document.pipes.flatMap((pipe, i) =>
     pipe && 'filePattern' in pipe.destination ? [{ path: pipe.destination.filePattern, at: `pipes[${i}].destination.filePattern` }] : [],
   );
-  const short = Object.entries(document.tasks).flatMap(([name, { output }]) => {
-    const path = typeof output === 'string' ? output : output?.connection ? undefined : (output?.path ?? output?.files);
-    return path === undefined ? [] : [{ path, at: `tasks.${name}.output` }];
-  });
+  const short = Object.entries(document.tasks)
+    .flatMap(([name, spec]) => givenOutputsOf(spec, `tasks.${name}`))
+    .flatMap(({ given, path: at }) => {
+      const path = typeof given === 'string' ? given : given.connection ? undefined : (given.path ?? given.files);
+      return path === undefined ? [] : [{ path, at }];
+    });
   const [fieldAt, fieldBelow] = [new Map<string, string>(), new Map<string, string>()];
   for (const { path, at } of [...piped, ...short]) {
     const directory = `${withoutCluster(path).replace(/\/+$/, '')}/`;

@@ -10,12 +10,14 @@ import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import { helperOf, helperResources } from './helper-task.ts';
 import { asInputs } from './inputs.ts';
 import { isExport, type Task, writesTable } from './job.ts';
+import { outputFieldsOf } from './output-list.ts';
 import type { RowChanges } from './row-changes.ts';
+import type { OutputSpec } from './task-fields.ts';
 
 type Input = Extract<TaskSpec['input'], object>;
-type Output = Extract<TaskSpec['output'], object>;
+type Output = Extract<OutputSpec, object>;
 
-interface Field {
+export interface TaskField {
   document: UsableDocument;
   tasks: Record<string, Task>;
   task: Task;
@@ -32,7 +34,7 @@ const COPY_SPELLINGS = ['from input', 'select * from input'];
 export const isDatabaseInput = ({ connection, table, query }: Input): boolean => connection !== undefined && (table ?? query) !== undefined;
 
 /** @returns the same input as files or as the name of a task. Undefined if the task has become the read itself. */
-export function connectInput(field: Field, port: string, input: Input): TaskSpec['input'] {
+export function connectInput(field: TaskField, port: string, input: Input): TaskSpec['input'] {
   const { document, tasks, task, at, refuse } = field;
   const { connection = '', table, query, since, overlap, ...others } = input;
   if (mentionsDate([input.path, input.files, table, query]) && !isDated(document)) refuse(at, NO_DATE);
@@ -58,7 +60,7 @@ function onlyCopies({ tasks, pipes }: UsableDocument, { name }: Task): boolean {
   return isCopy && !(inputs || forEach || cache || mayFail || gang) && instances === 'auto' && pipes.length === 0;
 }
 
-export function addExport(field: Field, output: Output, changes: RowChanges): void {
+export function addExport(field: TaskField, output: Output, changes: RowChanges): void {
   const { document, tasks, task, at, refuse } = field;
   const { connection = '', table, path = '', format } = output;
   if (mentionsDate([path, table]) && !isDated(document)) refuse(at, NO_DATE);
@@ -66,7 +68,10 @@ export function addExport(field: Field, output: Output, changes: RowChanges): vo
   if (!writesTable(task.program)) return;
   const to = table === undefined ? { prefix: keyOf(field, path).replace(/\/+$/, ''), format: format ?? 'parquet' } : { table, ...changes };
   const program: ExportProgram = { kind: 'export', connection, to };
-  const writer = connectionTask(field, 'export', program);
+  const position = outputFieldsOf(document.tasks[task.name]!)
+    .filter((each) => each.connection)
+    .indexOf(output);
+  const writer = connectionTask(field, position === 0 ? 'export' : `${position + 1}.export`, program);
   tasks[writer.name] = { ...writer, when: 'published', inputs: asInputs({ input: { task: task.name } }) };
 }
 
@@ -92,10 +97,10 @@ export const connectionSettings = (task: Task, { resources }: TaskSpec) => ({
   retryDelayMs: task.retryDelayMs ?? RETRY_DELAY_MS,
 });
 
-const connectionTask = ({ document, task }: Field, suffix: string, program: ConnectionProgram): Task =>
+const connectionTask = ({ document, task }: TaskField, suffix: string, program: ConnectionProgram): Task =>
   helperOf(task, { name: `${task.name}.${suffix}`, program, ...connectionSettings(task, document.tasks[task.name]!) });
 
-function keyOf({ at, refuse }: Field, path: string): string {
+function keyOf({ at, refuse }: TaskField, path: string): string {
   if (/^\w+:\/\//.test(path)) refuse(at, 'must have a path within the bucket of its connection, such as clicks/*.parquet');
   return path.replace(/^\//, '');
 }

@@ -9,6 +9,7 @@ import { STEP_TABLES_DIRECTORY } from '../job-master/pipelines.ts';
 import { INSTANCES_MAX } from '../plan/shards.ts';
 import { ATTEMPTS_DEFAULT } from '../task-master/failure-policy.ts';
 import { isOfMirror } from './mirror-task.ts';
+import { modelsSchema } from './models.ts';
 import { optional } from './optional.ts';
 import { RUN_FIELDS, timeSchema } from './run-fields.ts';
 import {
@@ -20,7 +21,7 @@ import {
   inputsSchema,
   mayFailSchema,
   mustBeOneOf,
-  outputSchema,
+  outputsSchema,
   secretsSchema,
   tableFormatSchema,
 } from './task-fields.ts';
@@ -96,7 +97,8 @@ const taskFields = z.strictObject({
     inputsSchema,
     'More tables or files, by name. Each instance gets them whole: a function as arguments, and a command as `FEITIAN_INPUT_<NAME>`.',
   ),
-  output: optional(outputSchema, 'A directory, or an object with a `path` or a SQL `table`.'),
+  output: optional(outputsSchema, 'A directory, or an object with a `path` or a SQL `table`. A list can have one of each, and exports.'),
+  description: optional(z.string().max(2_000), "What the task's output holds. Its lineage shows that."),
   checks: optional(checksSchema, "Nothing is published, and no later task starts, unless the task's rows pass these."),
   types: optional(
     z.record(z.string(), tableOptionsSchema.shape.types.unwrap()),
@@ -268,6 +270,10 @@ const pipelineSchema = z.strictObject({
 
 export const jobSchema = z.strictObject({
   name: nameSchema.describe('1 to 100 letters, digits, `_`, `.` or `-`.'),
+  renamedFrom: optional(
+    z.union([nameSchema, z.array(nameSchema).max(100)], { error: 'must be a name, or a list of names' }),
+    "The job's former names, the oldest first. It keeps their cursors, appends, days and kept outputs. `[]` confirms that the job is new.",
+  ),
   user: z.string().min(1).max(100).default('default'),
   quotaGroup: z
     .string()
@@ -281,6 +287,10 @@ export const jobSchema = z.strictObject({
     'Such as `90s`, `30m`, `12h` or `7d`: the job fails if its tasks have not ended by then. Default: no limit',
   ),
   ...RUN_FIELDS,
+  models: optional(
+    modelsSchema,
+    'A directory. Each `.sql` file in or below it becomes a task and a table of its name, in `schema` if that is given.',
+  ),
   tasks: z
     .record(z.string().regex(TASK_NAME, 'a task name is 1 to 64 letters, digits, "_" or "-"'), taskSchema)
     .describe('Tasks by name. A name is 1 to 64 letters, digits, `_` or `-`.'),
@@ -312,6 +322,14 @@ export const jobSchema = z.strictObject({
   trial: optional(
     z.boolean(),
     'The job reads production, and publishes nothing until it is promoted. Written by `--trial`. Default: false',
+  ),
+  readsTrials: optional(
+    z.array(z.guid()).max(1_000),
+    'The run ids of other trials, whose outputs this trial reads in place of the published ones. Written by `feitian plan --try`.',
+  ),
+  selection: optional(
+    z.record(z.string(), z.string()),
+    'The document has only some tasks of its job, so no `after` counts the run. These are the hashes of their definitions in the whole job. Written by `--select`.',
   ),
   promotes: optional(
     z.string().regex(/^[\w-]{1,100}$/, 'must be the run id of a trial'),

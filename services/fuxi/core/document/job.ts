@@ -168,6 +168,8 @@ export interface Task {
 
 export interface Job {
   name: string;
+  /** Its former names, the oldest first. */
+  renamedFrom?: string[];
   user: string;
   quotaGroup: string;
   priority: number;
@@ -189,6 +191,12 @@ export interface Job {
   /** Run id of a failed run of the same job. The outputs of its finished tasks are reused. */
   retryOf?: string;
   trial?: true;
+  /** Run ids of the trials whose outputs it reads in place of the published ones. A later one takes precedence. */
+  readsTrials?: string[];
+  /** Set if these are only some tasks of the job: the hashes of their definitions in the whole job. */
+  selection?: Record<string, string>;
+  /** The schema of its models. In a query, a model's table means the model. */
+  modelSchema?: string;
   /** Run id of the trial whose outputs the job publishes. */
   promotes?: string;
   keepReplacedMs?: number;

@@ -138,6 +138,8 @@ function waitForChecks(tasks: Record<string, Task>, task: Task): void {
 /** The task that a name in the query of `reader` means. After publishing, and in a task's own query, such a name means a SQL table instead. */
 export function tasksNamed(job: Job, reader: Task, name: string): string[] {
   if (reader.when) return [];
+  if (job.modelSchema && !reader.checksOf && name.startsWith(`${job.modelSchema}.`))
+    return tasksNamed(job, reader, name.slice(job.modelSchema.length + 1)).filter((each) => job.tasks[each]!.load?.table === name);
   return job.order.filter(
     (each) => each.length === name.length && each.toLowerCase() === name && each !== reader.name && ownerOf(each) === each,
   );

@@ -7,6 +7,7 @@ import { connectionSettings } from './connection-fields.ts';
 import type { TaskSpec } from './document-schema.ts';
 import { sqlTablesOf } from './inputs.ts';
 import type { Job, Task } from './job.ts';
+import { outputFieldsOf } from './output-list.ts';
 
 /** A migration of many steps can make a mirror give way several times. */
 const MIRROR_ATTEMPTS_DEFAULT = 10;
@@ -19,7 +20,7 @@ export const isOfMirror = ({ input, inputs, output }: Partial<Record<'input' | '
 
 export function parseMirror({ input, output }: TaskSpec, at: string, refuse: ReportProblem): MirrorProgram {
   const { connection = '', tables = [], except = [] } = typeof input === 'object' ? input : {};
-  const { schema = '' } = typeof output === 'object' ? output : {};
+  const { schema = '' } = outputFieldsOf({ output })[0] ?? {};
   const program: MirrorProgram = {
     kind: 'mirror',
     connection,

@@ -11,6 +11,8 @@ export interface JobOrigin {
   mentionsDate: boolean;
   /** By task, the fields that can change its columns. They are the same for each date. */
   programs: Record<string, unknown[]>;
+  /** By task. */
+  descriptions: Record<string, string | undefined>;
   /** What the steps of its pipeline inherit, besides the identity. */
   stepFields: JsonObject;
 }
@@ -33,6 +35,7 @@ export function originOf(document: JsonObject, start: RunStart): JobOrigin {
     timezone,
     mentionsDate: mentionsDate([document.tasks, document.pipes, files]),
     programs: Object.fromEntries(Object.entries(tasks).map(([name, task]) => [name, writtenProgramOf(task)])),
+    descriptions: Object.fromEntries(Object.entries(tasks).map(([name, task]) => [name, task.description as string | undefined])),
     stepFields: { priority, timezone, schedule, files, programs, requirements, fresh, keepReplaced },
   };
 }

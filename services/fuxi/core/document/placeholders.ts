@@ -56,10 +56,10 @@ export function fillDocument(document: object, values: PlaceholderValues): { fil
 }
 
 const FIELDS_WITH_PLACEHOLDERS =
-  /^(tasks\.[^.]+\.(run\.(command\[\d+\]|sql|options\.to)|(input|inputs\.\w+|output)(\.path|\.table|\.files|\.query|\.at(\[\d+\])?)?|checks\.sql(\[\d+\])?)|pipes\[\d+\]\.\w+\.filePattern|(after\.(jobs|files)|schedule\.onChange)\[\d+\])$/;
+  /^(tasks\.[^.]+\.(run\.(command\[\d+\]|sql|options\.to)|(input|inputs\.\w+|output(\[\d+\])?)(\.path|\.table|\.files|\.query|\.at(\[\d+\])?)?|checks\.sql(\[\d+\])?)|pipes\[\d+\]\.\w+\.filePattern|(after\.(jobs|files)|schedule\.onChange)\[\d+\])$/;
 
 /** Fields that nothing interprets, so they can take any value. */
-const DATA_FIELDS = /^tasks\.[^.]+\.(env\.|(input|inputs\.\w+|output)\.partition\.|forEach[.[])/;
+const DATA_FIELDS = /^tasks\.[^.]+\.(env\.|(input|inputs\.\w+|output(\[\d+\])?)\.partition\.|forEach[.[])/;
 
 /** Rejects an unquoted date placeholder, because SQL evaluates 2026-03-01 as a subtraction. */
 function assertQuoted(sql: string): void {

@@ -1,5 +1,6 @@
 /** A query can be the path of a `.sql` file. Its text replaces the path before anything else happens, so it is like any other query from then on. */
 import type { Problem } from '../../../base/problems.ts';
+import { modelsOf, withModels } from './models.ts';
 
 /** No query looks like this, since one that ends in a name has a space or a quote before it. */
 const QUERY_FILE = /^[^\s'"()]+\.sql$/i;
@@ -27,11 +28,18 @@ export function mapQueries(document: unknown, map: (query: string, at: string) =
   return { ...document, tasks: Object.fromEntries(tasks) };
 }
 
-/** Takes the queries from the document's `files`. `feitian job submit` has read those of a project. */
+/** Takes the models and queries from the document's `files`. `feitian job submit` has read those of a project. */
 export function withQueryFiles(given: unknown): { document: unknown; problems: Problem[] } {
   const files = isObject(given) && isObject(given.files) ? given.files : {};
-  const problems: Problem[] = [];
-  const document = mapQueries(given, (query, path) => {
+  const prefix = modelsOf(given).directory?.replace(/\/*$/, '/').replace(/^\.\//, '');
+  const { document: expanded, problems } =
+    prefix === undefined
+      ? { document: given, problems: [] as Problem[] }
+      : withModels(
+          given as JsonObject,
+          Object.keys(files).filter((path) => path.startsWith(prefix)),
+        );
+  const document = mapQueries(expanded, (query, path) => {
     const text = Object.hasOwn(files, query) && query.endsWith('.sql') ? files[query] : undefined;
     if (typeof text === 'string') return text;
     if (isQueryFile(query)) problems.push({ path, message: `names the file ${query}; put it into "files", or use "feitian job submit"` });

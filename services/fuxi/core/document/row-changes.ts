@@ -5,11 +5,13 @@ import { type JsonObject, mentionsDate, mentionsHour } from '../schedule/job-dat
 import { isDatabaseInput } from './connection-fields.ts';
 import type { TaskSpec } from './document-schema.ts';
 import { hasCursor, type Job, outputModeOf, type Task } from './job.ts';
+import { firstNameOf } from './job-names.ts';
+import type { OutputSpec } from './task-fields.ts';
 import { upstreamOf } from './task-graph.ts';
 /** Parses how an output changes the rows of its table: `key`, `append` and `newColumns`. */
 export type RowChanges = Pick<TableDestination, 'key' | 'append' | 'addsColumns'>;
 
-export function rowChangesOf(output: TaskSpec['output'], at: string, refuse: ReportProblem): RowChanges {
+export function rowChangesOf(output: OutputSpec, at: string, refuse: ReportProblem): RowChanges {
   if (typeof output !== 'object') return {};
   const { key, append, newColumns } = output;
   if (key && new Set(key.map((name) => name.toLowerCase())).size < key.length) refuse(`${at}.key`, 'has a column twice');
@@ -45,8 +47,9 @@ export function refuseVagueAppend(job: Job, task: Task, refuse: ReportProblem): 
 }
 
 /** Names the runs that write the same rows. The name of a pipeline's job varies with its branches, so appends and cursors belong to the pipeline. */
-export function seriesOf({ name: ownName, partOf, tasks, quotaGroup, parameters = {} }: Job): string {
-  const name = partOf && Object.values(tasks).some(({ load, program }) => load?.append || hasCursor(program)) ? partOf : ownName;
+export function seriesOf(job: Job): string {
+  const { partOf, tasks, quotaGroup, parameters = {} } = job;
+  const name = partOf && Object.values(tasks).some(({ load, program }) => load?.append || hasCursor(program)) ? partOf : firstNameOf(job);
   const values = Object.keys(parameters)
     .sort()
     .map((key) => `${key}=${JSON.stringify(parameters[key])}`);

@@ -9,12 +9,15 @@ import { mentionsDate, NO_DATE } from '../schedule/job-dates.ts';
 import { setFixedPaths } from './at-field.ts';
 import { checksNameOf, checksOfSpec, checksTaskOf } from './checks.ts';
 import { addFiles, addOutput, fileOutput } from './connect-pipes.ts';
+import type { TaskField } from './connection-fields.ts';
 import { addExport, connectInput, waitForExports } from './connection-fields.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import { addFileInput, addTree, setFileBatches } from './file-fields.ts';
 import { readsTables, rejectedNameOf, type TableSource, type Task, writesTable } from './job.ts';
 import { completeMirror, isOfMirror } from './mirror-task.ts';
+import { checkOutputList, givenOutputsOf, isSqlTableOutput } from './output-list.ts';
 import { needsAllColumns, rowChangesOf } from './row-changes.ts';
+import type { OutputSpec } from './task-fields.ts';
 import { ANY_PATH } from './task-fields.ts';
 
 const EXTENSIONS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
@@ -31,28 +34,30 @@ export function expandShortForms(document: UsableDocument, tasks: Record<string,
   const names = new Set(Object.keys(document.tasks));
   for (const [name, spec] of Object.entries(document.tasks)) {
     const [task, at] = [tasks[name]!, `tasks.${name}`];
+    checkOutputList(spec, at, refuse);
+    if (isOfMirror(spec)) completeMirror(task, spec);
+    else connectTask({ document, tasks, task, at, refuse }, spec, names);
     const checks = checksOfSpec(spec);
-    if (isOfMirror(spec)) {
-      completeMirror(task, spec);
-      if (checks) tasks[checksNameOf(name)] = checksTaskOf(task, checks);
-      continue;
-    }
-    for (const { port, given, path } of givenInputsOf(spec, at)) {
-      const input =
-        typeof given === 'object' && given.connection ? connectInput({ document, tasks, task, at: path, refuse }, port, given) : given;
-      const isReader = typeof input === 'string' && input !== given;
-      if (input !== undefined) addInput(task, port, input, isReader ? new Set([input]) : names, path, refuse);
-    }
-    setFileBatches(task, spec, at, refuse);
-    setFixedPaths(task, spec, at, refuse);
-    const changes = rowChangesOf(spec.output, `${at}.output`, refuse);
-    if (typeof spec.output === 'object' && spec.output.connection)
-      addExport({ document, tasks, task, at: `${at}.output`, refuse }, spec.output, changes);
-    else if (spec.output !== undefined) addDestination(task, spec.output, `${at}.output`, refuse);
-    if (task.load) Object.assign(task.load, changes, needsAllColumns(spec, changes) && { needsAllColumns: true });
     if (checks) tasks[checksNameOf(name)] = checksTaskOf(task, checks);
   }
   waitForExports(tasks);
+}
+
+function connectTask(field: TaskField, spec: TaskSpec, names: ReadonlySet<string>): void {
+  const { task, at, refuse } = field;
+  for (const { port, given, path } of givenInputsOf(spec, at)) {
+    const input = typeof given === 'object' && given.connection ? connectInput({ ...field, at: path }, port, given) : given;
+    const isReader = typeof input === 'string' && input !== given;
+    if (input !== undefined) addInput(task, port, input, isReader ? new Set([input]) : names, path, refuse);
+  }
+  setFileBatches(task, spec, at, refuse);
+  setFixedPaths(task, spec, at, refuse);
+  for (const { given, path } of givenOutputsOf(spec, at)) {
+    const changes = rowChangesOf(given, path, refuse);
+    if (typeof given === 'object' && given.connection) addExport({ ...field, at: path }, given, changes);
+    else addDestination(task, given, path, refuse);
+    if (isSqlTableOutput(given)) Object.assign(task.load!, changes, needsAllColumns(spec, changes) && { needsAllColumns: true });
+  }
 }
 
 function addInput(
@@ -102,7 +107,7 @@ function partitionField(
   return values.length > 0 ? { partition: Object.fromEntries(values) } : {};
 }
 
-function addDestination(task: Task, given: NonNullable<TaskSpec['output']>, at: string, refuse: ReportProblem): void {
+function addDestination(task: Task, given: OutputSpec, at: string, refuse: ReportProblem): void {
   if (typeof given === 'string' && !ANY_PATH.test(given))
     return refuse(at, `must be a path such as /out/${task.name}. For a SQL table, write { "table": "${given}" }`);
   if (typeof given === 'object' && given.files !== undefined)

@@ -17,6 +17,7 @@ const pathSchema = z.string().regex(ANY_PATH, 'must be a path such as /sales/*.c
 const sqlTableSchema = z
   .string()
   .regex(/^([^\s./\\"]+\.)?[^\s./\\"]+$/, 'must be the name of a SQL table, such as "totals" or "sales.totals"');
+export const schemaNameSchema = z.string().regex(/^[^\s./\\"*]+$/, 'must be the name of a schema, such as "shop"');
 const columnsSchema = z.array(z.string().min(1)).min(1);
 const querySchema = z.string().regex(/\S/, 'must be a query');
 const partitionSchema = z.record(z.string().min(1), z.union([z.string(), z.int()], { error: 'must be text or a whole number' }));
@@ -87,13 +88,10 @@ export const inputSchema = z.union(
 );
 
 /** The names become parameters and variables. FEITIAN_INPUT_NAME and FEITIAN_INPUT_PATH have another meaning. */
+export const INPUT_NAME = /^(?!(input|out|name|path)$)[a-z][a-z0-9_]{0,63}$/;
+
 export const inputsSchema = z.record(
-  z
-    .string()
-    .regex(
-      /^(?!(input|out|name|path)$)[a-z][a-z0-9_]{0,63}$/,
-      'an input has a name of lowercase letters, digits and "_", other than "input", "out", "name" and "path"',
-    ),
+  z.string().regex(INPUT_NAME, 'an input has a name of lowercase letters, digits and "_", other than "input", "out", "name" and "path"'),
   inputSchema,
   { error: (issue) => (issue.code === 'invalid_type' ? 'must be inputs by name; for a single one, write "input"' : undefined) },
 );
@@ -123,10 +121,7 @@ export const outputSchema = z.union(
           z.string().min(1),
           'A SQL table, which is created if it does not exist. Its rows, or those of `partition`, are replaced, unless there is `key` or `append`.',
         ),
-        schema: optional(
-          z.string().regex(/^[^\s./\\"*]+$/, 'must be the name of a schema, such as "shop"'),
-          'For a mirror: the schema of the copies, which is created if it does not exist.',
-        ),
+        schema: optional(schemaNameSchema, 'For a mirror: the schema of the copies, which is created if it does not exist.'),
         key: optional(columnsSchema, 'The rows replace those of `table` that have the same values in these columns, and all others stay.'),
         append: optional(z.boolean(), 'The rows are added to `table`. Another run for the same date adds them only once. Default: false'),
         newColumns: optional(z.enum(['add', 'fail']), "What happens if the rows have a column that `table` lacks. Default: 'fail'"),
@@ -137,6 +132,12 @@ export const outputSchema = z.union(
   ],
   { error: 'must be a path, { "path", "format"? } or { "table", "partition"? }' },
 );
+
+export type OutputSpec = z.output<typeof outputSchema>;
+
+export const outputsSchema = z.union([...outputSchema.options, z.array(outputSchema).min(1).max(10)], {
+  error: 'must be a path, { "path", "format"? } or { "table", "partition"? }',
+});
 
 export const checksSchema = z
   .strictObject({

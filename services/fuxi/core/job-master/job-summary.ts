@@ -15,10 +15,12 @@ export function jobSummary(document: Record<string, unknown>, link?: { label: st
   };
   const plain = (text: unknown): string => `${text}`.replace(/[^\w.-]/g, '-').slice(0, 100);
   const names = Object.keys(tasks ?? {}).map(plain);
-  const outputs = Object.values(tasks ?? {}).flatMap((task) => {
-    const { table, path } = (task?.output ?? {}) as Record<string, unknown>;
-    return [task?.output, table, path].filter((each) => typeof each === 'string').map(codeSpan);
-  });
+  const outputs = Object.values(tasks ?? {})
+    .flatMap((task) => task?.output)
+    .flatMap((output) => {
+      const { table, path } = (output ?? {}) as Record<string, unknown>;
+      return [output, table, path].filter((each) => typeof each === 'string').map(codeSpan);
+    });
   const runs = `${plain(name)} runs ${pipeline ? 'a pipeline' : names.length > TASKS_MAX ? `${names.length} tasks` : names.join(', ')}`;
   const texts = [outputs.length > 0 ? `${runs} and publishes ${outputs.join(', ')}` : runs, runs, plain(name)];
   const linked = link?.url === undefined ? [] : texts.map((text) => `${text}. [${link.label}](${link.url})`);

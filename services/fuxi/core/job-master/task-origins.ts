@@ -3,14 +3,20 @@
 import type { Problem } from '../../../base/problems.ts';
 import type { ExtractProgram } from '../../connections-contract.ts';
 import type { MirrorProgram } from '../../mirror-contract.ts';
+import { sqlTablesOf } from '../document/inputs.ts';
 import type { Job } from '../document/job.ts';
 import { publishedOutput, readsDatabase } from '../document/job.ts';
-import { ancestorsOf, predecessorsOf } from '../document/task-graph.ts';
+import type { JobOrigin } from '../document/origin.ts';
+import { ancestorsOf, predecessorsOf, sourcesOf } from '../document/task-graph.ts';
 import type { FinishedTasks, PlannedTask, TaskOutcome } from '../plan/planned-job.ts';
 import { whyNeverSkipped } from '../reuse/skipping.ts';
 
 export interface TaskOrigin extends Pick<PlannedTask, 'inputs' | 'programs'>, Pick<TaskOutcome, 'used'> {
   predecessors: string[];
+  /** The predecessors whose data it reads, and the tables that it reads of those that are mirrors. Workflows before 0.4 send neither. */
+  sources?: string[];
+  copies?: string[] | undefined;
+  description?: string | undefined;
   /** Why another run on the same inputs could give another output. */
   untracked?: string;
 }
@@ -19,6 +25,7 @@ export interface TaskOrigin extends Pick<PlannedTask, 'inputs' | 'programs'>, Pi
 export function taskOrigins(
   { tasks, valuesFrom, quotaGroup }: Job,
   { planned, done }: Pick<FinishedTasks, 'planned' | 'done'>,
+  descriptions: JobOrigin['descriptions'] = {},
 ): Record<string, TaskOrigin> {
   const whyUntracked = (name: string): string | undefined => {
     const { inputs, skipping } = planned[name]!;
@@ -41,7 +48,16 @@ export function taskOrigins(
         : planned[name]!.inputs;
       return [
         name,
-        { predecessors: predecessorsOf(tasks[name]!), inputs, programs, used: done[name]?.used, untracked: whyUntracked(name) },
+        {
+          predecessors: predecessorsOf(tasks[name]!),
+          sources: sourcesOf(tasks[name]!),
+          copies: tasks[name]!.mirrors && sqlTablesOf(tasks[name]!).map(([, { sqlTable }]) => sqlTable),
+          description: descriptions[name],
+          inputs,
+          programs,
+          used: done[name]?.used,
+          untracked: whyUntracked(name),
+        },
       ];
     }),
   );

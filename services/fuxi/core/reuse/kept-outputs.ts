@@ -12,6 +12,7 @@ import { JOBS_DIRECTORY, NO_WINNER, type Winners } from '../../contract.ts';
 import type { EarlierRun, TaskProgress } from '../../progress-contract.ts';
 import type { LoadedTable } from '../../tables-contract.ts';
 import type { Job } from '../document/job.ts';
+import { firstNameOf } from '../document/job-names.ts';
 import { numbersIn } from '../plan/instance-ranges.ts';
 import type { Fingerprints, PlannedTask, TaskOutcome, TaskTable } from '../plan/planned-job.ts';
 import type { SourceTypes } from '../plan/source-types.ts';
@@ -36,8 +37,8 @@ export const FAILED_KEPT_MS = 24 * 3_600_000;
 export const VERSION_LISTS_DIRECTORY = '.versions';
 
 /** A quota on the directory of a group limits what its jobs keep. Names with a leading dot are the cluster's own. */
-export const keptDirectoryOf = ({ quotaGroup, name }: Pick<Job, 'quotaGroup' | 'name'>): string =>
-  `${KEPT_DIRECTORY}/${escapeSegment(quotaGroup).replaceAll('/', '%2F').replace(/^\./, '%2E')}/${name}`;
+export const keptDirectoryOf = (job: Pick<Job, 'quotaGroup' | 'name' | 'renamedFrom'>): string =>
+  `${KEPT_DIRECTORY}/${escapeSegment(job.quotaGroup).replaceAll('/', '%2F').replace(/^\./, '%2E')}/${firstNameOf(job)}`;
 
 /** Where the private directory of a task goes. */
 export const keptTaskDirectory = (keptDirectory: string, runId: string, task: string): string => `${keptDirectory}/${runId}.${task}`;

@@ -60,7 +60,7 @@ export function identityOf(document: unknown, { plannedMs, hasParent, memo }: Ru
     // An undated child workflow is a step of a pipeline. The child jobs of a backfill have dates, so they are not.
     isStep: fields.partOf !== undefined || (hasParent && !isDated(document)),
   };
-  return fields.trial ? asTrial(identity) : identity;
+  return fields.trial ? asTrial(identity) : fields.selection ? { ...identity, name: `${identity.name} (part)`, isStep: true } : identity;
 }
 
 /** No job can have the name of a trial, so no `after` and no calendar counts one. */

@@ -1,0 +1,68 @@
+/** Compares what has made an output with what its job's schedule would run now. The calendar, `lineage` and `plan` share these rules. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { compareRecorded } from '../../activities/fuxi/reuse/recorded-programs.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
+import { onDemand } from '../../services/base/on-demand.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
+import { IMAGE_DIGEST } from '../../services/fuxi/core/reuse/task-definition.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { isManifest } from '../../services/fuxi/project-contract.ts';
+import type { CheckedRecord, LineageRecord } from '../../services/lineage/contract.ts';
+import { outputName } from '../../services/lineage/core/locations.ts';
+import { areSameParameters } from '../../services/shennong/core/schedule-parameters.ts';
+import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
+import { ignoreNotFound } from '../temporal/paused-work.ts';
+import { workflowInputOf } from '../temporal/running-workflows.ts';
+import { ranWith } from './periods.ts';
+import { hasSamePrograms } from './pipeline-programs.ts';
+import type { Sources } from './sources.ts';
+
+export interface Finding {
+  state: 'stale' | 'unknown';
+  reason: string;
+  isInherited?: boolean;
+}
+export const stale = (reason: string): Finding => ({ state: 'stale', reason });
+export const unknown = (reason: string): Finding => ({ state: 'unknown', reason });
+
+/** `pipeline run` has a task queue of its own, so the queue counts only for a team's own worker, which has no version. */
+export function pipelineVersionOf({ pipeline = {} }: JsonObject): unknown[] {
+  const { workflow, version, taskQueue } = pipeline as JsonObject;
+  return [workflow, version ?? taskQueue];
+}
+
+/** Temporal knows the version of a run for as long as it keeps its history. @param records those of the run's period */
+export async function pipelineFindings(
+  sources: Sources,
+  deployed: JsonObject,
+  run: LedgerRun,
+  records: readonly CheckedRecord[],
+): Promise<{ startMs?: number; findings: Finding[] }> {
+  const described = await sources.client.workflow.getHandle(run.workflowId, run.runId).describe().catch(ignoreNotFound);
+  if (!described) return { findings: [unknown('Temporal no longer knows which version of the pipeline ran')] };
+  const document = (await workflowInputOf(sources.client, run)) as JsonObject;
+  const isCurrent =
+    isDeepStrictEqual(pipelineVersionOf(document), pipelineVersionOf(deployed)) ||
+    (await hasSamePrograms(sources, { ...run, document }, deployed, records).catch(ignoreCodes('PermissionDenied', 'EACCES')));
+  return { startMs: described.startTime.getTime(), findings: isCurrent ? [] : [stale('another version of the pipeline is deployed')] };
+}
+
+/** Returns a function for the records of one date, and the tasks that make their outputs now. No registry is asked, so an image counts by its name. */
+export function recordComparer(sources: Sources, job: Job): (record: LineageRecord, task: string) => Promise<Finding[]> {
+  const programs = onDemand(() => sources.programs(job).catch(ignoreCodes('PermissionDenied', 'EACCES')));
+  return async (record, maker) => {
+    if (!areSameParameters(record.parameters, job.parameters ?? {})) return [stale(ranWith(record.parameters))];
+    if (record.task !== maker) return [stale(`${outputName(record.output)} now comes from the task ${maker}`)];
+    const present = await programs.get();
+    if (!present) return [unknown('you may not read its programs')];
+    return Object.entries(record.programs).flatMap(([task, { [IMAGE_DIGEST]: _, ...recorded }]) => {
+      if (!present[task]) return [stale(`the task ${task} was removed`)];
+      const { changed, unrecorded } = compareRecorded(recorded, present[task]);
+      // Only a schedule that was applied after the upgrade has a manifest.
+      const isInDoubt = unrecorded.length > 0 && isManifest(job.tasks[task]!.programs);
+      const doubts = isInDoubt ? [unknown(`task ${task}: an older version of Feitian has not recorded which files it read`)] : [];
+      return [...changed.map((name) => stale(`task ${task}: ${name} changed`)), ...doubts];
+    });
+  };
+}
