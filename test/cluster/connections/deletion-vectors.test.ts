@@ -72,7 +72,8 @@ async function expectInEachReader(table: string): Promise<void> {
 
 it('seeded merges, statements, compactions, undos and kills give the rows of Postgres, in each reader and version', async () => {
   const [random, count, versions] = [seededRandom(RUN_SEED), 130_000, new Map<number, string>()];
-  const some = (): string => rowsOf(`${1 + random.int(50)}, ${count + 500}, ${[7, 40, 3_000][random.int(3)]}`, random.int(3));
+  const some = (version = random.int(3)): string =>
+    rowsOf(`${1 + random.int(50)}, ${count + 500}, ${[7, 40, 3_000][random.int(3)]}`, version);
   const where = (): string => `where id % ${[8, 100, 9_000][random.int(3)]} = ${random.int(8)}`;
   const inBoth = (text: string) => Promise.all([sql(text), peer.query(text)]);
   const actions: Record<string, (rows: string) => Promise<unknown>> = {
@@ -110,7 +111,8 @@ it('seeded merges, statements, compactions, undos and kills give the rows of Pos
   await create('t', count);
   const names = Object.keys(actions);
   for (const [step, name] of [...names, ...Array.from({ length: seeds(14, 4) }, () => names[random.int(names.length - 1)]!)].entries()) {
-    await actions[name]!(some());
+    // A merge that changes no value needs no vector.
+    await actions[name]!(step === 0 ? some(1) : some());
     const digest = await peerDigest('t');
     expect(await sql(digestOf('t')), `step ${step}: ${name}`).toEqual([[digest]]);
     versions.set((await stored('t')).version, digest);

@@ -91,8 +91,11 @@ async function transact(client: OutsideClient): Promise<void> {
     { length: 1 + random.int(3) },
     () => `savepoint s; ${transferSql(busyId)}; ${pick(['release s', 'release s', 'rollback to s'])}`,
   );
-  // A deadlock, or a migration that has renamed a label, ends only this transaction.
-  await client.query(`begin; ${steps.join('; ')}; select pg_sleep(0.05); commit`).catch(() => client.query('rollback'));
+  // A conflict, or a migration that has renamed a label, ends only this transaction.
+  // With `read committed`, a credit would miss a row whose key the other writer has just changed.
+  await client
+    .query(`begin isolation level repeatable read; ${steps.join('; ')}; select pg_sleep(0.05); commit`)
+    .catch(() => client.query('rollback'));
 }
 
 async function whileWriting<T>(work: () => Promise<T>): Promise<T> {
