@@ -43,6 +43,8 @@ import { createEarlierActivities } from './fuxi/earlier/activities.ts';
 import { createJobActivities } from './fuxi/job-activities.ts';
 import { createForecastJob } from './fuxi/reuse/forecast-job.ts';
 import type { createResumeBatch, createRunBatch } from './fuxi/run/run-batch.ts';
+import type { ApplyServices } from './fuxi/schedule/apply.ts';
+import { createApplyActivities } from './fuxi/schedule/apply.ts';
 import { createTriggerActivities } from './fuxi/schedule/input-changes.ts';
 import { type BackfillServices, createFindStepRisk, createPlanBackfill } from './fuxi/schedule/plan-backfill.ts';
 import type { ScheduleServices } from './fuxi/schedule/read-schedule.ts';
@@ -73,6 +75,7 @@ export function createActivities(
   services: FuxiServices &
     ScheduleServices &
     BackfillServices &
+    ApplyServices &
     DayuServices &
     NodeServices &
     BackupServices &
@@ -93,6 +96,7 @@ export function createActivities(
     forecastJob: createForecastJob(services),
     planBackfill: createPlanBackfill(services),
     findStepRisk: createFindStepRisk(services),
+    ...createApplyActivities(services),
     planDiff: createPlanDiff(services),
     ...createUndo(services),
     ...createPurge(services),

@@ -89,7 +89,7 @@ const path =
 /** The layers of `infra`, from the top. A folder imports only those after it, also for types and lazily. Other files at its root come last. */
 const INFRA_LAYERS = [
   ['manual', 'cli', 'with-cluster.ts', 'worker', 'gate', 'pages'],
-  ['operations', 'repair', 'kept', 'pipelines', 'images'],
+  ['repository', 'operations', 'repair', 'kept', 'pipelines', 'images'],
   ['hosts', 'backup', 'cluster', 'systemd'],
   ['roles', 'prometheus', 'postgres', 'temporal-server'],
   ['supervisor', 'connect', 'temporal', 'security', 'directory', 'setup', 'terminal', 'bin'],

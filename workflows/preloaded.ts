@@ -20,11 +20,13 @@ import * as fuxiConnections from '../services/fuxi/connections-contract.ts';
 import * as fuxi from '../services/fuxi/contract.ts';
 import * as fuxiDocument from '../services/fuxi/core/document/document.ts';
 import * as fuxiDocumentSchema from '../services/fuxi/core/document/document-schema.ts';
+import * as fuxiModels from '../services/fuxi/core/document/models.ts';
 import * as fuxiRunFields from '../services/fuxi/core/document/run-fields.ts';
 import * as fuxiSortOptions from '../services/fuxi/core/document/sort-options.ts';
 import * as fuxiTaskFields from '../services/fuxi/core/document/task-fields.ts';
 import * as fuxiGroups from '../services/fuxi/groups-contract.ts';
 import * as fuxiProject from '../services/fuxi/project-contract.ts';
+import * as fuxiRepository from '../services/fuxi/repository-contract.ts';
 import * as hosts from '../services/hosts/contract.ts';
 import * as hostsUpgrade from '../services/hosts/upgrade-contract.ts';
 import * as libraries from '../services/libraries/contract.ts';
@@ -56,7 +58,9 @@ for (const module of [
   fuxiDocument,
   fuxiDocumentSchema,
   fuxiGroups,
+  fuxiModels,
   fuxiProject,
+  fuxiRepository,
   fuxiRunFields,
   fuxiSortOptions,
   fuxiTaskFields,

@@ -11,6 +11,8 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
   Jobs: {
     job: { summary: 'submit, watch and schedule jobs', load: () => import('./fuxi/job.ts') },
     pipeline: { summary: 'run and deploy workflows whose steps are jobs', load: () => import('./pipelines/pipeline.ts') },
+    plan: { summary: 'check a repository of jobs, and show what would change', load: () => import('./repository/plan.ts') },
+    apply: { summary: 'make the schedules equal to a repository', load: () => import('./repository/apply.ts') },
     lineage: { summary: 'what made an output, and whether it is stale', load: () => import('./lineage/lineage.ts') },
     fuxi: { summary: 'quota groups, and why jobs wait', load: () => import('./fuxi/fuxi.ts') },
     connection: { summary: 'outside databases and buckets that jobs read and write', load: () => import('./secrets/connection.ts') },

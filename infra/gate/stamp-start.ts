@@ -5,6 +5,7 @@ import { tryOr } from '../../services/base/errors.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { NO_USER, userOfIdentity } from '../../services/fuxi/core/document/job-user.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
+import { FUXI_APPLY, FUXI_APPLY_PLAN } from '../../services/fuxi/repository-contract.ts';
 import { FUXI_DIFF, FUXI_UNDO } from '../../services/fuxi/trials-contract.ts';
 import { ODPS_PURGE } from '../../services/odps/purge-contract.ts';
 import { ODPS_QUERY } from '../../services/odps/query-contract.ts';
@@ -31,7 +32,10 @@ type MayReplace = (user: unknown) => boolean;
 export function stampStart(author: Author, start: NonNullable<Start>, mayReplace: MayReplace): string | undefined {
   const workflow = workflowOf(start);
   const jobs = tryOr(
-    () => ([ODPS_QUERY, ODPS_PURGE, FUXI_DIFF, FUXI_UNDO].includes(workflow.type) ? [inputOf(workflow.args[0])] : jobsIn(workflow)),
+    () =>
+      [ODPS_QUERY, ODPS_PURGE, FUXI_DIFF, FUXI_UNDO, FUXI_APPLY, FUXI_APPLY_PLAN].includes(workflow.type)
+        ? [inputOf(workflow.args[0])]
+        : jobsIn(workflow),
     [],
   );
   let attributes = Object.entries(start.searchAttributes?.indexedFields ?? {});

@@ -1,6 +1,9 @@
 /** The versions of a deployed pipeline. Each is a Worker Deployment Version in Temporal, and has its code in Pangu. */
 import { type Client, isGrpcServiceError } from '@temporalio/client';
+import type { Application } from '../../services/dayu/contract.ts';
+import { isPipelineRole } from '../../services/dayu/contract.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { OPEN_WORKFLOWS_QUERY } from '../temporal/running-workflows.ts';
 
 const GRPC_NOT_FOUND = 5;
@@ -68,3 +71,12 @@ export async function setCurrentVersion({ workflowService, options }: Client, na
   const { namespace, identity } = options;
   await workflowService.setWorkerDeploymentCurrentVersion({ namespace, identity, deploymentName: deploymentOf(name), buildId });
 }
+
+/** Undefined if the service is no pipeline, or was removed. */
+export function deployedJobOf({ releases, desired }: Application): { document: JsonObject; source?: { directory: string } } | undefined {
+  const worker = releases.find(({ version }) => version === desired?.version)?.descriptor.roles.worker;
+  return worker && isPipelineRole(worker) ? JSON.parse(worker.environment.PIPELINE_JOB!) : undefined;
+}
+
+export const isDeployedPipeline = ({ name, pipeline }: JsonObject): boolean =>
+  (pipeline as JsonObject | undefined)?.taskQueue === deploymentOf(String(name));

@@ -1,6 +1,5 @@
 /** What the planner of backfills reads in a worker. The worker may see everything, so these show only what the workflow's author may see. */
 
-import { activityCaller } from '../../activities/caller.ts';
 import { resolveJob } from '../../activities/fuxi/inputs/resolve-task.ts';
 import { jobPrograms } from '../../activities/fuxi/reuse/program-hashes.ts';
 import { readProgramFiles } from '../../activities/fuxi/reuse/read-program-files.ts';
@@ -22,8 +21,11 @@ export interface PlannerSources extends Sources {
   refusal(action: Action, job: object): string | undefined;
 }
 
-export function plannerSources(services: FuxiServices, clients: Pick<Sources, 'client' | 'shennong' | 'lineage'>): PlannerSources {
-  const author = activityCaller.getStore() as Author | undefined;
+export function plannerSources(
+  services: FuxiServices,
+  clients: Pick<Sources, 'client' | 'shennong' | 'lineage'>,
+  author: Author | undefined,
+): PlannerSources {
   const tables = new Map<string, PartitionedRows | undefined>();
   return {
     ...clients,

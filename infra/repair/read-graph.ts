@@ -83,6 +83,6 @@ export async function readGraph(
 }
 
 /** Replaces every digit with 0, so that an input of one date matches an output of any other. */
-const withoutDates = (name: string): string => name.replace(/\d/g, '0');
+export const withoutDates = (name: string): string => name.replace(/\d/g, '0');
 const inputWithoutDates = (input: DeclaredInput): DeclaredInput =>
   'filePattern' in input ? { filePattern: withoutDates(input.filePattern) } : { sqlTable: withoutDates(input.sqlTable) };

@@ -21,3 +21,11 @@ export const memberRights = (team: string, cluster: string): Capability[] => [
   right(`pangu://${cluster}/.ecs/images`, 'read'),
   right(`nuwa://${cluster}/services`, 'read'),
 ];
+
+/** The team for which a key that is no member's may plan. */
+export const plannedTeamOf = (capabilities: readonly Capability[]): string | undefined =>
+  capabilities
+    .map(({ resource, operations }) =>
+      operations.includes('run') ? /^zhongkui:\/\/[^/]+\/plans\/([^/]+)$/.exec(resource)?.[1] : undefined,
+    )
+    .find(Boolean);

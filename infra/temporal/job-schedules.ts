@@ -9,6 +9,8 @@ import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { scheduleSchema } from '../../services/fuxi/core/document/run-fields.ts';
 import { jobSummary } from '../../services/fuxi/core/job-master/job-summary.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import type { Revision } from '../../services/fuxi/repository-contract.ts';
+import { revisionIn } from '../../services/fuxi/repository-contract.ts';
 import { timelineMemo } from './parameter-timeline.ts';
 
 export const JOB_WORKFLOW_TYPE = 'fuxiJob';
@@ -65,9 +67,16 @@ export function scheduleOptions(document: JsonObject, memo: JsonObject = {}, cal
   };
 }
 
-/** Creates or updates the schedule of a job. A paused schedule stays paused. */
-export async function applySchedule(client: Client, document: JsonObject, memo?: JsonObject, calendarUrl?: string): Promise<void> {
-  const options = scheduleOptions(document, memo, calendarUrl);
+/** Creates or updates the schedule of a job. A paused schedule stays paused. @param former the schedule that it had under another name */
+export async function applySchedule(
+  client: Client,
+  document: JsonObject,
+  memo?: JsonObject,
+  calendarUrl?: string,
+  former?: ScheduleDescription,
+): Promise<void> {
+  const options = scheduleOptions(document, former ? { ...memo, ...timelineMemo(former, document) } : memo, calendarUrl);
+  if (former?.state.paused) options.state = former.state;
   await client.schedule.create(options).catch(async (error: Error) => {
     if (error.name !== 'ScheduleAlreadyRunning') throw error;
     const { spec, action, policies } = options;
@@ -140,4 +149,12 @@ export async function clientSchedules(client: Pick<Client, 'schedule'>): Promise
     if (!scheduleId.startsWith(PREFIX) && action?.workflowType === JOB_WORKFLOW_TYPE)
       found.push(await describeSchedule(client.schedule.getHandle(scheduleId), scheduleId));
   return found.filter((each) => each !== undefined);
+}
+
+export const revisionOf = (schedule: JobSchedule | undefined): Revision | undefined => revisionIn(schedule?.described.action.memo);
+
+/** A schedule that is changed by hand stays with its repository. */
+export function editedRevisionOf(schedule: JobSchedule | undefined): Revision | undefined {
+  const revision = revisionOf(schedule);
+  return revision && { ...revision, isDirty: true };
 }

@@ -19,7 +19,10 @@ export function parameterTimeline({ action, info }: ScheduleDescription): Schedu
   return extended(Array.isArray(stored) ? stored : [], action.args?.[0], (info.lastUpdatedAt ?? info.createdAt).getTime());
 }
 
-/** The memo for a schedule that is about to get this document. */
+/** The timeline of a schedule that is about to get this document. */
+export const nextTimeline = (before: ScheduleDescription, document: JsonObject): ScheduledParameters[] =>
+  extended(parameterTimeline(before), document, Date.now());
+
 export const timelineMemo = (before: ScheduleDescription, document: JsonObject): JsonObject => ({
-  [TIMELINE_MEMO]: extended(parameterTimeline(before), document, Date.now()),
+  [TIMELINE_MEMO]: nextTimeline(before, document),
 });

@@ -5,6 +5,7 @@
  */
 import type { Client } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
+import { quantity } from '../../services/base/units.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { type ScheduleChange, scheduleChange } from '../../services/fuxi/core/schedule/schedule-change.ts';
 import { startedDates } from './job-runs.ts';
@@ -74,4 +75,23 @@ export async function planScheduleChange(
     return moved !== undefined && moved <= timetable.dateAt(nowMs) ? { date: moved, atMs } : [];
   });
   return { ...change, leftOut, kept: [...skippedBefore, ...leftOut.map((date) => ({ date, atMs: nowMs }))].slice(0, KEPT_MAX) };
+}
+
+export const backfillCommand = (name: string, from: string, to: string): string =>
+  `job schedules backfill ${name} --from ${from} --to ${to}`;
+
+const makeUpFor = (name: string, dates: readonly string[]): string =>
+  `to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}`;
+
+export const describeLeftOutRuns = (name: string, dates: readonly string[]): string =>
+  `the change leaves out ${quantity(dates.length, 'run')} of ${name}, because the new time ${dates.at(-1)} has passed; ${makeUpFor(name, dates)}`;
+
+export const describeRepeatedRun = (name: string, date: string): string =>
+  `${name} has run at its old time already, and the change adds a run at ${date}`;
+
+/** Undefined if the pause has skipped no run. */
+export async function describePausedRuns(client: Client, schedule: JobSchedule): Promise<string | undefined> {
+  const [{ name }, timetable] = [schedule, timetableOf(schedule.document)];
+  const dates = (await timesWithoutRun(client, schedule, lastRunMs(schedule), Date.now())).map((ms) => timetable.dateAt(ms));
+  return dates.length > 0 ? `the pause leaves out ${quantity(dates.length, 'run')} of ${name}; ${makeUpFor(name, dates)}` : undefined;
 }

@@ -12,6 +12,8 @@ const SUMMARIES: Readonly<Record<string, (subject: string) => string>> = {
   ecsSnapshot: (name) => `take or remove a snapshot of the guest ${name}`,
   ecsStart: (name) => `start the guest ${name}`,
   ecsStop: (name) => `stop the guest ${name}`,
+  fuxiApply: (name) => `apply ${name}`,
+  fuxiApplyPlan: (name) => `find what applying ${name} would change`,
   fuxiBackfillPlan: (job) => `find the runs that a backfill of ${job} needs`,
   fuxiDiff: (job) => `compare the trial ${job} with production`,
   fuxiForecast: (job) => `find the tasks that a run of ${job} would skip`,

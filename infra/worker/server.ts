@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { PatchActivationCallback } from '@temporalio/worker';
 import { type InjectedSinks, type NativeConnection, Worker } from '@temporalio/worker';
+import { activityCaller } from '../../activities/caller.ts';
 import { createActivities } from '../../activities/index.ts';
 import { findRights, keyOfOwner } from '../../services/access-keys/client.ts';
 import { type Database, openDatabase } from '../../services/base/database.ts';
@@ -47,12 +48,14 @@ import { agentProcesses } from '../hosts/status/agent-processes.ts';
 import { createPurger } from '../kept/purge.ts';
 import { startDeletingDeployments } from '../pipelines/delete-deployments.ts';
 import { planBackfill } from '../repair/plan-backfill.ts';
+import type { PlannerSources } from '../repair/planner-sources.ts';
 import { plannerSources } from '../repair/planner-sources.ts';
 import { findStepRisk } from '../repair/step-risk.ts';
 import { storageWithBuckets } from '../roles/lineage-buckets.ts';
 import { lineageStorage } from '../roles/lineage-storage.ts';
 import { connectClient } from '../temporal/connect.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
+import type { Author } from '../temporal/gate-contract.ts';
 import { LARGE_PAYLOADS } from '../temporal/large-payloads.ts';
 import { runUntilStopped } from '../temporal/run-worker.ts';
 import { isRunning, runStatus } from '../temporal/running-workflows.ts';
@@ -75,6 +78,7 @@ import { startWatchingUpgrade } from './background/watch-upgrade.ts';
 import { batchSinks } from './batch-sinks.ts';
 import { createHostNodeProvider, createNodeProvider } from './node-provider.ts';
 import { createOtherRuns } from './other-runs.ts';
+import { createRepositories } from './repositories.ts';
 import { shortHeartbeats } from './short-heartbeats.ts';
 import { startWantedRepairs } from './wanted-repairs.ts';
 
@@ -126,6 +130,8 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const lineage = lineageDatabase
     ? localLineage(lineageDatabase.db, storageWithBuckets(outsideObjects), cluster)
     : lineageClient(clusterConnection.kuafu, cluster);
+  const sourcesOfCaller = (): PlannerSources =>
+    plannerSources(services, { client, shennong, lineage }, activityCaller.getStore() as Author | undefined);
   const services: Parameters<typeof createActivities>[0] = {
     pangu,
     sharedFiles: new SharedFiles(sharedDirectories),
@@ -154,8 +160,16 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       fieldsOf: (scheduleId, timezone) => readScheduleFields(client, scheduleId, timezone),
       hasStarted: async (workflowId) => (await runStatus(client, workflowId)) !== undefined,
     },
-    planBackfill: (request, runId) => planBackfill(plannerSources(services, { client, shennong, lineage }), request, runId),
-    findStepRisk: (step) => findStepRisk(plannerSources(services, { client, shennong, lineage }), step),
+    planBackfill: (request, runId) => planBackfill(sourcesOfCaller(), request, runId),
+    findStepRisk: (step) => findStepRisk(sourcesOfCaller(), step),
+    repositories: createRepositories(() => ({
+      services,
+      client,
+      shennong,
+      keys,
+      db: lineageDatabase?.db,
+      storage: storageWithBuckets(outsideObjects),
+    })),
     supervised: host ? agentProcesses(clusterConnection) : launcherProcesses(process.env.FEITIAN_DIR),
     backupSources,
     flushDatabaseLogs: () => flushDatabaseWal({ ...clusterConnection, log }),

@@ -1,9 +1,14 @@
 /** The context of lineage's RPC handlers, and the conversion of stored records to replies, without details that the caller may not read. */
+
+import { tryOr } from '../base/errors.ts';
+import { memoize } from '../base/memoize.ts';
 import type { Checked } from './check-records.ts';
 import type { CheckedRecord, LineageRecord } from './contract.ts';
 import { freshnessOf } from './core/freshness.ts';
+import { isOfConnection } from './core/locations.ts';
 import type { StoredRecord } from './read-records.ts';
 import type { Snapshot } from './snapshot.ts';
+import type { Storage } from './storage-contract.ts';
 
 export interface LineageContext {
   snapshot: Snapshot;
@@ -12,6 +17,21 @@ export interface LineageContext {
   /** Listing a connection's bucket uses its credentials, which needs more than seeing the names that a job has recorded. */
   mayList(location: string): boolean;
 }
+
+export type LocationRights = Pick<LineageContext, 'mayRead' | 'mayList'>;
+
+export function locationRights(
+  storage: Storage,
+  cluster: string,
+  allows: (operation: string, resource: string) => boolean,
+): LocationRights {
+  const may = (operation: string, location: string): boolean =>
+    tryOr(() => storage.permissionResources(location, cluster), []).some((resource) => allows(operation, resource));
+  const mayList = (location: string): boolean => may(isOfConnection(location) ? 'run' : 'read', location);
+  return { mayList, mayRead: memoize((location: string) => may('read', location) || mayList(location)) };
+}
+
+export const ALL_RIGHTS: LocationRights = { mayRead: () => true, mayList: () => true };
 
 export function publicRecord(record: StoredRecord): LineageRecord {
   const { job, quotaGroup, workflowId, runId, date, period, isDated, parameters, output, version, publishedAt, task, programs } = record;

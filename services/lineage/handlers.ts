@@ -1,13 +1,11 @@
 /** The RPC handlers of lineage. Each call reads one database snapshot, and sees only the locations that its caller may read. */
 
 import { type Database, isDatabaseUnavailable } from '../base/database.ts';
-import { tryOr } from '../base/errors.ts';
-import { memoize } from '../base/memoize.ts';
 import type { CallContext, Implementation } from '../kuafu/contract.ts';
 import { implement, unavailableWhile } from '../kuafu/server.ts';
 import type { LineageContext } from './context.ts';
+import { locationRights } from './context.ts';
 import { LineageError, lineageService } from './contract.ts';
-import { isOfConnection } from './core/locations.ts';
 import { checkExamples } from './ops/check-examples.ts';
 import { describe } from './ops/describe.ts';
 import { publishersOf } from './ops/publishers-of.ts';
@@ -24,15 +22,8 @@ export function implementLineage(db: Database, storage: Storage, cluster: string
   const handle =
     <Request, Reply>(op: (context: LineageContext, request: Request) => Promise<Reply>) =>
     async (request: Request, { caller }: CallContext): Promise<Reply> => {
-      const may = (operation: string, location: string): boolean =>
-        tryOr(() => storage.permissionResources(location, cluster), []).some(
-          (resource) => caller.refusal(operation, resource) === undefined,
-        );
-      const mayList = (location: string): boolean => may(isOfConnection(location) ? 'run' : 'read', location);
-      const mayRead = memoize((location: string) => may('read', location) || mayList(location));
-      const reply = await guard(() => withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, mayRead, mayList }, request)))(
-        request,
-      );
+      const rights = locationRights(storage, cluster, (operation, resource) => caller.refusal(operation, resource) === undefined);
+      const reply = await guard(() => withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, ...rights }, request)))(request);
       if (Buffer.byteLength(JSON.stringify(reply)) > REPLY_BYTES_MAX)
         throw new LineageError('TooManyRecords', 'the lineage has more than 8 MB; ask for fewer days, or for one directory or partition');
       return reply;

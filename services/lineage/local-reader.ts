@@ -1,6 +1,7 @@
 import type { Database } from '../base/database.ts';
 import type { LineageClient, LineageReader } from './client.ts';
-import type { LineageContext } from './context.ts';
+import type { LineageContext, LocationRights } from './context.ts';
+import { ALL_RIGHTS } from './context.ts';
 import { publishersOf } from './ops/publishers-of.ts';
 import { readersOf } from './ops/readers-of.ts';
 import { recordsOfJob } from './ops/records-of-job.ts';
@@ -8,9 +9,14 @@ import { withSnapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
 
 /** Lineage for a worker, straight from the database. Its key has no rights on SQL tables, so the service would withhold their records. */
-export function localLineage(db: Database, storage: Storage, cluster: string): LineageReader & Pick<LineageClient, 'publishersOf'> {
+export function localLineage(
+  db: Database,
+  storage: Storage,
+  cluster: string,
+  rights: LocationRights = ALL_RIGHTS,
+): LineageReader & Pick<LineageClient, 'publishersOf'> {
   const read = <Reply>(op: (context: LineageContext) => Promise<Reply>): Promise<Reply> =>
-    withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, mayRead: () => true, mayList: () => true }));
+    withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, ...rights }));
   return {
     recordsOfJob: (request) => read((context) => recordsOfJob(context, request)),
     readersOf: (request) => read((context) => readersOf(context, request)),

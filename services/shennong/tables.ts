@@ -38,7 +38,7 @@ export const anomalies = shennong.table(
 );
 
 /**
- * A row for each ended run of a job, and one more if it was reported as late before it ended. Rows never change. `date` is the local time that the
+ * A row for each ended run of a job, and one more if it was reported as late before it ended. Only a rename changes rows. `date` is the local time that the
  * job ran for, and `period` the date prefix that it covers. `isStep` marks a pipeline's step: a child workflow without a date.
  */
 export const jobs = shennong.table(

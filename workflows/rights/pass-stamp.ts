@@ -22,6 +22,10 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'checkAfter',
   'planQuery',
   'planPurge',
+  'planApply',
+  'beginApply',
+  'writeSchedules',
+  'planApplyRepair',
 ] satisfies (keyof Activities)[];
 
 /** These types write the documents of the jobs that they start. */

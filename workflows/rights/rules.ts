@@ -84,6 +84,17 @@ const asJob = ofJobs((document) => [document]);
 /** The workflow checks that the run is of this quota group, and the rights on its outputs. */
 export const aboutRun: Rules = { start: asJob.start, see: asJob.see, control: asJob.control };
 
+const orPlanner =
+  (rule: Rule): Rule =>
+  (input, principal) =>
+    rule(input, principal).map((need) => [
+      ...need,
+      ...anyOf(['run'], 'zhongkui', 'plans', ...textOf(input.quotaGroup ?? DEFAULT_GROUP).split('/')),
+    ]);
+
+/** A key that can only plan borrows the view of a team's member. So its right is of Zhongkui, and no broad right on Fuxi includes it. */
+export const applyPlan: Rules = { start: orPlanner(asJob.start as Rule), see: orPlanner(asJob.see), control: asJob.control };
+
 /** ODPS checks the rights on a query's data when it plans the query, so only it may bring a plan. */
 export const query: Rules = {
   start: ({ quotaGroup, planned }) => [planned === undefined ? inGroup(['run'], quotaGroup) : ADMINISTRATOR],

@@ -54,7 +54,7 @@ export async function columnProblems(services: FuxiServices, job: Job, names: re
 }
 
 /** The query of a task that reads or gives tables, and has no pipes from files or shuffles. With `forEach`, it has the first instance's values. */
-function describableQuery(task: Task): string | undefined {
+export function describableQuery(task: Task): string | undefined {
   const { program, forEach } = task;
   if (
     program.kind !== 'sql' ||

@@ -32,11 +32,11 @@ export interface TaskPrograms {
   files: ProgramFiles;
 }
 
-/** The programs of all tasks of a job, by task. `job` must be linked to its tables. */
-export async function jobPrograms(pangu: PanguClient, job: Job): Promise<Record<string, TaskPrograms>> {
+/** The programs of all tasks of a job, by task. `job` must be linked to its tables. @param unsent the files of its `programs`, if these may not be uploaded yet */
+export async function jobPrograms(pangu: PanguClient, job: Job, unsent?: ProgramFiles): Promise<Record<string, TaskPrograms>> {
   const tasks = Object.values(job.tasks);
   const inline = inlineFiles(job.files);
-  const sent = await readProgramFiles(pangu, { programs: tasks.find((task) => task.programs && needsFiles(task))?.programs });
+  const sent = unsent ?? (await readProgramFiles(pangu, { programs: tasks.find((task) => task.programs && needsFiles(task))?.programs }));
   const shared = joinFiles(sent ?? NO_FILES, inline);
   const programs: Record<string, TaskPrograms> = {};
   for (const task of tasks) {

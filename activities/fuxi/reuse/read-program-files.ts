@@ -62,12 +62,15 @@ async function readList(pangu: PanguClient, path: string): Promise<ProgramFiles 
   const content = await pangu.readFile(path);
   const files = isManifest(path)
     ? tryOr(() => manifestSchema.parse(JSON.parse(String(content))).files, undefined)
-    : await unpack(content).catch(() => undefined);
+    : await listArchive(content);
   const list = files && new ProgramFiles(files);
   cache.set(key, list);
   if (cache.size > LISTS_CACHED) cache.delete(cache.keys().next().value!);
   return list;
 }
+
+export const listArchive = async (archive: Buffer): Promise<ProjectFile[] | undefined> =>
+  archive.length > ARCHIVE_BYTES_MAX ? undefined : unpack(archive).catch(() => undefined);
 
 async function unpack(archive: Buffer): Promise<ProjectFile[]> {
   const files: ProjectFile[] = [];

@@ -27,7 +27,7 @@ import type { FuxiServices } from '../services.ts';
 
 export type WatchServices = InputServices & Pick<FuxiServices, 'sql' | 'submitters'>;
 
-const versionsPath = (name: string): string => `${WATCHED_DIRECTORY}/${hashOf(name)}.json`;
+export const versionsPath = (name: string): string => `${WATCHED_DIRECTORY}/${hashOf(name)}.json`;
 
 export function createTriggerActivities(services: FuxiServices) {
   return {

@@ -3,6 +3,7 @@ import type { Client, WorkflowHandle } from '@temporalio/client';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import type { JobProgress, JobResult } from '../../../services/fuxi/progress-contract.ts';
+import { revisionIn } from '../../../services/fuxi/repository-contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
@@ -100,6 +101,7 @@ export async function jobStatus(client: Client, cluster: ClusterInfo, id: string
     closedAtMs: closeTime?.getTime(),
     ui: workflowRunUrl(cluster, id, runId),
     page: cluster.pages && pageUrl('job', { id, run: runId }, cluster.pages),
+    repository: revisionIn(memo),
     progress,
     failure,
     ...(result?.values ? { values: result.values } : {}),

@@ -153,7 +153,7 @@ function pastDates(job: JsonObject, from: string, to: string): string[] {
   return dates;
 }
 
-const progressLine = ({ dates, done, running, failed }: BackfillProgress): string =>
+export const progressLine = ({ dates, done, running, failed }: BackfillProgress): string =>
   [
     `${done} of ${dates} done`,
     ...(failed.length > 0 ? [`${failed.length} failed`] : []),

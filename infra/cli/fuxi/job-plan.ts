@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import { countOf } from '../../../services/fuxi/core/document/for-each.ts';
 import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
@@ -7,12 +8,14 @@ import { forecastWarnings } from '../../../services/fuxi/core/job-master/warning
 import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import type { JobForecast, TaskForecast } from '../../../services/fuxi/forecast-contract.ts';
 import { readClusterFile } from '../../connect/cluster.ts';
-import { commandPrincipal } from '../../connect/principal.ts';
+import { withTemporal } from '../../connect/temporal.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
+import { expandDirectories, isDirectory } from '../repository/find-files.ts';
+import { describeLocated } from '../repository/locate.ts';
 import { verb } from '../shared/verb.ts';
-import { readJobDocument } from './job-document.ts';
+import { checkJobs, readJobFiles } from './check-files.ts';
 import { askForecast } from './job-forecast.ts';
 import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption } from './job-values.ts';
 import { withWarnings } from './job-view.ts';
@@ -28,22 +31,42 @@ export function registerPlan(job: Command): void {
   const plan = verb(
     job,
     'plan <file>',
-    'check a document, show the tasks and pipes that it expands to, and which tasks would be skipped; nothing runs',
+    'check a document or a directory of them, show the tasks and pipes that it expands to, and which tasks would be skipped; nothing runs',
     'feitian job plan sales.yaml',
   );
-  withSetOption(plan.option('--date <date>', 'as with submit')).answer(async (file: string, options: ValueOptions & VerbOptions) => {
-    const cluster = await readClusterFile(options.dir).catch(() => undefined);
-    const packed = await readJobDocument(
-      file,
-      cluster?.name ?? 'local',
-      (document) => withDate(withParametersAndDate(document, options), Date.now()) as JsonObject,
-      cluster && (await commandPrincipal(cluster))?.team,
-    );
-    return expansionOf(packed.job, cluster && (await askForecast(packed, options.dir)));
-  }, describeExpansion);
+  withSetOption(plan.option('--date <date>', 'as with submit')).answer(planFiles, (planned) =>
+    Array.isArray(planned) ? planned.map((each) => `${each.job}\n\n${describeExpansion(each)}`).join('\n\n') : describeExpansion(planned),
+  );
 }
 
-function expansionOf(job: Job, forecast: JobForecast | undefined): Expansion {
+async function planFiles(path: string, options: ValueOptions & VerbOptions): Promise<Expansion | (Expansion & { job: string })[]> {
+  const { dir } = options;
+  const cluster = await readClusterFile(dir).catch(() => undefined);
+  const jobs = await readJobFiles(
+    await expandDirectories([path]),
+    cluster,
+    (document) => withDate(withParametersAndDate(document, options), Date.now()) as JsonObject,
+  );
+  const asScheduled = jobs.map((job) => (job.document.schedule ? { ...job, document: { ...job.document, date: undefined } } : job));
+  // The forecast says so if the cluster is down.
+  const [checked, forecasts] = await Promise.all([
+    cluster && !cluster.requireSubmitter
+      ? withTemporal(dir, (client) => checkJobs({ client, cluster }, asScheduled)).catch(() => undefined)
+      : undefined,
+    mapInParallel(jobs, 1, async ({ programs }) => cluster && askForecast(programs, dir)),
+  ]);
+  const expansions = jobs.map(({ job }, i) => {
+    const own = checked?.problems.filter((each) => each.level !== 'unchecked' && (each.job ?? jobs[0]!.job.name) === job.name) ?? [];
+    return expansionOf(
+      job,
+      forecasts[i],
+      own.map((problem) => describeLocated({ ...problem, level: undefined })),
+    );
+  });
+  return isDirectory(path) ? expansions.map((each, i) => ({ job: jobs[i]!.job.name, ...each })) : expansions[0]!;
+}
+
+function expansionOf(job: Job, forecast: JobForecast | undefined, problems: string[]): Expansion {
   const tasks = job.order.map((name) => {
     const task = job.tasks[name]!;
     return {
@@ -55,7 +78,7 @@ function expansionOf(job: Job, forecast: JobForecast | undefined): Expansion {
       ...(forecast ? { forecast: forecast[name]! } : {}),
     };
   });
-  const warnings = forecast ? forecastWarnings(forecast) : [];
+  const warnings = [...problems, ...(forecast ? forecastWarnings(forecast) : [])];
   return { ...(warnings.length > 0 && { warnings }), tasks, pipes: describePipes(job) };
 }
 

@@ -2,52 +2,34 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, Option } from 'commander';
 import { shellWord } from '../../../services/base/shell-words.ts';
-import { timetableOf } from '../../../services/base/timetable.ts';
-import type { Job } from '../../../services/fuxi/core/document/job.ts';
-import { describeParameters, OVERLAPS } from '../../../services/fuxi/core/document/run-fields.ts';
-import { onChangeOf, watchedDays } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
+import { OVERLAPS } from '../../../services/fuxi/core/document/run-fields.ts';
+import { onChangeOf } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
 import { triggerId } from '../../../services/fuxi/trigger-contract.ts';
-import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
-import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
-import { shennongOf } from '../../connect/shennong.ts';
-import { onTemporal, pageUrlInWebUi, type Temporal, withTemporal } from '../../connect/temporal.ts';
-import { withSources } from '../../repair/sources.ts';
-import { watchProblem } from '../../repair/watch-problem.ts';
-import {
-  applySchedule,
-  findSchedule,
-  JOB_WORKFLOW_TYPE,
-  type JobSchedule,
-  jobSchedules,
-  lastRunMs,
-  scheduleHandle,
-  timesWithoutRun,
-} from '../../temporal/job-schedules.ts';
+import { onTemporal, type Temporal } from '../../connect/temporal.ts';
+import { findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule, jobSchedules, scheduleHandle } from '../../temporal/job-schedules.ts';
 import { isPausedByRestore, resumeSchedule } from '../../temporal/paused-work.ts';
 import { hasEnded, quotedForQuery, runStatus } from '../../temporal/running-workflows.ts';
-import { planScheduleChange } from '../../temporal/skipped-runs.ts';
-import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
+import { say } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
-import { ask } from '../../terminal/ask.ts';
-import { quantity } from '../../terminal/units.ts';
 import { SKIPPED_RUNS_NOTICE } from '../backup/paused-view.ts';
+import { expandDirectories } from '../repository/find-files.ts';
 import { type StartOptions, startAndFollow, withWaitOptions } from '../shared/start-workflow.ts';
 import { verb } from '../shared/verb.ts';
 import { followJob } from './follow-job.ts';
-import { registerBackfill, startBackfill } from './job-backfill.ts';
+import { applyFiles, reportSkippedRuns } from './job-apply.ts';
+import { registerBackfill } from './job-backfill.ts';
 import type { DocumentTransform } from './job-document.ts';
-import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption, withUser } from './job-values.ts';
+import { type JsonObject, type ValueOptions, withSetOption } from './job-values.ts';
 import { controllableSchedule } from './may-control.ts';
-import { assertSchedulesAllowed, runnableSchedule } from './runnable-schedule.ts';
-import { backfillCommand, describeSchedule, type ScheduleView, scheduleTable, scheduleView } from './schedule-view.ts';
-import { type PreparedJob, prepareJob } from './send-job.ts';
+import { runnableSchedule } from './runnable-schedule.ts';
+import { describeSchedule, type ScheduleView, scheduleTable, scheduleView } from './schedule-view.ts';
 
 interface ScheduleOptions extends VerbOptions, ValueOptions {
   overlap?: string;
   catchUp?: string;
 }
 
-/** How long to wait for Temporal to start a run, and for Shennong to list the notification recipients. */
+/** How long to wait for Temporal to start a run. */
 const WAIT_MS_MAX = 5_000;
 
 /** `feitian job schedule`, `apply` and `schedules …`: jobs as Temporal Schedules. `described` is Temporal's description of a schedule. */
@@ -68,23 +50,19 @@ export function registerSchedules(job: Command): void {
       const given = Object.entries({ cron, overlap, catchUp }).filter(([, value]) => value !== undefined);
       const withTimes: DocumentTransform = (document) =>
         given.length === 0 ? document : { ...document, schedule: { ...(document.schedule as JsonObject), ...Object.fromEntries(given) } };
-      return applyFile(file, options, withTimes);
+      return applyFiles([file], options, withTimes).then(([applied]) => applied!);
     }, describeSchedule);
 
   withSetOption(
-    verb(job, 'apply <files...>', 'make or change the schedules that documents have in "schedule"', 'feitian job apply jobs/*.yaml'),
+    verb(
+      job,
+      'apply <files...>',
+      'make or change the schedules that documents have in "schedule"; if one is invalid, none is applied',
+      'feitian job apply jobs/*.yaml',
+      'feitian job apply jobs',
+    ),
   ).answer(
-    async (files: string[], options: ScheduleOptions) => {
-      const applied: ScheduleView[] = [];
-      for (const file of files) {
-        const rejectDuplicate: DocumentTransform = (document) => {
-          if (!applied.some(({ name }) => name === document.name)) return document;
-          throw new UsageError(`${file} is not applied, nor are the files after it: an earlier one has the name ${document.name} too`);
-        };
-        applied.push(await applyFile(file, options, rejectDuplicate));
-      }
-      return applied;
-    },
+    async (paths: string[], options: ScheduleOptions) => applyFiles(await expandDirectories(paths), options),
     (applied) => applied.map(describeSchedule).join('\n'),
   );
 
@@ -136,77 +114,6 @@ export function registerSchedules(job: Command): void {
     },
     ({ name }) => `the schedule of ${name} is removed`,
   );
-}
-
-async function applyFile(file: string, options: ScheduleOptions, withTimes: DocumentTransform): Promise<ScheduleView> {
-  const { dir } = options;
-  assertSchedulesAllowed(await readClusterFile(dir));
-  const sent = await prepareJob(file, dir, (written) => {
-    const document = withParametersAndDate(withTimes(written), options);
-    if (!document.schedule) throw new UsageError(`${file} has no "schedule"; give the times with: feitian job schedule FILE "15 2 * * *"`);
-    if (document.trial || document.promotes)
-      throw new UsageError(`${file} has "trial" or "promotes", which are for a single run; remove that`);
-    if (document.date !== undefined) throw new UsageError(`${file} has a "date", which all runs would have; remove it`);
-    return document;
-  });
-  return applyJob(sent, options);
-}
-
-/** Creates or replaces a schedule. New times can skip runs (`leftOut`) or add an extra one (`repeated`); the user is told of both. */
-export async function applyJob(sent: PreparedJob, options: VerbOptions): Promise<ScheduleView> {
-  const { dir } = options;
-  const applied = await withTemporal(dir, async (client, cluster) => {
-    const name = sent.document.name as string;
-    const before = await findSchedule(client, name);
-    if (onChangeOf(sent.document)) await assertWatchable(client, dir, sent.document);
-    const { leftOut = [], repeated, kept = [] } = before ? await planScheduleChange(client, before, sent.document) : {};
-    // If the schedule is paused, report its skipped runs now, because Temporal cannot list the old schedule's times after the change.
-    if (before?.described.state.paused) await reportSkippedRuns(client, before);
-    const memo = { source: sent.source, ...(kept.length > 0 ? { leftOut: kept } : {}) };
-    await applySchedule(client, await withUser(sent.document, cluster, false), memo, pageUrlInWebUi(cluster, 'calendar', { job: name }));
-    const values = describeParameters(before?.document.parameters as object | undefined);
-    if (before) process.stderr.write(`feitian: this replaces the schedule of ${name}${values === '' ? '' : `, which had ${values}`}\n`);
-    const schedule = (await findSchedule(client, name))!;
-    if (repeated) say(`feitian: ${name} has run at its old time already, and the change adds a run at ${repeated}`);
-    if (leftOut.length > 0) await offerBackfill(client, schedule, leftOut, options);
-    return schedule;
-  });
-  await warnIfNoRecipients(dir, applied.document);
-  return scheduleView(applied);
-}
-
-function assertWatchable(client: Client, dir: string, document: JsonObject): Promise<void> {
-  return withSources(client, dir, async ({ jobAt }) => {
-    const jobs: Job[] = [];
-    for (const day of watchedDays(document, Date.now())) jobs.push(await jobAt(document, day));
-    const problem = watchProblem(document, jobs);
-    if (problem) throw new UsageError(`${document.name} is not applied: ${problem}`);
-  });
-}
-
-async function offerBackfill(client: Client, schedule: JobSchedule, dates: string[], { json }: VerbOptions): Promise<void> {
-  const { name } = schedule;
-  const why = `the change leaves out ${quantity(dates.length, 'run')} of ${name}, because the new time ${dates.at(-1)} has passed`;
-  process.stderr.write(withNpxPrefix(`feitian: ${why}; to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}\n`));
-  if (!json && /^y(es)?$/.test((await ask('Do that now? [y/N]')) ?? '')) await startBackfill(client, schedule, dates, 1);
-}
-
-async function warnIfNoRecipients(dir: string, { name, quotaGroup = 'default' }: JsonObject): Promise<void> {
-  const answer = await withClusterConnection(dir, (connection) => shennongOf(connection).teams({}, { timeoutMs: WAIT_MS_MAX })).catch(
-    () => undefined,
-  );
-  if (!answer || answer.teams.some(({ group }) => groupsAbove(quotaGroup as string).includes(group))) return;
-  process.stderr.write(withNpxPrefix(`feitian: nobody is told if ${name} fails; see: feitian job notify --help\n`));
-}
-
-/** Reports the runs that were skipped during a pause, and the command that backfills them. */
-async function reportSkippedRuns(client: Client, schedule: JobSchedule): Promise<void> {
-  const { name, document } = schedule;
-  const timetable = timetableOf(document);
-  const dates = (await timesWithoutRun(client, schedule, lastRunMs(schedule), Date.now())).map((ms) => timetable.dateAt(ms));
-  if (dates.length === 0) return;
-  const advice = `to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}`;
-  process.stderr.write(withNpxPrefix(`feitian: the pause leaves out ${quantity(dates.length, 'run')} of ${name}; ${advice}\n`));
 }
 
 async function list(client: Client): Promise<ScheduleView[]> {

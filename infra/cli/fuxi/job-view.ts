@@ -6,11 +6,13 @@ import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { describeMirror, mirrorCells } from '../../../services/fuxi/core/job-master/mirror-tables.ts';
 import { plainNotes } from '../../../services/fuxi/core/job-master/warnings.ts';
 import type { JobProgress, JobResult } from '../../../services/fuxi/progress-contract.ts';
+import type { Revision } from '../../../services/fuxi/repository-contract.ts';
+import { describeRevision } from '../../../services/fuxi/repository-contract.ts';
 import type { ListedJob } from '../../operations/job-list.ts';
 import { timeOfTask } from '../../operations/task-time.ts';
 import { describeFailure, type JobFailure } from '../../temporal/failure.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
-import { sanitizeText } from '../../terminal/sanitize.ts';
+import { sanitizeLine, sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs, formatTime, quantity } from '../../terminal/units.ts';
 
@@ -24,6 +26,8 @@ export interface JobStatus {
   ui?: string;
   /** Address of the job's page. */
   page?: string;
+  /** Set if `feitian apply` has made its schedule. */
+  repository?: Revision | undefined;
   /** Absent when no worker answers. */
   progress?: JobProgress;
   failure?: JobFailure;
@@ -68,6 +72,7 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   for (const [task, rows] of Object.entries(job.values ?? {}))
     for (const row of rows) lines.push(`result   ${task}: ${describeValues(row)}`);
   if (job.ui) lines.push(`web      ${job.ui}`);
+  if (job.repository) lines.push(`from     ${sanitizeLine(describeRevision(job.repository))}`);
   if (job.page) lines.push(`page     ${job.page}`);
   for (const note of plainNotes(progress)) lines.push(`note     ${note}`);
   if (progress && Object.keys(progress.tasks).length > 0) lines.push('', taskTable(progress, nowMs));

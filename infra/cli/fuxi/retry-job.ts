@@ -36,7 +36,7 @@ export async function prepareRetry(temporal: Temporal, id: string, { dir, progra
   const document = present.state === 'changed' && chosen === 'new' ? await uploadNewPrograms(temporal, present.packed, dir) : job.document;
   const fresh = from === undefined ? wasFresh : [from];
   return {
-    ...job,
+    source: document === job.document ? job.source : withoutRevision(job),
     document: { ...(refusal ? forNewRun(document, run) : { ...document, retryOf: run.runId }), ...(fresh ? { fresh } : {}) },
   };
 }
@@ -48,8 +48,11 @@ export async function prepareRunAgain(temporal: Temporal, id: string, { dir, pro
   const { job, present } = await loadSubmittedJob(temporal, run);
   if (present.state === 'same' || program === 'old') return { ...job, document: forNewRun(job.document, run) };
   if (present.state === 'unknown') throw noPrograms(present.why);
-  return { ...job, document: forNewRun(await uploadNewPrograms(temporal, present.packed, dir), run) };
+  return { source: withoutRevision(job), document: forNewRun(await uploadNewPrograms(temporal, present.packed, dir), run) };
 }
+
+/** Other programs are not those of the run's commit. */
+const withoutRevision = ({ source }: PreparedJob): JobSource | undefined => source && { ...source, repository: undefined };
 
 async function uploadNewPrograms({ client }: Temporal, packed: PackedPrograms, dir: string): Promise<JsonObject> {
   const document = await uploadPrograms(packed, dir);

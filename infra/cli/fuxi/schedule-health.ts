@@ -2,9 +2,9 @@ import type { Client } from '@temporalio/client';
 import { shellWords } from '../../../services/base/shell-words.ts';
 import type { HealthProblem } from '../../operations/health.ts';
 import { clientSchedules, type JobSchedule, jobSchedules } from '../../temporal/job-schedules.ts';
-import { BUFFER_MAX, isBufferFull, skippedRuns } from '../../temporal/skipped-runs.ts';
+import { BUFFER_MAX, backfillCommand, isBufferFull, skippedRuns } from '../../temporal/skipped-runs.ts';
 import { formatCount } from '../../terminal/units.ts';
-import { backfillCommand, scheduleView } from './schedule-view.ts';
+import { scheduleView } from './schedule-view.ts';
 
 /** For `feitian health`: finds scheduled runs that were skipped or wait for the previous run, also in schedules made by other Temporal clients. */
 export async function scheduleProblems(client: Client): Promise<HealthProblem[]> {

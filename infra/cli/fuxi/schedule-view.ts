@@ -1,8 +1,13 @@
 /** Formats job schedules for `feitian job schedules`. `described` is Temporal's description of a schedule. */
+
 import { localTime } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { onChangeOf } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
+import type { Revision } from '../../../services/fuxi/repository-contract.ts';
+import { describeRevision, revisionIn } from '../../../services/fuxi/repository-contract.ts';
+import { append } from '../../repair/append.ts';
 import { CANNOT_WATCH, HOW_TO_TAKE_OVER, type JobSchedule } from '../../temporal/job-schedules.ts';
 import { BUFFER_MAX } from '../../temporal/skipped-runs.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatCount, quantity } from '../../terminal/units.ts';
 
@@ -15,6 +20,7 @@ export interface ScheduleView {
   problem?: string;
   timezone: string;
   paused: boolean;
+  repository?: Revision | undefined;
   /** Next run times, in the schedule's time zone. */
   next: string[];
   last?: { id: string; status: string };
@@ -28,7 +34,7 @@ export interface ScheduleView {
 
 const NEXT_MAX = 3;
 
-export function scheduleView({ name, document, described: { info, state, raw } }: JobSchedule): ScheduleView {
+export function scheduleView({ name, document, described: { info, state, raw, action } }: JobSchedule): ScheduleView {
   const { schedule, timezone = 'UTC' } = document as { schedule?: { cron: string }; timezone?: string };
   return {
     name,
@@ -37,15 +43,13 @@ export function scheduleView({ name, document, described: { info, state, raw } }
     ...(state.paused && (state.note?.startsWith(CANNOT_WATCH) || state.note?.endsWith(HOW_TO_TAKE_OVER)) ? { problem: state.note } : {}),
     timezone,
     paused: state.paused,
+    repository: revisionIn(action.memo),
     next: state.paused ? [] : info.nextActionTimes.slice(0, NEXT_MAX).map((time) => localTime(timezone, time.getTime())),
     missed: info.numActionsMissedCatchupWindow,
     skipped: info.numActionsSkippedOverlap,
     dropped: Number(raw.info?.bufferDropped ?? 0),
   };
 }
-
-export const backfillCommand = (name: string, from: string, to: string): string =>
-  `job schedules backfill ${name} --from ${from} --to ${to}`;
 
 const readableDate = (date: string): string => date.replace('T', ' ');
 
@@ -68,5 +72,8 @@ export function scheduleTable(schedules: readonly ScheduleView[]): string {
     ...(skipped > 0 ? [`${name} has left out ${quantity(skipped, 'run')} because the one before had not ended`] : []),
     ...(dropped > 0 ? [`${name} has left out ${quantity(dropped, 'run')} because ${formatCount(BUFFER_MAX)} were waiting already`] : []),
   ]);
-  return [renderTable(['job', 'schedule', 'time zone', 'next', 'last run', 'status'], rows), ...leftOut].join('\n');
+  const byRevision = new Map<string, string[]>();
+  for (const { name, repository } of schedules) if (repository) append(byRevision, sanitizeLine(describeRevision(repository)), name);
+  const origins = [...byRevision].map(([revision, names]) => `from ${revision}: ${names.join(', ')}`);
+  return [renderTable(['job', 'schedule', 'time zone', 'next', 'last run', 'status'], rows), ...origins, ...leftOut].join('\n');
 }

@@ -5,6 +5,7 @@ import type { Client } from '@temporalio/client';
 import { formatBytes } from '../../../services/base/units.ts';
 import { withoutOrder } from '../../../services/fuxi/core/reuse/file-order.ts';
 import type { ProjectFile } from '../../../services/fuxi/project-contract.ts';
+import type { Revision } from '../../../services/fuxi/repository-contract.ts';
 import { readClusterFile, withPangu } from '../../connect/cluster.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
 import { findVisibleSchedule } from '../../temporal/visible-schedule.ts';
@@ -21,6 +22,7 @@ export interface JobSource {
   directory: string;
   /** Absent for standard input. */
   file?: string;
+  repository?: Revision | undefined;
 }
 
 export interface PreparedJob {

@@ -3,13 +3,23 @@ import type { Client, WorkflowHandle } from '@temporalio/client';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { packDescriptor } from '../../../services/dayu/client.ts';
 import type { Application } from '../../../services/dayu/contract.ts';
+import { withPlaceholderParameters } from '../../../services/fuxi/core/document/placeholders.ts';
+import { PIPELINE_GATE } from '../../../services/fuxi/repository-contract.ts';
 import { teamDirectory } from '../../../services/zhongkui/owners-contract.ts';
 import { callerOf } from '../../connect/caller.ts';
 import { readClusterFile, withClusterConnection, withPangu } from '../../connect/cluster.ts';
 import { claimName } from '../../connect/ownership.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
 import { type Temporal, withTemporal } from '../../connect/temporal.ts';
-import { deploymentOf, readVersions, type StoredVersion, setCurrentVersion, versionPath } from '../../pipelines/versions.ts';
+import {
+  deployedJobOf,
+  deploymentOf,
+  isDeployedPipeline,
+  readVersions,
+  type StoredVersion,
+  setCurrentVersion,
+  versionPath,
+} from '../../pipelines/versions.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { findSchedule, JOB_WORKFLOW_TYPE, scheduleHandle } from '../../temporal/job-schedules.ts';
 import { OPEN_WORKFLOWS_QUERY } from '../../temporal/running-workflows.ts';
@@ -18,18 +28,15 @@ import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { sendRelease } from '../dayu/send-release.ts';
-import { applyJob } from '../fuxi/job-schedules.ts';
+import { applyJob, assertWatchable } from '../fuxi/job-apply.ts';
 import { type JsonObject, type ValueOptions, withParametersAndDate, withUser } from '../fuxi/job-values.ts';
 import { sendArchives } from '../fuxi/local-programs.ts';
 import { assertMayControl } from '../fuxi/may-control.ts';
 import type { ScheduleView } from '../fuxi/schedule-view.ts';
 import { type PreparedJob, uploadPrograms } from '../fuxi/send-job.ts';
 import { shortId, startWorkflow } from '../shared/start-workflow.ts';
-import { deployedHomeOf, deployedJobOf, descriptorOf, findService, requireDeployed } from './pipeline-service.ts';
+import { deployedHomeOf, descriptorOf, findService, requireDeployed } from './pipeline-service.ts';
 import { assertValid, type Pipeline, readPipeline } from './read-pipeline.ts';
-
-/** The rollout's health check. A worker is healthy once Temporal has registered its version, so no bake time is needed. */
-const GATE = { healthyWithinMs: 120_000, bakeMs: 0 };
 
 export interface DeployedPipeline {
   name: string;
@@ -45,19 +52,25 @@ export async function deployPipeline(entry: string, options: VerbOptions & Value
   const application = deploymentOf(name);
   const document = await withUser(withParametersAndDate(pipeline.documentFor(application), options), cluster, false);
   assertValid(document.schedule ? document : withPlaceholderParameters(document));
-  const service = await findService(dir, name);
-  if (!service) await withClusterConnection(dir, (connection) => claimName(connection, application));
   await withTemporal(dir, async (client) => {
-    await assertMayReplace({ client, cluster }, service, name);
-    const home = await chooseHome({ client, cluster }, service, name);
-    const release = await registerRelease(dir, pipeline, { document, source }, home);
+    await assertWatchable(client, dir, document);
+    const release = await uploadPipeline({ client, cluster }, dir, pipeline, document);
     const { user } = await callerOf(cluster);
     say(`feitian: starting the worker of ${name}`);
-    await waitForSuccess(await startRollout(client, shortId(application), { application, version: release, user, gate: GATE }));
+    await waitForSuccess(await startRollout(client, shortId(application), { application, version: release, user, gate: PIPELINE_GATE }));
     await setCurrentVersion(client, name, version);
     if (!document.schedule && (await removeSchedule(client, name))) say(`feitian: ${name} has no schedule any more`);
   });
   return { name, version, ...(document.schedule ? { schedule: await applyJob({ document, source }, options) } : {}) };
+}
+
+/** Nothing runs it until its release is rolled out. @returns the version of the release */
+export async function uploadPipeline(temporal: Temporal, dir: string, pipeline: Pipeline, document: JsonObject): Promise<string> {
+  const { name, source } = pipeline;
+  const service = await findService(dir, name);
+  if (!service) await withClusterConnection(dir, (connection) => claimName(connection, deploymentOf(name)));
+  await assertMayReplace(temporal, service, name);
+  return registerRelease(dir, pipeline, { document, source }, await chooseHome(temporal, service, name));
 }
 
 export async function removePipeline(
@@ -79,12 +92,6 @@ export async function removePipeline(
   return { name, removed: true };
 }
 
-/** Lets a document without a schedule pass validation: its required parameters get their values only when a run starts. */
-const withPlaceholderParameters = (document: JsonObject): JsonObject => ({
-  ...document,
-  parameters: Object.fromEntries(Object.entries(document.parameters ?? {}).map(([name, value]) => [name, value ?? name])),
-});
-
 async function assertMayReplace({ client, cluster }: Temporal, service: Application | undefined, name: string): Promise<void> {
   const schedule = await findSchedule(client, name);
   const deployed = service && deployedJobOf(service);
@@ -105,9 +112,6 @@ async function chooseHome({ client, cluster }: Temporal, service: Application | 
     throw new Error(`runs of ${name} need a version from outside the team ${team}; deploy it when they have ended`);
   return home;
 }
-
-const isDeployedPipeline = ({ name, pipeline }: JsonObject): boolean =>
-  (pipeline as JsonObject | undefined)?.taskQueue === deploymentOf(String(name));
 
 /** @returns the version of the release */
 async function registerRelease(dir: string, { name, version, code, programs }: Pipeline, job: PreparedJob, home: string): Promise<string> {

@@ -1,9 +1,9 @@
 /** A deployed pipeline as a service of Dayu. Its release also holds the job document of its runs. */
 import { ignoreCodes } from '../../../services/base/errors.ts';
-import { type Application, isPipelineRole } from '../../../services/dayu/contract.ts';
+import type { Application } from '../../../services/dayu/contract.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
-import { deploymentOf } from '../../pipelines/versions.ts';
+import { deployedJobOf, deploymentOf } from '../../pipelines/versions.ts';
 import type { PreparedJob } from '../fuxi/send-job.ts';
 import { assertName, shortHash } from './read-pipeline.ts';
 
@@ -24,12 +24,6 @@ export function descriptorOf(name: string, version: string, job: PreparedJob, ho
     stopGraceMs: STOP_MS_MAX,
   };
   return { name: deploymentOf(name), version: `${version}-${shortHash(JSON.stringify(worker))}`, roles: { worker } };
-}
-
-/** Undefined if the service is no pipeline, or was removed. */
-export function deployedJobOf({ releases, desired }: Application): PreparedJob | undefined {
-  const worker = releases.find(({ version }) => version === desired?.version)?.descriptor.roles.worker;
-  return worker && isPipelineRole(worker) ? JSON.parse(worker.environment.PIPELINE_JOB!) : undefined;
 }
 
 export const deployedHomeOf = ({ releases, desired }: Application): string =>

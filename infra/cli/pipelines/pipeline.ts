@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { onTemporal, type Temporal } from '../../connect/temporal.ts';
-import { readVersions, type Versions } from '../../pipelines/versions.ts';
+import { deployedJobOf, readVersions, type Versions } from '../../pipelines/versions.ts';
 import { action } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { renderTable } from '../../terminal/table.ts';
@@ -12,7 +12,7 @@ import { registerKeep } from '../shared/run-keeper.ts';
 import { withWaitOptions } from '../shared/start-workflow.ts';
 import { type Verb, verb } from '../shared/verb.ts';
 import { deployPipeline, removePipeline } from './deploy-pipeline.ts';
-import { deployedJobOf, STOP_MS_MAX } from './pipeline-service.ts';
+import { STOP_MS_MAX } from './pipeline-service.ts';
 import { runHere, startDeployed } from './run-pipeline.ts';
 
 type ListedPipeline = Versions & { name: string };

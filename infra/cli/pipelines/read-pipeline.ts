@@ -57,7 +57,7 @@ export interface Pipeline {
 }
 
 /** @param entry `FILE` or `FILE#EXPORT`. Errors: UsageError. */
-export async function readPipeline(entry: string, cluster: ClusterInfo): Promise<Pipeline> {
+export async function readPipeline(entry: string, cluster: ClusterInfo, plannedTeam?: string): Promise<Pipeline> {
   if (cluster.requireSubmitter)
     throw new UsageError('this cluster requires signed jobs, and a workflow has no key to sign them; use: feitian job submit FILE');
   const [file = '', chosen] = entry.split(/#(?=[\w$]+$)/);
@@ -75,7 +75,7 @@ export async function readPipeline(entry: string, cluster: ClusterInfo): Promise
   const mentioned = await mentionedPrograms(compiled.sources, findProject(config.project, directory, { mayBeImplied: true }).directory);
   // Any step may be a command that needs the project's libraries.
   const tasks = config.project === undefined ? mentioned : { ...mentioned, command: { run: { command: [] } } };
-  const team = (await commandPrincipal(cluster))?.team;
+  const team = (await commandPrincipal(cluster))?.team ?? plannedTeam;
   const programs = await packPrograms({ tasks, requirements: config.requirements, project: config.project }, directory, cluster.name, {
     home: team && teamDirectory(team),
     source: 'pipeline',

@@ -3,6 +3,7 @@ import { describeParameters } from '../../../services/fuxi/core/document/run-fie
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { whyNotRerun } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
+import { describeRevision, revisionIn } from '../../../services/fuxi/repository-contract.ts';
 import { whyNoTrial } from '../../../services/fuxi/trials-contract.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
 import { workflowRunUrl } from '../../connect/temporal.ts';
@@ -58,7 +59,7 @@ export async function renderSummary({ client, cluster, kuafu }: Viewer, { descri
   const later = latest?.runId !== runId && latest;
   const isPromoted = isTrial && later && later.status.name === 'COMPLETED' && (await jobDocumentOf(client, later)).promotes === runId;
   const tense = isPromoted ? 'Promoted to' : document.trial || isPromotable ? 'A promotion would' : isOpen ? 'Will' : 'Did not';
-  const exports = progress?.exports ?? [];
+  const [exports, revision] = [progress?.exports ?? [], revisionIn(described.memo)];
   return [
     inRow(
       phase ? badge(phase === 'paused' || phase === 'waiting' ? 'waiting' : 'running', phase) : statusBadge(status),
@@ -79,6 +80,7 @@ export async function renderSummary({ client, cluster, kuafu }: Viewer, { descri
       Time: formatMs((closeTime?.getTime() ?? Date.now()) - startTime.getTime()),
       User: user,
       Group: group,
+      Repository: revision && describeRevision(revision),
       'Waits for': isOpen && lines(progress?.waitsFor ?? []),
       After: lines((progress?.after ?? []).map(({ workflowId: id, runId: run }) => link(pageUrl('job', { id, run }), id))),
       [isPublished ? (undoneMs ? 'Had published' : 'Published') : `${tense} publish`]: outputs,

@@ -35,6 +35,7 @@ const ROWS: Row[] = [
   ['fuxiJob fuxiForecast', JOB, 'member', 'member', 'member'],
   ['fuxiBackfill fuxiBackfillPlan', { job: JOB }, 'member', 'member', 'member'],
   ['fuxiDiff fuxiUndo odpsPurge', { job: 'report-1', quotaGroup: 'sales' }, 'member', 'member', 'member'],
+  ['fuxiApply fuxiApplyPlan', { quotaGroup: 'sales' }, 'member', 'member', 'member'],
   ['fuxiRepair', { jobs: [{ document: JOB }] }, 'member', 'member', 'member'],
   ['fuxiReport fuxiTrigger', JOB, 'cluster', 'member', 'member'],
   ['fuxiTask', { job: JOB }, 'cluster', 'member', 'member'],

@@ -50,7 +50,7 @@ export function refuseClashingOutputs(document: UsableDocument, tasks: Record<st
   }
 }
 
-function loadsOverlap(a: TableDestination, b: TableDestination): boolean {
+export function loadsOverlap(a: TableDestination, b: TableDestination): boolean {
   const differs = Object.entries(a.partition ?? {}).some(([column, value]) => (b.partition?.[column] ?? value) !== value);
   return !differs || keepsRows(a) || keepsRows(b);
 }

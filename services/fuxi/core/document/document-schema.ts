@@ -324,7 +324,7 @@ export const jobSchema = z.strictObject({
     'The job reads production, and publishes nothing until it is promoted. Written by `--trial`. Default: false',
   ),
   readsTrials: optional(
-    z.array(z.guid()).max(1_000),
+    z.array(z.string().regex(/^[\w-]{1,100}$/, 'must be the run id of a trial')).max(1_000),
     'The run ids of other trials, whose outputs this trial reads in place of the published ones. Written by `feitian plan --try`.',
   ),
   selection: optional(

@@ -5,6 +5,7 @@
 import type { Problem } from '../../../base/problems.ts';
 import { dateOf, localMsOf, type Timetable } from '../../../base/timetable.ts';
 import { FuxiError, type InstanceValues } from '../../contract.ts';
+import type { JsonObject } from '../schedule/job-dates.ts';
 import { valueText } from './for-each.ts';
 
 const PLACEHOLDER = /\{(\{[A-Za-z_][^{}\s]*\})\}|(?<!\$)\{([A-Za-z_]\w*)([+-]\d+[A-Za-z]*)?(?::([^{}\s][^{}]*))?\}/g;
@@ -152,4 +153,10 @@ export const variablesOf = (values: PlaceholderValues): Record<string, string> =
   FEITIAN_DATE: fillText('{date}', values),
   FEITIAN_HOUR: fillText('{hour}', values),
   ...Object.fromEntries(Object.entries(values.parameters).map(([name, value]) => [variableOf(name), String(value)])),
+});
+
+/** Lets a document without a schedule pass validation: its required parameters get their values only when a run starts. */
+export const withPlaceholderParameters = (document: JsonObject): JsonObject => ({
+  ...document,
+  parameters: Object.fromEntries(Object.entries(document.parameters ?? {}).map(([name, value]) => [name, value ?? name])),
 });

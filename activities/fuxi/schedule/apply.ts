@@ -1,0 +1,42 @@
+import { ApplicationFailure } from '@temporalio/activity';
+import { describeProblems, schemaProblems } from '../../../services/base/problems.ts';
+import type { Repair } from '../../../services/fuxi/backfill-contract.ts';
+import type { ApplyPlan, ApplyRequest, BegunApply, Rename } from '../../../services/fuxi/repository-contract.ts';
+import { applyRequestSchema } from '../../../services/fuxi/repository-contract.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
+import { refuse } from '../failures.ts';
+
+export interface ApplyServices {
+  /** All are idempotent. Failures: InvalidJob, PermissionDenied. */
+  repositories: {
+    plan(request: ApplyRequest): Promise<ApplyPlan>;
+    /** Another failure: PlanOutdated. */
+    begin(request: ApplyRequest): Promise<BegunApply>;
+    /** @returns notes for the user */
+    write(request: ApplyRequest): Promise<string[]>;
+    /** @returns the open runs that still have a former name */
+    finishRenames(renames: Rename[]): Promise<string[]>;
+    planRepair(request: ApplyRequest): Promise<Repair>;
+  };
+}
+
+/** The activities of `fuxiApply` and `fuxiApplyPlan`. */
+export function createApplyActivities({ repositories }: ApplyServices) {
+  return {
+    planApply: (request: unknown): Promise<ApplyPlan> => withRequest(request, repositories.plan),
+    beginApply: (request: unknown): Promise<BegunApply> => withRequest(request, repositories.begin),
+    writeSchedules: (request: unknown): Promise<string[]> => withRequest(request, repositories.write),
+    planApplyRepair: (request: unknown): Promise<Repair> => withRequest(request, repositories.planRepair),
+    /** Temporal retries it, so a wait of any length adds nothing to the history. */
+    async finishRenames(renames: Rename[]): Promise<void> {
+      const open = await withHeartbeats(() => repositories.finishRenames(renames));
+      if (open.length > 0) throw ApplicationFailure.create({ type: 'Waiting', message: open.join(', '), category: 'BENIGN' });
+    },
+  };
+}
+
+async function withRequest<Result>(given: unknown, work: (request: ApplyRequest) => Promise<Result>): Promise<Result> {
+  const { data, error } = applyRequestSchema.safeParse(given);
+  if (!data) throw refuse('InvalidJob', describeProblems(schemaProblems(error)));
+  return withHeartbeats(() => work(data));
+}

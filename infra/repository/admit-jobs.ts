@@ -1,0 +1,92 @@
+/** The first checks of a request: its documents, the caller's rights, and whose schedules it would replace. */
+
+import { assertOwnConnections, missingRight } from '../../activities/fuxi/admit/check-submitter.ts';
+import { selfAppendProblems } from '../../activities/fuxi/inputs/pending-tables.ts';
+import { messageOf } from '../../services/base/errors.ts';
+import type { Problem } from '../../services/base/problems.ts';
+import { formatBytes } from '../../services/base/units.ts';
+import { lineageProblems } from '../../services/fuxi/core/job-master/task-origins.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { onChangeOf, watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
+import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
+import { isDeclared } from '../../workflows/rights/decide.ts';
+import { isAdministrator } from '../../workflows/rights/needs.ts';
+import { isDeployedPipeline } from '../pipelines/versions.ts';
+import { findWatchProblem } from '../repair/watch-problem.ts';
+import { revisionOf } from '../temporal/job-schedules.ts';
+import { CONTROL, START } from '../temporal/workflow-access.ts';
+import type { RepositoryContext } from './context.ts';
+import type { Comparison } from './job-changes.ts';
+import { isOfRepository } from './job-changes.ts';
+import type { JobNode } from './job-graph.ts';
+import { compileJob } from './job-graph.ts';
+
+/** A schedule is one payload, which also has its times. */
+const DOCUMENT_BYTES_MAX = 1_900_000;
+const SINGLE_RUN_FIELDS = ['date', 'trial', 'promotes', 'selection'];
+
+/** @returns the jobs that are valid, and that the caller may run */
+export async function admitJobs(
+  context: RepositoryContext,
+  comparison: Comparison,
+): Promise<{ nodes: JobNode[]; problems: PlanProblem[] }> {
+  const [nodes, problems]: [JobNode[], PlanProblem[]] = [[], []];
+  for (const { document } of context.sent.jobs) {
+    const job = document.name;
+    const node = await compileJob(context, document, true);
+    const refusal = !Array.isArray(node) && whyNotRunnable(context, node);
+    if (Array.isArray(node)) problems.push(...node.map((problem): PlanProblem => ({ level: 'error', job, ...problem })));
+    else if (refusal) problems.push({ level: 'error', cause: 'rights', job, message: `you may not run this job: ${refusal}` });
+    else {
+      nodes.push(node);
+      const found = [
+        ...lineageProblems(node.resolved),
+        ...selfAppendProblems(node.resolved),
+        ...(await scheduleProblems(context, document)),
+      ];
+      problems.push(...found.map((problem): PlanProblem => ({ level: 'error', job, ...problem })));
+    }
+  }
+  return { nodes, problems: [...problems, ...ownerProblems(context, comparison)] };
+}
+
+export function whyNotRunnable({ caller, sources }: RepositoryContext, { document, job, resolved }: JobNode): string | undefined {
+  try {
+    assertOwnConnections(resolved);
+    if (!caller?.areJobsChecked || isAdministrator(caller)) return undefined;
+    // A new pipeline's task queue becomes its team's only with the upload.
+    const checked = isDeployedPipeline(document) ? { ...document, pipeline: undefined } : document;
+    return sources.refusal(START, checked) ?? missingRight(caller, resolved, onChangeOf(document) ? watchedInputs(document, job) : []);
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+async function scheduleProblems({ sources }: RepositoryContext, document: JsonObject): Promise<Problem[]> {
+  if (!document.schedule) return [];
+  const problems = SINGLE_RUN_FIELDS.filter((path) => document[path]).map((path) => ({ path, message: 'is for a single run; remove it' }));
+  if (Buffer.byteLength(JSON.stringify(document)) > DOCUMENT_BYTES_MAX)
+    problems.push({ path: 'tasks', message: `have more than ${formatBytes(DOCUMENT_BYTES_MAX)} with their queries; divide the job` });
+  const { workflow = '' } = (document.pipeline ?? {}) as { workflow?: string };
+  if (isDeclared(workflow)) problems.push({ path: 'pipeline', message: `${workflow} is a workflow type of Feitian; choose another name` });
+  const message = onChangeOf(document) && (await findWatchProblem(sources, document));
+  return message ? [...problems, { path: 'schedule.onChange', message }] : problems;
+}
+
+export function ownerProblems({ request: { repository }, sources }: RepositoryContext, { changes, others }: Comparison): PlanProblem[] {
+  return changes.flatMap(({ job, stored, former, document, isPipeline }) => {
+    const problem = (message: string, cause?: 'rights'): PlanProblem => ({ level: 'error', cause, job, path: 'name', message });
+    if (document?.schedule && others.some(({ name }) => name === job))
+      return problem('a schedule that you may not see has this name; choose another', 'rights');
+    return (stored ? [stored, ...former] : former).flatMap((schedule) => {
+      const [{ name }, owner, refusal] = [schedule, revisionOf(schedule), sources.refusal(CONTROL, schedule.document)];
+      if (refusal) return problem(`you may not change the schedule of ${name}: ${refusal}`, 'rights');
+      if (isPipeline && !isDeployedPipeline(schedule.document))
+        return problem(`a job that is no pipeline has the schedule ${name}; set another "config.name"`);
+      if (!repository || !owner || isOfRepository(schedule, repository)) return [];
+      return problem(
+        `the schedule of ${name} belongs to the repository ${owner.name} of the quota group ${owner.quotaGroup}; to move the job, remove it there first`,
+      );
+    });
+  });
+}

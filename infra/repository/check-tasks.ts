@@ -1,0 +1,108 @@
+/** Reports the queries and loads of a job that would fail, and the tasks that can't be checked. */
+
+import type { Problem } from '../../services/base/problems.ts';
+import { withoutSql } from '../../services/datasets/duckdb/database.ts';
+import { usesConnection } from '../../services/fuxi/contract.ts';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { ownerOf } from '../../services/fuxi/core/document/job.ts';
+import { queryPathOf } from '../../services/fuxi/core/document/link-tables.ts';
+import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { runsUserCode } from '../../services/fuxi/core/document/task-options.ts';
+import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
+import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
+import { sqlTokens } from '../../services/odps/core/sql-tokens.ts';
+import { append } from '../repair/append.ts';
+import { outputChecker } from '../repair/check-outputs.ts';
+import type { ColumnFlow, Columns } from './column-flow.ts';
+import type { JobNode } from './job-graph.ts';
+import { isAwaited } from './job-graph.ts';
+import type { Planning } from './planning.ts';
+import { describeJob, mayBeInBrokenJob } from './planning.ts';
+
+export async function jobProblems(planning: Planning, flow: ColumnFlow, node: JobNode): Promise<PlanProblem[]> {
+  const { name: job, resolved } = node;
+  if (resolved.pipeline) return [{ level: 'unchecked', job, message: 'only a run shows the steps of a pipeline' }];
+  const [problems, unbound, unchecked]: [PlanProblem[], Task[], Map<string, string[]>] = [[], [], new Map()];
+  for (const task of resolved.order.map((name) => resolved.tasks[name]!)) {
+    const bound = await flow.ofTask(node, task.name);
+    const report = async (path: string, text: string | undefined): Promise<void> => {
+      const doubt = text && (await findDoubt(planning, node, task, bound));
+      if (text) problems.push({ level: doubt ? 'warning' : 'error', job, ...located({ path, message: text }, doubt) });
+    };
+    await report(queryPathOf(task), bound.problem);
+    if (task.load) await report(`tasks.${task.owner}.output`, (await flow.ofLoad(node, task.name)).problem);
+    for (const table of bound.missingTables.filter((each) => !mayBeInBrokenJob(planning, each)))
+      problems.push(missingTable(planning, node, task, table));
+    if (bound.isBound || bound.missingTables.length > 0) continue;
+    if (task.program.kind === 'sql') unbound.push(task);
+    const why =
+      task.program.kind === 'sql'
+        ? (bound.unknown[0] ?? 'the columns of the query or of its inputs are not known')
+        : usesConnection(task.program)
+          ? 'no outside database or bucket is asked'
+          : 'only a run shows what a program reads and gives';
+    if (!task.checksOf || !unbound.some(({ name }) => name === task.checksOf)) append(unchecked, why, task.name);
+  }
+  const syntax = await planning.services.sql.problems({ ...resolved, tasks: Object.fromEntries(unbound.map((task) => [task.name, task])) });
+  return [
+    ...problems,
+    ...syntax.map((problem): PlanProblem => ({ level: 'error', job, ...located(problem) })),
+    ...[...unchecked].map(
+      ([why, names]): PlanProblem => ({
+        level: 'unchecked',
+        job,
+        path: `tasks.${ownerOf(names[0]!)}`,
+        message: names.length > 1 ? `${why} (also ${briefly(names.slice(1))})` : why,
+      }),
+    ),
+  ];
+}
+
+/** DuckDB ends its message with the number and the text of the line. */
+function located({ path, message }: Problem, doubt?: string): Pick<PlanProblem, 'path' | 'message' | 'queryLine'> {
+  const line = path.endsWith('.run.sql') ? /(?:\nLINE| in line) (\d+)(?::|$)/.exec(message)?.[1] : undefined;
+  return {
+    path,
+    message: withoutSql(message) + (doubt ? `\nThat holds unless ${doubt}.` : ''),
+    queryLine: line ? Number(line) : undefined,
+  };
+}
+
+/** A program that a task waits for may change tables by itself. */
+const waitsForProgram = ({ job: { tasks } }: JobNode, { name }: Task): boolean =>
+  upstreamOf(tasks, name).some(({ needs = [] }) => needs.some((each) => runsUserCode(tasks[each]!.program)));
+
+/** Says why the next run may find other columns than those that were assumed. */
+async function findDoubt(planning: Planning, node: JobNode, task: Task, { assumed, tables }: Columns): Promise<string | undefined> {
+  if (tables.length > 0 && waitsForProgram(node, task)) return 'a task in "needs" changes the table';
+  for (const { job, task: name } of assumed) {
+    const [history, records] = [await planning.historyOf(job), await planning.recordsOf(job)];
+    const last = [...(records?.byOutput.values() ?? [])]
+      .filter((record) => record.task === name)
+      .sort((a, b) => b.publishedAtMs - a.publishedAtMs)[0];
+    const hasOtherInput = planning.affected.some((other) => planning.graph.before(job).includes(other.name));
+    if (!last || hasOtherInput || (await outputChecker(planning.sources, history!)(last)).length > 0)
+      return `the next run of ${describeJob(planning, planning.graph.named(job)!)} gives other columns than its last`;
+  }
+  return undefined;
+}
+
+function missingTable(planning: Planning, node: JobNode, task: Task, table: string): PlanProblem {
+  const sql = task.program.kind === 'sql' && !task.checksOf ? task.program.sql : '';
+  const token = sqlTokens(sql).find(({ value }) => [table, table.split('.').at(-1)].includes(value.toLowerCase()));
+  const at = {
+    job: node.name,
+    path: token || task.checksOf ? queryPathOf(task) : `tasks.${task.owner}.input`,
+    queryLine: token && sql.slice(0, token.start).split('\n').length,
+  };
+  if (planning.graph.writersOf({ sqlTable: table }).length > 0)
+    return { level: 'error', ...at, message: `there is no table ${table} yet, and it would be made from this task, which is a cycle` };
+  let creator = waitsForProgram(node, task) ? 'a task in "needs"' : undefined;
+  for (const other of planning.graph.nodes.filter(({ job }) => job.pipeline && node.job.after?.jobs.some((each) => isAwaited(each, job))))
+    creator = `the pipeline ${other.name}`;
+  return {
+    level: creator ? 'warning' : 'error',
+    ...at,
+    message: `there is no task or table ${table}, ${creator ? `unless ${creator} creates it` : 'and no document makes it'}`,
+  };
+}

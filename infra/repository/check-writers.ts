@@ -1,0 +1,159 @@
+/** Checks who writes each output: no two jobs replace one, no rename doubles rows, and no reader is left with an output that nobody renews. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { loadsOverlap } from '../../services/fuxi/core/document/clashing-outputs.ts';
+import { describeExport } from '../../services/fuxi/core/document/connection-fields.ts';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { isExport, outputModeOf } from '../../services/fuxi/core/document/job.ts';
+import { firstNameOf, formerNamesOf } from '../../services/fuxi/core/document/job-names.ts';
+import { groupAndName } from '../../services/fuxi/core/document/run-fields.ts';
+import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
+import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
+import { hasOtherWork } from '../../services/fuxi/repository-contract.ts';
+import type { OutputMode } from '../../services/fuxi/tables-contract.ts';
+import type { Output, Run } from '../../services/lineage/contract.ts';
+import { areOverlapping, isPath } from '../../services/lineage/core/locations.ts';
+import { outputsOfTask } from '../repair/job-outputs.ts';
+import { groupOf, maySee } from './context.ts';
+import type { JobNode } from './job-graph.ts';
+import { JobGraph, readsOnSomeDay } from './job-graph.ts';
+import type { Planning } from './planning.ts';
+import { describeJob, mayBeInBrokenJob } from './planning.ts';
+
+export async function writerProblems(planning: Planning): Promise<PlanProblem[]> {
+  const scheduled = planning.graph.nodes.filter(({ document }) => document.schedule);
+  const problems = [...clashes(planning, scheduled), ...orphans(planning), ...(await renamedPipelines(planning))];
+  for (const node of scheduled.filter(({ isSent }) => isSent))
+    problems.push(...sharedNames(node, scheduled), ...(await doubledAppends(planning, node, scheduled)));
+  return problems;
+}
+
+interface Write {
+  node: JobNode;
+  task: Task;
+  output: Output;
+}
+
+const writesOf = (node: JobNode, mode: OutputMode): Write[] =>
+  Object.values(node.job.tasks).flatMap((task) =>
+    outputsOfTask(node.job, task)
+      .filter(({ location }) => (task.load && isPath(location) ? 'replace' : outputModeOf(task)) === mode)
+      .map((output) => ({ node, task, output })),
+  );
+
+const at = ({ node, task }: Write): Pick<PlanProblem, 'job' | 'path'> => ({ job: node.name, path: `tasks.${task.owner}.output` });
+const targetOf = ({ task: { program }, output }: Write): string => (isExport(program) ? describeExport(program) : output.location);
+
+function clashes(planning: Planning, scheduled: readonly JobNode[]): PlanProblem[] {
+  const writes = scheduled.flatMap((node) => writesOf(node, 'replace'));
+  const overlap = ({ output: a }: Write, { output: b }: Write): boolean =>
+    areOverlapping(a.location, b.location) && loadsOverlap({ table: '', ...a }, { table: '', ...b });
+  // The request's jobs come first, so each pair is found at one of them.
+  return writes.flatMap((write, i) => {
+    const other = write.node.isSent && writes.find((each, j) => j > i && each.node !== write.node && overlap(write, each));
+    return other
+      ? {
+          level: 'error',
+          ...at(write),
+          message: `${describeJob(planning, other.node)} replaces ${targetOf(write)} too; give each its own output or partition`,
+        }
+      : [];
+  });
+}
+
+const namesOf = ({ job }: JobNode): string[] => [...formerNamesOf(job), job.name];
+
+/** Two jobs with one first name would replace each other's appended rows, and move each other's cursors. */
+function sharedNames(node: JobNode, scheduled: readonly JobNode[]): PlanProblem[] {
+  return scheduled.slice(scheduled.indexOf(node) + 1).flatMap((other) => {
+    const name = other.job.quotaGroup === node.job.quotaGroup && namesOf(node).find((each) => namesOf(other).includes(each));
+    const message = `${node.name} and ${other.name} both have or had the name ${name}, so they would share cursors and appended rows; only one job can have it`;
+    return name ? { level: 'error', cause: 'harm', job: node.name, path: node.job.renamedFrom ? 'renamedFrom' : 'name', message } : [];
+  });
+}
+
+const isSameSeries = ({ job: a }: JobNode, { job: b }: JobNode): boolean =>
+  a.quotaGroup === b.quotaGroup && firstNameOf(a) === firstNameOf(b);
+const workOf = ({ document: { tasks, parameters } }: JobNode): unknown[] => [tasks, parameters];
+
+/** Appended rows belong to a job's first name. A job that begins to append where another name has appended may be that job. */
+async function doubledAppends(planning: Planning, node: JobNode, scheduled: readonly JobNode[]): Promise<PlanProblem[]> {
+  const { changes, replaced } = planning;
+  if (isDeepStrictEqual(node.document.renamedFrom, []) || !changes.some((each) => each.job === node.name && hasOtherWork(each))) return [];
+  const problems: PlanProblem[] = [];
+  for (const write of writesOf(node, 'append')) {
+    const appends = (other: JobNode): boolean => writesOf(other, 'append').some((each) => targetOf(each) === targetOf(write));
+    const [before, after] = [
+      replaced.filter(appends),
+      scheduled.filter((other) => other !== node && appends(other) && maySee(planning, other.document)),
+    ];
+    if (before.some((other) => isSameSeries(other, node))) continue;
+    const report = (names: string[], group: string, severity: Pick<PlanProblem, 'level' | 'cause'>): void => {
+      const former = names.at(-1) === node.name ? names.slice(0, -1) : names;
+      const advice =
+        group !== node.job.quotaGroup
+          ? `keep its quota group ${group}`
+          : former.length === 0
+            ? 'remove "renamedFrom"'
+            : `write "renamedFrom: [${former.join(', ')}]"`;
+      const message = `${targetOf(write)} also gets or has rows under the name ${names[0]}. If that is the same job, its rows would be appended twice; ${advice}. If these are other rows, write "renamedFrom: []"`;
+      problems.push({ ...severity, ...at(write), message });
+    };
+    const same =
+      before.find((other) => !after.some((each) => isSameSeries(each, other))) ??
+      after.find((other) => !other.isSent && isDeepStrictEqual(workOf(other), workOf(node)));
+    const earlier = await findEarlierAppender(planning, write);
+    const beside = after.find(({ isSent }) => !isSent);
+    if (same) report(namesOf(same), same.job.quotaGroup, { level: 'error', cause: 'harm' });
+    else if (earlier) report([earlier.job], earlier.quotaGroup, { level: 'error' });
+    else if (beside) report(namesOf(beside), beside.job.quotaGroup, { level: 'warning' });
+  }
+  return problems;
+}
+
+/** A job without a document that has written the table. A batch has its first name, and so comes before lineage, which has its last. */
+async function findEarlierAppender(
+  planning: Planning,
+  { task, output: { location } }: Write,
+): Promise<Pick<Run, 'job' | 'quotaGroup'> | undefined> {
+  const { sources, graph, replaced } = planning;
+  if (!task.load) return undefined;
+  const batches = new Set((await sources.readTable(location))?.files.flatMap(({ batch }) => batch?.split(' ')[1] ?? []));
+  const appenders = [...batches].map(groupAndName).map(({ name, group = DEFAULT_GROUP }) => ({ job: name, quotaGroup: group }));
+  const { publishers } = await sources.lineage.publishersOf({ outputs: [{ location }] });
+  return [...appenders, ...publishers].find(
+    ({ job, quotaGroup }) =>
+      maySee(planning, { quotaGroup }) &&
+      ![...graph.nodes, ...replaced].some((other) => other.job.quotaGroup === quotaGroup && namesOf(other).includes(job)),
+  );
+}
+
+/** No document tells whether a pipeline appends. */
+async function renamedPipelines({ changes, sources }: Planning): Promise<PlanProblem[]> {
+  const added = changes.filter(({ kind, isPipeline, document }) => kind === 'new' && isPipeline && document!.renamedFrom === undefined);
+  for (const { job: old, stored } of added.length > 0 ? changes.filter(({ kind, isPipeline }) => kind === 'removed' && isPipeline) : []) {
+    const { records } = await sources.lineage.recordsOfJob({ job: old, quotaGroup: groupOf(stored!.document) });
+    const message = `if this is the pipeline ${old}, keep that name in "config.name", or its appends would be repeated. Otherwise add "renamedFrom: []" to "config"`;
+    if (records.some(({ output }) => !isPath(output.location)))
+      return added.map(({ job }) => ({ level: 'error', cause: 'harm', job, message }));
+  }
+  return [];
+}
+
+function orphans(planning: Planning): PlanProblem[] {
+  const { graph, replaced } = planning;
+  const former = new JobGraph(replaced.filter(({ name }) => !mayBeInBrokenJob(planning, name)));
+  return graph.nodes.flatMap((reader) =>
+    reader.inputs.flatMap((input): PlanProblem | [] => {
+      const [writer] = graph.writersOf(input).length > 0 ? [] : former.writersOf(input);
+      const output = writer?.outputs.find(({ location }) => readsOnSomeDay(input, location));
+      return output
+        ? {
+            level: 'warning',
+            job: reader.isSent ? reader.name : undefined,
+            message: `${writer!.name} no longer renews ${output.location}, which ${describeJob(planning, reader)} reads`,
+          }
+        : [];
+    }),
+  );
+}

@@ -1,0 +1,194 @@
+/**
+ * Follows columns from query to query, also across jobs and views. Each query is bound to empty tables that have the columns which its inputs will
+ * have once their jobs have run. Only a run shows the columns of a function, a command or a database, so those that it has last published stand in.
+ */
+
+import { describableQuery } from '../../activities/fuxi/admit/check-columns.ts';
+import type { TableColumn } from '../../services/datasets/contract.ts';
+import { DatasetError } from '../../services/datasets/contract.ts';
+import type { DeclaredInput } from '../../services/fuxi/core/document/declared-data.ts';
+import { tablesOf } from '../../services/fuxi/core/document/inputs.ts';
+import type { FileSource, SqlTableSource, Task } from '../../services/fuxi/core/document/job.ts';
+import { publishedOutput, readsDatabase } from '../../services/fuxi/core/document/job.ts';
+import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { REJECTED_COLUMNS } from '../../services/fuxi/files-contract.ts';
+import type { StoredRows, TableDestination } from '../../services/fuxi/tables-contract.ts';
+import { replacesAll } from '../../services/fuxi/tables-contract.ts';
+import { plainPath } from '../../services/lineage/core/locations.ts';
+import { schemaOfTable } from '../../services/odps/copies-contract.ts';
+import { jobTableName } from '../../services/odps/core/table-name.ts';
+import { describeColumnChanges } from '../../services/odps/loads/follow-program.ts';
+import { maySee } from './context.ts';
+import { readFileColumns } from './file-columns.ts';
+import type { JobNode } from './job-graph.ts';
+import { type JobGraph, readsOnSomeDay } from './job-graph.ts';
+import type { Planning } from './planning.ts';
+
+export interface Columns {
+  /** Undefined if they are unknown. */
+  columns?: readonly TableColumn[] | undefined;
+  /** Why they are unknown. Absent if the cause is a mistake, or has been named at an earlier task. */
+  why?: string;
+  /** The SQL tables that they follow from. */
+  tables: string[];
+  /** The outputs whose published columns have stood in. */
+  assumed: { job: string; task: string }[];
+}
+
+export interface BoundTask extends Columns {
+  /** It is a query, and was checked against the columns of all its inputs. */
+  isBound?: true;
+  /** What DuckDB says of the query. */
+  problem?: string | undefined;
+  missingTables: string[];
+  /** Why some of its inputs are unknown. */
+  unknown: string[];
+}
+
+export interface BoundLoad extends Columns {
+  problem?: string;
+}
+
+const UNKNOWN: Columns = { tables: [], assumed: [] };
+
+const originOf = (all: readonly Columns[]): Columns => ({
+  tables: [...new Set(all.flatMap(({ tables }) => tables))],
+  assumed: [...new Set(all.flatMap(({ assumed }) => assumed))],
+});
+
+const areSame = (a: readonly TableColumn[], b: readonly TableColumn[]): boolean => describeColumnChanges(a, b).length === 0;
+
+/** Call one method at a time: a task that is asked for while it is being bound is taken to be in a cycle. */
+export class ColumnFlow {
+  readonly #planning: Planning;
+  readonly #graph: JobGraph;
+  readonly #stored: ReadonlyMap<string, readonly TableColumn[]>;
+  /** Undefined while it is being bound. */
+  readonly #tasks = new Map<Task, BoundTask | undefined>();
+  readonly #loads = new Map<Task, BoundLoad>();
+
+  /** @param graph the jobs that write the tables @param stored the present columns, by table */
+  constructor(planning: Planning, graph: JobGraph, stored: ReadonlyMap<string, readonly TableColumn[]>) {
+    this.#planning = planning;
+    this.#graph = graph;
+    this.#stored = stored;
+  }
+
+  async ofTask(node: JobNode, name: string): Promise<BoundTask> {
+    const { task, stored } = node.tasks[name]!;
+    if (this.#tasks.has(task)) return this.#tasks.get(task)!;
+    this.#tasks.set(task, undefined);
+    const [inputs, missingTables]: [Record<string, Columns>, string[]] = [{}, []];
+    for (const [port, source] of Object.entries(tablesOf(task))) {
+      if ('task' in source)
+        inputs[port] = source.isRejected ? { ...UNKNOWN, columns: REJECTED_COLUMNS } : await this.ofTask(node, source.task);
+      else if ('files' in source) inputs[port] = await this.#ofFiles(node, task, port, source);
+      else {
+        const found = await this.#ofTable(source, stored[port]);
+        if (!found) missingTables.push(source.sqlTable);
+        inputs[port] = found ?? UNKNOWN;
+      }
+    }
+    const all = Object.values(inputs);
+    const bound = {
+      ...originOf(all),
+      missingTables,
+      unknown: all.flatMap(({ why }) => why ?? []),
+      ...(await this.#bind(node, task, inputs)),
+    };
+    this.#tasks.set(task, bound);
+    return bound;
+  }
+
+  /** The columns of a task's SQL table after its load. */
+  async ofLoad(node: JobNode, name: string): Promise<BoundLoad> {
+    const { task } = node.tasks[name]!;
+    if (!this.#loads.has(task)) this.#loads.set(task, await this.#load(task.load!, await this.ofTask(node, name)));
+    return this.#loads.get(task)!;
+  }
+
+  async #bind(node: JobNode, task: Task, inputs: Record<string, Columns>): Promise<Partial<BoundTask>> {
+    const sql = describableQuery(task);
+    if (sql !== undefined && Object.values(inputs).every(({ columns }) => columns?.length)) {
+      const tables = Object.fromEntries(Object.entries(inputs).map(([port, { columns }]) => [port, columns!]));
+      const described = await this.#planning.services.sql.describe({ ...task.program, sql }, tables);
+      if (described.columns || described.problem) return { ...described, isBound: true };
+    }
+    const columns = task.load && this.#stored.get(jobTableName(task.load.table));
+    if (columns) return { columns, assumed: [{ job: node.name, task: task.name }] };
+    const what = readsDatabase(task.program) ? 'a database' : maySee(this.#planning, node.document) ? `the task ${task.name}` : 'its input';
+    return task.program.kind === 'sql' ? {} : { why: `only a run shows the columns of ${what}` };
+  }
+
+  async #load(load: TableDestination, { columns, tables, assumed, why }: Columns): Promise<BoundLoad> {
+    const stored = this.#stored.get(jobTableName(load.table));
+    if (columns && stored && replacesAll(load) && areSame(stored, columns)) return { columns: stored, tables, assumed };
+    try {
+      const after = await this.#planning.services.sqlTables.columnsAfter(load, [...(columns ?? [])]);
+      return { columns: columns && after, tables, assumed, why };
+    } catch (error) {
+      if (!(error instanceof DatasetError)) throw error;
+      return { tables, assumed, problem: error.reason };
+    }
+  }
+
+  /** A task that is being bound, or that comes after one, writes too late for the present reader. */
+  #isPending({ job, tasks }: JobNode, name: string): boolean {
+    if (this.#tasks.get(tasks[name]!.task)) return false;
+    return upstreamOf(job.tasks, name).some((each) => this.#tasks.has(tasks[each.name]!.task) && !this.#tasks.get(tasks[each.name]!.task));
+  }
+
+  /** The tasks of jobs with a schedule come first. */
+  #writers(input: DeclaredInput, writes: (task: Task) => unknown): { node: JobNode; task: Task }[] {
+    return this.#graph
+      .writersOf(input)
+      .sort((a, b) => Number(!a.document.schedule) - Number(!b.document.schedule))
+      .flatMap((node) =>
+        Object.values(node.job.tasks)
+          .filter((task) => writes(task) && !this.#isPending(node, task.name))
+          .map((task) => ({ node, task })),
+      );
+  }
+
+  /** Undefined if the table does not exist, and no job would create it first. */
+  async #ofTable(source: SqlTableSource, rows: StoredRows | undefined): Promise<Columns | undefined> {
+    const name = jobTableName(source.sqlTable);
+    const stored: Columns | undefined = rows && {
+      tables: [name],
+      assumed: [],
+      ...(rows.isEmpty ? { why: `${name} has never had a row` } : { columns: rows.columns }),
+    };
+    if (source.at) return stored;
+    const loads: BoundLoad[] = [];
+    for (const { node, task } of this.#writers(source, ({ load }) => load && jobTableName(load.table) === name))
+      loads.push(await this.ofLoad(node, task.name));
+    if (loads.length > 0) {
+      const { columns, why } = loads.find((each) => !each.columns || !rows || !areSame(each.columns, rows.columns)) ?? stored!;
+      return { ...originOf([{ tables: [name], assumed: [] }, ...loads]), columns, why };
+    }
+    const [mirror] = this.#writers(source, ({ program }) => program.kind === 'mirror' && program.schema === schemaOfTable(name));
+    const [pipeline] = this.#graph.writersOf(source).filter(({ job }) => job.pipeline);
+    if (!mirror && !pipeline) return stored;
+    return {
+      ...(stored ?? { tables: [], why: `only a run shows whether the mirror copies ${name}` }),
+      assumed: [{ job: (mirror?.node ?? pipeline!).name, task: mirror?.task.name ?? '' }],
+    };
+  }
+
+  async #ofFiles(node: JobNode, task: Task, port: string, { files }: { files: FileSource[] }): Promise<Columns> {
+    const [first] = files as [FileSource];
+    const writers = this.#writers(
+      first,
+      (each) => publishedOutput(each) && readsOnSomeDay(first, plainPath(publishedOutput(each)!.directory)),
+    );
+    const written = writers.length === 1 && files.length === 1 ? await this.ofTask(writers[0]!.node, writers[0]!.task.name) : undefined;
+    // The types of CSV and JSON are inferred again, from the rows.
+    if (written?.columns && publishedOutput(writers[0]!.task)!.format === 'parquet')
+      return { ...originOf([written]), columns: written.columns };
+    if (written?.problem) return UNKNOWN;
+    const read = await readFileColumns(this.#planning, node, task.name, port);
+    const columns =
+      read.columns && (written?.columns?.map((column) => read.columns!.find(({ name }) => name === column.name) ?? column) ?? read.columns);
+    return { ...read, columns, tables: [], assumed: writers.map((writer) => ({ job: writer.node.name, task: writer.task.name })) };
+  }
+}

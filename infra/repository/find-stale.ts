@@ -1,0 +1,29 @@
+/** Applies the rules of the calendar and of `lineage` to a job's new document. */
+
+import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
+import type { StaleJob } from '../../services/fuxi/repository-contract.ts';
+import { outputChecker } from '../repair/check-outputs.ts';
+import type { JobRecords } from '../repair/check-periods.ts';
+import { checkPeriod } from '../repair/check-periods.ts';
+import type { JobHistory } from '../repair/job-history.ts';
+import { periodsIn, rangeOf } from '../repair/job-history.ts';
+import type { Sources } from '../repair/sources.ts';
+
+const REASONS_MAX = 3;
+
+export async function findStale(sources: Sources, job: string, history: JobHistory, records: JobRecords): Promise<StaleJob | undefined> {
+  const [periods, outputs, reasons] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const check = outputChecker(sources, history);
+  for (const unchecked of periodsIn(history, rangeOf(history, {}))) {
+    const { period, state, reasons: why } = await checkPeriod(sources, history, records, unchecked);
+    if (state === 'stale') periods.add(period);
+    for (const reason of state === 'stale' ? why : []) reasons.add(reason);
+    for (const record of records.byPeriod.get(period) ?? []) {
+      const { location } = record.output;
+      if (outputs.has(location) || isStepTable(location) || record.reasons.some(({ kind }) => kind === 'outputGone')) continue;
+      if (record.freshness === 'stale' || (await check(record)).some((finding) => finding.state === 'stale')) outputs.add(location);
+    }
+  }
+  if (periods.size + outputs.size === 0) return undefined;
+  return { job, periods: [...periods], outputs: [...outputs].sort(), reasons: [...reasons].slice(0, REASONS_MAX) };
+}

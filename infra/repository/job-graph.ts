@@ -1,0 +1,128 @@
+/** Compiles documents for today, and finds out which jobs depend on which. */
+
+import type { ResolvedTask } from '../../activities/fuxi/inputs/resolve-task.ts';
+import { tryResolveTask, withViews } from '../../activities/fuxi/inputs/resolve-task.ts';
+import { mayRead, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
+import { TASKS_AT_ONCE } from '../../activities/fuxi/services.ts';
+import { mapInParallel } from '../../services/base/in-parallel.ts';
+import { memoize } from '../../services/base/memoize.ts';
+import type { Problem } from '../../services/base/problems.ts';
+import type { DeclaredInput } from '../../services/fuxi/core/document/declared-data.ts';
+import { declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
+import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import { fileSourcesOf, sqlTablesOf } from '../../services/fuxi/core/document/inputs.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
+import { withPlaceholderParameters } from '../../services/fuxi/core/document/placeholders.ts';
+import { isObject } from '../../services/fuxi/core/document/query-files.ts';
+import type { JobPrerequisites } from '../../services/fuxi/core/document/run-fields.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { onChangeOf, watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
+import type { Output } from '../../services/lineage/contract.ts';
+import { isPath } from '../../services/lineage/core/locations.ts';
+import { allCopiesIn, schemaOfTable } from '../../services/odps/copies-contract.ts';
+import { jobTableName } from '../../services/odps/core/table-name.ts';
+import { append } from '../repair/append.ts';
+import { withoutDates } from '../repair/read-graph.ts';
+import type { JobSchedule } from '../temporal/job-schedules.ts';
+import type { RepositoryContext } from './context.ts';
+
+export interface JobNode {
+  name: string;
+  document: JsonObject;
+  /** It is one of the request's documents. */
+  isSent: boolean;
+  job: Job;
+  /** With all that its views read. */
+  resolved: Job;
+  tasks: Record<string, ResolvedTask>;
+  inputs: DeclaredInput[];
+  outputs: Output[];
+}
+
+/** @returns the problems of an invalid document */
+export async function compileJob({ services }: RepositoryContext, document: JsonObject, isSent: boolean): Promise<JobNode | Problem[]> {
+  const parsed = parseJob(
+    withDate(document.schedule || !isObject(document.parameters) ? document : withPlaceholderParameters(document), Date.now()),
+  );
+  const linked = parsed.ok ? await services.sql.link(parsed.job) : parsed;
+  if (!linked.ok) return linked.problems;
+  const { job } = linked;
+  const tasks = await mapInParallel(Object.values(job.tasks), TASKS_AT_ONCE, (task) => tryResolveTask(services, task));
+  const resolved = { ...job, tasks: Object.fromEntries(tasks.map((each) => [each.task.name, withViews(each)])) };
+  return {
+    name: job.name,
+    document,
+    isSent,
+    job,
+    resolved,
+    tasks: Object.fromEntries(tasks.map((each) => [each.task.name, each])),
+    inputs: [
+      ...Object.values(resolved.tasks).flatMap((task) => [...fileSourcesOf(task), ...sqlTablesOf(task).map(([, table]) => table)]),
+      ...(onChangeOf(document) ? watchedInputs(document, job) : []),
+      ...(job.after?.files ?? []).map((filePattern) => ({ filePattern })),
+    ],
+    outputs: declaredOutputs(job).map(outputOf),
+  };
+}
+
+/** Leaves out the schedules with invalid documents. */
+export async function compileSchedules(context: RepositoryContext, schedules: readonly JobSchedule[]): Promise<JobNode[]> {
+  const compiled = await mapInParallel(schedules, 1, ({ document }) => compileJob(context, document, false));
+  return compiled.flatMap((each) => (Array.isArray(each) ? [] : each));
+}
+
+/** Days and hours in a path, but not the digit of a name such as `v2`. */
+const anyDate = (path: string): string => path.replace(/(?<![A-SU-Za-z\d])\d{2,}/g, withoutDates);
+
+/** Whether the input reads the output on some day. */
+export const readsOnSomeDay = (input: DeclaredInput, location: string): boolean =>
+  'sqlTable' in input
+    ? mayRead({ sqlTable: input.sqlTable }, { location })
+    : isPath(location) && mayRead({ filePattern: anyDate(input.filePattern) }, { location: anyDate(location) });
+
+export const isAwaited = (
+  { name, group }: JobPrerequisites['jobs'][number],
+  { name: other, quotaGroup }: Pick<Job, 'name' | 'quotaGroup'>,
+): boolean => name === other && (group ?? quotaGroup) === quotaGroup;
+
+export class JobGraph {
+  readonly nodes: JobNode[];
+  readonly #byLocation = new Map<string, JobNode[]>();
+  readonly #paths: string[];
+
+  constructor(nodes: JobNode[]) {
+    this.nodes = nodes;
+    for (const node of nodes) for (const { location } of node.outputs) append(this.#byLocation, location, node);
+    this.#paths = [...this.#byLocation.keys()].filter(isPath);
+  }
+
+  named(name: string): JobNode | undefined {
+    return this.nodes.find((node) => node.name === name);
+  }
+
+  writersOf(input: DeclaredInput): JobNode[] {
+    const locations =
+      'sqlTable' in input
+        ? [jobTableName(input.sqlTable), allCopiesIn(schemaOfTable(input.sqlTable))]
+        : this.#paths.filter((path) => readsOnSomeDay(input, path));
+    return [...new Set(locations.flatMap((location) => this.#byLocation.get(location) ?? []))];
+  }
+
+  /** The other jobs that a job reads or waits for. */
+  readonly before = memoize((name: string): string[] => {
+    const { inputs, job } = this.named(name)!;
+    const awaited = this.nodes.filter((other) => job.after?.jobs.some((each) => isAwaited(each, other.job)));
+    return [...new Set([...awaited, ...inputs.flatMap((input) => this.writersOf(input))].map((other) => other.name))].filter(
+      (other) => other !== name,
+    );
+  });
+
+  /** These jobs and those after them, in topological order. A cycle is cut where it is entered. */
+  withLater(names: readonly string[]): JobNode[] {
+    const found = new Set(names.filter((name) => this.named(name)));
+    for (const name of found) for (const other of this.nodes) if (this.before(other.name).includes(name)) found.add(other.name);
+    const visit = (name: string): JobNode[] => (found.delete(name) ? [...this.before(name).flatMap(visit), this.named(name)!] : []);
+    return [...found].sort().flatMap(visit);
+  }
+}

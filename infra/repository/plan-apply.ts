@@ -1,0 +1,65 @@
+/** The planner of `feitian plan`. It changes nothing, and its result has only what the caller may see. */
+
+import { mapInParallel } from '../../services/base/in-parallel.ts';
+import type { AffectedJob, ApplyPlan, StaleJob } from '../../services/fuxi/repository-contract.ts';
+import { hasOtherWork } from '../../services/fuxi/repository-contract.ts';
+import { revisionOf } from '../temporal/job-schedules.ts';
+import { admitJobs } from './admit-jobs.ts';
+import { checkColumns } from './check-columns.ts';
+import { referenceProblems } from './check-references.ts';
+import { writerProblems } from './check-writers.ts';
+import type { RepositoryContext } from './context.ts';
+import { maySee } from './context.ts';
+import { findStale } from './find-stale.ts';
+import { compareJobs, isOfRepository, publicChange } from './job-changes.ts';
+import type { Planning } from './planning.ts';
+import { beginPlanning, lastDateOf } from './planning.ts';
+
+export async function planApply(context: RepositoryContext): Promise<ApplyPlan> {
+  const { repository } = context.request;
+  const comparison = await compareJobs(context);
+  const admitted = await admitJobs(context, comparison);
+  const planning = await beginPlanning(context, comparison, admitted.nodes);
+  const { columns, problems } = await checkColumns(planning);
+  const all = [...admitted.problems, ...(await referenceProblems(planning)), ...(await writerProblems(planning)), ...problems];
+  const own = comparison.schedules.filter((each) => isOfRepository(each, repository) && maySee(context, each.document));
+  return {
+    jobs: comparison.changes.map(publicChange),
+    problems: distinct(all),
+    columns,
+    stale: repository ? await staleJobs(planning) : [],
+    affected: repository ? await affectedJobs(planning) : [],
+    applied: distinct(own.map((each) => revisionOf(each)!)),
+    state: comparison.state,
+  };
+}
+
+const distinct = <Item>(items: readonly Item[]): Item[] => [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
+
+async function staleJobs({ changes, graph, request, sources, historyOf, recordsOf }: Planning): Promise<StaleJob[]> {
+  const judged = changes.filter(
+    (each) => each.document?.schedule && graph.named(each.job)?.isSent && (request.repair || hasOtherWork(each)),
+  );
+  const found = await mapInParallel(judged, 1, async ({ job }) => {
+    const history = await historyOf(job);
+    return history && findStale(sources, job, history, (await recordsOf(job))!);
+  });
+  return found.filter((each) => each !== undefined);
+}
+
+function affectedJobs(planning: Planning): Promise<AffectedJob[]> {
+  const { graph } = planning;
+  const visible = planning.affected.filter(({ document }) => document.schedule && maySee(planning, document));
+  return mapInParallel(visible, 4, async ({ name, inputs, isSent }) => ({
+    job: name,
+    after: graph.before(name).filter((other) => visible.some((each) => each.name === other)),
+    lastDate: await lastDateOf(planning, name),
+    sharedInputs: inputs.flatMap((input) =>
+      isSent &&
+      'sqlTable' in input &&
+      graph.writersOf(input).filter((writer) => writer.name !== name && visible.includes(writer)).length > 1
+        ? input.sqlTable
+        : [],
+    ),
+  }));
+}

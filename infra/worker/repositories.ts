@@ -1,0 +1,109 @@
+/** Wires the planning and applying of repositories to the caller of each activity. */
+
+import type { Client } from '@temporalio/client';
+import { activityCaller } from '../../activities/caller.ts';
+import { refuse } from '../../activities/fuxi/failures.ts';
+import { withCachedFunctions } from '../../activities/fuxi/inputs/resolve-task.ts';
+import { ProgramFiles } from '../../activities/fuxi/reuse/program-files.ts';
+import { jobPrograms } from '../../activities/fuxi/reuse/program-hashes.ts';
+import type { ApplyServices } from '../../activities/fuxi/schedule/apply.ts';
+import type { Database } from '../../services/base/database.ts';
+import { memoize } from '../../services/base/memoize.ts';
+import type { ApplyRequest } from '../../services/fuxi/repository-contract.ts';
+import { KuafuError } from '../../services/kuafu/contract.ts';
+import { ALL_RIGHTS, locationRights } from '../../services/lineage/context.ts';
+import { localLineage } from '../../services/lineage/local-reader.ts';
+import type { Storage } from '../../services/lineage/storage-contract.ts';
+import type { Capability } from '../../services/zhongkui/contract.ts';
+import { isAdministrator } from '../../workflows/rights/needs.ts';
+import type { KeySources } from '../gate/authors.ts';
+import { authorOf } from '../gate/authors.ts';
+import { stampStart } from '../gate/stamp-start.ts';
+import { plannerSources } from '../repair/planner-sources.ts';
+import type { Sources } from '../repair/sources.ts';
+import type { RepositoryContext } from '../repository/context.ts';
+import { planApply } from '../repository/plan-apply.ts';
+import { planApplyRepair } from '../repository/plan-repair.ts';
+import { finishRenames } from '../repository/rename-job.ts';
+import { unpackJobs } from '../repository/sent-jobs.ts';
+import { beginApply, writeSchedules } from '../repository/write-schedules.ts';
+import { memberRights, plannedTeamOf } from '../security/teams.ts';
+import type { Start } from '../temporal/find-runs.ts';
+import type { Author } from '../temporal/gate-contract.ts';
+import { guardClient } from '../temporal/guard-client.ts';
+import { interceptCalls } from '../temporal/intercept-calls.ts';
+
+interface Wiring extends Pick<Sources, 'client' | 'shennong'> {
+  services: RepositoryContext['services'];
+  db: Database | undefined;
+  storage: Storage;
+  keys: KeySources;
+}
+
+export function createRepositories(wiring: () => Wiring): ApplyServices['repositories'] {
+  const withContext =
+    <Result>(work: (context: RepositoryContext) => Promise<Result>, { isPlan = false } = {}) =>
+    async (request: ApplyRequest): Promise<Result> =>
+      work(contextOf(wiring(), request, isPlan));
+  return {
+    plan: withContext(planApply, { isPlan: true }),
+    begin: withContext(beginApply),
+    write: withContext(writeSchedules),
+    planRepair: withContext(planApplyRepair),
+    finishRenames: (renames) => finishRenames(wiring().db!, wiring().shennong, renames),
+  };
+}
+
+function contextOf({ services, client, shennong, db, storage, keys }: Wiring, request: ApplyRequest, isPlan: boolean): RepositoryContext {
+  if (services.submitters) throw refuse('SubmitterUnknown', 'this cluster requires signed jobs, and a schedule has no key to sign them');
+  if (!db) throw refuse('InvalidJob', 'the worker needs the database to plan and apply; start it with FEITIAN_DATABASE_URL');
+  const proved = activityCaller.getStore() as Author | undefined;
+  const named = proved ?? namedAuthor(keys, request);
+  const caller = named && isPlan ? asPlanner(keys, named) : named;
+  const sent = unpackJobs(request.packed);
+  for (const { document } of proved && !isAdministrator(proved) ? sent.jobs : [])
+    Object.assign(document, { quotaGroup: document.quotaGroup ?? caller?.team });
+  const rights = caller ? locationRights(storage, keys.cluster, caller.may) : ALL_RIGHTS;
+  const lineage = localLineage(db, storage, keys.cluster, rights);
+  const cached = { ...services, ...withCachedFunctions(services) };
+  const planner = plannerSources(cached, { client, shennong, lineage }, caller);
+  const unsent = memoize((path: string = '') => (Object.hasOwn(sent.uploads, path) ? new ProgramFiles(sent.uploads[path]!) : undefined));
+  const sources: RepositoryContext['sources'] = {
+    ...planner,
+    lineage,
+    programs: (job) => jobPrograms(services.pangu, job, unsent(Object.values(job.tasks).find((task) => task.programs)?.programs)),
+    programFiles: async (path) => unsent(path) ?? planner.programFiles(path),
+  };
+  const guarded = caller ? guardClient(client, caller, () => {}) : client;
+  return {
+    request,
+    sent,
+    services: cached,
+    sources,
+    db,
+    caller,
+    mayRead: rights.mayRead,
+    writer: proved ? stamping(guarded, proved) : guarded,
+  };
+}
+
+function namedAuthor(keys: KeySources, { key }: ApplyRequest): Author | undefined {
+  const author = key && authorOf(keys, { name: key.name }, key.capabilities as Capability[]);
+  return author && { ...author, areJobsChecked: author.team !== undefined || plannedTeamOf(author.capabilities) !== undefined };
+}
+
+/** A key that can only plan gets the plan of a team's member, or that of the administrator. */
+function asPlanner(keys: KeySources, author: Author): Author | undefined {
+  if (author.may('run', `zhongkui://${keys.cluster}/plans`)) return undefined;
+  const team = plannedTeamOf(author.capabilities);
+  return team ? authorOf(keys, author.stamp, [...author.capabilities, ...memberRights(team, keys.cluster)]) : author;
+}
+
+/** Does what the gate does to a schedule. Without a stamp, its runs would have the cluster's rights. */
+const stamping = (client: Client, author: Author): Client =>
+  interceptCalls(client, async (_, request, send) => {
+    const start = (request as { schedule?: { action?: { startWorkflow?: Start } } }).schedule?.action?.startWorkflow;
+    const refusal = start && stampStart(author, start, () => true);
+    if (refusal) throw new KuafuError('PermissionDenied', refusal);
+    return send();
+  });

@@ -1,0 +1,132 @@
+/** The workflows of `feitian plan` and `feitian apply`. `job plan` and `job apply` use them for documents without a repository. */
+
+import { z } from 'zod';
+import type { OutputDiff } from './trials-contract.ts';
+
+export const FUXI_APPLY = 'fuxiApply';
+/** Takes the same input, and changes nothing. */
+export const FUXI_APPLY_PLAN = 'fuxiApplyPlan';
+
+/** Each schedule of a repository, and each of its runs, has this in its memo `source`. The name and the quota group identify the repository. */
+const revisionSchema = z.object({
+  name: z.string().min(1),
+  quotaGroup: z.string().min(1),
+  /** Absent outside Git. */
+  commit: z
+    .string()
+    .regex(/^[0-9a-f]{40,64}$/)
+    .optional(),
+  committedAtMs: z.number().optional(),
+  /** The files differ from those of the commit. */
+  isDirty: z.literal(true).optional(),
+});
+export type Revision = z.output<typeof revisionSchema>;
+
+export const revisionIn = (memo: Readonly<Record<string, unknown>> | undefined): Revision | undefined =>
+  revisionSchema.safeParse((memo?.source as { repository?: unknown } | undefined)?.repository).data;
+
+export const describeRevision = ({ name, commit, isDirty }: Revision): string =>
+  `${name}${commit ? ` at ${commit.slice(0, 10)}` : ''}${isDirty ? ', with uncommitted changes' : ''}`;
+
+/** Temporal runs one workflow with an id at a time, so two applies never interleave. */
+export const applyId = ({ name, quotaGroup }: Revision): string => `apply-${name}@${quotaGroup}`;
+
+export const applyRequestSchema = z.strictObject({
+  /** Decides who may start and see the workflow. Its activities check the rights on each job. */
+  quotaGroup: z.string().default('default'),
+  user: z.string().optional(),
+  repository: revisionSchema.optional(),
+  /** The documents as compressed JSON, since those of a repository can exceed one payload. */
+  packed: z.string(),
+  /** Where no gate proves the caller, the command names its key, and the activities hold to these rights. */
+  key: z
+    .object({ name: z.string(), capabilities: z.array(z.object({ resource: z.string(), operations: z.array(z.string()) })) })
+    .optional(),
+  /** That of the plan. The apply fails with `PlanOutdated` if the schedules have changed since. */
+  state: z.string().optional(),
+  /** Saves the unchanged schedules too, which then run with the caller's key. */
+  force: z.boolean().optional(),
+  repair: z.boolean().optional(),
+});
+export type ApplyRequest = z.output<typeof applyRequestSchema>;
+
+export interface JobChange {
+  job: string;
+  /** `adopted`: only its schedule's owner changes. `saved`: only its commit or key does. */
+  kind: 'new' | 'changed' | 'renamed' | 'removed' | 'adopted' | 'saved' | 'unchanged';
+  /** The name whose days it takes over. */
+  from?: string | undefined;
+  /** Such as `task totals` and `schedule`. */
+  parts: string[];
+  isPipeline?: true;
+}
+
+export interface PlanProblem {
+  /** `unchecked` names what only a run can tell. */
+  level: 'error' | 'warning' | 'unchecked';
+  /** `job apply` refuses only `harm` and `rights`, and warns of the other errors. */
+  cause?: 'harm' | 'rights';
+  job?: string | undefined;
+  /** The field of the job's document. */
+  path?: string;
+  /** The line within the query of that field. */
+  queryLine?: number | undefined;
+  message: string;
+}
+
+export interface StaleJob {
+  job: string;
+  periods: string[];
+  /** Tables and directories. */
+  outputs: string[];
+  reasons: string[];
+}
+
+export interface AffectedJob {
+  job: string;
+  /** The other affected jobs that it reads or waits for. */
+  after: string[];
+  /** The date of its latest successful run. */
+  lastDate?: string | undefined;
+  /** Its inputs that several of those write. */
+  sharedInputs: string[];
+}
+
+export interface ApplyPlan {
+  jobs: JobChange[];
+  problems: PlanProblem[];
+  columns: { table: string; job: string; columns: OutputDiff['columns'] }[];
+  /** What the changed jobs have stale afterwards. With `repair`, also the other jobs. */
+  stale: StaleJob[];
+  /** The new and changed jobs and those after them, in topological order. */
+  affected: AffectedJob[];
+  /** The revisions that the repository's schedules have now. */
+  applied: Revision[];
+  /** A hash of the schedules that an apply replaces or removes. */
+  state: string;
+}
+
+export interface Rename {
+  from: string[];
+  to: string;
+  quotaGroup: string;
+}
+
+export interface BegunApply {
+  jobs: JobChange[];
+  /** The workers of pipelines. */
+  rollouts: { application: string; version: string }[];
+  renames: Rename[];
+}
+
+export interface ApplyResult {
+  jobs: JobChange[];
+  notes: string[];
+  /** The workflow that reruns the stale periods. It outlives the apply. */
+  repairId?: string;
+}
+
+/** The health check of a pipeline's rollout. A worker is healthy once Temporal has registered its version, so no bake time is needed. */
+export const PIPELINE_GATE = { healthyWithinMs: 120_000, bakeMs: 0 };
+
+export const hasOtherWork = ({ kind }: JobChange): boolean => kind === 'new' || kind === 'changed' || kind === 'renamed';
