@@ -47,6 +47,8 @@ export interface MirrorSnapshot {
   warnings: string[];
   /** A hash that changes whenever the server may have lost or reused a transaction id. */
   server: string;
+  /** Only the session that has begun it may read rows. */
+  hasOneReader?: boolean;
   /** Ids of 64 bits. The snapshot has all transactions before `oldest`, and none from `next` on. Absent if the server has no such ids. */
   transactions?: { oldest: string; next: string } | undefined;
 }

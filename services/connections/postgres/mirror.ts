@@ -20,7 +20,7 @@ import { streamRows } from '../stream-rows.ts';
 import type { PostgresLink } from './link.ts';
 import { type PostgresTable, readCatalogue } from './mirror-catalogue.ts';
 import { joinSnapshot, partSql, READ_ONLY } from './read.ts';
-import { FIRST_USER_OID } from './source-tables.ts';
+import { FIRST_USER_OID, MAY_SHARE_SQL } from './source-tables.ts';
 
 /** Shorter than `deadlock_timeout`, so that Postgres never ends a migration for the sake of a mirror. */
 const LOCK_MS = 300;
@@ -66,7 +66,7 @@ async function begin(link: PostgresLink, choice: TableChoice): Promise<PostgresM
   await link.query('set local jit = off');
   const [taken] = await link.query(
     `select pg_export_snapshot() as id, txid_snapshot_xmin(s) as oldest, txid_snapshot_xmax(s) as next,
-       current_setting('server_version_num') as version from txid_current_snapshot() as s`,
+       current_setting('server_version_num') as version, ${MAY_SHARE_SQL} as may_share from txid_current_snapshot() as s`,
   );
   const version = Number(taken!.version);
   if (version < VERSION_MIN) throw new ConnectionError('Refused', 'a mirror needs Postgres 12 or later');
@@ -77,6 +77,7 @@ async function begin(link: PostgresLink, choice: TableChoice): Promise<PostgresM
     ...catalogue,
     id: taken!.id!,
     version,
+    hasOneReader: taken!.may_share !== 't',
     server: shortHash(facts),
     transactions: { oldest: taken!.oldest!, next: taken!.next! },
   };

@@ -6,6 +6,12 @@ export const FIRST_USER_OID = 16_384;
 /** Older versions scan the whole table for a range of blocks. */
 export const TID_RANGE_VERSION = 140_000;
 
+/**
+ * Whether other sessions may read from this one's snapshot. After a transaction with more than 64 savepoints, a standby exports its snapshots without
+ * the open transactions, so a session that imports one sees them commit. No query reveals that state.
+ */
+export const MAY_SHARE_SQL = 'not pg_is_in_recovery()';
+
 /** Defines `tree`, the ids of a table and of all its partitions and children. */
 export const tableTreeSql = (table: string): string =>
   `with recursive tree (id) as (select ${quoted(table)}::regclass::oid union select inhrelid from pg_inherits join tree on inhparent = id)`;
@@ -17,7 +23,8 @@ export async function measureTable(link: PostgresLink, table: string): Promise<{
      select sum(pg_relation_size(id)) as bytes,
        max(pg_relation_size(id)) / current_setting('block_size')::int as blocks,
        bool_and(relkind = 'p' or coalesce(amname = 'heap', false)) and has_table_privilege(${quoted(table)}, 'select')
-         and not row_security_active(${quoted(table)}) and current_setting('server_version_num')::int >= ${TID_RANGE_VERSION} as is_divisible
+         and ${MAY_SHARE_SQL} and not row_security_active(${quoted(table)})
+         and current_setting('server_version_num')::int >= ${TID_RANGE_VERSION} as is_divisible
      from tree join pg_class c on c.oid = id left join pg_am on pg_am.oid = relam`,
   );
   const { bytes, blocks, is_divisible } = row!;

@@ -211,3 +211,23 @@ it.skipIf(isLacking)('each published version has the total and the rows of its s
   expect(await copied()).toEqual((await primary().query('select row from full_read')).map(({ row }) => normalized(row)).sort());
   expect(Number((await primary().query('select txid_current() as id'))[0]!.id)).toBeGreaterThan(2 ** 32);
 });
+
+it.skipIf(isLacking)('no table of a standby shows a transaction with many savepoints that commits during the read', async () => {
+  const { standby } = postgres.servers;
+  const names = ['first', 'second'];
+  // Each view waits for the lock before it reads its rows.
+  await primary().query(`create schema held; grant usage on schema held to reader; create table held.entries (n int);
+    create function held.wait() returns boolean language sql as 'select true from pg_advisory_xact_lock_shared(1)';
+    ${names.map((name) => `create view held.${name} as select n from held.entries where (select held.wait())`).join('; ')}`);
+  const [writer, holder] = [await primary().connect(), await standby.connect()];
+  await writer.query(`begin; ${'savepoint s; insert into held.entries values (1); release s;'.repeat(100)}`);
+  await primary().query('insert into held.entries values (2)');
+  await Promise.all([postgres.untilReplayed(), readFrom(standby), holder.query('select pg_advisory_lock(1)')]);
+  const input = { connection: 'shop', tables: names.map((name) => `held.${name}`) };
+  const running = mirror({ copy: { input, output: { schema: 'held' } } });
+  await eventually(async () => expect(await standby.query('select from pg_locks where not granted')).not.toEqual([]), 60_000);
+  await writer.query('commit').finally(writer.end);
+  await postgres.untilReplayed().finally(holder.end);
+  await running;
+  for (const name of names) expect(await sql(`select n from held.${name}`)).toEqual([[2]]);
+});

@@ -93,7 +93,7 @@ export function planMirror(snapshot: MirrorSnapshot, given: GivenMirror, program
     const whyWhole = !copy ? 'it is new' : (table.whyWhole ?? whyOutdated(copy, table, snapshot, given, isOf(copy.state, table)));
     return { index, name: names[index]!, ...(whyWhole ? { whyWhole } : { since: copy!.state.oldest }), readers: [] };
   });
-  return { reads: assignReaders(reads, tables, program.run!.readers), problems, warnings };
+  return { reads: assignReaders(reads, tables, snapshot.hasOneReader ? 1 : program.run!.readers), problems, warnings };
 }
 
 function whyOutdated(
