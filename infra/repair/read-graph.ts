@@ -42,7 +42,8 @@ export async function readGraph(
     const records = await readRecords(sources, history);
     const periods = await readPeriods(sources, history, all, {
       records,
-      isChosen: ({ date }) => isInRange(date, range),
+      // A first run by hand can be later than the scheduled time of its period.
+      isChosen: ({ date, run, isMadeUp }) => isInRange(date, range) || (run !== undefined && !isMadeUp && isInRange(run.date, range)),
       check: (period) => checkPeriod(sources, history, records, period),
       scheduled: (other) => farFutureJobs.get(other)?.job ?? (other === name ? history : undefined),
     });
