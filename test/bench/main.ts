@@ -18,7 +18,7 @@ export interface BenchOptions {
   rounds?: number;
   /** How much data, for benches that have a scale of their own. */
   scale?: number;
-  /** Replaces `test/bench/peers`. For `batch`, `extract`, `files`, `functions`, `merge`, `mirror`, `models`, `odps`, `pipelines` and `scale`, a Python environment. */
+  /** Replaces `test/bench/peers`. For `batch`, `extract`, `files`, `functions`, `merge`, `mirror`, `models`, `odps`, `pipelines`, `plan` and `scale`, a Python environment. */
   peers?: string;
   /** Some parts of the bench, by name with commas between. */
   only?: string;
@@ -44,6 +44,7 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   'kuafu-proxy': () => import('./kuafu-proxy.ts'),
   merge: () => import('./merge.ts'),
   mirror: () => import('./mirror.ts'),
+  plan: () => import('./plan.ts'),
   models: () => import('./models.ts'),
   nuwa: () => import('./nuwa.ts'),
   odps: () => import('./odps.ts'),

@@ -105,13 +105,13 @@ async function measure(test: TestCluster, runJob: (id: string) => Promise<unknow
   return { seconds, events, ...figuresOf("the cluster's processor ms", used) };
 }
 
-async function secondsOf(work: () => Promise<unknown>): Promise<number> {
+export async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   const startMs = performance.now();
   await work();
   return (performance.now() - startMs) / 1_000;
 }
 
-const rowOf = (what: string, rounds: Figures[]): Row => ({
+export const rowOf = (what: string, rounds: Figures[]): Row => ({
   what,
   figures: Object.fromEntries(Object.keys(rounds[0]!).map((name) => [name, median(rounds.map((round) => round[name] ?? 0))])),
 });

@@ -91,6 +91,8 @@ const jobs: Row[] = [
     'job cancel tulip-waits',
     "job schedule job.json '0 0 1 1 *'",
     'job apply scheduled.json',
+    'plan',
+    'apply --yes',
     ...['pause', 'resume', 'run'].map((verb) => `job schedules ${verb} tulip`),
     `job schedules backfill tulip ${DAY}`,
     `job backfill tulip ${DAY} --dry-run`,

@@ -1,6 +1,8 @@
 /** One set of small SQL models with two checks each, as a Feitian job and as a dbt project. */
+
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { stringify } from 'yaml';
 
 const ROWS = 500;
 /** These read the input. Each other model reads one or two earlier ones. */
@@ -34,6 +36,19 @@ export function modelsJob(models: number, input: string) {
     },
   ]);
   return { name: `models-${models}`, tasks: Object.fromEntries(tasks) };
+}
+
+/** The same models as the files of a repository, with ten in each job. */
+export function repositoryFiles(models: number, input: string, schedule: object) {
+  const name = (model: number) => modelName(models, model);
+  const files: Record<string, string | object> = {};
+  for (let job = 0; job < models / 10; job++) {
+    const own = Array.from({ length: 10 }, (_, i) => job * 10 + i);
+    const tasks = Object.fromEntries(own.map((i) => [name(i), { checks: { unique: ['id'], notNull: ['id'] } }]));
+    files[`jobs/j${job}.yaml`] = stringify({ name: `j${job}`, project: '..', schedule, models: `sql/j${job}`, tasks });
+    for (const i of own) files[`sql/j${job}/${name(i)}.sql`] = queryOf(i, `'${input}'`, name);
+  }
+  return files;
 }
 
 /** It reads `orders.csv` in its directory, and writes `models.duckdb`. */

@@ -70,6 +70,11 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     [run, row, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, run],
     [{ kind: 'row', id: 1 }, { kind: 'edit', edit: 'query' }, { kind: 'repair' }, { kind: 'overlap', edit: 'jobName' }, run],
   ],
+  'a model of a renamed job is stored and exported, also after a retry and a promotion': [
+    { reads: 'files', mode: 'replace', sides: ['inside', 'outside'], isModel: true, isRenamed: true },
+    [run, row, { kind: 'failExport' }, { kind: 'retry' }, run],
+    [{ kind: 'edit', edit: 'query' }, { kind: 'trial' }, { kind: 'promote' }, { kind: 'repair' }],
+  ],
   'a replaced table loses a column together with its query, until the undo': [
     { reads: 'files', mode: 'replace', sides: ['inside'] },
     [run, { kind: 'edit', edit: 'column' }, run, { kind: 'undo' }],

@@ -31,6 +31,7 @@ const JOB = job('tulip', {
 const FILES = {
   'tulip.csv': 'a\ntulip-row\n',
   'job.json': JOB,
+  'feitian.yaml': { name: 'tulip', quotaGroup: 'sales', jobs: ['scheduled.json'] },
   'scheduled.json': { ...JOB, schedule: { cron: '0 0 1 1 *' } },
   'feed.json': { ...job('feed', { run: { sql: 'select 1 as n' }, output: '/teams/sales/feed/{date}' }), schedule: { cron: '0 0 1 1 *' } },
   'follower.json': {

@@ -55,25 +55,33 @@ function plainDocumentOf(job: JobDefinition) {
   }));
   const { from, ...input } = inputOf(job);
   const checks = shape.hasChecks && { checks: { notNull: ['v'] } };
+  const sql = `select ${select.join(', ')} from (${from})`;
+  const files = { ...(shape.hasFunction && { 'changes.mjs': CHANGES }), ...(shape.isModel && { [`models/${taskOf(job)}.sql`]: sql }) };
   return {
     name: nameOf(job),
+    ...(shape.isRenamed && { renamedFrom: `first_${nameOf(job)}` }),
+    ...(shape.isModel && { models: 'models' }),
     timezone: 'UTC',
     schedule: { cron: `0 ${HOUR} * * *` },
     cleared: code.cleared,
     parameters: { [factor]: String(factorOf(code)) },
     ...(shape.hasAfter && { after: { jobs: [nameOf(upstream!)], timeout: '10s' } }),
-    ...(shape.hasFunction && { files: { 'changes.mjs': CHANGES } }),
+    ...(Object.keys(files).length > 0 && { files }),
     tasks: {
       ...(shape.hasFunction && { changes: { run: { typescript: 'changes.mjs#changes' }, inputs: { source: viewOf(id) }, cursor: true } }),
       ...(shape.hasMirror && {
         mirror: { input: { connection: CONNECTION, tables: [`${id}.source`, `${id}.shown`] }, output: { schema: id } },
       }),
       ...(shape.hasScript && { script: scriptOf(job) }),
-      [taskOf(job)]: { ...input, run: { sql: `select ${select.join(', ')} from (${from})` }, ...checks, output },
+      [taskOf(job)]: {
+        ...input,
+        ...checks,
+        ...(shape.isModel ? { output: second ? [output, second] : output } : { run: { sql }, output }),
+      },
       ...(shape.exportsIds && {
         ids: { run: { sql: `select id from "${taskOf(job)}"` }, output: { connection: CONNECTION, table: `${id}.ids`, key: ['id'] } },
       }),
-      ...(second && { send: { run: { sql: `from "${taskOf(job)}"` }, output: second } }),
+      ...(second && !shape.isModel && { send: { run: { sql: `from "${taskOf(job)}"` }, output: second } }),
     },
   };
 }

@@ -22,6 +22,10 @@ export interface JobShape {
   isLarge?: boolean;
   /** Its tasks are the steps of a pipeline, which may await them before it publishes. */
   pipeline?: 'oneJob' | 'twoJobs';
+  /** Its query is a model, with a list of outputs if it writes both sides. */
+  isModel?: boolean;
+  /** It has `renamedFrom`, so its cursors and batches have another name than its runs. */
+  isRenamed?: boolean;
   hasChecks?: boolean;
   hasAfter?: boolean;
 }
@@ -89,7 +93,8 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
   const isLarge = reads === 'changes' && !hasFunction && sides.includes('inside') && random.int(3) > 0;
   const [hasChecks, hasAfter] = [random.int(2) === 0, isFed && random.int(3) > 0];
   const hasMirror = reads === 'database' && !pipeline && random.int(3) > 0;
-  return { reads, mode, hasMirror, sides, exportsIds, hasScript, hasFunction, isLarge, pipeline, hasChecks, hasAfter };
+  const [isModel, isRenamed] = [!pipeline && sides.includes('inside') && random.int(2) === 0, !pipeline && random.int(3) === 0];
+  return { reads, mode, isModel, isRenamed, hasMirror, sides, exportsIds, hasScript, hasFunction, isLarge, pipeline, hasChecks, hasAfter };
 }
 
 /** Independent events would seldom meet: a retry needs a failure, and a restore needs a change. */

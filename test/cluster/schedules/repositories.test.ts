@@ -1,0 +1,255 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { findSchedule } from '../../../infra/temporal/job-schedules.ts';
+import { newId } from '../../../services/base/ids.ts';
+import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
+import type { Lineage } from '../../../services/lineage/contract.ts';
+import { entriesOf } from '../../../services/pangu/client/entries-of.ts';
+import type { TestCluster } from '../../helpers/cluster.ts';
+import { openCluster, resultOf } from '../../helpers/cluster.ts';
+import { newTestDirectory } from '../../helpers/cluster-directories.ts';
+import { jobCommand } from '../../helpers/job-command.ts';
+import { Page } from '../../helpers/page.ts';
+import { DAILY, daysAgo, type Files, newRepository } from '../../helpers/repositories.ts';
+import { query, shortJobs } from '../../helpers/short-jobs.ts';
+
+let test: TestCluster;
+beforeAll(async () => {
+  test = await openCluster({ nodes: 1, cpuPerNode: 4, memoryMiBPerNode: 4096, dir: join(await newTestDirectory(), '.feitian') });
+});
+afterAll(() => test?.stop());
+
+const { sql, put } = shortJobs(() => test);
+const { job: jobVerb, local } = jobCommand(() => test);
+const repositoryOf = (files: Files) => newRepository(test.dir, { FEITIAN_DIR: test.dir }, files);
+const job = (name: string, tasks: object, more = {}) => ({ [`jobs/${name}.yaml`]: { name, schedule: DAILY, tasks, ...more } });
+const load = (table: string, text: string, more = {}) => ({ t: query(text, { output: { table, ...more } }) });
+const scheduleOf = (name: string) => findSchedule(test.temporal, name);
+const DAY = daysAgo(2);
+const runDay = async (name: string, date = DAY) =>
+  resultOf(await test.submit({ ...(await scheduleOf(name))!.document, date }, newId(name)));
+const matching = (...patterns: RegExp[]) => patterns.map((pattern) => expect.stringMatching(pattern));
+
+it('docs/repositories.md gives what it shows', { timeout: 600_000 }, async () => {
+  const page = await Page.open('repositories.md', local('.'), (commands) => commands.replaceAll('0 2 * * *', DAILY.cron));
+  for (const title of ['Two jobs', 'Find a mistake', 'Try a change', 'Apply it']) {
+    const output = await page.section(title);
+    for (const block of page.blocks(title, '')) expect.soft(output).toContain(block);
+  }
+});
+
+it('a plan names all mistakes at once, with their lines, and an apply then changes nothing', async () => {
+  const repository = await repositoryOf({
+    'jobs/a.yaml': `name: a1\r\nschedule: { cron: ${DAILY.cron} }\r\nmodels: m\r\nafter:\r\n  jobs: [finanse, b1]\r\ntasks:\r\n  x: { run: { command: [env] }, secrets: [NO_KEY] }\r\n  y: { run: { sql: from input }, input: { connection: nowhere, table: t } }\r\n`,
+    'jobs/m/base1.sql': '\uFEFFselect 1 as total',
+    'jobs/m/deep/sums1.sql': '-- 合计\r\nselect\r\n  sum(totl)\r\nfrom base1;',
+    'jobs/m/lost1.sql': 'select *\nfrom ordres',
+    ...job('b1', load('base1', 'select 2 as total'), { after: { jobs: ['a1'] } }),
+    ...job('c1', { t: query('select 1', { outptu: '/c' }) }),
+    ...job('d1', load('d1', 'from e1')),
+    ...job('e1', load('e1', 'from d1')),
+    'jobs/f.yaml': 'name: [',
+    ...job('valid1', load('valid1', 'select 1 as n')),
+  });
+  expect((await repository.problems()).sort()).toEqual(
+    matching(
+      /^jobs.a.yaml:4: .*cycle: a1 → b1 → a1/,
+      /^jobs.a.yaml:5: .*no job finanse/,
+      /^jobs.a.yaml:7: .*NO_KEY/,
+      /^jobs.a.yaml:8: .*nowhere/,
+      /^jobs.c1.yaml:11: .*outptu/,
+      /^jobs.e1.yaml:9: .*d1.*cycle/,
+      /^jobs.f.yaml.* not JSON or YAML/,
+      /^jobs.m.base1.sql:1: .*b1 replaces base1 too/,
+      /^jobs.m.deep.sums1.sql:3: .*totl/,
+      /^jobs.m.lost1.sql:2: .*ordres/,
+    ),
+  );
+  expect(await repository.answer('apply', repository.directory, '--yes')).toMatchObject({ code: 1, isApplied: false });
+  expect((await jobVerb('apply', join(repository.directory, 'jobs'))).code).toBe(2);
+  expect(await scheduleOf('valid1')).toBeUndefined();
+  expect((await jobVerb('plan', join(repository.directory, 'jobs/a.yaml'))).stdout).toMatch(/finanse.*totl/s);
+});
+
+it('a dropped column breaks the views and schedules that read it, also through other tables', async () => {
+  const repository = await repositoryOf(job('wide', load('wide', 'select 1 as id, 2 as extra')));
+  await repository.apply();
+  await runDay('wide');
+  await sql('create view all_wide as from wide');
+  await sql('create view extras as select extra from all_wide');
+  const outside = await repositoryOf({
+    ...job('passes', load('passed', 'from all_wide')),
+    ...job('sums', load('summed', 'select sum(extra) as n from passed')),
+    ...job('ids', load('ids', 'select id from wide')),
+  });
+  await outside.apply();
+  await repository.commit(job('wide', load('wide', 'select 1 as id')));
+  expect(await repository.problems()).toEqual(matching(/of wide break the job sums: .*extra/, /of wide break the view extras/));
+  expect((await repository.plan()).columns).toEqual([{ table: 'wide', job: 'wide', columns: [{ name: 'extra', before: 'INTEGER' }] }]);
+});
+
+it('the published columns of a program count until it changes, which a plan sees without uploading it', async () => {
+  const script = { t: { run: { command: ['sh', 'rows.sh'], stdout: 'csv' }, cache: true, output: { table: 'scripted' } } };
+  const repository = await repositoryOf({ ...job('script', script), 'jobs/rows.sh': 'echo a; echo 1' });
+  await repository.apply();
+  await runDay('script');
+  await repository.commit(job('reader', load('read_b', 'select b from scripted')));
+  expect(await repository.problems()).toEqual(matching(/"b" not found/));
+  await repository.commit({ 'jobs/rows.sh': 'echo b; echo 1' });
+  const uploads = async () => (await entriesOf(test.pangu, SENT_PROGRAMS_DIRECTORY)).length;
+  const before = await uploads();
+  expect(await repository.plan()).toMatchObject({ code: 0, stale: [{ periods: [DAY], reasons: ['task t: rows.sh changed'] }] });
+  expect(await uploads()).toBe(before);
+  await repository.apply();
+  expect((await repository.apply()).isApplied).toBe(false);
+});
+
+it('each trial reads the tables and files of the earlier ones, and a repair then gives the same rows', async () => {
+  const first = (n: number) =>
+    job('first', {
+      t: query(`select ${n} as n`, { output: [{ table: 'tried', partition: { day: '{date}' } }, '/tried/{date}'] }),
+      tree: { run: { command: ['sh', '-c', `echo ${n} > $FEITIAN_OUT/n.txt`] }, cache: true, output: { files: '/tree/{date}' } },
+    });
+  const second = job(
+    'second',
+    {
+      file: {
+        run: { command: ['sh', '-c', 'echo n; cat $FEITIAN_INPUT_TREE/n.txt'], stdout: 'csv' },
+        cache: true,
+        inputs: { tree: { files: '/tree/{date}' } },
+      },
+      t: query("select 1 as id, a.n as a, b.n as b, file.n as c from tried a, '/tried/{date}/*.parquet' b, file where a.day = '{date}'", {
+        checks: { unique: ['id'] },
+        output: { table: 'joined', partition: { day: '{date}' } },
+      }),
+    },
+    { after: { jobs: ['first'] } },
+  );
+  const repository = await repositoryOf({ ...first(1), ...second });
+  await repository.apply();
+  for (const name of ['first', 'second']) await runDay(name);
+  await repository.commit(first(2));
+  const { trials, diff } = await repository.plan('--try');
+  expect(trials).toMatchObject([{ outcome: 'succeeded' }, { outcome: 'succeeded' }]);
+  expect(diff!.outputs.find(({ name }) => name === 'joined')!.rows!.changed.examples).toEqual(['id = 1, a = 1 → 2, b = 1 → 2, c = 1 → 2']);
+  expect((await jobVerb('promote', trials![1]!.id!)).stderr).toContain('has read other trials');
+  expect(await sql('select (a + b + c)::int from joined')).toEqual([[3]]);
+  await repository.apply('--repair');
+  expect(await sql('select (a + b + c)::int from joined')).toEqual([[6]]);
+});
+
+it('an apply adopts schedules, keeps pauses, removes only its own, and refuses an older commit', async () => {
+  const tasks = { t: { run: { command: ['true'] } } };
+  const repository = await repositoryOf({
+    ...job('kept', tasks, { project: '..' }),
+    ...job('dropped', tasks),
+    'foreign.yaml': { name: 'foreign', schedule: DAILY, tasks },
+  });
+  await jobVerb('apply', ...['jobs/kept.yaml', 'foreign.yaml'].map((path) => join(repository.directory, path)));
+  await jobVerb('schedules', 'pause', 'kept');
+  expect((await repository.apply()).jobs.map(({ kind }) => kind)).toEqual(['new', 'adopted']);
+  expect(await (await repositoryOf(job('kept', tasks))).problems()).toEqual(matching(/belongs to the repository/));
+  const older = await repository.clone();
+  const commit = await repository.commit({ 'jobs/dropped.yaml': null });
+  const applyOf = (directory: string, ...flags: string[]) => repository.answer('apply', directory, '--yes', ...flags);
+  const both = await Promise.all([applyOf(await repository.clone('--depth=1')), applyOf(repository.directory)]);
+  expect(both.map(({ code, isApplied }) => `${code} ${isApplied}`).sort()).toEqual(['0 false', '0 true']);
+  expect(await Promise.all(['kept', 'dropped', 'foreign'].map(async (name) => (await scheduleOf(name))?.described.state.paused))).toEqual([
+    true,
+    undefined,
+    false,
+  ]);
+  expect((await jobVerb('schedules', 'run', 'kept', '--wait')).stdout).toContain(commit.slice(0, 10));
+  expect(await applyOf(older)).toMatchObject({
+    code: 1,
+    problems: expect.arrayContaining([expect.objectContaining({ message: expect.stringContaining('older') })]),
+  });
+  expect(await applyOf(older, '--force')).toMatchObject({ code: 0, isApplied: true });
+  await repository.commit({ 'jobs/kept.yaml': null });
+  expect(await repository.problems()).toEqual(matching(/^feitian.yaml:4: .*matches no file/));
+});
+
+it('a renamed job keeps its cursor, its kept outputs, and the day of a run that is open meanwhile', async () => {
+  const tasks = {
+    ...load('fixed', 'select 1 as n'),
+    next: { run: { typescript: 'next.mjs#next' }, cursor: true, output: { table: 'counted', append: true } },
+  };
+  const after = { files: ['/go/{date}'] };
+  const repository = await repositoryOf({
+    ...job('counter', tasks, { after }),
+    'jobs/next.mjs': 'export const next = ({ cursor }) => ({ rows: [{ n: (cursor ?? 0) + 1 }], cursor: (cursor ?? 0) + 1 });',
+  });
+  await repository.apply();
+  for (const ago of [3, 1]) await put(`/go/${daysAgo(ago)}`, '');
+  await runDay('counter', daysAgo(3));
+  const open = runDay('counter');
+  await repository.commit({ 'jobs/counter.yaml': null, ...job('tally', tasks, { after }) });
+  expect(await repository.problems()).toEqual(matching(/appended twice; write "renamedFrom: \[counter\]"/));
+  await repository.commit(job('tally', tasks, { after, renamedFrom: 'counter' }));
+  const applying = repository.start('apply', repository.directory, '--yes');
+  await applying.said(/waiting for the runs/);
+  await Promise.all([put(`/go/${DAY}`, ''), open, applying.ended]);
+  expect((await jobVerb('submit', join(repository.directory, 'jobs/tally.yaml'), '--date', daysAgo(1), '--wait')).stdout).toMatch(
+    /t: skipped/,
+  );
+  expect(await sql('select n::int from counted order by n')).toEqual([[1], [2], [3]]);
+  expect((await repository.answer('job', 'days', 'tally', '--to', DAY)).periods).toMatchObject([{ state: 'done' }, { state: 'done' }]);
+  await repository.commit(job('tally', tasks, { after }));
+  expect(await repository.problems()).toEqual(matching(/write "renamedFrom: \[counter\]"/));
+  await repository.commit({ ...job('tally', tasks, { renamedFrom: 'counter' }), ...job('counter', load('other', 'select 1 as n')) });
+  expect(await repository.problems()).toEqual(matching(/both have or had the name counter/));
+});
+
+it('job apply refuses to book a payment under two names, and renames with renamedFrom', async () => {
+  const { saved } = jobCommand(() => test);
+  const document = { schedule: { onChange: ['/paid/{date}.csv'] }, tasks: load('booked', "from '/paid/{date}.csv'", { append: true }) };
+  const total = () => sql('select sum(amount)::int from booked').catch(() => []);
+  await put(`/paid/${DAY}.csv`, 'amount\n10\n');
+  await jobVerb('apply', await saved({ name: 'books', ...document }));
+  await expect.poll(total, { timeout: 60_000 }).toEqual([[10]]);
+  expect(await jobVerb('apply', await saved({ name: 'ledger', ...document }))).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('[books]'),
+  });
+  expect((await jobVerb('apply', await saved({ name: 'ledger', renamedFrom: 'books', ...document }))).code).toBe(0);
+  await put(`/paid/${daysAgo(1)}.csv`, 'amount\n1\n');
+  await expect.poll(total, { timeout: 60_000 }).toEqual([[11]]);
+  expect(await scheduleOf('books')).toBeUndefined();
+});
+
+it('--select reads the other models as published, and lineage goes from table to table', async () => {
+  await sql('create schema mart');
+  const repository = await repositoryOf({
+    ...job('mart', { top: { description: 'The sum' } }, { models: { directory: 'm', schema: 'mart' } }),
+    ...{
+      'jobs/m/low.sql': 'select 1 as n',
+      'jobs/m/mid.sql': 'select n * 10 as n from low',
+      'jobs/m/top.sql': 'select n + 1 as n from mart.mid',
+    },
+  });
+  const select = async (selector: string, date = DAY) =>
+    expect(
+      await jobVerb('submit', join(repository.directory, 'jobs/mart.yaml'), '--select', selector, '--date', date, '--wait'),
+    ).toMatchObject({ code: 0 });
+  const states = async () => {
+    const { upstream, records, downstream }: Lineage = await repository.answer('lineage', 'mart.mid');
+    return [...upstream, ...records, ...downstream].map(({ output, freshness }) => `${output.location} ${freshness}`);
+  };
+  await repository.apply();
+  await runDay('mart');
+  expect((await repository.answer('lineage', 'mart.top')).records).toMatchObject([
+    { description: 'The sum', madeFrom: [{ location: 'mart.mid' }] },
+  ]);
+  await repository.commit({ 'jobs/m/mid.sql': 'select n * 20 as n from low' });
+  await select('mid');
+  expect(await states()).toEqual(['mart.low fresh', 'mart.mid stale', 'mart.top stale']);
+  await repository.apply();
+  await repository.commit({ 'jobs/m/low.sql': 'select 7 as n' });
+  await select('mid+', daysAgo(1));
+  expect(await sql('from mart.top')).toEqual([[21]]);
+  expect(await states()).toEqual(['mart.low fresh', 'mart.mid fresh', 'mart.top fresh']);
+  expect((await repository.answer('job', 'days', 'mart', '--to', daysAgo(1))).periods).toMatchObject([
+    { state: 'done' },
+    { state: 'missing' },
+  ]);
+});
