@@ -3,7 +3,7 @@ import { newId } from '../../../services/base/ids.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { asWarnings, joinNotes } from '../../../services/base/notes.ts';
 import { makeArchive } from '../../../services/dayu/client.ts';
-import { inlineFilesPath } from '../../../services/fuxi/contract.ts';
+import { inlineFilesPath, jobDirectory } from '../../../services/fuxi/contract.ts';
 import { trialNotes } from '../../../services/fuxi/core/document/effects.ts';
 import { decodeJob, type EncodedJob } from '../../../services/fuxi/core/document/encoding.ts';
 import { countOf } from '../../../services/fuxi/core/document/for-each.ts';
@@ -100,6 +100,8 @@ async function planJob(
     const declaredStages = await planStages(pangu, Object.values(job.tasks));
     if (!finished?.isPublished) for (const name of job.order) await assertDestinationIsFree(services, resolved, job.tasks[name]!);
     assertNoProblems(await columnProblems(services, job, toRun));
+    // A retry or a promotion takes this directory over, also if all tasks are skipped.
+    await pangu.mkdir(jobDirectory(runId), { recursive: true });
     await storeFiles(pangu, runId, job);
 
     const { tasks, stages }: Required<TaskPlan> = { tasks: {}, stages: {} };

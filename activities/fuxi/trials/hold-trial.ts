@@ -1,5 +1,4 @@
 import { Context } from '@temporalio/activity';
-import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { refuse } from '../failures.ts';
 import { writtenFiles, writtenTables } from '../publish/lineage-change.ts';
@@ -16,8 +15,6 @@ export function createHoldTrial(services: FuxiServices) {
     const { runId, publications, tables: loaded = [], lineage } = trial.publish;
     // A tree may have two files of one name, which would otherwise fail only the promotion.
     for (const publication of publications) await withFiles(pangu, runId, publication);
-    // A promotion takes over this directory, which a trial that has skipped all its tasks does not have yet.
-    await pangu.mkdir(jobDirectory(runId), { recursive: true });
     for (;;) {
       const { change, destinations } = await sqlTables.change(loaded);
       const loads = writtenTables(lineage.loads, destinations);

@@ -75,6 +75,10 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     [run, row, { kind: 'failExport' }, { kind: 'retry' }, run],
     [{ kind: 'edit', edit: 'query' }, { kind: 'trial' }, { kind: 'promote' }, { kind: 'repair' }],
   ],
+  'the retry of a run that has skipped all its tasks only exports': [
+    { reads: 'files', mode: 'replace', sides: ['inside', 'outside'] },
+    [run, { kind: 'failExport' }, row, { kind: 'retry' }],
+  ],
   'a replaced table loses a column together with its query, until the undo': [
     { reads: 'files', mode: 'replace', sides: ['inside'] },
     [run, { kind: 'edit', edit: 'column' }, run, { kind: 'undo' }],
