@@ -33,6 +33,8 @@ export interface StoredCursor {
   targetChange?: string | undefined;
   /** That change has ended the cursor. */
   hasEnded?: boolean | undefined;
+  /** There is no such cursor, but its table has rows that another cursor of the same job has appended. */
+  hasPredecessor?: true;
   /** The current versions of its tables, by id. */
   tableVersions?: Record<string, number> | undefined;
 }

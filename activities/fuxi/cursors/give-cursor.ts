@@ -6,6 +6,7 @@ import { type CursorFile, cursorPath } from '../../../services/fuxi/connections-
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { resumeCursor } from '../../../services/fuxi/core/reuse/resume-cursor.ts';
 import type { StoredCursor } from '../../../services/fuxi/cursors-contract.ts';
+import { refuse } from '../failures.ts';
 import type { TaskToPlan } from '../plan/plan-task.ts';
 import { readStored } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
@@ -16,13 +17,18 @@ type Services = Pick<FuxiServices, 'pangu' | 'sqlTables'>;
 const resume = ({ cursor }: Task, stored: StoredCursor, code: PlannedCode | undefined): ReturnType<typeof resumeCursor> =>
   resumeCursor(cursor!, stored, stored.code && code && changedCode(stored.code, code));
 
-/** A fresh run reads everything again, unless that would append rows twice. */
+/** A fresh run reads everything again, unless that would append rows twice. Failure: InvalidJob. */
 export async function giveCursor(
   services: Services,
   { runId, task, isFresh }: Pick<TaskToPlan, 'runId' | 'task' | 'isFresh'>,
   stored: StoredCursor,
 ): Promise<Notes & { isResumed: boolean }> {
   const { pangu } = services;
+  if (stored.hasPredecessor && !isFresh)
+    throw refuse(
+      'InvalidJob',
+      `task ${task.name} has no cursor yet, but this job has appended to ${task.cursor!.tables[0]} with another. If the task or the table was renamed, keep its old name, or all rows would be appended again. Only if its rows are other rows, run the job once with --fresh`,
+    );
   const code = await readCode(pangu, runId, task.name);
   // An earlier task may have replaced a view.
   if (code && task.needs) {

@@ -60,6 +60,10 @@ export async function findFileOf(db: Queryable, { table, writer, key }: Omit<Cur
   return file;
 }
 
+/** Unlike `findFileOf`, this counts only the files that have the writer's own tag. */
+export const hasTaggedFile = async (db: Queryable, { table, writer }: CursorTarget): Promise<boolean> =>
+  (await rows(db, sql`select from odps.table_files where "table" = ${jobTableName(table)} and ${WRITER} = ${writer} limit 1`)).length > 0;
+
 /** The mark for a table that a run has just loaded. @param versions those of the tables when the run began, by id */
 export async function markOf(
   tx: Queryable,

@@ -79,3 +79,18 @@ it('a full read counts the rows whose keys it no longer gives, and its advice re
   expect(await notes(by('id + 10'))).not.toContain('keeps');
   expect(await sql('from rekeyed order by id')).toEqual([[11], [12]]);
 });
+
+it('a renamed task does not append the rows of its former cursor again', async () => {
+  const jobs = shortJobs(() => test);
+  const task = { run: { typescript: 'once.mjs#once' }, cursor: true, output: { table: 'appended_once', append: true } };
+  const fields = {
+    name: 'once',
+    files: { 'once.mjs': 'export const once = ({ cursor }) => ({ rows: cursor ? [] : [{ n: 1 }], cursor: 1 });' },
+  };
+  await jobs.run({ pull: task }, fields);
+  expect((await jobs.fail({ fetch: task }, fields)).message).toContain('keep its old name');
+  await jobs.run({ pull: task }, fields);
+  expect(await jobs.sql('from appended_once')).toHaveLength(1);
+  await jobs.run({ other: task }, { ...fields, fresh: true });
+  expect(await jobs.sql('from appended_once')).toHaveLength(2);
+});
