@@ -15,7 +15,7 @@ export { ecsRemove } from './ecs/remove.ts';
 export { ecsResize } from './ecs/resize.ts';
 export { ecsRule } from './ecs/rule.ts';
 export { ecsSnapshot } from './ecs/snapshot.ts';
-export { fuxiApply, fuxiApplyPlan } from './fuxi/fuxi-apply.ts';
+export { fuxiApply, fuxiApplyPlan, fuxiRename } from './fuxi/fuxi-apply.ts';
 export { fuxiBackfill, fuxiBackfillPlan } from './fuxi/fuxi-backfill.ts';
 export { fuxiDiff } from './fuxi/fuxi-diff.ts';
 export { fuxiForecast } from './fuxi/fuxi-forecast.ts';

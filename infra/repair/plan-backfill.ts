@@ -7,6 +7,7 @@ import { describeProblems } from '../../services/base/problems.ts';
 import { shellWord } from '../../services/base/shell-words.ts';
 import { quantity } from '../../services/base/units.ts';
 import { type Backfill, type BackfillPlan, type RepairPlan, repairOf } from '../../services/fuxi/backfill-contract.ts';
+import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { repairProblems } from '../../services/fuxi/core/schedule/repair-checks.ts';
 import { outputName } from '../../services/lineage/core/locations.ts';
 import { jobSchedules } from '../temporal/job-schedules.ts';
@@ -72,7 +73,7 @@ function notesOn({ nodes, unscheduled, withheld }: RepairGraph, runs: RepairPlan
   const spared = unchecked.filter(({ risk, merged }) => risk || merged.length > 0).length;
   const unknown = unchecked.length - spared;
   const readers = unscheduled
-    .filter(({ output }) => renewed.has(outputKey(output)))
+    .filter(({ output, reader }) => renewed.has(outputKey(output)) && !isStepTable(reader.output.location))
     .map(
       ({ reader }) =>
         `no schedule renews ${outputName(reader.output)}; afterwards, use: feitian job run-again ${shellWord(reader.workflowId)}`,

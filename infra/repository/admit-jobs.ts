@@ -5,10 +5,14 @@ import { selfAppendProblems } from '../../activities/fuxi/inputs/pending-tables.
 import { messageOf } from '../../services/base/errors.ts';
 import type { Problem } from '../../services/base/problems.ts';
 import { formatBytes } from '../../services/base/units.ts';
+import { sqlTablesOf } from '../../services/fuxi/core/document/inputs.ts';
+import type { Job } from '../../services/fuxi/core/document/job.ts';
 import { lineageProblems } from '../../services/fuxi/core/job-master/task-origins.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { onChangeOf, watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
+import { jobTableName } from '../../services/odps/core/table-name.ts';
+import { tableResources } from '../../services/odps/table-resources.ts';
 import { isDeclared } from '../../workflows/rights/decide.ts';
 import { isAdministrator } from '../../workflows/rights/needs.ts';
 import { isDeployedPipeline } from '../pipelines/versions.ts';
@@ -19,7 +23,7 @@ import type { RepositoryContext } from './context.ts';
 import type { Comparison } from './job-changes.ts';
 import { isOfRepository } from './job-changes.ts';
 import type { JobNode } from './job-graph.ts';
-import { compileJob } from './job-graph.ts';
+import { compileJob, mentionOf, nodeOf } from './job-graph.ts';
 
 /** A schedule is one payload, which also has its times. */
 const DOCUMENT_BYTES_MAX = 1_900_000;
@@ -33,7 +37,8 @@ export async function admitJobs(
   const [nodes, problems]: [JobNode[], PlanProblem[]] = [[], []];
   for (const { document } of context.sent.jobs) {
     const job = document.name;
-    const node = await compileJob(context, document, true);
+    const compiled = await compileJob(context, document, true);
+    const node = Array.isArray(compiled) ? compiled : await withoutUnreadable(context, compiled, problems);
     const refusal = !Array.isArray(node) && whyNotRunnable(context, node);
     if (Array.isArray(node)) problems.push(...node.map((problem): PlanProblem => ({ level: 'error', job, ...problem })));
     else if (refusal) problems.push({ level: 'error', cause: 'rights', job, message: `you may not run this job: ${refusal}` });
@@ -48,6 +53,24 @@ export async function admitJobs(
     }
   }
   return { nodes, problems: [...problems, ...ownerProblems(context, comparison)] };
+}
+
+/** A mistyped task is a table outside a member's schema. Each such reader is reported and blanked, so that the other tasks are still checked. */
+async function withoutUnreadable(
+  { caller, mayRead, services }: RepositoryContext,
+  node: JobNode,
+  problems: PlanProblem[],
+): Promise<JobNode> {
+  const blanked: Job['tasks'] = {};
+  for (const task of caller?.areJobsChecked ? Object.values(node.job.tasks) : [])
+    for (const [, { sqlTable }] of sqlTablesOf(task).filter(([, source]) => !mayRead(jobTableName(source.sqlTable)))) {
+      const message = `there is no task ${sqlTable}, and a table of this name needs the right ${tableResources(jobTableName(sqlTable), caller!.cluster)[0]}:read`;
+      problems.push({ level: 'error', cause: 'rights', ...mentionOf(node, task, sqlTable), message });
+      blanked[task.name] = { ...task, program: { kind: 'command', command: [] }, inputs: {} };
+    }
+  return Object.keys(blanked).length === 0
+    ? node
+    : nodeOf(services, { ...node, job: { ...node.job, tasks: { ...node.job.tasks, ...blanked } } });
 }
 
 export function whyNotRunnable({ caller, sources }: RepositoryContext, { document, job, resolved }: JobNode): string | undefined {
@@ -84,9 +107,11 @@ export function ownerProblems({ request: { repository }, sources }: RepositoryCo
       if (isPipeline && !isDeployedPipeline(schedule.document))
         return problem(`a job that is no pipeline has the schedule ${name}; set another "config.name"`);
       if (!repository || !owner || isOfRepository(schedule, repository)) return [];
-      return problem(
-        `the schedule of ${name} belongs to the repository ${owner.name} of the quota group ${owner.quotaGroup}; to move the job, remove it there first`,
-      );
+      const advice =
+        owner.name === repository.name
+          ? `if that is this one, write "quotaGroup: ${owner.quotaGroup}" in feitian.yaml`
+          : 'to move the job, remove it there first';
+      return problem(`the schedule of ${name} belongs to the repository ${owner.name} of the quota group ${owner.quotaGroup}; ${advice}`);
     });
   });
 }

@@ -1,5 +1,6 @@
 /** Reports the queries and loads of a job that would fail, and the tasks that can't be checked. */
 
+import { ownOutputNotes } from '../../activities/fuxi/schedule/match-outputs.ts';
 import type { Problem } from '../../services/base/problems.ts';
 import { withoutSql } from '../../services/datasets/duckdb/database.ts';
 import { usesConnection } from '../../services/fuxi/contract.ts';
@@ -10,14 +11,17 @@ import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { runsUserCode } from '../../services/fuxi/core/document/task-options.ts';
 import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
 import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
-import { sqlTokens } from '../../services/odps/core/sql-tokens.ts';
+import { findColumn } from '../../services/odps/core/table-columns.ts';
+import { jobTableName } from '../../services/odps/core/table-name.ts';
 import { append } from '../repair/append.ts';
 import { outputChecker } from '../repair/check-outputs.ts';
 import type { ColumnFlow, Columns } from './column-flow.ts';
 import type { JobNode } from './job-graph.ts';
-import { isAwaited } from './job-graph.ts';
+import { isAwaited, mentionOf } from './job-graph.ts';
 import type { Planning } from './planning.ts';
 import { describeJob, mayBeInBrokenJob } from './planning.ts';
+
+const ASSUMED_COLUMNS = 'These columns follow from the last run. If a source has others by now, first run the job that reads it.';
 
 export async function jobProblems(planning: Planning, flow: ColumnFlow, node: JobNode): Promise<PlanProblem[]> {
   const { name: job, resolved } = node;
@@ -27,9 +31,13 @@ export async function jobProblems(planning: Planning, flow: ColumnFlow, node: Jo
     const bound = await flow.ofTask(node, task.name);
     const report = async (path: string, text: string | undefined): Promise<void> => {
       const doubt = text && (await findDoubt(planning, node, task, bound));
-      if (text) problems.push({ level: doubt ? 'warning' : 'error', job, ...located({ path, message: text }, doubt) });
+      const remark = doubt ? `That holds unless ${doubt}.` : bound.assumed.length > 0 ? ASSUMED_COLUMNS : undefined;
+      if (text) problems.push({ level: doubt ? 'warning' : 'error', job, ...located({ path, message: text }, remark) });
     };
-    await report(queryPathOf(task), bound.problem);
+    const isOfKey = task.checks?.key && lacksColumn(await flow.ofTask(node, task.checksOf!), task.checks.key);
+    await report(isOfKey ? `tasks.${task.owner}.output.key` : queryPathOf(task), bound.problem);
+    for (const message of bound.missingTables.length === 0 ? (ownOutputNotes(resolved, task.name).warnings ?? []) : [])
+      problems.push({ level: 'warning', job, path: queryPathOf(task), message });
     if (task.load) await report(`tasks.${task.owner}.output`, (await flow.ofLoad(node, task.name)).problem);
     for (const table of bound.missingTables.filter((each) => !mayBeInBrokenJob(planning, each)))
       problems.push(missingTable(planning, node, task, table));
@@ -58,12 +66,14 @@ export async function jobProblems(planning: Planning, flow: ColumnFlow, node: Jo
   ];
 }
 
+const lacksColumn = ({ columns = [] }: Columns, names: readonly string[]): boolean => names.some((name) => !findColumn(columns, name));
+
 /** DuckDB ends its message with the number and the text of the line. */
-function located({ path, message }: Problem, doubt?: string): Pick<PlanProblem, 'path' | 'message' | 'queryLine'> {
+function located({ path, message }: Problem, remark?: string): Pick<PlanProblem, 'path' | 'message' | 'queryLine'> {
   const line = path.endsWith('.run.sql') ? /(?:\nLINE| in line) (\d+)(?::|$)/.exec(message)?.[1] : undefined;
   return {
     path,
-    message: withoutSql(message) + (doubt ? `\nThat holds unless ${doubt}.` : ''),
+    message: withoutSql(message) + (remark ? `\n${remark}` : ''),
     queryLine: line ? Number(line) : undefined,
   };
 }
@@ -88,13 +98,11 @@ async function findDoubt(planning: Planning, node: JobNode, task: Task, { assume
 }
 
 function missingTable(planning: Planning, node: JobNode, task: Task, table: string): PlanProblem {
-  const sql = task.program.kind === 'sql' && !task.checksOf ? task.program.sql : '';
-  const token = sqlTokens(sql).find(({ value }) => [table, table.split('.').at(-1)].includes(value.toLowerCase()));
-  const at = {
-    job: node.name,
-    path: token || task.checksOf ? queryPathOf(task) : `tasks.${task.owner}.input`,
-    queryLine: token && sql.slice(0, token.start).split('\n').length,
-  };
+  const at = mentionOf(node, task, table);
+  const own = Object.values(node.job.tasks).find(
+    ({ name, load }) => name !== task.name && load && jobTableName(load.table) === jobTableName(table),
+  );
+  if (own) return { level: 'error', ...at, message: `there is no table ${table} until this job has ended; read the task ${own.name}` };
   if (planning.graph.writersOf({ sqlTable: table }).length > 0)
     return { level: 'error', ...at, message: `there is no table ${table} yet, and it would be made from this task, which is a cycle` };
   let creator = waitsForProgram(node, task) ? 'a task in "needs"' : undefined;

@@ -24,7 +24,11 @@ export async function writerProblems(planning: Planning): Promise<PlanProblem[]>
   const scheduled = planning.graph.nodes.filter(({ document }) => document.schedule);
   const problems = [...clashes(planning, scheduled), ...orphans(planning), ...(await renamedPipelines(planning))];
   for (const node of scheduled.filter(({ isSent }) => isSent))
-    problems.push(...sharedNames(node, scheduled), ...(await doubledAppends(planning, node, scheduled)));
+    problems.push(
+      ...sharedNames(node, scheduled),
+      ...restartedAppends(planning, node),
+      ...(await doubledAppends(planning, node, scheduled)),
+    );
   return problems;
 }
 
@@ -76,6 +80,20 @@ const isSameSeries = ({ job: a }: JobNode, { job: b }: JobNode): boolean =>
   a.quotaGroup === b.quotaGroup && firstNameOf(a) === firstNameOf(b);
 const workOf = ({ document: { tasks, parameters } }: JobNode): unknown[] => [tasks, parameters];
 
+/** A cursor belongs to a task's name and the job's parameters. Another one begins from nothing. */
+function restartedAppends({ replaced }: Planning, node: JobNode): PlanProblem[] {
+  const appending = ({ job }: JobNode): Task[] => Object.values(job.tasks).filter(({ cursor }) => cursor?.isAppended);
+  const without = (tasks: Task[], others: Task[]): Task[] =>
+    tasks.filter(({ cursor }) => !others.some((other) => other.cursor!.name === cursor!.name));
+  const [before, after] = [replaced.filter((other) => isSameSeries(other, node)).flatMap(appending), appending(node)];
+  return without(after, before).flatMap(({ name, owner, cursor }): PlanProblem | [] => {
+    const lost = without(before, after).find((task) => task.cursor!.tables[0] === cursor!.tables[0]);
+    if (!lost) return [];
+    const message = `would get a new cursor, and append all its rows to ${cursor!.tables[0]} again; keep ${lost.name === name ? "the job's parameters" : `the task's name ${lost.name}`}. Only if its rows are other rows, remove the job's schedule first`;
+    return { level: 'error', cause: 'harm', job: node.name, path: `tasks.${owner}`, message };
+  });
+}
+
 /** Appended rows belong to a job's first name. A job that begins to append where another name has appended may be that job. */
 async function doubledAppends(planning: Planning, node: JobNode, scheduled: readonly JobNode[]): Promise<PlanProblem[]> {
   const { changes, replaced } = planning;
@@ -101,7 +119,7 @@ async function doubledAppends(planning: Planning, node: JobNode, scheduled: read
     };
     const same =
       before.find((other) => !after.some((each) => isSameSeries(each, other))) ??
-      after.find((other) => !other.isSent && isDeepStrictEqual(workOf(other), workOf(node)));
+      after.find((other) => isDeepStrictEqual(workOf(other), workOf(node)));
     const earlier = await findEarlierAppender(planning, write);
     const beside = after.find(({ isSent }) => !isSent);
     if (same) report(namesOf(same), same.job.quotaGroup, { level: 'error', cause: 'harm' });

@@ -84,7 +84,12 @@ export class ColumnFlow {
         inputs[port] = source.isRejected ? { ...UNKNOWN, columns: REJECTED_COLUMNS } : await this.ofTask(node, source.task);
       else if ('files' in source) inputs[port] = await this.#ofFiles(node, task, port, source);
       else {
-        const found = await this.#ofTable(source, stored[port]);
+        // Only checks, the readers of a mirror and tasks with `when` see what their own job writes.
+        const isTooEarly =
+          !stored[port] &&
+          !(task.checksOf ?? task.mirrors ?? task.when) &&
+          this.#graph.writersOf(source).every((writer) => writer === node);
+        const found = isTooEarly ? undefined : await this.#ofTable(source, stored[port]);
         if (!found) missingTables.push(source.sqlTable);
         inputs[port] = found ?? UNKNOWN;
       }

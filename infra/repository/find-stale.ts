@@ -12,7 +12,7 @@ import type { Sources } from '../repair/sources.ts';
 const REASONS_MAX = 3;
 
 export async function findStale(sources: Sources, job: string, history: JobHistory, records: JobRecords): Promise<StaleJob | undefined> {
-  const [periods, outputs, reasons] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const [periods, failed, outputs, reasons] = [new Set<string>(), new Set<string>(), new Set<string>(), new Set<string>()];
   const check = outputChecker(sources, history);
   for (const unchecked of periodsIn(history, rangeOf(history, {}))) {
     const { period, state, reasons: why } = await checkPeriod(sources, history, records, unchecked);
@@ -20,10 +20,19 @@ export async function findStale(sources: Sources, job: string, history: JobHisto
     for (const reason of state === 'stale' ? why : []) reasons.add(reason);
     for (const record of records.byPeriod.get(period) ?? []) {
       const { location } = record.output;
-      if (outputs.has(location) || isStepTable(location) || record.reasons.some(({ kind }) => kind === 'outputGone')) continue;
-      if (record.freshness === 'stale' || (await check(record)).some((finding) => finding.state === 'stale')) outputs.add(location);
+      if (isStepTable(location) || record.reasons.some(({ kind }) => kind === 'outputGone')) continue;
+      if (record.freshness !== 'stale' && !(await check(record)).some((finding) => finding.state === 'stale')) continue;
+      outputs.add(location);
+      if (state === 'failed') failed.add(period);
     }
   }
   if (periods.size + outputs.size === 0) return undefined;
-  return { job, periods: [...periods], outputs: [...outputs].sort(), reasons: [...reasons].slice(0, REASONS_MAX) };
+  const more = reasons.size > REASONS_MAX ? [`${reasons.size - REASONS_MAX} more`] : [];
+  return {
+    job,
+    periods: [...periods],
+    failed: [...failed],
+    outputs: [...outputs].sort(),
+    reasons: [...reasons].slice(0, REASONS_MAX).concat(more),
+  };
 }

@@ -3,6 +3,7 @@
 import type { ResolvedTask } from '../../activities/fuxi/inputs/resolve-task.ts';
 import { tryResolveTask, withViews } from '../../activities/fuxi/inputs/resolve-task.ts';
 import { mayRead, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
+import type { FuxiServices } from '../../activities/fuxi/services.ts';
 import { TASKS_AT_ONCE } from '../../activities/fuxi/services.ts';
 import { mapInParallel } from '../../services/base/in-parallel.ts';
 import { memoize } from '../../services/base/memoize.ts';
@@ -11,16 +12,19 @@ import type { DeclaredInput } from '../../services/fuxi/core/document/declared-d
 import { declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
 import { fileSourcesOf, sqlTablesOf } from '../../services/fuxi/core/document/inputs.ts';
-import type { Job } from '../../services/fuxi/core/document/job.ts';
+import type { Job, Task } from '../../services/fuxi/core/document/job.ts';
+import { queryPathOf } from '../../services/fuxi/core/document/link-tables.ts';
 import { withPlaceholderParameters } from '../../services/fuxi/core/document/placeholders.ts';
 import { isObject } from '../../services/fuxi/core/document/query-files.ts';
 import type { JobPrerequisites } from '../../services/fuxi/core/document/run-fields.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { onChangeOf, watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
+import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
 import type { Output } from '../../services/lineage/contract.ts';
 import { isPath } from '../../services/lineage/core/locations.ts';
 import { allCopiesIn, schemaOfTable } from '../../services/odps/copies-contract.ts';
+import { sqlTokens } from '../../services/odps/core/sql-tokens.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
 import { append } from '../repair/append.ts';
 import { withoutDates } from '../repair/read-graph.ts';
@@ -46,8 +50,13 @@ export async function compileJob({ services }: RepositoryContext, document: Json
     withDate(document.schedule || !isObject(document.parameters) ? document : withPlaceholderParameters(document), Date.now()),
   );
   const linked = parsed.ok ? await services.sql.link(parsed.job) : parsed;
-  if (!linked.ok) return linked.problems;
-  const { job } = linked;
+  return linked.ok ? nodeOf(services, { document, isSent, job: linked.job }) : linked.problems;
+}
+
+export async function nodeOf(
+  services: FuxiServices,
+  { document, isSent, job }: Pick<JobNode, 'document' | 'isSent' | 'job'>,
+): Promise<JobNode> {
   const tasks = await mapInParallel(Object.values(job.tasks), TASKS_AT_ONCE, (task) => tryResolveTask(services, task));
   const resolved = { ...job, tasks: Object.fromEntries(tasks.map((each) => [each.task.name, withViews(each)])) };
   return {
@@ -125,4 +134,15 @@ export class JobGraph {
     const visit = (name: string): JobNode[] => (found.delete(name) ? [...this.before(name).flatMap(visit), this.named(name)!] : []);
     return [...found].sort().flatMap(visit);
   }
+}
+
+/** Where a task names a table. */
+export function mentionOf(node: JobNode, task: Task, table: string): Pick<PlanProblem, 'job' | 'path' | 'queryLine'> {
+  const sql = task.program.kind === 'sql' && !task.checksOf ? task.program.sql : '';
+  const token = sqlTokens(sql).find(({ value }) => [table, table.split('.').at(-1)].includes(value.toLowerCase()));
+  return {
+    job: node.name,
+    path: token || task.checksOf ? queryPathOf(task) : `tasks.${task.owner}.input`,
+    queryLine: token && sql.slice(0, token.start).split('\n').length,
+  };
 }

@@ -1,7 +1,7 @@
 /** The planner of `feitian plan`. It changes nothing, and its result has only what the caller may see. */
 
 import { mapInParallel } from '../../services/base/in-parallel.ts';
-import type { AffectedJob, ApplyPlan, StaleJob } from '../../services/fuxi/repository-contract.ts';
+import type { AffectedJob, ApplyPlan, PlanProblem, StaleJob } from '../../services/fuxi/repository-contract.ts';
 import { hasOtherWork } from '../../services/fuxi/repository-contract.ts';
 import { revisionOf } from '../temporal/job-schedules.ts';
 import { admitJobs } from './admit-jobs.ts';
@@ -23,11 +23,12 @@ export async function planApply(context: RepositoryContext): Promise<ApplyPlan> 
   const { columns, problems } = await checkColumns(planning);
   const all = [...admitted.problems, ...(await referenceProblems(planning)), ...(await writerProblems(planning)), ...problems];
   const own = comparison.schedules.filter((each) => isOfRepository(each, repository) && maySee(context, each.document));
+  const stale = repository ? await staleJobs(planning) : [];
   return {
     jobs: comparison.changes.map(publicChange),
-    problems: distinct(all),
+    problems: distinct([...all, ...stale.flatMap(({ job }) => firstRunWarnings(planning, job))]),
     columns,
-    stale: repository ? await staleJobs(planning) : [],
+    stale,
     affected: repository ? await affectedJobs(planning) : [],
     applied: distinct(own.map((each) => revisionOf(each)!)),
     state: comparison.state,
@@ -35,6 +36,11 @@ export async function planApply(context: RepositoryContext): Promise<ApplyPlan> 
 }
 
 const distinct = <Item>(items: readonly Item[]): Item[] => [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
+
+const firstRunWarnings = ({ graph, changes }: Planning, job: string): PlanProblem[] =>
+  changes
+    .filter((each) => each.kind === 'new' && !each.from && graph.before(job).includes(each.job))
+    .map((each) => ({ level: 'warning', job, message: `it needs the new job ${each.job}; run or backfill that before a repair` }));
 
 async function staleJobs({ changes, graph, request, sources, historyOf, recordsOf }: Planning): Promise<StaleJob[]> {
   const judged = changes.filter(

@@ -9,6 +9,7 @@ import { formerNamesOf } from '../../services/fuxi/core/document/job-names.ts';
 import type { Rename } from '../../services/fuxi/repository-contract.ts';
 import { renameInLineage } from '../../services/lineage/rename-job.ts';
 import type { Sources } from '../repair/sources.ts';
+import { findSchedule } from '../temporal/job-schedules.ts';
 import type { RepositoryContext } from './context.ts';
 import { groupOf } from './context.ts';
 import type { Change } from './job-changes.ts';
@@ -17,7 +18,8 @@ import type { Change } from './job-changes.ts';
 export function renameOf({ job, document = {}, stored, former }: Change): Rename | undefined {
   const known = [job, ...formerNamesOf(stored?.document ?? {})];
   const from = [...formerNamesOf(document).filter((name) => !known.includes(name)), ...former.map(({ name }) => name)];
-  return from.length > 0 ? { from, to: job, quotaGroup: groupOf(document) } : undefined;
+  const all = [...formerNamesOf(document).filter((name) => name !== job), ...from];
+  return from.length > 0 ? { from: all, to: job, quotaGroup: groupOf(document) } : undefined;
 }
 
 /** Call it before the new schedule exists, or a job with `onChange` would run for all its days again. Idempotent. */
@@ -28,9 +30,15 @@ export async function beginRename({ db, services: { pangu } }: RepositoryContext
 }
 
 /** A run that began before the rename records itself under its former name. @returns those that are still open */
-export async function finishRenames(db: Database, shennong: Sources['shennong'], renames: readonly Rename[]): Promise<string[]> {
+export async function finishRenames(
+  db: Database,
+  { client, shennong }: Pick<Sources, 'client' | 'shennong'>,
+  renames: readonly Rename[],
+): Promise<string[]> {
   const open: string[] = [];
   for (const rename of renames) {
+    // A later apply has renamed or removed the job, or taken the rename back.
+    if (!(await findSchedule(client, rename.to))) continue;
     for (const name of new Set(rename.from)) {
       const { runs } = await shennong.runsOfJob({ name, quotaGroup: rename.quotaGroup, datePrefix: '' });
       open.push(...runs.flatMap(({ outcome, workflowId }) => (outcome === 'running' || outcome === 'queued' ? workflowId : [])));

@@ -50,7 +50,7 @@ export function createRepositories(wiring: () => Wiring): ApplyServices['reposit
     begin: withContext(beginApply),
     write: withContext(writeSchedules),
     planRepair: withContext(planApplyRepair),
-    finishRenames: (renames) => finishRenames(wiring().db!, wiring().shennong, renames),
+    finishRenames: (renames) => finishRenames(wiring().db!, wiring(), renames),
   };
 }
 

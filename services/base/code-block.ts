@@ -4,9 +4,9 @@ import { wrapText } from './wrap.ts';
 const longestBackticks = (text: string): number => (text.match(/`+/g) ?? []).reduce((longest, run) => Math.max(longest, run.length), 0);
 
 /** Returns the lines of a code block with these lines. Long ones are wrapped, because the Web UI would cut them off. */
-export function fencedLines(lines: readonly string[]): string[] {
+export function fencedLines(lines: readonly string[], { wraps = true } = {}): string[] {
   const fence = '`'.repeat(Math.max(3, longestBackticks(lines.join('\n')) + 1));
-  return [fence, ...lines.map((line) => wrapText(line)), fence];
+  return [fence, ...lines.map((line) => (wraps ? wrapText(line) : line)), fence];
 }
 
 /** Returns the lines of a code block with the wrapped text. */

@@ -77,6 +77,8 @@ export interface PlanProblem {
 export interface StaleJob {
   job: string;
   periods: string[];
+  /** The periods whose last run has failed, and left stale outputs. */
+  failed: string[];
   /** Tables and directories. */
   outputs: string[];
   reasons: string[];

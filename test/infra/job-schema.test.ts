@@ -39,7 +39,9 @@ test('fields have their descriptions, and the defaults that a job gets', () => {
     additionalProperties: {
       properties: {
         atOnce: { description: 'The most instances that run at once.' },
-        output: { anyOf: [{}, { properties: { path: { description: expect.stringMatching(/^A directory in Pangu/) } } }] },
+        output: {
+          anyOf: [{}, { properties: { path: { description: expect.stringMatching(/^A directory in Pangu/) } } }, { type: 'array' }],
+        },
         resources: { properties: { memoryMiB: { default: resources.memoryMiB } } },
         backup: { properties: { enabled: { default: backup.enabled } } },
       },

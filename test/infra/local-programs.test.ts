@@ -12,7 +12,8 @@ test('the schema for editors has all fields, and allows what is completed before
   const schema = jobJsonSchema() as { properties: Record<string, object>; required: string[] };
   expect(Object.keys(schema.properties)).toEqual(['$schema', ...Object.keys(jobSchema.shape)]);
   expect(schema).toMatchObject({
-    required: ['name', 'tasks'],
+    required: ['name'],
+    anyOf: [{ required: ['tasks'] }, { required: ['models'] }],
     additionalProperties: false,
     properties: {
       tasks: {

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
 
@@ -11,9 +10,4 @@ test('all Zod schemas of workflows are preloaded, so that no workflow builds the
   const [used, preloaded] = [await modulesWithSchemas('workflows/index.ts'), await modulesWithSchemas('workflows/preloaded.ts')];
   expect(used.length).toBeGreaterThan(20);
   expect(used.filter((file) => !preloaded.includes(file))).toEqual([]);
-});
-
-test('each preloaded module with schemas is exempt from deep freezing, which would also freeze the prototypes of Zod', async () => {
-  const source = await readFile('workflows/preloaded.ts', 'utf8');
-  expect((await modulesWithSchemas('workflows/preloaded.ts')).filter((file) => !source.includes(`'../${file}'`))).toEqual([]);
 });

@@ -3,7 +3,7 @@
 import { CancellationScope, executeChild, ParentClosePolicy, proxyActivities, startChild, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { FUXI_REPAIR } from '../../services/fuxi/backfill-contract.ts';
-import type { ApplyPlan, ApplyRequest, ApplyResult, JobChange } from '../../services/fuxi/repository-contract.ts';
+import type { ApplyPlan, ApplyRequest, ApplyResult, JobChange, Rename } from '../../services/fuxi/repository-contract.ts';
 import { PIPELINE_GATE } from '../../services/fuxi/repository-contract.ts';
 import { PLAN_OPTIONS } from './job-run.ts';
 import { withDetails } from './with-details.ts';
@@ -42,7 +42,12 @@ export function fuxiApply(request: ApplyRequest): Promise<ApplyResult> {
       writing.writeSchedules.executeWithOptions({ summary: 'save and remove the schedules' }, [request]),
     );
     if (renames.length > 0)
-      await writing.finishRenames.executeWithOptions({ summary: 'wait for the runs that have a former name' }, [renames]);
+      await startChild(fuxiRename, {
+        workflowId: childId('rename'),
+        args: [{ quotaGroup: request.quotaGroup, renames }],
+        parentClosePolicy: ParentClosePolicy.ABANDON,
+        staticSummary: 'give the open runs of renamed jobs to their new names',
+      });
     if (!request.repair) return { jobs, notes };
     const repair = await planning.planApplyRepair.executeWithOptions({ summary: 'find the stale periods' }, [request]);
     if (repair.runs.length === 0) return { jobs, notes: [...notes, ...(repair.notes ?? [])] };
@@ -55,4 +60,9 @@ export function fuxiApply(request: ApplyRequest): Promise<ApplyResult> {
     });
     return { jobs, notes, repairId };
   });
+}
+
+/** A run can stay open for hours, which must not hold up the next apply. */
+export async function fuxiRename({ renames }: { quotaGroup: string; renames: Rename[] }): Promise<void> {
+  await writing.finishRenames.executeWithOptions({ summary: 'wait for the runs that have a former name' }, [renames]);
 }

@@ -81,6 +81,7 @@ export const DECLARATIONS: Readonly<Record<keyof typeof workflows, Declaration>>
   fuxiDiff: { ...aboutRun, messages: NONE },
   fuxiForecast: { ...job, messages: NONE },
   fuxiJob: { ...job, messages: JOB },
+  fuxiRename: { ...internal(aboutRun), messages: NONE },
   fuxiRepair: { ...repairedJobs, messages: PROGRESS },
   fuxiReport: { ...internal(job), messages: NONE },
   fuxiTask: { ...internal(innerJob), messages: TASK },

@@ -1,6 +1,6 @@
 /** Formats a plan as text, or as Markdown for a pull request. */
 
-import { codeSpan, withCodeBlocks } from '../../../services/base/code-block.ts';
+import { codeSpan, fencedLines } from '../../../services/base/code-block.ts';
 import { quantity } from '../../../services/base/units.ts';
 import { describeDiff } from '../../../services/fuxi/core/diff/describe-diff.ts';
 import { briefly } from '../../../services/fuxi/core/job-master/warnings.ts';
@@ -44,11 +44,16 @@ const describeChange = ({ kind, job, from, parts, isPipeline }: JobChange): stri
 const describeColumn = ({ name, before, after }: OutputDiff['columns'][number]): string =>
   !after ? `drops ${name}` : !before ? `adds ${name} ${after}` : `changes ${name} from ${before} to ${after}`;
 
-function describeStale({ job, periods, outputs, reasons }: StaleJob): string {
+function describeStale({ job, periods, failed, outputs, reasons }: StaleJob): string {
   const when = periods.length > 5 ? `${periods.length} periods from ${periods[0]} to ${periods.at(-1)}` : periods.join(', ');
   const [paths, tables] = [outputs.filter(isPath), outputs.filter((output) => !isPath(output))];
   const what = [...tables, ...(paths.length > 0 ? [briefly(paths)] : [])].join(', ');
-  return [when ? `${job}: ${when}` : job, what && `outputs: ${what}`, ...reasons.map((reason) => `because: ${reason}`)]
+  return [
+    when ? `${job}: ${when}` : job,
+    failed.length > 0 && `failed: ${briefly(failed)}`,
+    what && `outputs: ${what}`,
+    ...reasons.map((reason) => `because: ${reason}`),
+  ]
     .filter(Boolean)
     .join('\n  ');
 }
@@ -80,6 +85,6 @@ export function planMarkdown(plan: PlanView): string {
     text.length > SECTION_LENGTH_MAX ? `${text.slice(0, SECTION_LENGTH_MAX)}\n… "feitian plan" shows the rest` : text;
   return [
     `### Plan of ${codeSpan(titleOf(plan))}`,
-    ...sectionsOf(plan).map(([title, text]) => withCodeBlocks(`**${title}**`, cut(text))),
+    ...sectionsOf(plan).map(([title, text]) => [`**${title}**`, '', ...fencedLines([cut(text)], { wraps: false })].join('\n')),
   ].join('\n\n');
 }

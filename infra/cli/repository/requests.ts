@@ -128,13 +128,9 @@ async function follow(handle: WorkflowHandle): Promise<ApplyResult> {
   for (const ending = handle.result(); ; ) {
     const result = await Promise.race([ending, delay(WAITING_POLL_MS, undefined, { ref: false })]);
     if (result) return result;
-    const { message, applicationFailureInfo } =
-      (await handle.describe().catch(() => undefined))?.raw.pendingActivities?.[0]?.lastFailure ?? {};
+    const { message } = (await handle.describe().catch(() => undefined))?.raw.pendingActivities?.[0]?.lastFailure ?? {};
     if (!message || said.has(message)) continue;
     said.add(message);
-    const isWaiting = applicationFailureInfo?.type === 'Waiting';
-    say(
-      `feitian: ${isWaiting ? 'the schedules are saved; waiting for the runs that have a former name' : 'a step is repeated'}: ${sanitizeLine(message)}`,
-    );
+    say(`feitian: a step is repeated: ${sanitizeLine(message)}`);
   }
 }

@@ -186,14 +186,17 @@ it('a renamed job keeps its cursor, its kept outputs, and the day of a run that 
   await repository.commit({ 'jobs/counter.yaml': null, ...job('tally', tasks, { after }) });
   expect(await repository.problems()).toEqual(matching(/appended twice; write "renamedFrom: \[counter\]"/));
   await repository.commit(job('tally', tasks, { after, renamedFrom: 'counter' }));
-  const applying = repository.start('apply', repository.directory, '--yes');
-  await applying.said(/waiting for the runs/);
-  await Promise.all([put(`/go/${DAY}`, ''), open, applying.ended]);
+  await repository.apply();
+  await Promise.all([put(`/go/${DAY}`, ''), open]);
   expect((await jobVerb('submit', join(repository.directory, 'jobs/tally.yaml'), '--date', daysAgo(1), '--wait')).stdout).toMatch(
     /t: skipped/,
   );
   expect(await sql('select n::int from counted order by n')).toEqual([[1], [2], [3]]);
-  expect((await repository.answer('job', 'days', 'tally', '--to', DAY)).periods).toMatchObject([{ state: 'done' }, { state: 'done' }]);
+  await expect
+    .poll(async () => (await repository.answer('job', 'days', 'tally', '--to', DAY)).periods, { timeout: 60_000 })
+    .toMatchObject([{ state: 'done' }, { state: 'done' }]);
+  await repository.commit(job('tally', tasks, { renamedFrom: 'counter', parameters: { region: 'eu' } }));
+  expect(await repository.problems()).toEqual(matching(/would get a new cursor/));
   await repository.commit(job('tally', tasks, { after }));
   expect(await repository.problems()).toEqual(matching(/write "renamedFrom: \[counter\]"/));
   await repository.commit({ ...job('tally', tasks, { renamedFrom: 'counter' }), ...job('counter', load('other', 'select 1 as n')) });
@@ -252,4 +255,20 @@ it('--select reads the other models as published, and lineage goes from table to
     { state: 'done' },
     { state: 'missing' },
   ]);
+});
+
+it('the next repair takes up the days that a repair has failed', async () => {
+  const fees = (text: string) => job('fees', load('fees', text, { partition: { day: '{date}' } }));
+  const repository = await repositoryOf(fees('select 1 as n'));
+  await repository.apply();
+  await runDay('fees');
+  await repository.commit({
+    ...fees("select n from rates where day = '{date}'"),
+    ...job('rates', load('rates', 'select 2 as n', { partition: { day: '{date}' } })),
+  });
+  expect(await repository.problems('warning')).toEqual(matching(/needs the new job rates/));
+  expect((await repository.answer('apply', repository.directory, '--yes', '--repair')).code).toBe(1);
+  await runDay('rates');
+  expect((await repository.apply('--repair')).stale).toMatchObject([{ failed: [DAY] }]);
+  expect(await sql('select n from fees')).toEqual([[2]]);
 });

@@ -37,7 +37,7 @@ const ROWS: Row[] = [
   ['fuxiDiff fuxiUndo odpsPurge', { job: 'report-1', quotaGroup: 'sales' }, 'member', 'member', 'member'],
   ['fuxiApply fuxiApplyPlan', { quotaGroup: 'sales' }, 'member', 'member', 'member'],
   ['fuxiRepair', { jobs: [{ document: JOB }] }, 'member', 'member', 'member'],
-  ['fuxiReport fuxiTrigger', JOB, 'cluster', 'member', 'member'],
+  ['fuxiRename fuxiReport fuxiTrigger', JOB, 'cluster', 'member', 'member'],
   ['fuxiTask', { job: JOB }, 'cluster', 'member', 'member'],
   ['odpsQuery', { quotaGroup: 'sales' }, 'member', 'member', 'member'],
   ['dayuRollout dayuRemove aceCron', { cluster: 'local', application: 'sales' }, 'member', 'member', 'member'],

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Problem } from '../../../base/problems.ts';
 import type { JsonObject } from '../schedule/job-dates.ts';
+import { isOfMirror } from './mirror-task.ts';
 import { schemaNameSchema } from './task-fields.ts';
 
 export const modelsSchema = z.union(
@@ -36,6 +37,9 @@ export function withModels(document: JsonObject, paths: readonly string[]): { do
       refuse(`is the model ${path}, so it must be an object without "run"`, `tasks.${name}`);
     else tasks.set(name, modelTask(path, schema ? `${schema}.${name}` : name, entry as JsonObject));
   }
+  for (const [name, entry] of files.size > 0 ? tasks : [])
+    if (!('run' in Object(entry)) && !isOfMirror(Object(entry)))
+      refuse(`has no "run", and there is no model ${name}.sql in ${directory}`, `tasks.${name}`);
   if (files.size === 0) refuse(`there is no .sql file in ${directory}`);
   return { document: { ...fields, ...(schema && { models: { schema } }), tasks: Object.fromEntries(tasks) }, problems };
 }

@@ -27,6 +27,7 @@ it.each([
   [{ models: 'none' }, /no .sql file in none/],
   [{ files: { ...files, 'm/deep/A.sql': '' } }, /have the same name/],
   [{ files: { 'm/a copy.sql': '' } }, /a copy.sql needs a name/],
+  [{ tasks: { gone: { checks: { rowsMin: 1 } } } }, /no model gone.sql/],
   [{ tasks: { a: query('select 2') } }, /tasks.a.* is the model m.a.sql/],
   [{ tasks: { a: { output: [{ table: 'x' }, { table: 'y' }] } } }, /two SQL tables/],
   [{ tasks: { a: { output: ['/x', '/y'] } } }, /tasks.a.output/],
