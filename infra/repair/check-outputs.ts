@@ -1,6 +1,7 @@
 /** Applies the calendar's rules for programs (check-programs.ts) to single outputs. */
 
 import { outputKey, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
+import { hasCode, messageOf } from '../../services/base/errors.ts';
 import { mapInParallel } from '../../services/base/in-parallel.ts';
 import { memoize } from '../../services/base/memoize.ts';
 import { declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
@@ -9,9 +10,10 @@ import type { CheckedRecord, Lineage, Reason } from '../../services/lineage/cont
 import { freshnessOf, isStale } from '../../services/lineage/core/freshness.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
 import { findVisibleSchedule } from '../temporal/visible-schedule.ts';
+import { UsageError } from '../terminal/action.ts';
 import { readRecordsIn } from './check-periods.ts';
 import type { Finding } from './check-programs.ts';
-import { pipelineFindings, recordComparer, stale } from './check-programs.ts';
+import { pipelineFindings, recordComparer, stale, unknown } from './check-programs.ts';
 import { parameterOrigin, supersededRecords } from './earlier-rows.ts';
 import type { JobHistory } from './job-history.ts';
 import { readHistory } from './job-history.ts';
@@ -45,6 +47,11 @@ export function outputChecker(sources: Sources, history: JobHistory): (record: C
   };
 }
 
+function asUnknown(error: unknown): Finding[] {
+  if (!(error instanceof UsageError || hasCode(error, 'PermissionDenied'))) throw error;
+  return [unknown(`its schedule can't be compared: ${messageOf(error)}`)];
+}
+
 /** Adds to each record what the schedule of its job would do differently. */
 export async function withProgramChanges(sources: Sources, lineage: Lineage): Promise<Lineage> {
   const checkerOf = memoize(async ([name, group]: [string, string]) => {
@@ -55,7 +62,9 @@ export async function withProgramChanges(sources: Sources, lineage: Lineage): Pr
   });
   const checkAll = <Each extends CheckedRecord>(records: Each[]): Promise<Each[]> =>
     mapInParallel(records, 1, async (record) => {
-      const findings = (await (await checkerOf([record.job, record.quotaGroup]))?.(record)) ?? [];
+      const findings = await checkerOf([record.job, record.quotaGroup])
+        .then((check) => check?.(record) ?? [])
+        .catch(asUnknown);
       const added = findings.map(
         ({ state, reason }): Reason => ({ kind: state === 'stale' ? 'programChanged' : 'untracked', subject: reason }),
       );

@@ -3,15 +3,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { loadsOverlap } from '../../services/fuxi/core/document/clashing-outputs.ts';
 import { describeExport } from '../../services/fuxi/core/document/connection-fields.ts';
-import type { Task } from '../../services/fuxi/core/document/job.ts';
+import type { Job, Task } from '../../services/fuxi/core/document/job.ts';
 import { isExport, outputModeOf } from '../../services/fuxi/core/document/job.ts';
 import { firstNameOf, formerNamesOf } from '../../services/fuxi/core/document/job-names.ts';
 import { groupAndName } from '../../services/fuxi/core/document/run-fields.ts';
+import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
 import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
 import { hasOtherWork } from '../../services/fuxi/repository-contract.ts';
 import type { OutputMode } from '../../services/fuxi/tables-contract.ts';
-import type { Output, Run } from '../../services/lineage/contract.ts';
+import type { Output } from '../../services/lineage/contract.ts';
 import { areOverlapping, isPath } from '../../services/lineage/core/locations.ts';
 import { outputsOfTask } from '../repair/job-outputs.ts';
 import { groupOf, maySee } from './context.ts';
@@ -71,7 +72,7 @@ const namesOf = ({ job }: JobNode): string[] => [...formerNamesOf(job), job.name
 function sharedNames(node: JobNode, scheduled: readonly JobNode[]): PlanProblem[] {
   return scheduled.slice(scheduled.indexOf(node) + 1).flatMap((other) => {
     const name = other.job.quotaGroup === node.job.quotaGroup && namesOf(node).find((each) => namesOf(other).includes(each));
-    const message = `${node.name} and ${other.name} both have or had the name ${name}, so they would share cursors and appended rows; only one job can have it`;
+    const message = `${node.name} and ${other.name} both have or had the name ${name}, so they would share cursors and appended rows; if it is one job, keep only one document`;
     return name ? { level: 'error', cause: 'harm', job: node.name, path: node.job.renamedFrom ? 'renamedFrom' : 'name', message } : [];
   });
 }
@@ -79,6 +80,8 @@ function sharedNames(node: JobNode, scheduled: readonly JobNode[]): PlanProblem[
 const isSameSeries = ({ job: a }: JobNode, { job: b }: JobNode): boolean =>
   a.quotaGroup === b.quotaGroup && firstNameOf(a) === firstNameOf(b);
 const workOf = ({ document: { tasks, parameters } }: JobNode): unknown[] => [tasks, parameters];
+
+const isConfirmedNew = ({ renamedFrom }: JsonObject): boolean => isDeepStrictEqual(renamedFrom, []);
 
 /** A cursor belongs to a task's name and the job's parameters. Another one begins from nothing. */
 function restartedAppends({ replaced }: Planning, node: JobNode): PlanProblem[] {
@@ -97,7 +100,7 @@ function restartedAppends({ replaced }: Planning, node: JobNode): PlanProblem[] 
 /** Appended rows belong to a job's first name. A job that begins to append where another name has appended may be that job. */
 async function doubledAppends(planning: Planning, node: JobNode, scheduled: readonly JobNode[]): Promise<PlanProblem[]> {
   const { changes, replaced } = planning;
-  if (isDeepStrictEqual(node.document.renamedFrom, []) || !changes.some((each) => each.job === node.name && hasOtherWork(each))) return [];
+  if (!changes.some((each) => each.job === node.name && hasOtherWork(each))) return [];
   const problems: PlanProblem[] = [];
   for (const write of writesOf(node, 'append')) {
     const appends = (other: JobNode): boolean => writesOf(other, 'append').some((each) => targetOf(each) === targetOf(write));
@@ -106,52 +109,57 @@ async function doubledAppends(planning: Planning, node: JobNode, scheduled: read
       scheduled.filter((other) => other !== node && appends(other) && maySee(planning, other.document)),
     ];
     if (before.some((other) => isSameSeries(other, node))) continue;
-    const report = (names: string[], group: string, severity: Pick<PlanProblem, 'level' | 'cause'>): void => {
-      const former = names.at(-1) === node.name ? names.slice(0, -1) : names;
-      const advice =
-        group !== node.job.quotaGroup
-          ? `keep its quota group ${group}`
-          : former.length === 0
-            ? 'remove "renamedFrom"'
-            : `write "renamedFrom: [${former.join(', ')}]"`;
-      const message = `${targetOf(write)} also gets or has rows under the name ${names[0]}. If that is the same job, its rows would be appended twice; ${advice}. If these are other rows, write "renamedFrom: []"`;
-      problems.push({ ...severity, ...at(write), message });
-    };
-    const same =
-      before.find((other) => !after.some((each) => isSameSeries(each, other))) ??
-      after.find((other) => isDeepStrictEqual(workOf(other), workOf(node)));
-    const earlier = await findEarlierAppender(planning, write);
-    const beside = after.find(({ isSent }) => !isSent);
-    if (same) report(namesOf(same), same.job.quotaGroup, { level: 'error', cause: 'harm' });
-    else if (earlier) report([earlier.job], earlier.quotaGroup, { level: 'error' });
-    else if (beside) report(namesOf(beside), beside.job.quotaGroup, { level: 'warning' });
+    const lost = before.find((other) => !after.some((each) => isSameSeries(each, other)));
+    // A confirmation that was left in the document says nothing about a later rename.
+    if (isConfirmedNew(node.document) && !(lost && isConfirmedNew(lost.document))) continue;
+    const same = lost ?? after.find((other) => isDeepStrictEqual(workOf(other), workOf(node)));
+    const earlier = same ? undefined : await findEarlierAppender(planning, write);
+    const other = same?.job ?? earlier ?? after.find(({ isSent }) => !isSent)?.job;
+    if (!other || (formerNamesOf(node.job).includes(firstNameOf(other)) && after.includes(same!))) continue;
+    // Another "renamedFrom" would cost such a job its own cursors and appends.
+    const keepsNames = node.job.renamedFrom !== undefined && replaced.some((each) => isSameSeries(each, node));
+    const advice = keepsNames
+      ? 'apply its removal first, and delete its rows of the periods that this job will run'
+      : adviceOnNames(node, other);
+    const message = `${targetOf(write)} also gets or has rows under the name ${same ? firstNameOf(other) : other.name}. If that is the same job, its rows would be appended twice; ${advice}`;
+    problems.push({ level: same || (earlier && !keepsNames) ? 'error' : 'warning', cause: same && 'harm', ...at(write), message });
   }
   return problems;
 }
 
+type Appender = Pick<Job, 'name' | 'quotaGroup' | 'renamedFrom'>;
+
+function adviceOnNames({ job, document }: JobNode, other: Appender): string {
+  const former = [...formerNamesOf(other), ...(other.name === job.name ? [] : [other.name])];
+  const rename = former.length === 0 ? 'remove "renamedFrom"' : `write "renamedFrom: [${former.join(', ')}]"`;
+  const otherwise = isConfirmedNew(document) ? 'apply its removal first' : 'write "renamedFrom: []"';
+  return `${other.quotaGroup === job.quotaGroup ? rename : `keep its quota group ${other.quotaGroup}`}. If these are other rows, ${otherwise}`;
+}
+
 /** A job without a document that has written the table. A batch has its first name, and so comes before lineage, which has its last. */
-async function findEarlierAppender(
-  planning: Planning,
-  { task, output: { location } }: Write,
-): Promise<Pick<Run, 'job' | 'quotaGroup'> | undefined> {
+async function findEarlierAppender(planning: Planning, { node, task, output: { location } }: Write): Promise<Appender | undefined> {
   const { sources, graph, replaced } = planning;
   if (!task.load) return undefined;
   const batches = new Set((await sources.readTable(location))?.files.flatMap(({ batch }) => batch?.split(' ')[1] ?? []));
-  const appenders = [...batches].map(groupAndName).map(({ name, group = DEFAULT_GROUP }) => ({ job: name, quotaGroup: group }));
+  const appenders = [...batches].map(groupAndName).map(({ name, group = DEFAULT_GROUP }) => ({ name, quotaGroup: group }));
   const { publishers } = await sources.lineage.publishersOf({ outputs: [{ location }] });
-  return [...appenders, ...publishers].find(
-    ({ job, quotaGroup }) =>
+  // If the job has found its batches already, a further name comes after those that it has.
+  const renamedFrom = appenders.some(({ name }) => name === firstNameOf(node.job)) ? node.job.renamedFrom : undefined;
+  return [...appenders, ...publishers.map(({ job: name, quotaGroup }) => ({ name, quotaGroup, renamedFrom }))].find(
+    ({ name, quotaGroup }) =>
       maySee(planning, { quotaGroup }) &&
-      ![...graph.nodes, ...replaced].some((other) => other.job.quotaGroup === quotaGroup && namesOf(other).includes(job)),
+      ![...graph.nodes, ...replaced].some((other) => other.job.quotaGroup === quotaGroup && namesOf(other).includes(name)),
   );
 }
 
 /** No document tells whether a pipeline appends. */
 async function renamedPipelines({ changes, sources }: Planning): Promise<PlanProblem[]> {
-  const added = changes.filter(({ kind, isPipeline, document }) => kind === 'new' && isPipeline && document!.renamedFrom === undefined);
-  for (const { job: old, stored } of added.length > 0 ? changes.filter(({ kind, isPipeline }) => kind === 'removed' && isPipeline) : []) {
-    const { records } = await sources.lineage.recordsOfJob({ job: old, quotaGroup: groupOf(stored!.document) });
-    const message = `if this is the pipeline ${old}, keep that name in "config.name", or its appends would be repeated. Otherwise add "renamedFrom: []" to "config"`;
+  const pipelines = changes.filter(({ isPipeline }) => isPipeline);
+  for (const { job: old, stored } of pipelines.filter(({ kind }) => kind === 'removed')) {
+    const added = pipelines.filter(({ kind }) => kind === 'new');
+    const { records = [] } =
+      added.length > 0 ? await sources.lineage.recordsOfJob({ job: old, quotaGroup: groupOf(stored!.document) }) : {};
+    const message = `if this is the pipeline ${old}, keep that name in "config.name", or its appends would be repeated. Otherwise apply the removal of ${old} first`;
     if (records.some(({ output }) => !isPath(output.location)))
       return added.map(({ job }) => ({ level: 'error', cause: 'harm', job, message }));
   }

@@ -34,7 +34,7 @@ export interface StoredCursor {
   /** That change has ended the cursor. */
   hasEnded?: boolean | undefined;
   /** There is no such cursor, but its table has rows that another cursor of the same job has appended. */
-  hasPredecessor?: true;
+  predecessor?: 'otherTask' | 'otherParameters' | undefined;
   /** The current versions of its tables, by id. */
   tableVersions?: Record<string, number> | undefined;
 }

@@ -24,7 +24,7 @@ export async function giveCursor(
   stored: StoredCursor,
 ): Promise<Notes & { isResumed: boolean }> {
   const { pangu } = services;
-  if (stored.hasPredecessor && !isFresh)
+  if (stored.predecessor === 'otherTask' && !isFresh)
     throw refuse(
       'InvalidJob',
       `task ${task.name} has no cursor yet, but this job has appended to ${task.cursor!.tables[0]} with another. If the task or the table was renamed, keep its old name, or all rows would be appended again. Only if its rows are other rows, run the job once with --fresh`,

@@ -22,6 +22,7 @@ export type PipelineConfig = Partial<
   Omit<
     JobDocument,
     | 'tasks'
+    | 'renamedFrom'
     | 'models'
     | 'selection'
     | 'readsTrials'

@@ -5,6 +5,7 @@
 
 import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
+import type { StoredCursor } from '../../fuxi/cursors-contract.ts';
 import { APPENDER_PREFIX, type CursorTarget } from '../../fuxi/cursors-contract.ts';
 import { jobTableName } from '../core/table-name.ts';
 import { type CursorMark, sparesRows } from '../core/writers.ts';
@@ -60,9 +61,15 @@ export async function findFileOf(db: Queryable, { table, writer, key }: Omit<Cur
   return file;
 }
 
-/** Unlike `findFileOf`, this counts only the files that have the writer's own tag. */
-export const hasTaggedFile = async (db: Queryable, { table, writer }: CursorTarget): Promise<boolean> =>
-  (await rows(db, sql`select from odps.table_files where "table" = ${jobTableName(table)} and ${WRITER} = ${writer} limit 1`)).length > 0;
+/** Looks for rows that the target's job has appended from any cursor. A tag is the prefix, the job's name, and then its parameters. */
+export async function findPredecessor(db: Queryable, { table, writer }: CursorTarget): Promise<StoredCursor['predecessor']> {
+  const ofJob = `${APPENDER_PREFIX}${writer.slice(APPENDER_PREFIX.length).split(' ')[0]} `;
+  const [found] = await rows<{ isSame: boolean | null }>(
+    db,
+    sql`select bool_or(${WRITER} = ${writer}) as "isSame" from odps.table_files where "table" = ${jobTableName(table)} and starts_with((${WRITER}) || ' ', ${ofJob})`,
+  );
+  return found!.isSame === null ? undefined : found!.isSame ? 'otherTask' : 'otherParameters';
+}
 
 /** The mark for a table that a run has just loaded. @param versions those of the tables when the run began, by id */
 export async function markOf(

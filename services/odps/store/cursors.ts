@@ -15,7 +15,7 @@ import type { Participant, Reversible } from '../../pangu/participant-contract.t
 import { jobTableName } from '../core/table-name.ts';
 import type { CursorMark } from '../core/writers.ts';
 import { cursors } from '../tables.ts';
-import { changeSince, findFileOf, hasTaggedFile, markOf } from './cursor-marks.ts';
+import { changeSince, findFileOf, findPredecessor, markOf } from './cursor-marks.ts';
 import { readDefinition, readTables } from './read-tables.ts';
 import type { StoredTable } from './stored-table.ts';
 
@@ -37,7 +37,7 @@ export async function readCursor(db: Queryable, cursor: TaskCursor): Promise<Sto
     .from(cursors)
     .where(eq(cursors.id, idOf(cursor)));
   const target = cursor.isAppended ? cursor.targets?.[0] : undefined;
-  if (!found) return { tableVersions, ...(target && (await hasTaggedFile(db, target)) && { hasPredecessor: true }) };
+  if (!found) return { tableVersions, predecessor: target && (await findPredecessor(db, target)) };
   const hasSameTables = isDeepStrictEqual(found.tableIds, idsOf(tables));
   const { marks, code }: Partial<CursorRow> = found.markedBy === found.version ? found : {};
   const tableOf = (mark: CursorMark): StoredTable | undefined => tables.find(({ name }) => name === jobTableName(mark.table));

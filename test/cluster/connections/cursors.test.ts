@@ -93,4 +93,5 @@ it('a renamed task does not append the rows of its former cursor again', async (
   expect(await jobs.sql('from appended_once')).toHaveLength(1);
   await jobs.run({ other: task }, { ...fields, fresh: true });
   expect(await jobs.sql('from appended_once')).toHaveLength(2);
+  expect(await jobs.notes({ pull: task }, { ...fields, parameters: { region: 'us' } })).toContain('rows of this job with other parameters');
 });

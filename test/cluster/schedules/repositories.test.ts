@@ -272,3 +272,21 @@ it('the next repair takes up the days that a repair has failed', async () => {
   expect((await repository.apply('--repair')).stale).toMatchObject([{ failed: [DAY] }]);
   expect(await sql('select n from fees')).toEqual([[2]]);
 });
+
+it('a job that is removed and comes back under another name must say whether it is the same, each time', async () => {
+  const appends = (name: string, more = {}) => ({
+    'jobs/a.yaml': { name, schedule: DAILY, tasks: load('entries', 'select 1 as n', { append: true }), ...more },
+  });
+  const repository = await repositoryOf(appends('entry2', { renamedFrom: 'entry1' }));
+  await repository.apply();
+  await runDay('entry2');
+  await jobVerb('schedules', 'remove', 'entry2');
+  await repository.commit(appends('entry3'));
+  expect(await repository.problems()).toEqual(matching(/renamedFrom: \[entry1\]/));
+  await repository.commit(appends('entry3', { renamedFrom: 'entry1' }));
+  expect(await repository.problems()).toEqual(matching(/renamedFrom: \[entry1, entry2\]/));
+  await repository.commit(appends('entry3', { renamedFrom: [] }));
+  await repository.apply();
+  await repository.commit(appends('entry4', { renamedFrom: [] }));
+  expect(await repository.problems()).toEqual(matching(/renamedFrom: \[entry3\]/));
+});

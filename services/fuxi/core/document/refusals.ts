@@ -25,7 +25,6 @@ import {
   type TaskFacts,
 } from './features.ts';
 import { NO_TABLE_OUTPUT, outputModeOf, type Task } from './job.ts';
-import { formerNamesOf } from './job-names.ts';
 
 /** In `why`, `<task>`, `<cursor>`, `<format>` and `<operator>` stand for their names. */
 export type Refusal<Facts> = [refused: Feature<Facts>[], together: Feature<Facts>, why: string];
@@ -59,7 +58,7 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
     [fields('trial'), feature('a pipeline', ({ fields }) => fields.pipeline ?? fields.partOf), 'is not for pipelines, whose steps read what the earlier ones have published'],
     [fields('trial'), field('promotes'), 'must be left out of a document with "promotes"'],
     [fields('readsTrials'), no(field('trial')), 'is for a trial, which can then not be promoted'],
-    [[fieldWhere('renamedFrom', (renamedFrom) => formerNamesOf({ renamedFrom }).length > 0)], field('pipeline'), 'is not for pipelines; keep the old name in "config.name"'],
+    [fields('renamedFrom'), field('pipeline'), 'is not for pipelines; keep the old name in "config.name"'],
     [fields('appendsOnce'), no(field('partOf')), 'is for the steps of a pipeline'],
     [fields('project'), no(field('programs')), 'is sent by "feitian job submit"; other clients put their programs into "files" or a "package"'],
     [fields('schedule.onChange'), field('schedule.cron'), 'can\'t be combined with "cron"; to wait for input at certain times, use "after"'],

@@ -8,9 +8,13 @@ import { describeChanges } from './skipping.ts';
 /** @param changedCode the names of what has changed, or undefined if that is not known @returns no `value` if the run reads everything */
 export function resumeCursor(
   { isAppended, tables, isExported }: TaskCursor,
-  { version, value, targetChange, hasEnded }: StoredCursor,
+  { version, value, targetChange, hasEnded, predecessor }: StoredCursor,
   changedCode: string[] | undefined,
 ): Notes & { value?: string } {
+  if (predecessor === 'otherParameters')
+    return asWarnings([
+      `these parameters have no cursor yet, so all rows are appended, although ${tables[0]} has rows of this job with other parameters. If those are the same rows, undo this run`,
+    ]);
   const readsAll = (reason: string): Notes => ({ notes: [`All rows are read, because ${reason}.`] });
   // If nothing has the rows, a full read would correct nothing.
   const isStored = tables.length > 0 || isExported;
