@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { explainWithExamples } from '../../../infra/temporal/failure.ts';
+import { lineageClient } from '../../../services/lineage/client.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { heldJobs } from '../../helpers/held-jobs.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
 
 export function ownTablesSuite(cluster: () => TestCluster): void {
-  const { sql, run, fail, notes } = shortJobs(cluster);
+  const { sql, start, run, fail, notes } = shortJobs(cluster);
   const load = (rows: string, output: object, check?: string) => ({
     load: query(rows, { output, ...(check && { checks: { sql: check } }) }),
   });
@@ -19,7 +21,9 @@ export function ownTablesSuite(cluster: () => TestCluster): void {
         );
       await run(day(1, '2026-01-01'));
       await run(day(1, '2026-01-01'));
-      expect((await fail(day(1, '2026-01-02'))).message).toContain('"id":1,"max(\\"day\\")":"2026-01-02"');
+      const error = await (await start(day(1, '2026-01-02'))).result().catch((failure) => failure);
+      const explained = await explainWithExamples(error, (request) => lineageClient(cluster().kuafu, 'local').checkExamples(request));
+      expect(explained.message).toContain('"id":1,"max(\\"day\\")":"2026-01-02"');
       const held = await heldJobs(cluster).holdJob(day(2, '2026-01-03'));
       await run(day(2, '2026-01-02'));
       await expect(held.finish()).rejects.toMatchObject({ cause: { type: 'CheckFailed' } });
