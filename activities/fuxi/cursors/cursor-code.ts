@@ -13,7 +13,7 @@ import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.
 import { VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { changedNames } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { DEFINITION, definitionOf, engineFingerprint, VARIABLES } from '../../../services/fuxi/core/reuse/task-definition.ts';
-import { joinUsedFiles, SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
+import { joinUsedFiles, kindOf } from '../../../services/fuxi/core/reuse/used-files.ts';
 import type { CursorCode } from '../../../services/fuxi/cursors-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
@@ -68,7 +68,7 @@ export async function planCode(services: Services, job: Job, source: Task, byTas
   const { all } = [...new Set(readers.map((name) => byTask[name]!.files))].reduce(joinFiles, NO_FILES);
   const programs: Fingerprints = Object.assign({}, ...tasks.map((task) => hashesOf(task, byTask[task.name]!)));
   // A program may have listed a directory, or looked for a file that was missing.
-  programs['the list of source and data files'] = hashOf(all.flatMap(({ path, isData }) => (isData || SOURCE_FILE.test(path) ? path : [])));
+  programs['the list of source and data files'] = hashOf(all.flatMap((file) => (kindOf(file) ? [] : file.path)));
   const isBuild = readers.some((name) => alwaysComparesTimes(byTask[name]!.hashes));
   return {
     tasks,

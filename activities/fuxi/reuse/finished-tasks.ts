@@ -22,7 +22,7 @@ import { planCode } from '../cursors/cursor-code.ts';
 import { isGivenCursorValid } from '../cursors/give-cursor.ts';
 import type { InputServices } from '../inputs/find-input.ts';
 import { noTrial } from '../trials/stored-trial.ts';
-import { type TaskPrograms, withUsedFiles } from './program-hashes.ts';
+import { type TaskPrograms, uploadsIn, withFileNames, withUsedFiles } from './program-hashes.ts';
 import { changesSincePlan, examineTask } from './task-key.ts';
 
 /** File that describes the finished tasks. Its name is not a valid task name, so it can't collide with a task directory. */
@@ -127,7 +127,9 @@ async function dropOutdated(
     const task = job.tasks[name]!;
     // The tables that such a task has read are gone with its mirror's files.
     const examined = task.mirrors ? undefined : await examineTask(services, runId, task, programs[name]!);
-    changes.set(name, examined && changesSincePlan(task, finished.planned[name]!, examined));
+    const planned = finished.planned[name]!;
+    const changed = examined && changesSincePlan(task, planned, examined);
+    changes.set(name, changed && (await withFileNames(changed, planned.programs ?? {}, programs[name]!, uploadsIn(services.pangu))));
     if (!task.cursor || changes.get(name)?.length !== 0) continue;
     if (!(await isGivenCursorValid(services, runId, task, await planCode(services, job, task, programs))))
       changes.set(name, ['its cursor']);

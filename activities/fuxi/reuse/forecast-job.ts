@@ -11,7 +11,7 @@ import type { FuxiServices } from '../services.ts';
 import { forecastTaskWarnings } from './forecast-warnings.ts';
 import { keptRunsOf, keptScopeOf, readIndexes } from './kept-indexes.ts';
 import { planOrSkip, whyRuns } from './plan-or-skip.ts';
-import { changesSince } from './program-hashes.ts';
+import { changesSince, uploadsIn, withFileNames } from './program-hashes.ts';
 import { type SkipRequest, skipTasks, type Verdict } from './skip-tasks.ts';
 import { examineTask } from './task-key.ts';
 
@@ -59,7 +59,7 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
   if (keptRuns.length === 0) return runs('runs: no earlier output is kept');
   if (examined) {
     const skippable = { runId, task, examined, keptRuns, isFresh };
-    if (!skipsByInstance(task) || waitsForInput(task)) return runs(whyRuns(skippable)!);
+    if (!skipsByInstance(task) || waitsForInput(task)) return runs((await whyRuns(services, skippable))!);
     // Only its plan tells how many of its instances are skipped.
     return runs((await planOrSkip(services, skippable)).tasks[task.name]!.skipping!.because!);
   }
@@ -70,7 +70,8 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
     const comparable = Object.entries(key.versions).filter(([name]) => Object.hasOwn(known, name));
     return changesSince(Object.fromEntries(comparable), { ...own, hashes: known });
   });
-  if (changes.every((names) => names.length > 0)) return runs(`runs again: ${describeChanges(changes[0]!)}`);
+  if (changes.every((names) => names.length > 0))
+    return runs(`runs again: ${describeChanges(await withFileNames(changes[0]!, keptRuns[0]!.key.versions, own, uploadsIn(services.pangu)))}`);
   if (hasShuffle(task)) return runs(`runs again: it has a shuffle, and comes after ${waitsFor.join(', ')}`);
   const conditions = waitsFor.map((name) =>
     task.needs?.includes(name)

@@ -17,7 +17,7 @@ import { storeIfLarge } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
 import { findUnchanged, reuseAll, reuseInstances } from './find-reusable.ts';
 import { findKeptCalls } from './kept-calls.ts';
-import { notesOnTimes } from './program-hashes.ts';
+import { notesOnTimes, uploadsIn, withFileNames } from './program-hashes.ts';
 import { changesOf, type ExaminedTask, instanceKeys } from './task-key.ts';
 
 export interface SkippableTask extends TaskToPlan {
@@ -44,7 +44,7 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
     : undefined;
   const plan = await planTask(services, { ...request, found, keptCalls });
   const planned = plan.tasks[task.name]!;
-  const because = whyRuns(request);
+  const because = await whyRuns(services, request);
   const skipping: Skipping = { ...(because && { because }), ...withoutNotes(planned, hiddenFileNotes(found)) };
   plan.tasks[task.name] = { ...planned, skipping };
   if (examined.unversioned.length > 0) return plan;
@@ -71,15 +71,15 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
 }
 
 /** Explains to the user why the task is not skipped. Undefined if it has never run. */
-export function whyRuns({
-  task,
-  examined,
-  keptRuns,
-  isFresh,
-}: Pick<SkippableTask, 'task' | 'examined' | 'keptRuns' | 'isFresh'>): string | undefined {
+export async function whyRuns(
+  { pangu }: FuxiServices,
+  { task, examined, keptRuns, isFresh }: Pick<SkippableTask, 'task' | 'examined' | 'keptRuns' | 'isFresh'>,
+): Promise<string | undefined> {
   if (isFresh) return FRESH_RUN;
   if (examined.unversioned.length > 0) return `runs: it is not known whether ${examined.unversioned.join(', ')} changed`;
-  const reason = whyRunsAgain(keptRuns, (kept) => changesOf(examined, kept), hasShuffle(task));
+  const changes = keptRuns.map((kept) => changesOf(examined, kept));
+  if (changes[0]) changes[0] = await withFileNames(changes[0], keptRuns[0]!.key.versions, examined.programs, uploadsIn(pangu));
+  const reason = whyRunsAgain(keptRuns, changes, hasShuffle(task));
   return reason && `runs again: ${reason}`;
 }
 

@@ -1,12 +1,15 @@
 /**
  * The files that the tasks of a job share, and their fingerprint for one task. It covers the content of the files that the task has read. Of the others
- * it covers what a program can learn without opening them: all names, the targets of links, and the sizes of data files.
+ * it covers what a program can learn without opening them: their names, the targets of links, and the sizes of data files. It leaves out each
+ * `FileKind` of which the task has read no file.
  */
 import { createHash } from 'node:crypto';
+import { memoize } from '../../../services/base/memoize.ts';
 import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
-import { numbersIn } from '../../../services/fuxi/core/plan/instance-ranges.ts';
+import { briefly } from '../../../services/fuxi/core/job-master/warnings.ts';
+import { numbersIn, rangesOf } from '../../../services/fuxi/core/plan/instance-ranges.ts';
 import { BUILD_RECORD } from '../../../services/fuxi/core/reuse/file-order.ts';
-import { comparePaths, SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
+import { comparePaths, kindOf, SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
 import type { ProjectFile } from '../../../services/fuxi/project-contract.ts';
 import { hashOf } from '../hash.ts';
 
@@ -30,53 +33,93 @@ const metadataOf = ({ bytes, isData, isExecutable, link }: ProjectFile): string 
 
 const shortHashOf = (file: ProjectFile): string => fileHashOf(file).slice(0, SHORT_HASH_LENGTH);
 
+/** The fields of a fingerprint, which spaces separate. */
+interface Fingerprint {
+  /** A hash of the names of the covered files. */
+  names: string;
+  /** The used files among these. */
+  ranges: Ranges;
+  /** A hash of everything else. */
+  rest: string;
+  /** One for each used file. */
+  shortHashes: string;
+  /** The kinds of the used files. Without this field, all files are covered. */
+  kinds: string | undefined;
+  /** The Pangu path of the upload, which only serves messages. */
+  upload: string;
+}
+
+function parseFingerprint(text: string): Fingerprint {
+  const [names = '', ranges = '[]', rest = '', shortHashes = '', kinds, ...upload] = text.split(' ');
+  return { names, ranges: JSON.parse(ranges), rest, shortHashes, kinds, upload: upload.join(' ') };
+}
+
+export const uploadOf = (fingerprint: string): string | undefined => parseFingerprint(fingerprint).upload || undefined;
+
+/** What `changedSince` says if the fingerprint can't name the file. */
+const UNNAMED = { list: 'the list of its program files', metadata: 'the size, mode or link target of one of its files', content: 'one of its files' };
+export const isUnnamedChange = (change: string): boolean => Object.values(UNNAMED).includes(change);
+
 export class ProgramFiles {
   /** In the order that `UsedFiles` refers to. */
   readonly all: readonly ProjectFile[];
-  readonly #names: string;
-  /** By ranges. A calendar asks for the same ones for each day. */
-  readonly #fingerprints = new Map<string, string>();
+  /** By kinds and ranges. A calendar asks for the same ones for each day. */
+  readonly #hashes = new Map<string, Pick<Fingerprint, 'rest' | 'shortHashes'>>();
 
   /** A later file replaces an earlier one with the same path. */
   constructor(files: readonly ProjectFile[]) {
     this.all = [...new Map(files.map((file) => [file.path, file])).values()]
       .filter(({ path }) => !BUILD_RECORD.test(path))
       .sort((a, b) => comparePaths(a.path, b.path));
-    this.#names = hashOf(this.all.map(({ path }) => path));
   }
 
-  /** `<hash of the names> <ranges> <hash of the rest> <a short hash of each used file>`. Without a report that fits, all files count as used. */
-  fingerprint(used?: UsedFiles): string {
-    const ranges: Ranges = used?.count === this.all.length ? used.ranges : [[0, this.all.length]];
-    const key = JSON.stringify(ranges);
-    if (!this.#fingerprints.has(key)) {
-      const files = this.#filesIn(ranges);
-      const hash = createHash('sha256');
-      for (const file of this.all) hash.update(`${metadataOf(file)}\n`);
-      for (const { sha256 } of files) hash.update(sha256);
-      const shortHashes = files.length > NAMED_FILES_MAX ? '' : files.map(shortHashOf).join('');
-      this.#fingerprints.set(key, [this.#names, key, hashOf(hash.digest('hex')), shortHashes].join(' '));
-    }
-    return this.#fingerprints.get(key)!;
+  /** Without a report that fits, all files count as used. */
+  fingerprint(used?: UsedFiles, upload = ''): string {
+    const read = used?.count === this.all.length ? new Set(filesIn(this.all, used.ranges)) : undefined;
+    const kinds = read && [...new Set([...read].flatMap((file) => kindOf(file) ?? []))].sort().join();
+    const { files, names } = this.#covered(kinds);
+    const ranges: Ranges = read ? rangesOf(files.flatMap((file, i) => (read.has(file) ? i : []))) : [[0, files.length]];
+    const { rest, shortHashes } = this.#hashesOf({ kinds, ranges });
+    return [names, JSON.stringify(ranges), rest, shortHashes, ...(read ? [kinds, upload] : [])].join(' ');
   }
 
-  /** What the task of an earlier fingerprint has read. Undefined if files were added or removed since. */
+  /** What the task of an earlier fingerprint has read. Undefined if covered files were added or removed since. */
   usedBy(earlier: string | undefined): UsedFiles | undefined {
-    const [names, ranges] = earlier?.split(' ') ?? [];
-    return names === this.#names ? { count: this.all.length, ranges: JSON.parse(ranges!) } : undefined;
+    const read = this.#usedFiles(earlier);
+    if (!read) return undefined;
+    const chosen = new Set(read);
+    return { count: this.all.length, ranges: rangesOf(this.all.flatMap((file, i) => (chosen.has(file) ? i : []))) };
   }
 
   /** @returns names for a message such as "… changed", or none if the task would see the same files */
   changedSince(earlier: string): string[] {
-    const used = this.usedBy(earlier);
-    if (!used) return ['the list of its program files'];
-    if (this.fingerprint(used) === earlier) return [];
-    const shortHashes = earlier.split(' ')[3]!;
-    const changed = this.#filesIn(used.ranges).filter(
-      (file, i) => shortHashes && !shortHashes.startsWith(shortHashOf(file), i * SHORT_HASH_LENGTH),
-    );
+    const [read, before] = [this.#usedFiles(earlier), parseFingerprint(earlier)];
+    if (!read) return [UNNAMED.list];
+    if (this.#hashesOf(before).rest === before.rest) return [];
+    const { shortHashes } = before;
+    const changed = read.filter((file, i) => shortHashes && !shortHashes.startsWith(shortHashOf(file), i * SHORT_HASH_LENGTH));
     if (changed.length > 0) return changed.map(({ path }) => path);
-    return [shortHashes || used.ranges.length === 0 ? 'the size, mode or link target of one of its files' : 'one of its files'];
+    return [shortHashes || read.length === 0 ? UNNAMED.metadata : UNNAMED.content];
+  }
+
+  /** Like `changedSince`, but it names each file. @param former the files that the fingerprint was made of */
+  differencesTo(former: ProgramFiles, earlier: string): string[] {
+    const read = former.#usedFiles(earlier);
+    if (!read) return this.changedSince(earlier);
+    const [before, now] = [former, this].map(
+      (each) => new Map(each.#covered(parseFingerprint(earlier).kinds).files.map((file) => [file.path, file])),
+    ) as [Map<string, ProjectFile>, Map<string, ProjectFile>];
+    const list = Object.entries({
+      adds: [...now.keys()].filter((path) => !before.has(path)),
+      removes: [...before.keys()].filter((path) => !now.has(path)),
+    }).flatMap(([verb, paths]) => (paths.length > 0 ? `${verb} ${briefly(paths)}` : []));
+    const wasRead = new Set(read);
+    const edited = [...before.values()].flatMap((old) => {
+      const file = now.get(old.path) ?? old;
+      if (wasRead.has(old) && fileHashOf(file) !== fileHashOf(old)) return old.path;
+      return metadataOf(file) === metadataOf(old) ? [] : `the ${file.bytes === old.bytes ? 'mode or link target' : 'size'} of ${old.path}`;
+    });
+    return [...edited, ...(list.length > 0 ? [`${UNNAMED.list} (${list.join('; ')})`] : [])];
   }
 
   /** Without any source file, the program is one of the node, of which nothing is known. */
@@ -90,11 +133,31 @@ export class ProgramFiles {
   }
 
   #readBy(earlier: string | undefined): readonly ProjectFile[] {
-    const used = this.usedBy(earlier);
-    return used ? this.#filesIn(used.ranges) : this.all;
+    return this.#usedFiles(earlier) ?? this.all;
   }
 
-  #filesIn(ranges: Ranges): ProjectFile[] {
-    return numbersIn(ranges).flatMap((position) => this.all[position] ?? []);
+  #usedFiles(earlier: string | undefined): ProjectFile[] | undefined {
+    const { names, ranges, kinds } = parseFingerprint(earlier ?? '');
+    const covered = this.#covered(kinds);
+    return covered.names === names ? filesIn(covered.files, ranges) : undefined;
+  }
+
+  readonly #covered = memoize((kinds: string | undefined): { files: ProjectFile[]; names: string } => {
+    const files = this.all.filter((file) => kinds === undefined || [undefined, ...kinds.split(',')].includes(kindOf(file)));
+    return { files, names: hashOf(files.map(({ path }) => path)) };
+  });
+
+  #hashesOf({ kinds, ranges }: Pick<Fingerprint, 'kinds' | 'ranges'>): Pick<Fingerprint, 'rest' | 'shortHashes'> {
+    const key = JSON.stringify([kinds, ranges]);
+    if (!this.#hashes.has(key)) {
+      const { files } = this.#covered(kinds);
+      const [read, hash] = [filesIn(files, ranges), createHash('sha256')];
+      for (const file of files) hash.update(`${metadataOf(file)}\n`);
+      for (const { sha256 } of read) hash.update(sha256);
+      this.#hashes.set(key, { rest: hashOf(hash.digest('hex')), shortHashes: read.length > NAMED_FILES_MAX ? '' : read.map(shortHashOf).join('') });
+    }
+    return this.#hashes.get(key)!;
   }
 }
+
+const filesIn = (files: readonly ProjectFile[], ranges: Ranges): ProjectFile[] => numbersIn(ranges).flatMap((position) => files[position] ?? []);

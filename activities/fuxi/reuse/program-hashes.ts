@@ -2,6 +2,7 @@
  * Hashes everything of a task that is not its input: its definition, its libraries and its program files. Skipping, retries and lineage compare these.
  * A plan has the hashes with all files. What is recorded afterwards has them with the files that the task has read.
  */
+import { ignoreCodes } from '../../../services/base/errors.ts';
 import { asWarnings, type Notes } from '../../../services/base/notes.ts';
 import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import type { Program } from '../../../services/fuxi/contract.ts';
@@ -15,7 +16,7 @@ import { definitionOf, HOUR } from '../../../services/fuxi/core/reuse/task-defin
 import { SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
-import type { ProgramFiles } from './program-files.ts';
+import { isUnnamedChange, type ProgramFiles, uploadOf } from './program-files.ts';
 import { inlineFiles, joinFiles, NO_FILES, readProgramFiles, versionOf } from './read-program-files.ts';
 
 /** The name of the fingerprint of a task's files. */
@@ -104,6 +105,24 @@ export const changesSince = (earlier: Fingerprints, present: TaskPrograms): stri
   ...changedFiles(earlier, present),
 ];
 
+/** Replaces a change such as "the list of its program files" by the names of the files, while the earlier upload exists. */
+export async function withFileNames(
+  changes: readonly string[],
+  earlier: Fingerprints,
+  { files }: TaskPrograms,
+  readUpload: (path: string) => Promise<ProgramFiles | undefined>,
+): Promise<string[]> {
+  const upload = changes.some(isUnnamedChange) && uploadOf(earlier[FILES]!);
+  const former = upload ? await readUpload(upload).catch(ignoreCodes('PermissionDenied', 'EACCES')) : undefined;
+  const named = former ? files.differencesTo(former, earlier[FILES]!) : [];
+  return changes.flatMap((change) => (isUnnamedChange(change) && named.length > 0 ? named : change));
+}
+
+export const uploadsIn =
+  (pangu: PanguClient) =>
+  (programs: string): Promise<ProgramFiles | undefined> =>
+    readProgramFiles(pangu, { programs });
+
 /** Narrows the hashes of a task that has run to the files that it has read. */
 export async function withUsedFiles(
   pangu: PanguClient,
@@ -113,7 +132,7 @@ export async function withUsedFiles(
 ): Promise<Fingerprints> {
   const files = shared && used && hashes[FILES] !== undefined ? await readProgramFiles(pangu, shared) : undefined;
   // An archive of the user may have been replaced since the task was planned.
-  return files && files.changedSince(hashes[FILES]!).length === 0 ? { ...hashes, [FILES]: files.fingerprint(used) } : hashes;
+  return files && files.changedSince(hashes[FILES]!).length === 0 ? { ...hashes, [FILES]: files.fingerprint(used, shared!.programs) } : hashes;
 }
 
 /** The scripts of a task that its hashes do not cover, because they are on the nodes. */

@@ -2,7 +2,7 @@
  * Observes which of its files a task reads, in any language and also in native code and child processes. Each container has its own copies, whose
  * access time is set to zero. The kernel moves it at the first read, also under `relatime`. Where it doesn't, a file counts as read.
  */
-import { constants, lstatSync, lutimesSync, readdirSync, type Stats, statSync } from 'node:fs';
+import { constants, lstatSync, lutimesSync, readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tryOr } from '../../base/errors.ts';
@@ -10,7 +10,7 @@ import type { UsedFiles } from '../batch-contract.ts';
 import type { Program } from '../contract.ts';
 import { rangesOf } from '../core/plan/instance-ranges.ts';
 import { BUILD_FILE, BUILD_RECORD } from '../core/reuse/file-order.ts';
-import { comparePaths, DOCUMENTATION, joinUsedFiles, SOURCE_FILE } from '../core/reuse/used-files.ts';
+import { comparePaths, DOCUMENT_FILE, DOCUMENTATION, joinUsedFiles, kindOf, SEARCHED_BYTES_MAX, SOURCE_FILE, traitsOf } from '../core/reuse/used-files.ts';
 
 /** What a file system's access times show. With `reads`, it can also clone a file without a trace, as `cp` does on XFS, Btrfs and APFS. */
 export type AccessTimes = 'reads and copies' | 'reads' | 'nothing';
@@ -44,6 +44,8 @@ export class FileReads {
   readonly #directory: string;
   readonly #paths: string[];
   readonly #accessTimes: AccessTimes;
+  /** The notebooks, queries and job documents. Set only if a copy may leave no trace. */
+  readonly #ofKinds: Set<string>;
   /** The positions of the files that count for all tasks with these files. */
   #shared = new Set<number>();
   /** When each file's inode had last changed before the task. A program that restores an access time changes it. */
@@ -56,6 +58,7 @@ export class FileReads {
     this.#paths = filesBelow(directory, '')
       .filter((path) => !BUILD_RECORD.test(path))
       .sort(comparePaths);
+    this.#ofKinds = new Set(accessTimes === 'reads' ? this.#paths.filter((path) => hasKind(directory, path)) : []);
     for (const path of this.#paths) markUnread(join(directory, path), lstatSync(join(directory, path)));
   }
 
@@ -76,7 +79,7 @@ export class FileReads {
       this.#accessTimes === 'reads and copies' ||
       program.kind === 'sql' ||
       DOCUMENTATION.test(path) ||
-      ((SOURCE_FILE.test(path) || BUILD_FILE.test(path)) && program.kind !== 'command');
+      ((SOURCE_FILE.test(path) || BUILD_FILE.test(path) || this.#ofKinds.has(path)) && program.kind !== 'command');
     const used = this.#paths.flatMap((path, position) =>
       this.#shared.has(position) || !isObserved(path) || this.#wasRead(position) ? position : [],
     );
@@ -93,6 +96,12 @@ export class FileReads {
   #statsOf(position: number): Stats | undefined {
     return tryOr(() => statSync(join(this.#directory, this.#paths[position]!)), undefined);
   }
+}
+
+function hasKind(directory: string, path: string): boolean {
+  const file = join(directory, path);
+  const text = DOCUMENT_FILE.test(path) && lstatSync(file).size <= SEARCHED_BYTES_MAX ? readFileSync(file, 'latin1') : undefined;
+  return kindOf({ path, ...traitsOf(path, text) }) !== undefined;
 }
 
 const filesBelow = (directory: string, prefix: string): string[] =>

@@ -76,13 +76,8 @@ export function describeChanges(names: readonly string[]): string {
   return `${names.slice(0, NAMED_MAX).join(', ')}${more} changed`;
 }
 
-/** @param earlier the kept runs of the task, the closest one first, none of which could be reused */
-export function whyRunsAgain(
-  earlier: readonly KeptTask[],
-  changesOf: (kept: KeptTask) => string[],
-  hasShuffle: boolean,
-): string | undefined {
-  const changes = earlier.map(changesOf);
+/** @param earlier the kept runs of the task, the closest one first, none of which could be reused @param changes those since each */
+export function whyRunsAgain(earlier: readonly KeptTask[], changes: readonly string[][], hasShuffle: boolean): string | undefined {
   const unchanged = earlier.find((_, i) => changes[i]!.length === 0);
   if (unchanged && hasShuffle) return 'it is skipped only with the tasks that shuffles connect it with, before anything has run';
   if (unchanged) return unchanged.failed ? 'some of its work has failed' : 'its earlier output is gone or was changed';

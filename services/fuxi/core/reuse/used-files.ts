@@ -40,7 +40,21 @@ function mergeRanges(sorted: UsedFiles['ranges'], gapMax: number): UsedFiles['ra
 /** A larger file is not searched by `traitsOf`. */
 export const SEARCHED_BYTES_MAX = 256 * 1024;
 
-export const isJobDocument = (path: string, text = ''): boolean => /\.(json|ya?ml)$/.test(path) && /\btasks["']?\s*:/.test(text);
+export const DOCUMENT_FILE = /\.(json|ya?ml)$/;
+
+export const isJobDocument = (path: string, text = ''): boolean =>
+  DOCUMENT_FILE.test(path) && /\btasks["']?\s*:|^models: +[\w.{]/m.test(text);
+
+/** Projects have such files for people, and for other tasks. They concern only a task that has read one of the same kind. */
+export type FileKind = 'notebook' | 'docs' | 'query' | 'job';
+
+export function kindOf({ path, isData }: Pick<ProjectFile, 'path' | 'isData'>): FileKind | undefined {
+  if (SOURCE_FILE.test(path)) return undefined;
+  if (path.endsWith('.ipynb')) return 'notebook';
+  if (DOCUMENTATION.test(path)) return 'docs';
+  if (path.endsWith('.sql')) return 'query';
+  return (DOCUMENT_FILE.test(path) && !isData) || path === 'feitian.yaml' ? 'job' : undefined;
+}
 
 /**
  * What can't be observed is taken from a file's name and text. A program whose files never say "hour" is taken not to read FEITIAN_HOUR, and none is
