@@ -40,7 +40,12 @@ export async function admitJobs(
     const compiled = await compileJob(context, document, true);
     const node = Array.isArray(compiled) ? compiled : await withoutUnreadable(context, compiled, problems);
     const refusal = !Array.isArray(node) && whyNotRunnable(context, node);
-    if (Array.isArray(node)) problems.push(...node.map((problem): PlanProblem => ({ level: 'error', job, ...problem })));
+    if (Array.isArray(node))
+      problems.push(...node.map((problem): PlanProblem => ({ level: 'error', job, ...problem })), {
+        level: 'unchecked',
+        job,
+        message: 'its queries, outputs and readers are checked once its mistakes are corrected',
+      });
     else if (refusal) problems.push({ level: 'error', cause: 'rights', job, message: `you may not run this job: ${refusal}` });
     else {
       nodes.push(node);

@@ -65,7 +65,11 @@ function afterProblems(planning: Planning, node: JobNode): PlanProblem[] {
     if (renamed || lost) return { level: 'error', ...at, message: `${name} ${fate}` };
     if (graph.nodes.some(({ job }) => isMeant(job)) || known.some(isMeant))
       return { level: 'warning', ...at, message: `${name} has no schedule, so each run waits until somebody submits it` };
-    return { level: 'error', ...at, message: `there is no job ${name}` };
+    return {
+      level: 'error',
+      ...at,
+      message: `there is no job ${name}${planning.sent.isIncomplete ? ", unless a file that can't be read has it" : ''}`,
+    };
   });
 }
 

@@ -23,7 +23,12 @@ import { describeJob, mayBeInBrokenJob } from './planning.ts';
 
 export async function writerProblems(planning: Planning): Promise<PlanProblem[]> {
   const scheduled = planning.graph.nodes.filter(({ document }) => document.schedule);
-  const problems = [...clashes(planning, scheduled), ...orphans(planning), ...(await renamedPipelines(planning))];
+  const problems = [
+    ...clashes(planning, scheduled),
+    ...wipedRows(planning, scheduled),
+    ...orphans(planning),
+    ...(await renamedPipelines(planning)),
+  ];
   for (const node of scheduled.filter(({ isSent }) => isSent))
     problems.push(
       ...sharedNames(node, scheduled),
@@ -49,10 +54,28 @@ const writesOf = (node: JobNode, mode: OutputMode): Write[] =>
 const at = ({ node, task }: Write): Pick<PlanProblem, 'job' | 'path'> => ({ job: node.name, path: `tasks.${task.owner}.output` });
 const targetOf = ({ task: { program }, output }: Write): string => (isExport(program) ? describeExport(program) : output.location);
 
+const overlap = ({ output: a }: Write, { output: b }: Write): boolean =>
+  areOverlapping(a.location, b.location) && loadsOverlap({ table: '', ...a }, { table: '', ...b });
+
+/** A job that replaces a table removes what others have added. A full read can merge its rows again, but nothing repeats past appends. */
+function wipedRows(planning: Planning, scheduled: readonly JobNode[]): PlanProblem[] {
+  const writes = (mode: OutputMode): Write[] => scheduled.flatMap((node) => writesOf(node, mode));
+  const replacing = writes('replace');
+  return (['append', 'merge'] as const).flatMap((mode) =>
+    writes(mode).flatMap((adding): PlanProblem | [] => {
+      const write = replacing.find(
+        (each) => each.node !== adding.node && (each.node.isSent || adding.node.isSent) && overlap(each, adding),
+      );
+      if (!write) return [];
+      const [own, verb] = [write.node.isSent ? write : adding, mode === 'append' ? 'appends' : 'merges'];
+      const message = `${describeJob(planning, write.node)} replaces ${targetOf(own)}, and so removes the rows that ${describeJob(planning, adding.node)} ${verb}; give each its own output or partition`;
+      return { level: mode === 'append' ? 'error' : 'warning', ...at(own), message };
+    }),
+  );
+}
+
 function clashes(planning: Planning, scheduled: readonly JobNode[]): PlanProblem[] {
   const writes = scheduled.flatMap((node) => writesOf(node, 'replace'));
-  const overlap = ({ output: a }: Write, { output: b }: Write): boolean =>
-    areOverlapping(a.location, b.location) && loadsOverlap({ table: '', ...a }, { table: '', ...b });
   // The request's jobs come first, so each pair is found at one of them.
   return writes.flatMap((write, i) => {
     const other = write.node.isSent && writes.find((each, j) => j > i && each.node !== write.node && overlap(write, each));

@@ -5,17 +5,21 @@ import type { Client } from '@temporalio/client';
 import { hashOf } from '../../activities/fuxi/hash.ts';
 import { ignoreCodes } from '../../services/base/errors.ts';
 import { mapInParallel } from '../../services/base/in-parallel.ts';
+import { needsFiles } from '../../services/fuxi/core/document/job.ts';
 import { firstNameOf, formerNamesOf } from '../../services/fuxi/core/document/job-names.ts';
 import { withoutOrder } from '../../services/fuxi/core/reuse/file-order.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
-import type { ApplyRequest, JobChange, Revision } from '../../services/fuxi/repository-contract.ts';
+import type { JobChange, Revision } from '../../services/fuxi/repository-contract.ts';
 import { applyId } from '../../services/fuxi/repository-contract.ts';
 import { deployedJobOf, deploymentOf, isDeployedPipeline, readVersions } from '../pipelines/versions.ts';
 import type { JobSchedule } from '../temporal/job-schedules.ts';
 import { findSchedule, HOW_TO_TAKE_OVER, jobSchedules, revisionOf } from '../temporal/job-schedules.ts';
 import type { RepositoryContext } from './context.ts';
 import { groupOf, maySee } from './context.ts';
+import { compileJob } from './job-graph.ts';
 import type { SentJob } from './sent-jobs.ts';
+
+const PROGRAM_FILES = 'program files';
 
 export interface Change extends JobChange {
   sent?: SentJob;
@@ -59,8 +63,8 @@ export async function compareJobs(context: RepositoryContext): Promise<Compariso
       (formerNamesOf(document).includes(other.name) ||
         (isOfRepository(other, request.repository) && firstNameOf(other.document) === firstNameOf(document)));
     const stored = visible.find(({ name }) => name === document.name);
-    if (document.schedule) changes.push(scheduleChangeOf(request, job, stored, unnamed.filter(isFormer)));
-    else if (isDeployedPipeline(document)) changes.push(changeOf(job, await deployedDocument(context, document.name)));
+    if (document.schedule) changes.push(await scheduleChangeOf(context, job, stored, unnamed.filter(isFormer)));
+    else if (isDeployedPipeline(document)) changes.push(await changeOf(context, job, await deployedDocument(context, document.name)));
   }
   const left = sent.isIncomplete ? [] : unnamed.filter((each) => !changes.some(({ former }) => former.includes(each)));
   for (const stored of left.filter((each) => isOfRepository(each, request.repository)))
@@ -94,20 +98,28 @@ async function deployedDocument(context: RepositoryContext, name: string): Promi
   return { ...document, pipeline: { ...(document.pipeline as object), version } };
 }
 
-function changeOf(sent: SentJob, before: JsonObject | undefined): Change {
+/** Each job of a project gets all of its files, although most queries open none. */
+async function opensFiles(context: RepositoryContext, document: JsonObject): Promise<boolean> {
+  const node = await compileJob(context, document, true);
+  return Array.isArray(node) || node.job.pipeline !== undefined || Object.values(node.resolved.tasks).some(needsFiles);
+}
+
+async function changeOf(context: RepositoryContext, sent: SentJob, before: JsonObject | undefined): Promise<Change> {
   const { document } = sent;
-  const parts = before ? changedParts(before, document) : [];
+  const all = before ? changedParts(before, document) : [];
+  const parts = all.includes(PROGRAM_FILES) && !(await opensFiles(context, document)) ? all.filter((part) => part !== PROGRAM_FILES) : all;
   const kind = !before ? 'new' : parts.length > 0 ? 'changed' : 'unchanged';
   return { job: document.name, kind, parts, sent, document, former: [], ...(isDeployedPipeline(document) && { isPipeline: true }) };
 }
 
-function scheduleChangeOf(
-  { repository, force }: ApplyRequest,
+async function scheduleChangeOf(
+  context: RepositoryContext,
   sent: SentJob,
   stored: JobSchedule | undefined,
   former: JobSchedule[],
-): Change {
-  const change = { ...changeOf(sent, (stored ?? former[0])?.document), stored, former };
+): Promise<Change> {
+  const { repository, force } = context.request;
+  const change = { ...(await changeOf(context, sent, (stored ?? former[0])?.document)), stored, former };
   if (former[0]) return { ...change, kind: 'renamed', from: former[0].name, parts: change.parts.filter((part) => part !== 'renamedFrom') };
   if (!stored) return { ...change, from: formerNamesOf(sent.document).at(-1) };
   if (change.kind === 'changed' || !repository) return change;
@@ -121,7 +133,7 @@ function changedParts(...documents: [JsonObject, JsonObject]): string[] {
   const [before, after] = documents.map((document): Record<string, unknown> => {
     const { name: _name, user: _user, tasks, programs, ...fields } = JSON.parse(withoutOrder(JSON.stringify(document)));
     const named = Object.entries(tasks ?? {}).map(([name, task]) => [`task ${name}`, task]);
-    return { ...Object.fromEntries(named), ...fields, quotaGroup: groupOf(document), 'program files': programs };
+    return { ...Object.fromEntries(named), ...fields, quotaGroup: groupOf(document), [PROGRAM_FILES]: programs };
   });
   return Object.keys({ ...after, ...before }).filter((part) => !isDeepStrictEqual(before![part], after![part]));
 }

@@ -9,6 +9,8 @@ import { PLAN_OPTIONS } from './job-run.ts';
 import { withDetails } from './with-details.ts';
 
 const planning = proxyActivities<Activities>(PLAN_OPTIONS);
+/** Somebody waits for a plan, and would rather see an error that has lasted for half a minute. */
+const checking = proxyActivities<Activities>({ ...PLAN_OPTIONS, retry: { ...PLAN_OPTIONS.retry, maximumAttempts: 12 } });
 const writing = proxyActivities<Activities>({
   startToCloseTimeout: '30 minutes',
   heartbeatTimeout: '15 seconds',
@@ -20,7 +22,7 @@ const describeChanges = ({ jobs }: { jobs: JobChange[] }): string =>
 
 export const fuxiApplyPlan = (request: ApplyRequest): Promise<ApplyPlan> =>
   withDetails('Plan of a repository', describeChanges, () =>
-    planning.planApply.executeWithOptions({ summary: 'check the jobs, and compare them with their schedules' }, [request]),
+    checking.planApply.executeWithOptions({ summary: 'check the jobs, and compare them with their schedules' }, [request]),
   );
 
 export function fuxiApply(request: ApplyRequest): Promise<ApplyResult> {

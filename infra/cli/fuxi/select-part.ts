@@ -21,5 +21,6 @@ export function selectPart(given: JsonObject, job: Job, selectors: readonly stri
   if (added.length > 0) say(`feitian: also running ${added.join(', ')}, whose rows the selected tasks can't take from a published table`);
   const tasks = Object.values(job.tasks).filter(({ owner }) => Object.hasOwn(document.tasks!, owner));
   if (tasks.length === job.order.length) return given;
+  if (job.after) say('feitian: the run waits for the job\'s "after"; --date chooses a day that is ready');
   return { ...document, selection: Object.fromEntries(tasks.map((task) => [task.name, hashOf(definitionOf(task, false)[DEFINITION])])) };
 }

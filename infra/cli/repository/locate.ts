@@ -59,5 +59,5 @@ async function findField(text: string, path: string, queryLine: number | undefin
 /** Such as `jobs/sales.yaml:7: error: …`, which editors and CI services link to the line. */
 export function describeLocated({ file, line, level, path, message }: Partial<LocatedProblem>): string {
   const parts = [file && (line ? `${file}:${line}` : file), level !== 'unchecked' && level, !file?.endsWith('.sql') && path, message];
-  return sanitizeText(parts.filter(Boolean).join(': ')).replace(/\n+/g, '\n    ');
+  return sanitizeText(parts.filter(Boolean).join(': ').replaceAll('\t', '')).replace(/\n+/g, '\n    ');
 }

@@ -25,6 +25,7 @@ interface PlanOptions extends VerbOptions {
   try?: boolean;
   date?: string;
   markdown?: boolean;
+  repair?: boolean;
 }
 
 export function register(program: Command): void {
@@ -37,12 +38,13 @@ export function register(program: Command): void {
   )
     .option('--try', 'also run the changed jobs and those after them as trials, and compare their rows with the published ones')
     .option('--date <date>', 'with --try: the date of the trials (default: that of the last successful run)', date)
+    .option('--repair', 'also list the stale periods of the unchanged jobs, which "feitian apply --repair" reruns too')
     .addOption(new Option('--markdown', 'print the plan for a pull request').conflicts('json'))
     .run(onTemporal, async (temporal, path: string | undefined, options: PlanOptions) => {
       if (options.date && !options.try) throw new UsageError('--date needs --try');
       assertSchedulesAllowed(temporal.cluster);
       const repository = await readRepository(path, temporal.cluster);
-      const { plan, view } = await planRepository(temporal, repository, { ifOlder: 'warning' });
+      const { plan, view } = await planRepository(temporal, repository, { ifOlder: 'warning', repair: options.repair });
       if (options.try && mistakesOf(view).length > 0) say('feitian: nothing is tried, because there are mistakes');
       else if (options.try) Object.assign(view, await tryChanges(temporal, repository.jobs, plan, options));
       if (options.json) printJson(view);

@@ -11,8 +11,8 @@ export async function describeQuery(
   { sql, views = [] }: QueryText,
   inputs: Readonly<Record<string, readonly TableColumn[]>>,
 ): Promise<QueryDescription> {
-  // A pivot can't be serialised, and its columns are values of its input.
-  if ((await parseSql(connection, sql)).error) return {};
+  // A pivot can't be serialised, and its columns are values of its input. The check of the syntax refuses any other number of statements.
+  if ((await parseSql(connection, sql)).statements?.length !== 1) return {};
   const tables = Object.entries(inputs).map(([name, columns]) => ({ name, columns: columns.map((column) => ({ ...column })) }));
   const mismatch = await chooseColumnTypes(connection, sql, [...tables, ...asTypedTables(views)], { feedsTask: false });
   if (mismatch && /^(IO|Permission) Error/.test(mismatch.problem)) return {};

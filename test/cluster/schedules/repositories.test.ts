@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { findSchedule } from '../../../infra/temporal/job-schedules.ts';
 import { newId } from '../../../services/base/ids.ts';
@@ -69,6 +69,42 @@ it('a plan names all mistakes at once, with their lines, and an apply then chang
   expect((await jobVerb('apply', join(repository.directory, 'jobs'))).code).toBe(2);
   expect(await scheduleOf('valid1')).toBeUndefined();
   expect((await jobVerb('plan', join(repository.directory, 'jobs/a.yaml'))).stdout).toMatch(/finanse.*totl/s);
+});
+
+it('a plan refuses a text that is not one query, and a job that would remove the rows which another appends', async () => {
+  const repository = await repositoryOf({
+    ...job('texts', {}, { models: 'm' }),
+    'jobs/m/two.sql': 'select 1; select 2',
+    'jobs/m/none.sql': '-- later',
+    'jobs/m/events2.sql': 'select 1 as id',
+    'jobs/m/people2.sql': 'select 1 as id',
+    ...job('feed', load('events2', 'select 2 as id', { append: true })),
+    ...job('merger', load('people2', 'select 2 as id', { key: ['id'] })),
+    ...job('invalid', { t: query('') }),
+  });
+  const { problems } = await repository.plan();
+  expect(problems.map(({ level, file, message }) => `${level} ${basename(file!)} ${message}`).sort()).toEqual(
+    matching(
+      /^error events2.sql .*removes the rows that the job feed appends/,
+      /^error invalid.yaml/,
+      /^error none.sql .*one query/,
+      /^error two.sql .*one query/,
+      /^unchecked invalid.yaml .*once its mistakes are corrected/,
+      /^unchecked /,
+      /^warning people2.sql .*removes the rows that the job merger merges/,
+    ),
+  );
+});
+
+it('a new file of the project changes no job of queries, and only --repair lists its stale days', async () => {
+  const tasks = load('plain', "from '/plain/{date}.csv'");
+  const repository = await repositoryOf(job('plain', tasks, { project: '..' }));
+  await put(`/plain/${DAY}.csv`, 'n\n1\n');
+  await repository.apply();
+  await runDay('plain');
+  await Promise.all([repository.commit({ 'README.md': '# Plain' }), put(`/plain/${DAY}.csv`, 'n\n2\n')]);
+  expect(await repository.plan()).toMatchObject({ jobs: [{ kind: 'saved' }], stale: [] });
+  expect((await repository.plan('--repair')).stale).toMatchObject([{ periods: [DAY] }]);
 });
 
 it('a dropped column breaks the views and schedules that read it, also through other tables', async () => {
