@@ -1,6 +1,7 @@
 /** Connections to the databases and buckets outside the cluster. The secret store keeps their URLs. */
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
+import { DAY_MS, parseMs } from '../base/units.ts';
 
 export const CONNECTION_CODES = [
   'Refused', // no retry can help: a wrong password, a missing table, a type or value that would change
@@ -34,7 +35,14 @@ export const connectionReference = (name: string): string => `connection:${name}
 export const SLOTS_MAX = 10_000;
 export const DATABASE_SLOTS_DEFAULT = 4;
 
-/** A connection without its credentials. One without a `kind` has only slots, for `uses`. */
+/** The time between two calls at a rate such as `10/s`, `600/m` or `100/15m`. Undefined if that is no rate. */
+export function callIntervalMsOf(rate: string): number | undefined {
+  const [, calls, count, unit] = /^([1-9]\d{0,6})\/([1-9]\d{0,3})?([smhd])$/.exec(rate) ?? [];
+  const intervalMs = parseMs(`${count ?? 1}${unit}`)! / Number(calls);
+  return intervalMs <= DAY_MS ? intervalMs : undefined;
+}
+
+/** A connection without its credentials. One without a `kind` has only slots and a rate, for `uses`. */
 export const connectionSchema = z.object({
   name: z.string(),
   /** The quota group that owns it. */
@@ -43,6 +51,7 @@ export const connectionSchema = z.object({
   /** The server with its database or bucket. */
   address: z.string().optional(),
   slots: z.int().optional(),
+  rate: z.string().optional(),
   updatedAtMs: z.number(),
   updatedBy: z.string(),
 });

@@ -50,6 +50,8 @@ export interface BatchRequest extends FileSettings {
   /** An attempt that runs longer is killed. */
   timeoutMs?: number;
   checks?: OwnChecks;
+  /** Set if the program calls a service, and backs off when that fails. By connection with a rate: the least time between two calls. */
+  callIntervalsMs?: Record<string, number>;
   /** Set for a gang of `size` instances. Each restart of the gang is a new `round`. */
   gang?: { size: number; round: number };
   input: TaskInput;
@@ -149,6 +151,8 @@ export interface FailureFacts {
   hasNoErrorText?: boolean;
   /** A file that an earlier run has kept could not be read. */
   isKeptOutputLost?: boolean;
+  /** The attempt has saved the results of calls before it failed. */
+  hasProgressed?: boolean | undefined;
   suggestion?: TypeSuggestion;
   /** The failed instance, if its node has recorded the call for `job debug`. */
   recordedInstance?: number;
@@ -183,6 +187,8 @@ export interface PartialSignal extends BatchResult {
   left?: { instance: number; attempt: number; rest: Rest };
   /** If set, the signal only says how far an attempt of a mirror is. */
   mirrored?: MirrorProgress;
+  /** If set, the signal only has this warning for the job. */
+  warning?: { task: string; text: string };
 }
 
 /** The activity's heartbeat details: `done` attempts out of a total `of`. */

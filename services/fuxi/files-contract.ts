@@ -26,6 +26,8 @@ export const PROGRAMS_STOP_MS_MAX = NODE_GRACE_MS_MAX + 5_000;
 /** In a run's private directory. A retry takes it over, also for unfinished tasks. */
 export const SAVED_DIRECTORY = '.saved';
 export const savedDirectory = (runId: string, task: string): string => `${jobDirectory(runId)}/${SAVED_DIRECTORY}/${task}`;
+/** The journals and checkpoints of a task with `cache`, which later runs take over (activities/fuxi/reuse/saved-work.ts). */
+export const keptWorkDirectory = (runId: string, task: string): string => `${savedDirectory(runId, task)}/work`;
 export const rejectedDirectory = (runId: string, task: string): string => `${savedDirectory(runId, task)}/rejected`;
 
 /** Attachments are in a task's saved directory, and later in its kept one: the files of its tree, and its journals for the next run. */
@@ -39,6 +41,8 @@ export interface SavedWork {
   runStartMs: number;
   /** Whether a first attempt can find something there. */
   mayExist: boolean;
+  /** Later runs may use it, so the node records which files the program has read (files/saved-reads.ts). */
+  isKept?: true;
 }
 
 export interface NamedFile {
@@ -124,6 +128,8 @@ export interface Narrowing {
   /** How often a unit or a single row is tried, and the wait in between. */
   tries: number;
   delayMs: number;
+  /** The calls go to a service, which may be down (core/node/suspect-rows.ts). */
+  backsOff?: true;
 }
 
 /** The table `<task>.rejected`. A file has a `name`, and a row of a table is the JSON in `row`. */

@@ -10,7 +10,7 @@
 
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
-import { connectionName, connectionSchema, SLOTS_MAX } from '../connections/contract.ts';
+import { callIntervalMsOf, connectionName, connectionSchema, SLOTS_MAX } from '../connections/contract.ts';
 import { defineService, idempotentMethod, method } from '../kuafu/contract.ts';
 import { resourceOf, rootResourceOf } from '../kuafu/resource-contract.ts';
 
@@ -130,6 +130,8 @@ const connectionChangeSchema = z.object({
   url: z.string().max(VALUE_BYTES_MAX).optional(),
   database: bindingSchema.shape.database,
   slots: z.int().min(1).max(SLOTS_MAX).optional(),
+  /** Null removes it. */
+  rate: z.string().refine(callIntervalMsOf, 'must be a rate such as 10/s').nullable().optional(),
 });
 export type ConnectionChange = z.output<typeof connectionChangeSchema>;
 

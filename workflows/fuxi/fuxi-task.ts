@@ -4,7 +4,7 @@
  * (`giveBack`), a running batch's results so far (`partial`) and FuxiMaster's requests for a full exchange (`resync`).
  */
 
-import { getExternalWorkflowHandle, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
+import { CancellationScope, getExternalWorkflowHandle, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import { quantity } from '../../services/base/units.ts';
 import { decodeTask, type EncodedTask } from '../../services/fuxi/core/document/encoding.ts';
 import { taskDetails } from '../../services/fuxi/core/job-master/details.ts';
@@ -50,7 +50,15 @@ export async function fuxiTask(encoded: Omit<TaskMasterRunnerInput, 'task'> & Ta
   setHandler(inputsRepairedSignal, (repaired) => run.onInputRepaired(repaired));
   setHandler(controlSignal, (control) => run.applyControls(control));
   setHandler(taskProgressQuery, () => run.master.progress);
-  return run.main();
+  if (!input.keepsInstances) return run.main();
+  return run.main().catch(async (error) => {
+    const [{ parent }, { master, finished }] = [workflowInfo(), run];
+    const report = { task: input.task.name, shard: input.shard, progress: { ...master.progress, running: 0 }, decisions: [], finished };
+    await CancellationScope.nonCancellable(() =>
+      getExternalWorkflowHandle(parent!.workflowId, parent!.runId).signal(taskProgressSignal, report).catch(logAndIgnore),
+    );
+    throw error;
+  });
 }
 
 async function withInstanceInputs(input: TaskMasterRunnerInput, path: string): Promise<TaskMasterRunnerInput> {

@@ -8,7 +8,7 @@ import type { FinishedTasks } from '../../services/fuxi/core/plan/planned-job.ts
 import { asTrial } from '../../services/fuxi/core/schedule/run-identity.ts';
 import { runWrites } from '../../services/fuxi/core/schedule/run-writes.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
-import { noteNotKept, outputsToKeep, withKeptFiles } from './job-kept.ts';
+import { completeTasks, noteNotKept, outputsToKeep, withKeptFiles } from './job-kept.ts';
 import { endedStep } from './job-lineage.ts';
 import { isConflict } from './job-restart.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
@@ -73,6 +73,7 @@ export async function cleanUp(
     runId,
     ...(copies.length > 0 ? { copies } : {}),
     ...keep,
+    ...completeTasks(run),
     ...(isTrial ? outcome === 'done' && { isHeld: true as const } : grownMemory(run)),
     ...keptForRetry,
     ...(willRestart ? {} : { record, ...endedStep(run, failure) }),

@@ -1,4 +1,5 @@
 import { setHandler } from '@temporalio/workflow';
+import { asWarnings, notesAbout } from '../../services/base/notes.ts';
 import type { JobRun } from './job-run.ts';
 import {
   containersLostSignal,
@@ -34,7 +35,8 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
   setHandler(overviewQuery, () => run.state.overview(), {
     description: 'The answers of progress, plan and why together.',
   });
-  setHandler(taskProgressSignal, ({ task, shard, progress, decisions }) => {
+  setHandler(taskProgressSignal, ({ task, shard, progress, decisions, finished }) => {
+    if (finished) run.finishedInstances.add(task, finished);
     run.state.report(task, shard, progress, decisions, Date.now());
   });
   setHandler(shuffleLostSignal, (lost) => void run.lostOutputs.push(lost));
@@ -47,11 +49,11 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
     for (const task of masters.inline.values()) task.onPreemption(wanted);
     masters.releaseSpareAmong(wanted.containers);
   });
-  setHandler(partialSignal, (partial) =>
-    partial.mirrored
-      ? run.state.mirrors.record(partial.mirrored)
-      : [...masters.inline.values()].find((task) => task.isRunningBatch(partial))?.onPartialResults(partial),
-  );
+  setHandler(partialSignal, ({ mirrored, warning, ...partial }) => {
+    if (mirrored) run.state.mirrors.record(mirrored);
+    else if (warning) run.state.addNotes(notesAbout(warning.task, asWarnings([warning.text])));
+    else [...masters.inline.values()].find((task) => task.isRunningBatch(partial))?.onPartialResults(partial);
+  });
   setHandler(resyncSignal, ({ epoch }) => masters.resync(epoch));
   setHandler(pauseUpdate, (task?: string) => masters.setPaused(true, task), {
     validator: (task?: string) => run.state.assertCanPause(true, task),

@@ -4,7 +4,7 @@ import { workflowInfo } from '@temporalio/workflow';
 import { asWarnings, joinNotes } from '../../services/base/notes.ts';
 import { outputsOf } from '../../services/fuxi/contract.ts';
 import { type OneDestination, publishedOutput, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
-import type { PlannedTask } from '../../services/fuxi/core/plan/planned-job.ts';
+import type { FinishedTasks, PlannedTask } from '../../services/fuxi/core/plan/planned-job.ts';
 import type { IndexedOutputs, IndexRequest, TaskToKeep } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { hasShuffle } from '../../services/fuxi/core/reuse/skipping.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
@@ -36,8 +36,11 @@ export function recordIndexed(run: JobRun, request: IndexRequest, indexed: Index
   if (indexed.problem !== undefined) noteNotKept(run, indexed.problem);
 }
 
-function tasksToKeep({ planned, state, linkedJob, smallTables }: JobRun): TaskToKeep[] {
-  return Object.entries(state.finishedTasks()).flatMap(([task, { winners, failed, used, report, progress }]) => {
+function tasksToKeep({ planned, state, linkedJob, smallTables, finishedInstances }: JobRun): TaskToKeep[] {
+  const outcomes: Record<string, FinishedTasks['done'][string] & Pick<TaskToKeep, 'open'>> = state.finishedTasks();
+  for (const task of finishedInstances.tasks)
+    outcomes[task] ??= { ...finishedInstances.outcomeOf(task, planned!.tasks[task]!), progress: state.taskProgress(task) };
+  return Object.entries(outcomes).flatMap(([task, { winners, failed, used, report, progress, open }]) => {
     const { skipping = {}, hasPassed } = planned!.tasks[task]!;
     const { key, reuse, calls } = skipping;
     if (!key) return [];
@@ -48,6 +51,7 @@ function tasksToKeep({ planned, state, linkedJob, smallTables }: JobRun): TaskTo
     const optional = {
       ...(reuse && { reuse }),
       ...(calls && { calls }),
+      ...(open && { open }),
       ...(outputs.length === 1 && { written: smallTables.get(task), hasPassed }),
       ...joinNotes(skipping, asWarnings(report?.warnings)),
       ...(failed && { failed: failed.map(({ instance }) => instance) }),
@@ -94,6 +98,17 @@ export function withKeptFiles(run: JobRun, planned: Record<string, PlannedTask>)
     return [task, { ...planned[task]!, skipping: { ...planned[task]!.skipping, reuse } }];
   });
   return { ...planned, ...Object.fromEntries(plans) };
+}
+
+/** For the clean-up. A task with rejected rows keeps its journals, so that the next run tries only those rows again. */
+export function completeTasks({ planned, state, linkedJob }: JobRun): { complete?: string[] } {
+  const complete = Object.entries(state.finishedTasks()).flatMap(([name, { failed = [] }]) => {
+    const task = linkedJob.tasks[name]!;
+    // The calls on files are kept with the output, and the files of a tree are published.
+    const needsJournals = failed.length > 0 && !task.batchFiles && !publishedOutput(task)?.isTree;
+    return planned!.tasks[name]!.skipping?.savedWork && !needsJournals ? name : [];
+  });
+  return complete.length > 0 ? { complete } : {};
 }
 
 export function noteNotKept(run: JobRun, reason: string): void {

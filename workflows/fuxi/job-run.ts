@@ -8,6 +8,7 @@ import { isDivided, tablePositionOf } from '../../services/fuxi/core/document/jo
 import { linkTables } from '../../services/fuxi/core/document/link-tables.ts';
 import type { JobOrigin } from '../../services/fuxi/core/document/origin.ts';
 import { jobDetails } from '../../services/fuxi/core/job-master/details.ts';
+import { FinishedInstances } from '../../services/fuxi/core/job-master/finished-instances.ts';
 import { JobState } from '../../services/fuxi/core/job-master/job-state.ts';
 import { loadPrograms } from '../../services/fuxi/core/plan/load-program.ts';
 import { needsNewNodes } from '../../services/fuxi/core/plan/node-version.ts';
@@ -83,6 +84,7 @@ export class JobRun {
   readonly lostOutputs: Omit<ShuffleLostSignal, 'reader'>[] = [];
   /** The tables that finished tasks with one instance have described. */
   readonly smallTables = new Map<string, WrittenTable>();
+  readonly finishedInstances = new FinishedInstances();
   /** The tasks that have run out of memory, with what was enough. */
   readonly grownMiB: NeededMemory = {};
   /** How often instances were rerun because their output was lost. A retry of a failed run continues that run's count. */

@@ -1,6 +1,7 @@
 import { defineQuery, defineSignal, defineUpdate } from '@temporalio/workflow';
 import type { PartialSignal } from '../../services/fuxi/batch-contract.ts';
 import { SIGNALS, type TaskInput } from '../../services/fuxi/contract.ts';
+import type { FinishedPart } from '../../services/fuxi/core/job-master/finished-instances.ts';
 import type { ContainersLostSignal, GiveBackSignal, GrantSignal, ResyncSignal } from '../../services/fuxi/master-contract.ts';
 import type { Decision, JobOverview, JobPlan, JobProgress, TaskProgress } from '../../services/fuxi/progress-contract.ts';
 
@@ -64,6 +65,8 @@ export interface TaskProgressSignal {
   progress: TaskProgress;
   /** Decisions since the last signal. */
   decisions: Decision[];
+  /** Set in the last signal of a TaskMaster that has failed or was cancelled, if it `keepsInstances`. */
+  finished?: FinishedPart;
 }
 
 export interface ShuffleLostSignal {

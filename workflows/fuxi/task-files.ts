@@ -6,7 +6,7 @@ import { isDivided, type Task } from '../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../services/fuxi/core/document/task-options.ts';
 import { fileSettingsOf, needsFileNodes, workDirectoryOf } from '../../services/fuxi/core/plan/file-settings.ts';
 import { SLICES_MAX } from '../../services/fuxi/core/task-master/slices.ts';
-import { FILES_NODE_LABEL } from '../../services/fuxi/files-contract.ts';
+import { FILES_NODE_LABEL, keptWorkDirectory, type SavedWork } from '../../services/fuxi/files-contract.ts';
 import type { JobRun } from './job-run.ts';
 import type { TaskMasterRunnerInput } from './task-master-runner.ts';
 import { has } from './version.ts';
@@ -14,10 +14,13 @@ export function withFiles(run: JobRun, task: Task, input: TaskMasterRunnerInput)
   if (!hasOwnProcess(task.program)) return input;
   const { runId, runStartTime } = workflowInfo();
   const planned = run.planned!.tasks[task.name]!;
-  const saved = {
-    directory: workDirectoryOf(runId, task.name, planned),
+  // A run that older nodes may serve leaves the work of other runs alone, since these would not record what the program reads.
+  const kept = has('one-plan') ? planned.skipping?.savedWork : undefined;
+  const saved: SavedWork = {
+    directory: kept ? keptWorkDirectory(runId, task.name) : workDirectoryOf(runId, task.name, planned),
     runStartMs: runStartTime.getTime(),
-    mayExist: run.planned!.finished !== undefined,
+    mayExist: kept ? kept === 'found' : run.planned!.finished !== undefined,
+    ...(kept && { isKept: true }),
   };
   const settings = { ...input.settings, saved };
   if (!needsFileNodes(task) || !has('tasks-on-files')) return { ...input, settings };

@@ -31,7 +31,9 @@ import type {
 import { type Resources, type SideInputs, type TaskInput, type TaskOutput, tuboQueue, type Winners } from '../../services/fuxi/contract.ts';
 import { encodeProgram } from '../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
+import type { FinishedPart } from '../../services/fuxi/core/job-master/finished-instances.ts';
 import { withPackableGpus } from '../../services/fuxi/core/node/devices.ts';
+import { rangesOf } from '../../services/fuxi/core/plan/instance-ranges.ts';
 import type { InstanceInputs } from '../../services/fuxi/core/plan/planned-job.ts';
 import type { TaskSettings } from '../../services/fuxi/core/plan/task-settings.ts';
 import { SLOTS_NODE_LABEL } from '../../services/fuxi/core/pool/registration.ts';
@@ -77,6 +79,9 @@ export interface TaskMasterRunnerInput {
   atOnce?: number;
   failuresAllowed?: number;
   slicesMax?: number;
+  /** Its complete instances are kept, also if the task fails. */
+  keepsInstances?: true;
+  backsOff?: true;
   /** The gang restarts as one. Unset in tasks that an older version started. */
   restartsAsOne?: true;
   input: TaskInput;
@@ -94,6 +99,8 @@ export interface TaskRunResult {
   used?: UsedFiles | undefined;
   /** Set if attempts have run out of memory: what was enough. */
   grownMiB?: number;
+  /** Set if it `keepsInstances`. */
+  finished?: FinishedPart | undefined;
   progress: TaskProgress;
   decisions: Decision[];
 }
@@ -182,6 +189,7 @@ export class TaskMasterRunner {
         failuresAllowed: input.failuresAllowed,
         slicesMax: input.slicesMax,
         retryDelayMs: task.retryDelayMs,
+        backsOff: input.backsOff,
         memory: { initialMiB: task.resources.memoryMiB, maxMiB: task.memoryMiBMax, declaredMiB: input.declared?.memoryMiB },
         firstAttempt: input.firstAttempt,
         queryMayFail: task.program.kind === 'sql' && task.mayFail !== undefined,
@@ -190,6 +198,11 @@ export class TaskMasterRunner {
       Date.now(),
     );
     this.master.pause(input.paused);
+  }
+
+  get finished(): FinishedPart | undefined {
+    const { master } = this;
+    return this.#input.keepsInstances && { done: rangesOf(master.completeInstances), winners: master.winners, used: this.#used[0] };
   }
 
   get #resources(): Resources {
@@ -322,6 +335,7 @@ export class TaskMasterRunner {
       table,
       used: this.#used[0],
       report: this.#report,
+      ...(this.finished && { finished: this.finished }),
       ...(this.master.memoryMiB > this.#input.task.resources.memoryMiB && { grownMiB: this.master.memoryMiB }),
       ...(failed.length > 0 ? { failed: joinFailures([failed]) } : {}),
       progress: { ...progress, finishedAtMs: Date.now() },

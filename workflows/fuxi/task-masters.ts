@@ -15,6 +15,7 @@ import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal 
 import { beginCountingTask } from './metrics.ts';
 import { exchangeOf, runStep } from './short-steps.ts';
 import { canInherit, type SpareContainer, shapeOf } from './spare-container.ts';
+import { withCalls } from './task-calls.ts';
 import { withFiles } from './task-files.ts';
 import {
   EXCHANGE_OPTIONS,
@@ -85,7 +86,7 @@ export class TaskMasters {
     const settings = taskSettingsOf(runId, this.#run.job, task, planned, jobSecrets);
     if (task.when === 'failed') settings.env = { ...settings.env, ...this.#run.failureVariables };
     const resources = startResources(task, this.#run.planned!);
-    const input = withFiles(this.#run, task, {
+    const base: TaskMasterRunnerInput = {
       job: {
         workflowId,
         runId,
@@ -120,12 +121,14 @@ export class TaskMasters {
       ...(sideInputs ? { sideInputs } : {}),
       output: taskOutputOf(this.#plannedRun, task),
       paused: this.#run.state.isPaused(task.name),
-    });
+    };
+    const input = withCalls(this.#run, task, withFiles(this.#run, task, base));
     this.count++;
     try {
       const name = `${task.name}${suffix}`;
       const result = await (this.#run.runsInline(task.name) ? this.#runInline(name, input) : this.#runAsChild(name, input));
       this.#run.state.report(task.name, shard, result.progress, result.decisions, Date.now());
+      if (result.finished) this.#run.finishedInstances.add(task.name, result.finished);
       const [{ grownMiB }, key] = [this.#run, memoryKeyOf(task)];
       if (result.grownMiB) grownMiB[key] = Math.max(result.grownMiB, grownMiB[key] ?? 0);
       return result;
@@ -170,6 +173,9 @@ export class TaskMasters {
     this.running.add(running);
     try {
       return await runner.main();
+    } catch (error) {
+      if (runner.finished) this.#run.finishedInstances.add(input.task.name, runner.finished);
+      throw error;
     } finally {
       this.inline.delete(name);
       this.running.delete(running);

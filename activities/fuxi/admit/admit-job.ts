@@ -52,7 +52,7 @@ export async function admitJob(services: FuxiServices, signed: Job, wanted: Job,
     if (mirrors.length > 0) links[name] = { tables: {}, ...links[name], mirrors };
     if (!task.when && needsViewTask(task, resolved.tasks[name]!)) links[name] = { tables: {}, ...links[name], hasViewInput: true };
   }
-  for (const [name, slots] of await findSlots(services, resolved)) links[name] = { tables: {}, ...links[name], slots };
+  for (const [name, limits] of await findSlots(services, resolved)) links[name] = { tables: {}, ...links[name], ...limits };
   const complete = linkTables(wanted, links);
   if (!complete.ok) throw invalidJob(complete.problems);
   return { job: complete.job, links, declared: linked.job, resolved };

@@ -9,6 +9,7 @@ import { withHeartbeats } from '../../heartbeats.ts';
 import { keepFinished } from '../reuse/finished-tasks.ts';
 import { keepDirectories } from '../reuse/keep-outputs.ts';
 import { type MemoryRecord, writeNeededMemory } from '../reuse/needed-memory.ts';
+import { keepSavedWork } from '../reuse/saved-work.ts';
 import type { FuxiServices } from '../services.ts';
 import { type EndedStep, recordStep } from './record-step.ts';
 
@@ -28,6 +29,8 @@ export interface Cleanup {
   memory?: MemoryRecord;
   /** The tasks whose directories are kept for later runs, and where. */
   keep?: { directory: string; tasks: string[] };
+  /** The tasks with `cache` whose saved work no run needs. */
+  complete?: string[];
 }
 
 interface CleanupResult {
@@ -53,6 +56,7 @@ export function createCleanupJob(services: FuxiServices) {
     keep,
     step,
     memory,
+    complete,
   }: Cleanup): Promise<CleanupResult | undefined> {
     // The lists of inputs are private files, so they are gone if an earlier attempt has got past this.
     if (step) await recordStep(services, step).catch(ignoreCodes('ENOENT'));
@@ -65,7 +69,10 @@ export function createCleanupJob(services: FuxiServices) {
     // Leftover files in an unreachable directory are harmless, and the job must end.
     for (const directory of copies) await sharedFiles.endCopies(directory, runId).catch(() => {});
     if (memory) await writeNeededMemory(pangu, memory);
-    const notKept = isHeld ? undefined : await removePrivateFiles(pangu, { runId, keep, finished, shared }, { mayBeContinued: failed });
+    const workProblem = isHeld ? undefined : await keepSavedWork(pangu, runId, complete);
+    const notKept = isHeld
+      ? undefined
+      : ((await removePrivateFiles(pangu, { runId, keep, finished, shared }, { mayBeContinued: failed })) ?? workProblem);
     // The job must end without Postgres too. Whoever lists the open runs corrects them.
     await services.runLog?.end(runId).catch(() => {});
     return notKept === undefined ? recording : { ...(await recording), notKept };

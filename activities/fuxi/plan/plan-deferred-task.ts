@@ -82,6 +82,7 @@ export function createPlanDeferredTask(published: FuxiServices) {
               }),
               keptRuns: keptRunsOf(await indexes.orCompute(runId, () => readIndexes(services.pangu, kept)), task.name),
               isFresh: deferred.skipping!.isFresh,
+              saving: kept.saving && { ...kept.saving, shared },
             })
           : await planTask(services, request);
         const planned = plan.tasks[task.name]!;

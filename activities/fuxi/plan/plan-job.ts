@@ -15,6 +15,7 @@ import { NO_CAPACITY } from '../../../services/fuxi/core/plan/capacity.ts';
 import { onlySourceOf, readsStorage } from '../../../services/fuxi/core/plan/plan-step.ts';
 import type { FinishedTasks, PlannedJob, PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { SMALL_QUERIES_MIN } from '../../../services/fuxi/core/plan/small-tasks.ts';
+import { sharedFilesOf } from '../../../services/fuxi/core/plan/task-settings.ts';
 import type { KeptIndex } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isFresh, withFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts';
@@ -31,7 +32,7 @@ import { withCachedFunctions } from '../inputs/resolve-task.ts';
 import { continueFailedRun } from '../reuse/finished-tasks.ts';
 import { findKeptScope, keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts';
 import { readNeededMemory } from '../reuse/needed-memory.ts';
-import { planOrSkip } from '../reuse/plan-or-skip.ts';
+import { planOrSkip, type SkippableTask } from '../reuse/plan-or-skip.ts';
 import type { TaskPrograms } from '../reuse/program-hashes.ts';
 import { skipTasks, type Verdict } from '../reuse/skip-tasks.ts';
 import { examineTask } from '../reuse/task-key.ts';
@@ -90,7 +91,8 @@ async function planJob(
     const programs = await admittedPrograms(pangu, admitted);
     for (const [name, hash] of Object.entries({ ...job.selection, ...definitions }))
       if (Object.hasOwn(programs, name)) programs[name]!.hashes[DEFINITION] = hash;
-    const scope = await findKeptScope(services, job);
+    const scope = await findKeptScope(services, job, linked.fresh === true && skips !== 'nothing' ? job.retryOf : undefined);
+    const saving = { ...scope.saving!, shared: sharedFilesOf(runId, job) };
     const indexes = skips ? await readIndexes(pangu, scope) : [];
     await logRun(services, runId, resolved, indexes);
     const { digest, finished } = await continueFailedRun(services, runId, { parsed, job, programs });
@@ -130,7 +132,12 @@ async function planJob(
         stage: declaredStages.get(name),
         shuffleInstances: fixedInstances(task, finished),
       };
-      const plan = await planOrDefer(services, request, sources, { verdict: verdicts.get(name), programs: programs[name]!, indexes });
+      const plan = await planOrDefer(services, request, sources, {
+        verdict: verdicts.get(name),
+        programs: programs[name]!,
+        indexes,
+        saving,
+      });
       Object.assign(tasks, plan.tasks);
       Object.assign(stages, plan.stages);
       const notes = joinNotes(
@@ -181,7 +188,12 @@ async function planOrDefer(
   services: FuxiServices,
   request: TaskToPlan,
   sources: readonly (ShuffleWriter & PlannedTask)[],
-  { verdict, programs, indexes }: { verdict: Verdict | undefined; programs: TaskPrograms; indexes: KeptIndex[] },
+  {
+    verdict,
+    programs,
+    indexes,
+    saving,
+  }: { verdict: Verdict | undefined; programs: TaskPrograms; indexes: KeptIndex[] } & Pick<SkippableTask, 'saving'>,
 ): Promise<TaskPlan> {
   const { runId, task, stage } = request;
   if (verdict?.kind === 'skipped') return { tasks: { [task.name]: verdict.plan } };
@@ -207,6 +219,7 @@ async function planOrDefer(
     examined,
     keptRuns: keptRunsOf(indexes, task.name),
     isFresh: verdict.isFresh,
+    saving,
   });
 }
 

@@ -15,6 +15,7 @@ import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings
 import { FAILED_JOBS_DIRECTORY, OLD_FAILED_DIRECTORY, VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { outdatedTasks } from '../../../services/fuxi/core/reuse/outdated-tasks.ts';
 import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { withoutLimits } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { attachmentsIn, rejectedDirectory, SAVED_DIRECTORY } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
@@ -70,13 +71,15 @@ interface Retry {
 const digestOf = (...parts: unknown[]): string =>
   parts.reduce<Hash>((hash, part) => hash.update(JSON.stringify(part) ?? ''), createHash('sha256')).digest('base64url');
 
-/** Programs are compared task by task, while the digests of older versions cover them. A trial takes over no failed run of production. */
-export const tasksDigest = (parsed: Job, linked: Job): string =>
-  digestOf(
-    Object.values(encodeJob(parsed).tasks).map(({ programs: _, package: __, image: ___, imageLogin: _login, ...task }) => task),
-    ...linked.order.filter((name) => !Object.hasOwn(parsed.tasks, name)),
-    parsed.trial,
-  );
+/**
+ * The digest of a job's tasks, and then that of releases before 0.4, which covers their limits too. Programs are compared task by task, while still
+ * older digests cover them. A trial takes over no failed run of production.
+ */
+export function tasksDigests(parsed: Job, linked: Job): [present: string, earlier: string] {
+  const tasks = Object.values(encodeJob(parsed).tasks).map(({ programs: _, package: __, image: ___, imageLogin: _login, ...task }) => task);
+  const others = [...linked.order.filter((name) => !Object.hasOwn(parsed.tasks, name)), parsed.trial];
+  return [digestOf(tasks.map(withoutLimits), ...others), digestOf(tasks, ...others)];
+}
 
 /** Returns the job's digest, and if it retries a failed run, the finished tasks of that run that are still valid. Idempotent. */
 export async function continueFailedRun(
@@ -84,8 +87,8 @@ export async function continueFailedRun(
   runId: string,
   { parsed, job, programs }: Retry,
 ): Promise<{ digest: string; finished?: FinishedTasks | undefined }> {
-  const digest = tasksDigest(parsed, job);
-  const digests = job.trial ? [digest] : [digest, digestOf(encodeJob(parsed).tasks, job.files)];
+  const [digest, earlier] = tasksDigests(parsed, job);
+  const digests = [digest, earlier, ...(job.trial ? [] : [digestOf(encodeJob(parsed).tasks, job.files)])];
   let taken: FinishedTasks | undefined;
   for (const from of [job.retryOf, job.promotes]) if (from) taken ??= await takeOverFinished(services.pangu, { runId, from, digests });
   if (job.promotes && !taken?.isPublished) throw noTrial();

@@ -3,7 +3,8 @@
 import { activityInfo } from '@temporalio/activity';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
-import { jobDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
+import { jobDirectory, NO_WINNER, taskDirectory } from '../../../services/fuxi/contract.ts';
+import { numbersIn } from '../../../services/fuxi/core/plan/instance-ranges.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import {
   type IndexedOutputs,
@@ -66,7 +67,10 @@ async function entryOf(
   finished: TaskToKeep,
   shared?: SharedFiles,
 ): Promise<KeptTask | undefined> {
-  const { task, key, reuse, calls, winners, outputs, used, written, hasPassed, ...facts } = finished;
+  const { task, key, reuse, calls, outputs, used, written, hasPassed, open, winners: _, ...facts } = finished;
+  const winners = { ...finished.winners, exceptions: { ...finished.winners.exceptions } };
+  if (open) facts.failed = numbersIn(open);
+  for (const instance of numbersIn(open ?? [])) winners.exceptions[instance] = NO_WINNER;
   const instances = key.instances && (await readStored<string[]>(pangu, key.instances));
   const entry = {
     ...facts,

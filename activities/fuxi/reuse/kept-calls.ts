@@ -1,10 +1,15 @@
 /** The calls of an earlier run that a task with batches of files can keep, because nothing but its `input` has changed. */
 
 import { ignoreCodes } from '../../../services/base/errors.ts';
+import { mapInParallel } from '../../../services/base/in-parallel.ts';
+import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import { listJournal, readJournalIndex } from '../../../services/fuxi/client.ts';
 import type { KeptTask, Skipping } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { joinUsedFiles } from '../../../services/fuxi/core/reuse/used-files.ts';
 import { attachmentsIn, type SavedCall } from '../../../services/fuxi/files-contract.ts';
+import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
 import { TreeStock } from '../inputs/tree-files.ts';
 import { FILES } from './program-hashes.ts';
 import { changesOf, type ExaminedTask, ownInputNames } from './task-key.ts';
@@ -16,18 +21,28 @@ export interface KeptCalls {
   claimed: NonNullable<Skipping['calls']>;
 }
 
-export async function findKeptCalls(pangu: PanguClient, keptRuns: readonly KeptTask[], examined: ExaminedTask): Promise<KeptCalls> {
+/** @param saved the work of a run that has not finished the task. Its output files are among this run's own. */
+export async function findKeptCalls(
+  pangu: PanguClient,
+  keptRuns: readonly KeptTask[],
+  examined: ExaminedTask,
+  saved?: { directory: string; used: UsedFiles | undefined },
+): Promise<KeptCalls> {
   const own = ownInputNames(examined.found.task);
   const kept = keptRuns.find((each) => changesOf(examined, each).every((name) => own.includes(name)));
   const { directories = [], outputs = [] } = kept?.files ?? {};
   const destination = outputs[0]?.tree;
   const [all, stock] = await Promise.all([
-    kept ? readCalls(pangu, directories[0]!) : [],
+    kept ? readCalls(pangu, attachmentsIn(directories[0]!, 'journals')) : [],
     destination === undefined ? undefined : TreeStock.list(pangu, { destination, directories }),
   ]);
-  const claimed = { files: 0, directories: [] as string[], used: kept && examined.programs.files.usedBy(kept.key.versions[FILES]) };
-  const claim = ({ tree, from, to }: SavedCall): boolean => {
-    const files = stock ? stock.take(tree) : [];
+  const instances = saved ? (await entriesOf(pangu, saved.directory)).filter(({ type }) => type === 'directory') : [];
+  const unfinished = new Set((await mapInParallel(instances, 1, ({ path }) => readCalls(pangu, path))).flat());
+  const reads = [...(kept ? [examined.programs.files.usedBy(kept.key.versions[FILES])] : []), ...(saved ? [saved.used] : [])];
+  const claimed = { files: 0, directories: [] as string[], used: joinUsedFiles(reads) };
+  const claim = (call: SavedCall): boolean => {
+    const { tree, from, to } = call;
+    const files = stock && !unfinished.has(call) ? stock.take(tree) : [];
     if (!files) return false;
     claimed.files += to - from;
     claimed.directories = directories.filter(
@@ -35,12 +50,12 @@ export async function findKeptCalls(pangu: PanguClient, keptRuns: readonly KeptT
     );
     return true;
   };
-  return { all, claim, claimed };
+  return { all: [...all, ...unfinished], claim, claimed };
 }
 
 /** A journal that can't be read only makes its files run again. */
 async function readCalls(pangu: PanguClient, directory: string): Promise<SavedCall[]> {
-  const paths = await listJournal(pangu, attachmentsIn(directory, 'journals'));
-  const pieces = await Promise.all(paths.map((path) => readJournalIndex(pangu, path).catch(ignoreCodes('ENOENT', 'EIO'))));
+  const read = (path: string) => readJournalIndex(pangu, path).catch(ignoreCodes('ENOENT', 'EIO'));
+  const pieces = await mapInParallel(await listJournal(pangu, directory), LOCATE_CONCURRENCY, read);
   return pieces.flatMap((piece) => piece?.calls ?? []);
 }

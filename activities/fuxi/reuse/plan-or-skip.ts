@@ -4,10 +4,12 @@ import { joinNotes, withoutNotes } from '../../../services/base/notes.ts';
 import { quantity } from '../../../services/base/units.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
 import type { PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts';
 import { type KeptTask, type Skipping, VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { FRESH_RUN, hasShuffle, skipsByInstance, whyRunsAgain } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { keptWorkDirectory } from '../../../services/fuxi/files-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { storeInputVersions } from '../inputs/input-versions.ts';
 import { isRepeatableQuery } from '../inputs/resolve-task.ts';
@@ -18,38 +20,45 @@ import type { FuxiServices } from '../services.ts';
 import { findUnchanged, reuseAll, reuseInstances } from './find-reusable.ts';
 import { findKeptCalls } from './kept-calls.ts';
 import { notesOnTimes, uploadsIn, withFileNames } from './program-hashes.ts';
+import { takeSavedWork, type WorkRequest } from './saved-work.ts';
 import { changesOf, type ExaminedTask, instanceKeys } from './task-key.ts';
 
 export interface SkippableTask extends TaskToPlan {
   examined: ExaminedTask;
   /** The task's kept outputs from earlier runs, the best match of date and parameters first. */
   keptRuns: KeptTask[];
+  /** Absent in a forecast, which must take nothing. */
+  saving?: WorkRequest['saving'] | undefined;
 }
 
 const keysPath = (runId: string, { name }: Task): string => `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${name}.keys`;
 
 /** Failures: those of `planTask`. */
 export async function planOrSkip(services: FuxiServices, request: SkippableTask): Promise<TaskPlan> {
-  const { runId, task, examined, keptRuns, isFresh } = request;
+  const { runId, task, examined, isFresh, saving } = request;
   const { found } = examined;
   // An earlier task may have changed a view since the job was planned.
   if (task.cache === undefined && Object.keys(found.definitions).length > 0 && !(await isRepeatableQuery(services, found.task)))
     return planTask(services, { ...request, found });
-  const mayReuse = !isFresh && examined.unversioned.length === 0 && !hasShuffle(task);
-  const kept = mayReuse ? await findUnchanged(services, keptRuns, examined) : undefined;
+  const mayReuse = examined.unversioned.length === 0 && !hasShuffle(task);
+  const keptRuns = request.keptRuns.filter(({ madeBy }) => mayReuse && (!isFresh || madeBy.runId === saving?.continues));
+  const kept = await findUnchanged(services, keptRuns, examined);
   if (kept) return { tasks: { [task.name]: await planSkipped(services, runId, task, examined, kept) } };
 
-  const keptCalls = task.batchFiles
-    ? await withHeartbeats(() => findKeptCalls(services.pangu, mayReuse ? keptRuns : [], examined))
-    : undefined;
+  const keepsWork = saving && mayReuse && task.cache === true;
+  const saved = keepsWork && hasOwnProcess(task.program) ? await takeSavedWork(services.pangu, { ...request, saving }) : undefined;
+  const journals = saved && { ...saved, directory: keptWorkDirectory(runId, task.name) };
+  const keptCalls = task.batchFiles ? await withHeartbeats(() => findKeptCalls(services.pangu, keptRuns, examined, journals)) : undefined;
   const plan = await planTask(services, { ...request, found, keptCalls });
   const planned = plan.tasks[task.name]!;
-  const because = await whyRuns(services, request);
+  const because = (await whyRuns(services, request)) ?? (saved && 'runs again: an earlier run has not finished it');
   const skipping: Skipping = { ...(because && { because }), ...withoutNotes(planned, hiddenFileNotes(found)) };
   plan.tasks[task.name] = { ...planned, skipping };
   if (examined.unversioned.length > 0) return plan;
 
   skipping.key = { versions: examined.versions, sourceTypes: planned.sourceTypes };
+  if (keepsWork) skipping.savedWork = saved ? 'found' : 'none';
+  if (saved && !keptCalls) skipping.because = `${because}; it goes on from its saved work`;
   if (keptCalls?.claimed.files) {
     skipping.calls = keptCalls.claimed;
     skipping.because = `${because}; ${skipping.calls.files} of ${quantity(planned.inputFiles, 'file')} skipped: unchanged`;
@@ -57,7 +66,7 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
   const keys = skipsByInstance(task) && !plan.stages ? await instanceKeys(services.pangu, found.task, planned, examined) : undefined;
   if (!keys) return plan;
   skipping.key.instances = await storeIfLarge(services.pangu, keysPath(runId, task), keys);
-  const partial = mayReuse ? await reuseInstances(services.pangu, runId, task.name, keptRuns, keys, examined.programs) : undefined;
+  const partial = await reuseInstances(services.pangu, runId, task.name, keptRuns, keys, examined.programs);
   if (partial) {
     const { reuse } = partial;
     skipping.reuse = reuse;

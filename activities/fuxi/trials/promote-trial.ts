@@ -11,7 +11,7 @@ import { removePrivateFiles } from '../clean-up/cleanup-job.ts';
 import { refuse } from '../failures.ts';
 import { planSecrets } from '../plan/plan-secrets.ts';
 import { createPublishJob } from '../publish/publish-job.ts';
-import { tasksDigest } from '../reuse/finished-tasks.ts';
+import { tasksDigests } from '../reuse/finished-tasks.ts';
 import { createIndexOutputs } from '../reuse/keep-outputs.ts';
 import { keptScopeOf } from '../reuse/kept-indexes.ts';
 import type { FuxiServices } from '../services.ts';
@@ -37,7 +37,7 @@ export function createPromotion(services: FuxiServices) {
       run.job !== job.name ||
       (undoable?.forMs ?? 0) !== undoableMsOf(job) ||
       run.date !== (job.date ?? run.date) ||
-      finished.digest !== tasksDigest({ ...parsed, trial: true }, job)
+      !tasksDigests({ ...parsed, trial: true }, job).includes(finished.digest)
     )
       throw refuse(
         'InvalidJob',
@@ -46,7 +46,7 @@ export function createPromotion(services: FuxiServices) {
     await assertUpToDate(services, job, trial);
     for (const task of Object.values(job.tasks)) if (task.when) await planSecrets(services, job, task);
     if (trial.index) await createIndexOutputs(services)({ ...trial.index, scope: keptScopeOf(job) });
-    return { digest: tasksDigest(parsed, job), publication: { runId: run.runId, atMs: startedAtMs! } };
+    return { digest: tasksDigests(parsed, job)[0], publication: { runId: run.runId, atMs: startedAtMs! } };
   }
 
   return {

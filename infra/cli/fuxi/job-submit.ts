@@ -12,6 +12,7 @@ import { followJob } from './follow-job.ts';
 import { newJobId } from './job-document.ts';
 import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption } from './job-values.ts';
 import { prepareRetry, prepareRunAgain, type RerunOptions } from './retry-job.ts';
+import { parseLimit } from './retry-limits.ts';
 import { type PreparedJob, prepareJob } from './send-job.ts';
 import { startJob } from './start-job.ts';
 import { reportPlan } from './watch-job.ts';
@@ -23,7 +24,7 @@ interface SubmitOptions extends StartOptions {
   select?: string[];
 }
 
-const FRESH_HELP = 'run all tasks, also those whose programs and inputs are unchanged';
+const FRESH_HELP = 'run all tasks from their start, also those that are unchanged or have saved work';
 
 const withWaitOptions = (command: Verb): Verb =>
   command
@@ -84,9 +85,15 @@ export function registerSubmit(job: Command): void {
     'run a failed job again from the tasks that had not finished; possible for 24 hours',
     'feitian job retry wordcount-1a2b3c --watch',
     'feitian job retry sales-1a2b3c --from totals',
+    'feitian job retry model-1a2b3c --with train.timeout=6h --with train.resources.memoryMiB=8192',
   );
   withRerunOptions(retryVerb, 'ask if they differ')
     .option('--from <task>', 'also run this task and those after it again, even if the job has succeeded')
+    .option(
+      '--with <task.field=value>',
+      'other resources, retries or time limits, which keep the finished work; can be repeated',
+      parseLimit,
+    )
     .answer(async (id: string, options: SubmitOptions & RerunOptions) =>
       submit(await withTemporal(options.dir, (client, cluster) => prepareRetry({ client, cluster }, id, options)), { ...options, id }),
     );

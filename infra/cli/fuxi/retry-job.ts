@@ -10,6 +10,7 @@ import { comparePrograms, type ProgramComparison } from './compare-programs.ts';
 import type { JsonObject } from './job-values.ts';
 import { assertMayControl } from './may-control.ts';
 import type { PackedPrograms } from './packing.ts';
+import { type Limit, withLimits } from './retry-limits.ts';
 import { type JobSource, type PreparedJob, uploadPrograms, warnOfOldSchedule } from './send-job.ts';
 
 export interface RerunOptions {
@@ -17,26 +18,34 @@ export interface RerunOptions {
   program?: 'new' | 'old';
   /** The first of the tasks that run again although they had finished. */
   from?: string;
+  with?: Limit[];
 }
 
 const say = (text: string): void => void process.stderr.write(withNpxPrefix(`feitian: ${text}\n`));
 
 /** Prepares a failed job to continue. Throws if it still runs, has succeeded, left nothing to continue from, or has an invalid document. */
-export async function prepareRetry(temporal: Temporal, id: string, { dir, program, from }: RerunOptions): Promise<PreparedJob> {
+export async function prepareRetry(
+  temporal: Temporal,
+  id: string,
+  { dir, program, from, with: limits }: RerunOptions,
+): Promise<PreparedJob> {
   const run = await requireJob(temporal.client, id);
   const refusal = whyNoRetry(run);
   if (refusal && (from === undefined || !hasEnded(run.status.name))) throw new Error(refusal);
   const { job, present, wasFresh } = await loadSubmittedJob(temporal, run);
+  // A mistake shows before anything is asked or uploaded.
+  withLimits(job.document, limits);
   const tasks = Object.keys(job.document.tasks ?? {});
   if (from !== undefined && !tasks.includes(from)) throw new UsageError(`${id} has no task "${from}"; its tasks are ${tasks.join(', ')}`);
   if (refusal) say(`${id} can't be continued, so any other tasks run again too, unless they can be skipped`);
   const chosen = program ?? (present.state === 'changed' ? await askNewOrOld(id) : 'old');
   if (present.state === 'unknown' && program === 'new') throw noPrograms(present.why);
   if (present.state === 'unknown' && !program) say(`it runs with the programs that were sent, which can't be compared: ${present.why}`);
-  const document = present.state === 'changed' && chosen === 'new' ? await uploadNewPrograms(temporal, present.packed, dir) : job.document;
+  const sent = present.state === 'changed' && chosen === 'new' ? await uploadNewPrograms(temporal, present.packed, dir) : job.document;
+  const document = withLimits(sent, limits);
   const fresh = from === undefined ? wasFresh : [from];
   return {
-    source: document === job.document ? job.source : withoutRevision(job),
+    source: sent === job.document ? job.source : withoutRevision(job),
     document: { ...(refusal ? forNewRun(document, run) : { ...document, retryOf: run.runId }), ...(fresh ? { fresh } : {}) },
   };
 }
@@ -61,7 +70,9 @@ async function uploadNewPrograms({ client }: Temporal, packed: PackedPrograms, d
 }
 
 const noPrograms = (why: string): Error =>
-  new Error(`the new programs can't be found: ${why}. Add --program old, or use: feitian job submit FILE`);
+  new Error(
+    `the new programs can't be found: ${why}. Add --program old. Or, to begin again without the work that no "cache" or skipping covers: feitian job submit FILE`,
+  );
 
 async function loadSubmittedJob(
   { client, cluster }: Temporal,
@@ -74,7 +85,7 @@ async function loadSubmittedJob(
   const { date } = job.document;
   if (present.isEdited)
     say(
-      `${job.source!.file} has changed since, but this runs the document as it was. To run the new one: feitian job submit FILE${date ? ` --date ${date}` : ''}`,
+      `${job.source!.file} has changed since, but this runs the document as it was. "job retry --with" sets other resources, retries or time limits. The new document repeats all work that no "cache" or skipping covers; to run it: feitian job submit FILE${date ? ` --date ${date}` : ''}`,
     );
   return { job, present, wasFresh };
 }

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import { CANDIDATE_SUFFIX, type Connection, connectionName, SLOTS_MAX } from '../../../services/connections/contract.ts';
+import { CANDIDATE_SUFFIX, type Connection, callIntervalMsOf, connectionName, SLOTS_MAX } from '../../../services/connections/contract.ts';
 import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
@@ -14,7 +14,7 @@ import { verb } from '../shared/verb.ts';
 import { readSecret } from './read-secret.ts';
 import { assertGroup, withGroup, withStore } from './secret-store.ts';
 
-type Options = VerbOptions & { group: string; slots?: number; database?: string; check: boolean };
+type Options = VerbOptions & { group: string; slots?: number; rate?: string; database?: string; check: boolean };
 
 /** `feitian connection …`. No command prints a password. */
 export function register(program: Command): void {
@@ -23,12 +23,12 @@ export function register(program: Command): void {
     verb(
       connection,
       'set <name>',
-      'try the URL on standard input from a node, and store it encrypted; without a URL, set only the slots',
+      'try the URL on standard input from a node, and store it encrypted; without a URL, set only its limits',
       "echo 'postgresql://reader:secret@db.example.com/shop' | feitian connection set shop --slots 4",
       "echo 'mysql://writer:secret@db.example.com/reports' | feitian connection set reports",
       "echo 's3://KEY:SECRET@bucket?region=eu-west-1' | feitian connection set lake",
       'feitian connection set shop --database shop       # a database of RDS',
-      'feitian connection set crm --slots 2 < /dev/null  # for "uses: [crm]"',
+      'feitian connection set crm --slots 2 --rate 10/s < /dev/null  # for "uses: [crm]"',
     ),
   )
     .option(
@@ -36,12 +36,13 @@ export function register(program: Command): void {
       'the most containers that use it at once, in all jobs (default: unchanged; at first 4, and no limit for S3)',
       parseSlots,
     )
+    .option('--rate <calls>', 'the most calls of all tasks that have it in "uses", such as 10/s or 600/m; "none" removes it', parseRate)
     .option('--database <name>', 'a database of RDS, instead of a URL')
     .option('--no-check', 'store it without trying it')
     .answer(
       set,
       ({ name, group, ...fields }: Connection) =>
-        `${name} is set for the quota group ${group}: ${sanitizeLine(describeTarget(fields))}, ${fields.slots ? quantity(fields.slots, 'slot') : 'no limit'}`,
+        `${name} is set for the quota group ${group}: ${sanitizeLine(describeTarget(fields))}, ${fields.slots ? quantity(fields.slots, 'slot') : 'no limit'}${fields.rate ? `, calls at ${fields.rate}` : ''}`,
     );
   withGroup(verb(connection, 'list', 'list the connections that jobs of a quota group see', 'feitian connection list --group research'))
     .alias('ls')
@@ -58,10 +59,11 @@ export function register(program: Command): void {
 }
 
 async function set(name: string, options: Options): Promise<Connection> {
-  const { group, slots, database } = options;
+  const { group, slots, database, rate } = options;
+  const hasLimits = (slots ?? rate) !== undefined;
   assertNames(name, group);
-  const question = `URL of ${name}${slots ? ' (or nothing, to set only its slots)' : ''}: `;
-  const url = database ? undefined : (await readSecret(question, { mayBeEmpty: slots !== undefined })).trim() || undefined;
+  const question = `URL of ${name}${hasLimits ? ' (or nothing, to set only its limits)' : ''}: `;
+  const url = database ? undefined : (await readSecret(question, { mayBeEmpty: hasLimits })).trim() || undefined;
   return withStore(options, async (store) => {
     if (options.check && (url ?? database)) {
       const candidate = { group, name: `${name}${CANDIDATE_SUFFIX}` };
@@ -70,7 +72,10 @@ async function set(name: string, options: Options): Promise<Connection> {
       const problem = await probe(candidate.name, uses, options).finally(() => store.removeConnection(candidate));
       if (problem) throw new Error(`${name} is not ${uses.length > 0 ? 'changed' : 'set'}: ${sanitizeLine(problem)}`);
     }
-    return store.setConnection({ group, name, url, database, slots });
+    const connection = await store.setConnection({ group, name, url, database, slots, rate: rate === 'none' ? null : rate });
+    if (rate && rate !== (connection.rate ?? 'none'))
+      throw new Error(`${name} has no rate, since the cluster runs an older version; upgrade it`);
+    return connection;
   });
 }
 
@@ -102,6 +107,12 @@ function parseSlots(text: string): number {
   return Number(text);
 }
 
+function parseRate(text: string): string {
+  if (text !== 'none' && !callIntervalMsOf(text))
+    throw new InvalidArgumentError('Expected a rate such as 10/s, 600/m or 100/15m, or "none".');
+  return text;
+}
+
 /** The message leaves out the name, because a URL in its place is a likely mistake. */
 function assertNames(name: string, group: string): void {
   if (!connectionName.safeParse(name).success)
@@ -115,10 +126,16 @@ const connectionTable = (connections: readonly Connection[]): string =>
   connections.length === 0
     ? 'there are no connections'
     : renderTable(
-        ['name', 'group', 'to', 'slots', 'set', 'by'],
+        ['name', 'group', 'to', 'slots', 'rate', 'set', 'by'],
         connections.map((each) =>
-          [each.name, each.group, describeTarget(each), `${each.slots ?? '-'}`, formatTime(each.updatedAtMs), each.updatedBy].map(
-            sanitizeLine,
-          ),
+          [
+            each.name,
+            each.group,
+            describeTarget(each),
+            `${each.slots ?? '-'}`,
+            each.rate ?? '-',
+            formatTime(each.updatedAtMs),
+            each.updatedBy,
+          ].map(sanitizeLine),
         ),
       );

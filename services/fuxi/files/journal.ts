@@ -15,6 +15,8 @@ import { type FailedCall, type JournalIndex, listJournal, readJournalIndex, writ
 const READS_AT_ONCE = 16;
 
 export class Journal {
+  /** Whether this attempt has saved a result. */
+  hasSavedCalls = false;
   readonly #services: RunnerServices;
   readonly #directory: string;
   readonly #saved: SavedWork;
@@ -63,8 +65,8 @@ export class Journal {
     this.#unsaved.calls.push(call);
   }
 
-  addFailure(rows: RowRange, error: string): void {
-    const failure = { ...rows, error, count: (this.failureOf(rows)?.count ?? 0) + 1, runStartMs: this.#saved.runStartMs };
+  addFailure(rows: RowRange, error: string, times = 1): void {
+    const failure = { ...rows, error, count: (this.failureOf(rows)?.count ?? 0) + times, runStartMs: this.#saved.runStartMs };
     this.#failures.set(keyOf(rows), failure);
     this.#unsaved.failures.push(failure);
   }
@@ -77,7 +79,9 @@ export class Journal {
   async save(uploaded: Promise<unknown>): Promise<void> {
     const index = { calls: this.#unsaved.calls.splice(0), failures: this.#unsaved.failures.splice(0) };
     await uploaded;
+    if (this.#saved.isKept && index.calls.length > 0) await this.#services.control?.ask('reads');
     await writeJournalFile(await this.#services.pangu(), this.#directory, index);
+    this.hasSavedCalls ||= index.calls.length > 0;
   }
 
   /** The call with its record on the local disk. */
@@ -87,7 +91,11 @@ export class Journal {
     if (!this.#copies.has(path)) {
       const copy = join(this.#local, `journal-${this.#copies.size}`);
       await pipeline((await this.#services.pangu()).createReadStream(path), createWriteStream(copy)).catch((error) => {
-        throw new FuxiError('StorageFailed', `could not read the saved results in ${path}: ${messageOf(error)}`, { details: { path } });
+        throw new FuxiError(
+          'StorageFailed',
+          `could not read the saved results in ${path}: ${messageOf(error)}. With --fresh, all calls are made again`,
+          { details: { path } },
+        );
       });
       this.#copies.set(path, copy);
     }

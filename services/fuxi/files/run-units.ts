@@ -5,9 +5,11 @@
 
 import { rmSync } from 'node:fs';
 import { systemClock } from '../../base/clock.ts';
+import { succeeds } from '../../base/errors.ts';
 import { removeUntrusted } from '../../base/untrusted-files.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { FuxiError } from '../contract.ts';
+import { SuspectRows } from '../core/node/suspect-rows.ts';
 import { attachmentsIn, type Extent, type FileRows, type NamedFile, type SavedCall, savedDirectory } from '../files-contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
@@ -45,7 +47,7 @@ export interface Caller {
   /** Adds recorded results to the output. */
   replay(records: readonly Extent[]): Promise<void>;
   /** A row of a table, as JSON. */
-  describeRow?(row: number): Promise<string>;
+  describeRow?(row: number, keepsFrom: number): Promise<string>;
   /** Whether earlier calls have left work that a crash would lose. */
   hasUnfinishedWork?(): Promise<boolean>;
   /** Completes that work. */
@@ -72,6 +74,7 @@ class UnitRun {
   readonly #journal: Journal;
   readonly #tree: TreeOutput | undefined;
   readonly #rejected: RejectedRows;
+  readonly #suspects: SuspectRows | undefined;
   /** The results in the order of the rows, and how many of them the caller has got. */
   readonly #results: SavedCall[] = [];
   #replayed = 0;
@@ -93,6 +96,7 @@ class UnitRun {
     this.#journal = new Journal(assignment, services, directory);
     this.#tree = assignment.hasTree && new TreeOutput(assignment, services);
     this.#rejected = new RejectedRows(assignment, log);
+    this.#suspects = assignment.narrowing?.backsOff && new SuspectRows();
     this.#unit = assignment.slice?.from ?? 0;
     this.#end = assignment.slice?.to ?? input.bounds.length - 1;
     this.#isSlice = assignment.slice !== undefined;
@@ -110,13 +114,18 @@ class UnitRun {
           for (const { name } of this.#filesOf(rows) ?? []) rmSync(taskPath(services, 'files', name), { force: true });
       }
       clearTimeout(this.#timer);
+      await this.#trySuspects({ isLast: true });
       await this.#replay();
       await caller.finish?.(this.#isSlice);
       await Promise.all([this.#uploading, this.#saving]);
       this.#tree?.assertEmpty();
-      if (!this.#isSlice) return { ...resumed, ...(await this.#complete()) };
-      await this.#save();
-      return { ...resumed, isSlice: true };
+      // Another instance may fail, or the next run may try the rejected rows again.
+      if (this.#isSlice || (assignment.saved!.isKept && this.#isRecorded)) await this.#save();
+      return { ...resumed, ...(this.#isSlice ? { isSlice: true } : await this.#complete()) };
+    } catch (error) {
+      if (!isCausedByRows(error)) throw error;
+      await succeeds(this.#saveAfterFailure());
+      throw withDetails(error, { hasProgressed: this.#journal.hasSavedCalls });
     } finally {
       clearTimeout(this.#timer);
       await Promise.allSettled([this.#fetching, this.#uploading, this.#saving]);
@@ -124,31 +133,57 @@ class UnitRun {
   }
 
   async #process(rows: RowRange, isUnit = false): Promise<void> {
-    const {
-      assignment: { narrowing },
-      caller,
-      input,
-    } = this.#context;
+    const { narrowing } = this.#context.assignment;
     const { from, to } = rows;
     const tries = narrowing && (isUnit || to - from === 1) ? narrowing.tries : 1;
     const saved = this.#journal.callOf(rows);
     if (saved) return void (this.#isSlice || this.#results.push(await this.#journal.fetch(saved)));
     for (let failures = this.#journal.failureOf(rows)?.count ?? 0; failures < tries; failures++) {
       if (failures > 0) await systemClock.sleep(narrowing!.delayMs);
-      if (await this.#call(rows)) return;
+      const hasSucceeded = await this.#call(rows);
+      if (hasSucceeded || (this.#suspects && to - from === 1)) return this.#trySuspects({ isLast: false });
     }
-    if (to - from === 1) {
-      const which = input.fileRows ? { name: input.fileRows.files[from]!.name } : { row: await caller.describeRow!(from) };
-      this.#firstRejected ??= rows;
-      try {
-        return this.#rejected.add({ ...which, error: this.#journal.failureOf(rows)!.error }, input.bounds.at(-1));
-      } catch (error) {
-        throw withRows(error, this.#firstRejected);
-      }
-    }
+    if (to - from === 1) return this.#reject(from);
     const middle = Math.floor((from + to) / 2);
     await this.#process({ from, to: middle });
     await this.#process({ from: middle, to });
+  }
+
+  async #reject(row: number): Promise<void> {
+    const [{ caller, input }, rows] = [this.#context, { from: row, to: row + 1 }];
+    const which = input.fileRows
+      ? { name: input.fileRows.files[row]!.name }
+      : { row: await caller.describeRow!(row, this.#keepsFrom(rows)) };
+    this.#firstRejected ??= rows;
+    try {
+      this.#rejected.add({ ...which, error: this.#journal.failureOf(rows)!.error }, input.bounds.at(-1));
+    } catch (error) {
+      throw withDetails(error, { failedRows: this.#firstRejected });
+    }
+  }
+
+  /** Calls the suspects again while the service works, and rejects those that are to blame. */
+  async #trySuspects({ isLast }: { isLast: boolean }): Promise<void> {
+    for (const suspects = this.#suspects; suspects; ) {
+      for (const { row, error } of suspects.takeBlamed()) {
+        this.#journal.addFailure({ from: row, to: row + 1 }, error, this.#context.assignment.narrowing!.tries);
+        await this.#reject(row);
+      }
+      const row = suspects.next(isLast);
+      if (row === undefined) return;
+      await this.#call({ from: row, to: row + 1 });
+    }
+  }
+
+  #keepsFrom({ from }: RowRange): number {
+    return Math.min(from, this.#suspects?.firstRow ?? from);
+  }
+
+  async #backOff(): Promise<void> {
+    const delayMs = this.#suspects?.takeDelayMs();
+    if (!delayMs) return;
+    this.#context.log.write(Buffer.from(`feitian: all calls fail, so the next one waits ${delayMs / 1_000} s\n`));
+    await systemClock.sleep(delayMs);
   }
 
   /** @returns false if the call has failed, and may be narrowed down */
@@ -158,11 +193,12 @@ class UnitRun {
     const [pace] = await Promise.all([this.#pace ?? this.#load(), files && this.#fetch(files)]);
     pace.units.add(this.#unit);
     await this.#replay();
+    await this.#backOff();
     this.#assertNotStopping();
     const out = this.#tree?.open();
     const call = {
       ...rows,
-      keepsFrom: assignment.narrowing && rows.from,
+      keepsFrom: assignment.narrowing && this.#keepsFrom(rows),
       files: files?.map(rowOfFile),
       out: out?.seen,
       isRecorded: this.#isRecorded,
@@ -173,7 +209,8 @@ class UnitRun {
     await this.#uploading;
     if (out) this.#uploading = inBackground(this.#tree!.upload(out).then((entries) => (saved.tree = entries)));
     this.#journal.addCall(saved);
-    this.#results.push(saved);
+    this.#suspects?.recordSuccess(rows.from);
+    this.#results.splice(this.#results.findLastIndex(({ from }) => from < rows.from) + 1, 0, saved);
     counts.recordsIn += rows.to - rows.from;
     pace.bytes += result.record.length;
     await this.#maybeSave();
@@ -182,8 +219,12 @@ class UnitRun {
 
   async #recordFailure(rows: RowRange, error: unknown, out: OutDirectory | undefined): Promise<undefined> {
     const { assignment, caller } = this.#context;
-    if (!assignment.narrowing || !isCausedByRows(error)) throw withRows(withFileNames(error, this.#filesOf(rows)), rows);
-    this.#journal.addFailure(rows, this.#context.log.mask.text(error.reason).split('\n', 1)[0]!);
+    if (!assignment.narrowing || !isCausedByRows(error)) throw withDetails(withFileNames(error, this.#filesOf(rows)), { failedRows: rows });
+    const reason = this.#context.log.mask.text(error.reason).split('\n', 1)[0]!;
+    // No service makes a program crash.
+    const isSuspect = this.#suspects && rows.to - rows.from === 1 && !caller.hasCrashed?.();
+    if (!isSuspect) this.#journal.addFailure(rows, reason);
+    this.#suspects?.recordFailure(isSuspect ? { row: rows.from, error: reason } : undefined);
     if (out) await removeUntrusted(out.local);
     if (!caller.hasCrashed?.()) return undefined;
     this.#journal.forgetUnsavedCalls();
@@ -222,11 +263,10 @@ class UnitRun {
 
   /** A slice replays its own results too, so that a value which no table can hold fails early. */
   async #replay(): Promise<void> {
-    const records = this.#results
-      .slice(this.#replayed)
-      .map(({ record }) => record)
-      .filter(({ length }) => length > 0);
-    this.#replayed = this.#results.length;
+    const untilRow = this.#suspects?.firstRow ?? Number.POSITIVE_INFINITY;
+    const results = this.#results.slice(this.#replayed).filter(({ from }) => from < untilRow);
+    const records = results.map(({ record }) => record).filter(({ length }) => length > 0);
+    this.#replayed += results.length;
     if (records.length > 0) await this.#context.caller.replay(records);
   }
 
@@ -247,6 +287,12 @@ class UnitRun {
   async #save(): Promise<void> {
     this.#assertNotStopping();
     await this.#journal.save(this.#uploading);
+  }
+
+  async #saveAfterFailure(): Promise<void> {
+    const { caller } = this.#context;
+    await this.#saving;
+    if (this.#isRecorded && !caller.hasCrashed?.() && !(await caller.hasUnfinishedWork?.())) await this.#save();
   }
 
   /** A program that has got SIGTERM may return early, with a part of its result. */
@@ -311,9 +357,9 @@ function inBackground<T>(work: Promise<T>): Promise<T> {
   return work;
 }
 
-const withRows = (error: unknown, failedRows: RowRange): unknown =>
+const withDetails = (error: unknown, details: object): unknown =>
   error instanceof FuxiError
-    ? new FuxiError(error.code, error.reason, { cause: error.cause, details: { ...error.details, failedRows } })
+    ? new FuxiError(error.code, error.reason, { cause: error.cause, details: { ...error.details, ...details } })
     : error;
 
 function withFileNames(error: unknown, files: readonly NamedFile[] | undefined): unknown {

@@ -17,7 +17,7 @@ import type { AttemptLog } from '../runner/attempt-log.ts';
 import { namedTablesOf } from '../runner/input/side-inputs.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { AttemptOutput } from '../runner/output/output.ts';
-import type { ProgramOutcome, RunnerServices } from '../runner/runner-services.ts';
+import { awaitTurn, hasRate, type ProgramOutcome, type RunnerServices } from '../runner/runner-services.ts';
 import { deliverSegments } from './deliver-segments.ts';
 import { FunctionCaller } from './function-caller.ts';
 import { type FunctionInput, prepareInput } from './function-input.ts';
@@ -70,7 +70,15 @@ export async function callFunction(attempt: FunctionAttempt): Promise<ProgramOut
   const [startMs, outputs] = [performance.now(), outputsOf<OneOutput>(assignment.output)];
   const directory = mkdtempSync(join(services.tmpDirectory, '.feitian-'));
   const { request, inputs, fileRows, bounds, cursor } = await prepareCall(attempt, directory);
-  const caller = new FunctionCaller({ process: running.process, request, inputs, log, directory, isLast: assignment.isLast ?? false });
+  const caller = new FunctionCaller({
+    process: running.process,
+    request,
+    inputs,
+    log,
+    directory,
+    isLast: assignment.isLast ?? false,
+    awaitTurn: () => awaitTurn(assignment, services),
+  });
   let nextCursor: string | undefined;
   let outcome: ProgramOutcome;
   try {
@@ -150,6 +158,7 @@ function requestOf(
     ),
     hasTree: assignment.hasTree === true,
     hasOutput: assignment.output.kind !== 'none',
+    hasRate: hasRate(assignment),
     waitMsMax: assignment.timeoutMs ?? WAIT_MS_DEFAULT,
     metadataKey: COLUMNS_KEY,
     textPatterns: TEXT_PATTERNS,

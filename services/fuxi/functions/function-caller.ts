@@ -4,19 +4,14 @@ import { basename, join } from 'node:path';
 import { joinExtents } from '../files/journal-file.ts';
 import type { Call, Caller } from '../files/run-units.ts';
 import type { Extent } from '../files-contract.ts';
-import type { AttemptLog } from '../runner/attempt-log.ts';
-import type { FunctionInput } from './function-input.ts';
-import type { CallRequest, CallResult, Segment, Step, StepResult } from './function-messages.ts';
-import type { FunctionProcess } from './function-process.ts';
+import type { CallResult, Segment, Step, StepResult } from './function-messages.ts';
+import type { CallOptions, FunctionProcess } from './function-process.ts';
 
 /** How long a process may take to end after a failure, whose report should not wait for threads that nobody will stop. */
 const FAILED_WAIT_MS = 2_000;
 
-interface Options {
+interface Options extends CallOptions {
   process: FunctionProcess;
-  request: CallRequest;
-  inputs: Record<string, FunctionInput>;
-  log: AttemptLog;
   directory: string;
   /** No other instance waits, so the process ends with this attempt. */
   isLast: boolean;
@@ -55,8 +50,8 @@ export class FunctionCaller implements Caller {
     await this.#ask({ step: 'replay', records: joinExtents(records).map((record) => ({ ...record, path: basename(record.path) })) });
   }
 
-  async describeRow(row: number): Promise<string> {
-    return (await this.#ask({ step: 'row', row })).text;
+  async describeRow(row: number, keepsFrom: number): Promise<string> {
+    return (await this.#ask({ step: 'row', row, keepsFrom })).text;
   }
 
   async hasUnfinishedWork(): Promise<boolean> {
@@ -88,7 +83,6 @@ export class FunctionCaller implements Caller {
   }
 
   #ask(step?: Step): Promise<StepResult> {
-    const { process, request, inputs, log } = this.#options;
-    return process.call(request, inputs, log, step) as Promise<StepResult>;
+    return this.#options.process.call(this.#options, step) as Promise<StepResult>;
   }
 }

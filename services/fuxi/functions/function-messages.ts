@@ -33,6 +33,8 @@ export interface CallRequest {
   /** The process answers at once, and then takes steps. */
   hasSteps?: true;
   hasOutput: boolean;
+  /** The process asks for its `turn` before each call. */
+  hasRate?: boolean;
   /** The call runs under pdb or Node's inspector. */
   hasDebugger?: boolean;
   /** How long the process waits for work that the function has left running. */
@@ -49,7 +51,7 @@ export type Step =
   /** The record is appended to the file `calls`. */
   | ({ step: 'call' } & Call)
   | { step: 'replay'; records: Extent[] }
-  | { step: 'row'; row: number };
+  | { step: 'row'; row: number; keepsFrom: number };
 
 export interface StepResult extends CallResult, Omit<Extent, 'path'> {
   text: string;
@@ -117,4 +119,4 @@ export type ForkRequest = Pick<CallRequest, 'programDirectory' | 'file' | 'hasOu
 /** The fork server reports the exit of a task's process: a crash, or the answer to `{ kind: 'end' }`. */
 export type ForkAnswer = { kind: 'forked' } | { kind: 'exited'; exitCode: number | null; signal: string | null; canFork: boolean };
 
-export type CallAnswer = { kind: 'next'; table?: string | null } | CallResult | CallFailure | ForkAnswer;
+export type CallAnswer = { kind: 'next'; table?: string | null } | { kind: 'turn' } | CallResult | CallFailure | ForkAnswer;

@@ -20,6 +20,14 @@ export type Ending = Pick<CallRequest, 'file' | 'waitMsMax'> & Pick<CallResult, 
 /** The exit code with which Python's process ends when it is told to (services/fuxi/functions/python/forks.py). */
 const TASK_ENDED = 93;
 
+export interface CallOptions {
+  request: CallRequest;
+  /** By their names, with `input`. */
+  inputs: Record<string, FunctionInput>;
+  log: AttemptLog;
+  awaitTurn?(): Promise<void>;
+}
+
 export class FunctionProcess {
   readonly #child: CommandProcess;
   readonly #answers: AsyncIterator<string>;
@@ -66,13 +74,16 @@ export class FunctionProcess {
     return this.#canFork;
   }
 
-  /** Sends the request, or one of its steps. @param inputs by their names, with `input` */
-  async call(request: CallRequest, inputs: Record<string, FunctionInput>, log: AttemptLog, step?: Step): Promise<CallResult> {
+  /** Sends the request, or one of its steps. */
+  async call({ request, inputs, log, awaitTurn }: CallOptions, step?: Step): Promise<CallResult> {
     this.#log = log;
     try {
       this.#isCalling = true;
       let answer = await this.#ask(step ?? request);
-      while (answer?.kind === 'next') answer = await this.#ask((await inputs[answer.table ?? 'input']?.pieces.next())?.value ?? null);
+      while (answer?.kind === 'next' || answer?.kind === 'turn') {
+        const reply = answer.kind === 'turn' ? await awaitTurn?.() : (await inputs[answer.table ?? 'input']?.pieces.next())?.value;
+        answer = await this.#ask(reply ?? null);
+      }
       this.#isCalling = false;
       const exit = answer ? undefined : await this.#exited;
       await readPendingOutput();

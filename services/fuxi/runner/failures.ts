@@ -35,6 +35,7 @@ export function attemptFailure(error: unknown): FuxiError {
 export const failureFacts = (failure: FuxiError): FailureFacts => ({
   hasNoErrorText: failure.details.hasNoErrorText === true,
   isKeptOutputLost: isAboutKeptFile(failure),
+  hasProgressed: failure.details.hasProgressed === true || undefined,
   suggestion: suggestionOf(failure),
 });
 

@@ -12,6 +12,7 @@
  * an attempt needs a fresh runner, this one answers `unfit` instead of a result, and Tubo starts the attempt in a new process.
  */
 
+import { EventEmitter, once } from 'node:events';
 import { join } from 'node:path';
 import { setProcessTrace } from '../../base/trace.ts';
 import type { InputFormat } from '../../datasets/contract.ts';
@@ -19,6 +20,7 @@ import type { FileInput, Storage } from '../../datasets/files/input-files.ts';
 import type { ObjectFiles } from '../../datasets/files/object-files.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { SHARED_MEMORY } from '../../sandbox/contract.ts';
+import { FuxiError } from '../contract.ts';
 import type { Rest, UnitRange } from '../files-contract.ts';
 import type { MirroredTable } from '../mirror-contract.ts';
 import { runAttempt } from './attempt.ts';
@@ -29,6 +31,7 @@ import { guardGroup, killOwnGroup } from './isolation/guard.ts';
 import type { RunnerIdentity } from './isolation/identity.ts';
 import { InitialFiles } from './isolation/initial-files.ts';
 import {
+  type Answer,
   type AttemptAssignment,
   type AttemptIdentity,
   type EndTask,
@@ -36,6 +39,7 @@ import {
   type IdentityRenewal,
   PROGRESS_MS,
   progressMsMax,
+  type Question,
   type Reusable,
   type RunnerEnvironment,
   type RunnerMessage,
@@ -61,10 +65,16 @@ let given: InitialFiles | undefined;
 let connecting: Promise<Storage> | undefined;
 let identity: RunnerIdentity | undefined;
 let isTlsEnabled = false;
+const answers = new EventEmitter();
 const control = {
   isStopping: false,
   leave: (rest: Rest): void => sendToTubo({ kind: 'rest', rest }),
   reportTables: (tables: MirroredTable[]): void => sendToTubo({ kind: 'tables', tables }),
+  async ask(question: Question): Promise<void> {
+    sendToTubo({ kind: 'question', question });
+    const [error] = await once(answers, question);
+    if (error) throw new FuxiError('StorageFailed', error);
+  },
 };
 const history = new RunnerHistory();
 const forkServer = new ForkServer(killOwnGroup);
@@ -79,9 +89,10 @@ const toLog = ((bytes: Uint8Array | string, encoding?: BufferEncoding | (() => v
 process.stdout.write = toLog;
 process.stderr.write = toLog;
 
-process.on('message', (message: AttemptAssignment | IdentityRenewal | EndTask | Stopping) => {
+process.on('message', (message: AttemptAssignment | IdentityRenewal | EndTask | Stopping | Answer) => {
   if (!('kind' in message)) void run(message);
   else if (message.kind === 'identity') void useIdentity(message.identity);
+  else if (message.kind === 'answer') answers.emit(message.question, message.error);
   else if (message.kind === 'stopping') void stop().then(() => sendToTubo(message));
   else void endTask().then((reusable) => sendToTubo({ kind: 'taskEnded', reusable }));
 });

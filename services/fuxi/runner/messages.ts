@@ -24,6 +24,7 @@ export interface AttemptAssignment
       | 'timeoutMs'
       | 'isLast'
       | 'checks'
+      | 'callIntervalsMs'
     > {
   instance: number;
   attempt: number;
@@ -73,6 +74,16 @@ export interface Stopping {
   kind: 'stopping';
 }
 
+/** What a runner waits for: the turn of its next call at the rates of its connections, or the record of the files that the program has read. */
+export type Question = 'turn' | 'reads';
+
+/** Tubo → runner. */
+export interface Answer {
+  kind: 'answer';
+  question: Question;
+  error?: string | undefined;
+}
+
 /** What another task can reuse. */
 export type Reusable = 'nothing' | 'runner' | 'runner-and-files';
 
@@ -80,6 +91,7 @@ export type Reusable = 'nothing' | 'runner' | 'runner-and-files';
 export type RunnerMessage =
   | { kind: 'ready' }
   | Stopping
+  | { kind: 'question'; question: Question }
   /** The running attempt leaves these units to others. */
   | { kind: 'rest'; rest: Rest }
   /** A mirror has found or finished these tables. */

@@ -8,7 +8,7 @@ import type { Rest, TreeEntry } from '../files-contract.ts';
 import type { RunningFunction } from '../functions/prepare-function.ts';
 import type { MirroredTable } from '../mirror-contract.ts';
 import type { ForkServer } from './command/fork-server.ts';
-import type { RunnerSandbox } from './messages.ts';
+import type { AttemptAssignment, Question, RunnerSandbox } from './messages.ts';
 import type { RunnerHistory } from './module/history.ts';
 import type { LoadedProgram } from './module/load-module.ts';
 import type { AttemptOutput } from './output/output.ts';
@@ -26,7 +26,12 @@ export interface RunnerServices {
   /** The splits of the task's table inputs, by their path. */
   splits?: Map<string, SplitsFile>;
   /** The runner's link to Tubo. `isStopping`: the program may have got SIGTERM. */
-  control?: { isStopping: boolean; leave(rest: Rest): void; reportTables(tables: MirroredTable[]): void };
+  control?: {
+    isStopping: boolean;
+    leave(rest: Rest): void;
+    reportTables(tables: MirroredTable[]): void;
+    ask(question: Question): Promise<void>;
+  };
   /** Runs before Tubo stops the attempt. */
   onStop?: (() => Promise<void>) | undefined;
   node: string;
@@ -44,6 +49,13 @@ export interface RunnerServices {
   /** Connects on the first call, because an attempt without input and output does not need Pangu. */
   pangu(): Promise<PanguClient>;
   fileInput(format: InputFormat): Promise<FileInput>;
+}
+
+export const hasRate = ({ callIntervalsMs = {} }: AttemptAssignment): boolean => Object.keys(callIntervalsMs).length > 0;
+
+/** Call it right before each call of the user's program. */
+export async function awaitTurn(assignment: AttemptAssignment, { control }: RunnerServices): Promise<void> {
+  if (hasRate(assignment)) await control?.ask('turn');
 }
 
 /** A program that is ready to run. Problems with the program are reported before any input is read or any output is created. */

@@ -86,14 +86,14 @@ export class Assignments {
     { container, runner }: { container: Container; runner: RunnerProcess },
   ): Promise<AttemptAssignment> {
     const { job, task, resources, program, input, sideInputs, output, package: archive, programs, files, network } = request;
-    const { fileInputs, fixedPaths, isDivided, narrowing, checks } = request;
+    const { fileInputs, fixedPaths, isDivided, narrowing, checks, callIntervalsMs } = request;
     const { image, libraryEnvironment } = container;
     const unpacked = archive !== undefined || container.hasOnlyProject ? 'package' : (programs ?? files) !== undefined ? 'sent' : undefined;
     const { variables: secrets, masked } = await this.#secretsOf(request, runner);
     const env = withSearchPaths({ ...request.env, ...secrets }, libraryEnvironment);
     const { caFile } = this.#services;
     return {
-      ...{ job, task, resources, input, output, fileInputs, fixedPaths, isDivided, narrowing, checks, ...attempt },
+      ...{ job, task, resources, input, output, fileInputs, fixedPaths, isDivided, narrowing, checks, callIntervalsMs, ...attempt },
       program: values && program.kind === 'command' ? { ...program, command: fillCommand(program.command, values) } : program,
       ...(sideInputs ? { sideInputs } : {}),
       ...(unpacked ? { unpacked } : {}),

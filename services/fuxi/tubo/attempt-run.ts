@@ -5,29 +5,35 @@ import { within } from '../../base/within.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { createMask } from '../../secrets/client.ts';
-import type { AttemptResult, BatchRequest } from '../batch-contract.ts';
+import type { AttemptOutcome, AttemptResult, BatchRequest, UsedFiles } from '../batch-contract.ts';
 import { FuxiError, usesConnection } from '../contract.ts';
 import { describeValues } from '../core/document/for-each.ts';
 import { hasOwnProcess } from '../core/document/task-options.ts';
+import { joinUsedFiles } from '../core/reuse/used-files.ts';
 import { hasCheckpoints } from '../files/local-files.ts';
+import { recordedReads, recordReads } from '../files/saved-reads.ts';
 import { type FileSettings, GRACE_MS_DEFAULT, NODE_GRACE_MS_MAX, type Rest, type SliceOrder } from '../files-contract.ts';
 import type { MirroredTable } from '../mirror-contract.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
+import type { CallTurns } from './call-turns.ts';
 import { type Checkpoint, CheckpointStore } from './checkpoint-store.ts';
 import { Checkpoints } from './checkpoints.ts';
 import type { Container } from './container.ts';
 import { addToLog } from './printed-pipe.ts';
 import type { RunnerProcess } from './runner-process.ts';
-import { warnPrograms } from './warn-programs.ts';
+import { processesBelow, warnPrograms } from './warn-programs.ts';
 
 /** Length of an instance's values of `forEach` in its failure message. */
 const VALUES_TEXT_MAX = 100;
+const WARNINGS_MAX = 3;
 
 interface Surroundings {
   container: Container;
   pangu: PanguClient;
   onRest(rest: Rest): void;
   onTables(tables: MirroredTable[]): void;
+  onWarning(text: string): void;
+  turns: CallTurns;
 }
 
 export class AttemptRun {
@@ -40,6 +46,8 @@ export class AttemptRun {
   #runner: RunnerProcess | undefined;
   #rest: Rest | undefined;
   #stopped: FuxiError | undefined;
+  /** The last report of `#recordReads`, as JSON. */
+  #recordedReads: string | undefined;
 
   constructor(
     request: BatchRequest,
@@ -88,8 +96,12 @@ export class AttemptRun {
     runner.onRest = (rest) => this.#leave(rest);
     // A user's module runs in the runner, and could send such a message too.
     runner.onTables = assignment.program.kind === 'mirror' ? this.#surroundings.onTables : () => {};
+    const ended = new AbortController();
+    runner.onQuestion = (question) =>
+      question === 'turn' ? this.#surroundings.turns.take(this.#request.callIntervalsMs ?? {}, ended.signal) : this.#recordReads();
     this.#runner = runner;
     const running = runner.run(assignment, onProgress).then(async (result) => {
+      ended.abort();
       this.#runner = undefined;
       clearTimeout(timer);
       if (this.#stopped || result?.ok === false) await runner.kill();
@@ -108,6 +120,21 @@ export class AttemptRun {
     return { ...result, ...(this.#rest && { rest: this.#rest }), ...(checkpoint && { isResumed: true }) };
   }
 
+  /** The files that a successful attempt depends on. Undefined if any may have been read. */
+  async usedFiles({ isResumed }: AttemptOutcome): Promise<UsedFiles | undefined> {
+    const [{ container, pangu }, { saved }] = [this.#surroundings, this.#request];
+    if (!isResumed) return container.usedFiles();
+    return saved?.isKept && joinUsedFiles([container.usedFiles(), await recordedReads(pangu, saved.directory).catch(() => undefined)]);
+  }
+
+  async #recordReads(): Promise<void> {
+    const [{ container, pangu }, { saved }] = [this.#surroundings, this.#request];
+    if (!saved?.isKept) return;
+    const used = container.usedFiles();
+    if (JSON.stringify([used]) !== this.#recordedReads) await recordReads(pangu, saved.directory, used);
+    this.#recordedReads = JSON.stringify([used]);
+  }
+
   #leave(rest: Rest): void {
     this.#rest = rest;
     this.order = { saved: this.order.saved, slice: { from: this.order.slice?.from ?? 0, to: rest.from } };
@@ -115,7 +142,10 @@ export class AttemptRun {
   }
 
   #checkpointsOf({ logFile, masked = [] }: AttemptAssignment): Checkpoints | undefined {
-    const { container } = this.#surroundings;
+    const { container, onWarning } = this.#surroundings;
+    const [mask, warnings] = [createMask(masked), new Set<string>()];
+    const say = (line: string): Promise<void> =>
+      addToLog(logFile, Buffer.from(`feitian: ${mask.text(line)}\n`), container.uid).catch(() => {});
     return (
       this.#store &&
       new Checkpoints({
@@ -123,8 +153,17 @@ export class AttemptRun {
         directory: container.taskPath('checkpoint'),
         uid: container.uid,
         isGang: (this.#request.gang?.size ?? 1) > 1,
-        notBefore: container.librariesStored,
-        say: (line) => addToLog(logFile, Buffer.from(`feitian: ${createMask(masked).text(line)}\n`), container.uid).catch(() => {}),
+        processes: async () => (this.#runner?.alive ? (await processesBelow(this.#runner.pid)).own.map(({ pid }) => pid) : []),
+        isStopping: () => this.#stopped !== undefined,
+        // No work may count before all nodes can get the libraries that have made it.
+        beforeCommit: () => Promise.all([container.librariesStored, this.#recordReads()]),
+        say,
+        warn: (text) => {
+          if (warnings.has(text) || warnings.size >= WARNINGS_MAX) return;
+          warnings.add(text);
+          void say(text);
+          onWarning(mask.text(text));
+        },
         refuse: (error) => {
           if (!this.stop(error)) this.#stopped ??= error;
         },

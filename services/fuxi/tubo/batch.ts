@@ -9,6 +9,7 @@
 import { backoffMs } from '../../base/backoff.ts';
 import { systemClock } from '../../base/clock.ts';
 import { succeeds } from '../../base/errors.ts';
+import { GenerationCache } from '../../base/generation-cache.ts';
 import type { Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
 import { orAborted, within } from '../../base/within.ts';
@@ -25,6 +26,7 @@ import type { Assignments } from './assignments.ts';
 import type { AttemptIdentities, RunningIdentity } from './attempt-identity.ts';
 import { AttemptRun } from './attempt-run.ts';
 import { type AttemptTable, logFile } from './attempt-table.ts';
+import type { CallTurns } from './call-turns.ts';
 import type { Container } from './container.ts';
 import type { NamedInputs } from './named-inputs.ts';
 import { addToLog } from './printed-pipe.ts';
@@ -35,6 +37,11 @@ import type { RunnerProcess } from './runner-process.ts';
 const QUIET_WAIT_MS = 1_000;
 
 const HEARTBEAT_MS = 1_000;
+
+/** A job takes only so many signals. So a node sends a few warnings for each task, and the logs have the others. */
+const WARNINGS_MAX = 3;
+const sentWarnings = new GenerationCache<string[]>(1_000);
+
 export interface BatchServices {
   pangu: PanguClient;
   workflows: Pick<WorkflowPort, 'signal'>;
@@ -42,6 +49,7 @@ export interface BatchServices {
   assignments: Assignments;
   namedInputs: NamedInputs;
   failedCalls: CallStore;
+  turns: CallTurns;
   metrics?: AttemptMetrics;
   health?: NodeHealth;
   /** Absent if the cluster does not authenticate callers. */
@@ -135,7 +143,7 @@ class Batch {
   }
 
   async #attempt({ instance, attempt, backup, ...order }: BatchRequest['attempts'][number]): Promise<AttemptResult> {
-    const { table, assignments, namedInputs, logsDirectory } = this.#services;
+    const { pangu, turns, table, assignments, namedInputs, logsDirectory } = this.#services;
     const { job, task } = this.#request;
     const startedAtMs = Date.now();
     const attemptId = { runId: job.runId, task, instance, attempt };
@@ -148,7 +156,7 @@ class Batch {
     const run = (this.#current = new AttemptRun(
       this.#request,
       { instance, attempt, backup, ...order },
-      { container: this.#container, pangu: this.#services.pangu, onRest, onTables },
+      { container: this.#container, pangu, turns, onRest, onTables, onWarning: (text) => this.#warn(text) },
     ));
     try {
       const settings = await assignments.settingsOf(this.#request, instance, this.#control.devices, this.#signal, run.earlierCheckpoints);
@@ -195,7 +203,7 @@ class Batch {
       const failure = attemptFailure(error);
       result = { instance, attempt, ok: false, ms: Date.now() - startedAtMs, code: failure.code, message: failure.reason };
     }
-    if (result.ok) this.#used = [joinUsedFiles([...this.#used, result.isResumed ? undefined : this.#container.usedFiles()])];
+    if (result.ok) this.#used = [joinUsedFiles([...this.#used, await run.usedFiles(result)])];
     const aborted = this.#signal.aborted && !result.ok;
     if (identity !== this.#sharedIdentity) identity?.end(aborted);
     if (aborted) result = { instance, attempt, ok: false, ms: Date.now() - startedAtMs, ...this.#whyAborted() };
@@ -252,6 +260,16 @@ class Batch {
     this.#reporting = this.#reporting
       .then(() => workflows.signal(taskWorkflowId, taskRunId, SIGNALS.partial, partial))
       .catch((error) => log.warn({ error, taskWorkflowId }, 'news.untold'));
+  }
+
+  /** Tells the job itself, also if a child workflow runs the task. */
+  #warn(text: string): void {
+    const [{ workflows, log }, { job, task }] = [this.#services, this.#request];
+    const sent = sentWarnings.get(`${job.runId} ${task}`) ?? [];
+    if (sent.includes(text) || sent.length >= WARNINGS_MAX) return;
+    sentWarnings.set(`${job.runId} ${task}`, [...sent, text]);
+    const partial: PartialSignal = { container: '', batch: 0, results: [], released: [], warning: { task, text } };
+    workflows.signal(job.workflowId, job.runId, SIGNALS.partial, partial).catch((error) => log.warn({ error, task }, 'news.untold'));
   }
 
   /** Sends `partial` until it is delivered or the batch ends. Undelivered results go into the batch's result; the TaskMaster ignores duplicates. */

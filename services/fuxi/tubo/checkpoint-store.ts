@@ -14,11 +14,21 @@ import { entriesOf } from '../../pangu/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { BatchRequest } from '../batch-contract.ts';
 import { FuxiError } from '../contract.ts';
-/** In the order in which they were saved. */
-export type SavedFiles = { name: string; stored: string }[];
+import { topNameOf } from '../core/node/checkpoint-state.ts';
+
+/** A symbolic link has its target instead of a stored name. */
+export interface SavedFile {
+  name: string;
+  stored: string;
+  link?: string | undefined;
+}
+
+/** The oldest first. */
+type SavedFiles = SavedFile[];
 
 export interface Checkpoint {
   generation: string;
+  /** Its files and directories at the top. */
   names: string[];
 }
 
@@ -31,6 +41,7 @@ export class CheckpointStore {
   readonly #generation: string;
   /** The states whose files are listed now, the oldest first. */
   #states: SavedFiles[] = [];
+  readonly #uploaded = new Set<string>();
 
   constructor(pangu: PanguClient, { saved, gang }: BatchRequest, { instance, attempt }: { instance: number; attempt: number }) {
     this.#pangu = pangu;
@@ -49,16 +60,21 @@ export class CheckpointStore {
     return undefined;
   }
 
-  /** Calls `write` for each file, the oldest first. */
-  async restore({ generation, names }: Checkpoint, write: (name: string, content: Readable) => Promise<void>): Promise<void> {
-    const files = (await this.#read(this.#instance, generation)).filter(({ name }) => names.includes(name));
-    if (files.length < names.length) throw new FuxiError('NodeLost', 'an earlier attempt has replaced its checkpoint while it was read');
-    for (const { name, stored } of files) await write(name, this.#pangu.createReadStream(this.#path(stored, generation)));
+  async filesOf({ generation, names }: Checkpoint): Promise<SavedFiles> {
+    const files = (await this.#read(this.#instance, generation)).filter(({ name }) => names.includes(topNameOf(name)));
+    if (new Set(files.map(({ name }) => topNameOf(name))).size < names.length)
+      throw new FuxiError('NodeLost', 'an earlier attempt has replaced its checkpoint while it was read');
+    return files;
+  }
+
+  read({ generation }: Checkpoint, { stored }: SavedFile): Readable {
+    return this.#pangu.createReadStream(this.#path(posix.basename(stored), generation));
   }
 
   /** @returns the stored name, for `commit` */
   async upload(content: AsyncIterable<Buffer>): Promise<string> {
     const stored = newId();
+    this.#uploaded.add(stored);
     await pipeline(content, this.#pangu.createWriteStream(this.#path(stored), { parents: true }));
     return stored;
   }
@@ -68,15 +84,14 @@ export class CheckpointStore {
     const isGang = this.#peers.length > 1;
     const common = isGang ? await this.#commonNames(this.#generation) : [];
     // A rank keeps its earlier states from the last one that all ranks have.
-    const shared = this.#states.findLastIndex((earlier) => earlier.every(({ name }) => common.includes(name)));
+    const shared = this.#states.findLastIndex((earlier) => earlier.every(({ name }) => common.includes(topNameOf(name))));
     const states = isGang ? [...this.#states.slice(Math.max(0, shared)), files] : [files];
     const state = [...new Map(states.flat().map((file) => [file.name, file])).values()];
     await this.#pangu.writeFile(this.#path('state.new'), JSON.stringify(state), { parents: true });
     await this.#pangu.rename(this.#path('state.new'), this.#path('state.json'));
-    const unused = this.#states
-      .flat()
-      .filter((old) => !state.some(({ stored }) => stored === old.stored))
-      .map(({ stored }) => this.#path(stored));
+    const unused = [...this.#uploaded]
+      .filter((old) => !state.some(({ stored }) => stored === old) && this.#uploaded.delete(old))
+      .map((old) => this.#path(old));
     this.#states = states;
     if (!isGang || shared >= 0) unused.push(...(await this.#earlier()).map((generation) => this.#path('', generation)));
     for (const path of unused) await this.#pangu.rm(path, { recursive: true, force: true, skipTrash: true });
@@ -90,7 +105,7 @@ export class CheckpointStore {
 
   async #commonNames(generation: string): Promise<string[]> {
     const states = await Promise.all(
-      this.#peers.map(async (peer) => new Set((await this.#read(peer, generation)).map(({ name }) => name))),
+      this.#peers.map(async (peer) => new Set((await this.#read(peer, generation)).map(({ name }) => topNameOf(name)))),
     );
     return [...states[0]!].filter((name) => states.every((state) => state.has(name)));
   }

@@ -1,54 +1,75 @@
 /**
- * Restores and watches the directory FEITIAN_CHECKPOINT of one attempt. Tubo does this, because it outlives a program that is killed.
- *
- * Only a file that was renamed is known to be complete. The system reports each write to a file of the directory, and so tells the others apart.
+ * Restores, watches and saves the directory FEITIAN_CHECKPOINT of one attempt. Tubo does this, because it outlives a program that is killed.
+ * core/node/checkpoint-state.ts decides which files are a complete state.
  */
 
-import { closeSync, type FSWatcher, fstatSync, openSync, read, readdirSync, type Stats, watch } from 'node:fs';
-import { open, writeFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { type FSWatcher, readdirSync, realpathSync, watch } from 'node:fs';
+import type { FileHandle } from 'node:fs/promises';
+import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { messageOf, tryOr } from '../../base/errors.ts';
-import { removeUntrusted, UNTRUSTED_READ } from '../../base/untrusted-files.ts';
+import { pause } from '../../base/pause.ts';
+import { removeUntrusted } from '../../base/untrusted-files.ts';
 import { FuxiError } from '../contract.ts';
+import { briefly } from '../core/job-master/warnings.ts';
+import { isLog, quietState, renamedState, unsavedOf } from '../core/node/checkpoint-state.ts';
 import { filesProblem } from '../core/plan/file-names.ts';
-import type { Checkpoint, CheckpointStore, SavedFiles } from './checkpoint-store.ts';
+import { bytesOfFiles } from '../files-contract.ts';
+import {
+  contentOf,
+  ENTRIES_MAX,
+  type ListedFile,
+  listFiles,
+  openInodes,
+  openListed,
+  relativeTarget,
+  restoreFiles,
+} from './checkpoint-files.ts';
+import type { Checkpoint, CheckpointStore, SavedFile } from './checkpoint-store.ts';
 
-/** All files of a state are open while it is saved. */
-const CHECKPOINT_FILES_MAX = 1_000;
-const BLOCK_BYTES = 1 << 20;
-
-interface OpenFile {
-  name: string;
-  descriptor: number;
-  stats: Stats;
-}
-
-const identityOf = ({ ino, mtimeMs, size }: Stats): string => `${ino} ${mtimeMs} ${size}`;
+/** The system reports changes only at the top of the directory. */
+const POLL_MS = 250;
+/** How long renames wait for the directory to become quiet. */
+const RENAMES_WAIT_MS = 10_000;
+/** A change of logs alone is saved this rarely. */
+const LOGS_WAIT_MS = 30_000;
+/** The user is warned if files stay unsaved for this long, and have grown less than a checkpoint would that is being written. */
+const STALL = { ms: 10_000, bytes: 10 << 20, growingMsMax: 600_000 };
 
 export interface CheckpointOptions {
   store: CheckpointStore;
   directory: string;
   uid: number | undefined;
   isGang: boolean;
-  /** No checkpoint is committed before this resolves. */
-  notBefore?: Promise<unknown> | undefined;
+  /** The processes of the program. None once it has ended. */
+  processes(): Promise<number[]>;
+  isStopping(): boolean;
+  beforeCommit(): Promise<unknown>;
   say(line: string): Promise<void>;
+  warn(text: string): void;
   /** Ends the attempt, because its checkpoints can never be saved. */
   refuse(error: FuxiError): void;
 }
 
 export class Checkpoints {
   readonly #options: CheckpointOptions;
-  /** The names that were written in place. */
+  readonly #ended = new AbortController();
+  /** The names at the top that were written in place. */
   readonly #written = new Set<string>();
-  /** The last upload of each name. A restored file has only its identity. */
-  readonly #known = new Map<string, { identity: string; stored?: string }>();
-  #committed = '';
+  /** The last state. A restored file is not uploaded yet. */
+  #saved = new Map<string, ListedFile>();
+  /** By identity. */
+  readonly #uploads = new Map<string, string>();
+  /** The identities of the files that no process had open while the program ran. */
+  #closed = new Set<string>();
+  #listing = '';
+  #events = 0;
+  #busyAtMs = 0;
+  #savedAtMs = Number.NEGATIVE_INFINITY;
+  /** Set while files other than logs wait to be saved. */
+  #unsaved: { sinceMs: number; checkedAtMs: number; bytes: number } | undefined;
   #watcher: FSWatcher | undefined;
-  #isChanged = false;
-  #saving: Promise<void> | undefined;
+  #polling: Promise<void> | undefined;
 
   constructor(options: CheckpointOptions) {
     this.#options = options;
@@ -56,124 +77,189 @@ export class Checkpoints {
 
   async restore(checkpoint: Checkpoint): Promise<void> {
     const { store, directory, uid, say } = this.#options;
-    let seconds = Date.now() / 1_000 - checkpoint.names.length;
-    await store.restore(checkpoint, async (name, content) => {
-      await using file = await open(join(directory, basename(name)), 'wx');
-      await writeFile(file, content);
-      if (uid !== undefined) await file.chown(uid, uid);
-      // A program may look for its newest file.
-      await file.utimes(seconds, seconds++);
-      this.#known.set(name, { identity: identityOf(await file.stat()) });
-    });
+    await restoreFiles(store, checkpoint, directory, uid);
+    this.#saved = byName(this.#list());
     await say(`FEITIAN_CHECKPOINT has ${checkpoint.names.join(', ')} of an earlier attempt`);
   }
 
   watch(): void {
-    const { directory, say } = this.#options;
+    const { directory, warn } = this.#options;
     const onError = (error: unknown): void =>
-      void say(`this node can't watch FEITIAN_CHECKPOINT, so it saves no checkpoints: ${messageOf(error)}`);
+      warn(`this node can't watch FEITIAN_CHECKPOINT, so it saves no checkpoints: ${messageOf(error)}`);
     try {
       this.#watcher = watch(directory, (event, name) => {
-        if (event === 'change') return void this.#written.add(name!);
-        this.#written.delete(name!);
-        this.#isChanged = true;
-        this.#saving ??= this.#saveChanges();
+        this.#written[event === 'change' ? 'add' : 'delete'](name!);
+        if (event === 'rename') this.#events++;
+        this.#polling ??= this.#poll();
       }).on('error', onError);
+      if (this.#saved.size > 0) this.#polling = this.#poll();
     } catch (error) {
       onError(error);
     }
   }
 
-  /** Saves the last state, and empties the directory. */
+  /** Saves what the program has completed, and empties the directory. */
   async end(): Promise<void> {
     const { directory, say } = this.#options;
     await nextTurn();
     this.#watcher?.close();
-    await this.#saving;
-    const names = tryOr(() => readdirSync(directory), []);
-    const unsaved = names.filter((name) => this.#written.has(name) || !this.#known.has(name));
-    if (this.#watcher && unsaved.length > 0)
-      await say(
-        `${unsaved.slice(0, 10).join(', ')} in FEITIAN_CHECKPOINT was not saved; only a file that is complete, not empty, and then renamed is`,
-      );
-    for (const name of names) await removeUntrusted(join(directory, name));
+    this.#ended.abort();
+    if (this.#polling) {
+      await this.#polling;
+      await this.#round();
+      const names = unsavedOf(
+        tryOr(() => this.#list(), []),
+        this.#saved,
+      ).map(({ name }) => name);
+      if (names.length > 0)
+        await say(`the last change of ${briefly(names)} in FEITIAN_CHECKPOINT is not saved, since it may be incomplete`);
+    }
+    for (const name of tryOr(() => readdirSync(directory), [])) await removeUntrusted(join(directory, name));
   }
 
-  async #saveChanges(): Promise<void> {
-    while (this.#isChanged) {
-      const files: OpenFile[] = [];
-      try {
-        await nextTurn();
-        this.#isChanged = false;
-        if (await this.#openState(files)) await this.#save(files);
-        else this.#isChanged = true;
-      } catch (error) {
-        if (error instanceof FuxiError) this.#options.refuse(error);
-        else await this.#options.say(`a checkpoint could not be saved: ${messageOf(error)}`);
-      } finally {
-        for (const { descriptor } of files) closeSync(descriptor);
-      }
+  async #poll(): Promise<void> {
+    const { signal } = this.#ended;
+    while (!signal.aborted) {
+      await this.#round();
+      await pause(POLL_MS, signal);
     }
-    this.#saving = undefined;
   }
 
-  /** Opens the files. @returns false if they may not be those of one moment */
-  async #openState(files: OpenFile[]): Promise<boolean> {
-    const { directory, uid } = this.#options;
-    const entries = readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isFile());
-    if (entries.length > CHECKPOINT_FILES_MAX)
-      throw new FuxiError('InvalidJob', `FEITIAN_CHECKPOINT has more than ${CHECKPOINT_FILES_MAX} files; delete old ones`);
-    for (const { name } of entries) {
-      const descriptor = tryOr(() => openSync(join(directory, name), UNTRUSTED_READ), undefined);
-      if (descriptor === undefined) continue;
-      const stats = fstatSync(descriptor);
-      if (stats.isFile() && stats.size > 0 && stats.uid === (uid ?? stats.uid)) files.push({ name, descriptor, stats });
-      else closeSync(descriptor);
+  async #round(): Promise<void> {
+    const { refuse, warn } = this.#options;
+    try {
+      const files = await this.#observe();
+      const state = files && this.#choose(files);
+      if (state) await this.#save(state, files);
+      else if (files) this.#warnIfStalled(files);
+    } catch (error) {
+      if (error instanceof FuxiError) refuse(error);
+      else warn(`a checkpoint could not be saved: ${messageOf(error)}`);
     }
+  }
+
+  #list(): ListedFile[] {
+    const { directory, uid, warn } = this.#options;
+    const all = listFiles(directory, uid);
+    const files = all ?? listFiles(directory, uid, { isFlat: true });
+    if (!files) throw new FuxiError('InvalidJob', `FEITIAN_CHECKPOINT has more than ${ENTRIES_MAX} files; delete old ones`);
+    if (!all) warn(`the directories in FEITIAN_CHECKPOINT are not saved, because it has more than ${ENTRIES_MAX} entries; delete old ones`);
+    return files.filter((file) => {
+      const leadsOutside = file.link !== undefined && relativeTarget(file) === undefined;
+      if (leadsOutside && !isLog(file)) warn(`${file.name} in FEITIAN_CHECKPOINT is not saved, because it is a link to a file outside`);
+      return !leadsOutside;
+    });
+  }
+
+  /** @returns undefined if the files may not be those of one moment */
+  async #observe(): Promise<ListedFile[] | undefined> {
+    const open = await this.#findOpen();
+    await nextTurn();
+    const [events, listed] = [this.#events, this.#list()];
     // By the next turn, the events up to now have arrived.
     await nextTurn();
-    return !this.#isChanged;
+    const files = listed.map((file) => ({
+      isOpen: open.has(file.inode) || (this.#closed.has(file.identity) ? false : undefined),
+      ...file,
+      ...(file.renamed?.name === file.name && this.#written.has(file.name) && { renamed: undefined }),
+    }));
+    const watched = files.filter((file) => !isLog(file));
+    const listing = JSON.stringify(watched.map(({ name, identity }) => [name, identity]));
+    if (listing !== this.#listing || unsavedOf(watched, this.#saved).some(({ isOpen }) => isOpen)) this.#busyAtMs = performance.now();
+    this.#listing = listing;
+    return events === this.#events ? files : undefined;
   }
 
-  async #save(opened: readonly OpenFile[]): Promise<void> {
-    const { store, isGang } = this.#options;
-    const isKnown = ({ name, stats }: OpenFile): boolean => this.#known.get(name)?.identity === identityOf(stats);
-    const isComplete = (file: OpenFile): boolean => isKnown(file) || !this.#written.has(file.name);
-    // A state that lacks a file which was changed in place is no state that the program has had.
-    if (opened.some((file) => this.#known.has(file.name) && !isComplete(file))) return;
-    const files = opened.filter(isComplete).sort((a, b) => a.stats.mtimeMs - b.stats.mtimeMs);
-    if (files.every(isKnown) && (files.length === 0 || this.#committed === '')) return;
-    const problem = filesProblem(
-      files.map(({ name, stats }) => ({ name, size: stats.size })),
-      true,
-    );
+  /** Records which files are closed. @returns the inodes of the others */
+  async #findOpen(): Promise<Set<string>> {
+    const [{ processes }, files] = [this.#options, this.#list()];
+    const pids = unsavedOf(files, this.#saved).length > 0 ? await processes() : [];
+    const open = pids.length > 0 ? openInodes(pids) : undefined;
+    // A program that is killed meanwhile has closed its files too.
+    if (open && (await processes()).join() === pids.join())
+      this.#closed = new Set(files.flatMap(({ identity, inode }) => (open.has(inode) ? [] : identity)));
+    return open ?? new Set();
+  }
+
+  #choose(files: readonly ListedFile[]): ListedFile[] | undefined {
+    const [{ isGang, isStopping }, nowMs] = [this.#options, performance.now()];
+    const [unsaved, names] = [unsavedOf(files, this.#saved), byName(files)];
+    const hasRemoved = files.length > 0 && [...this.#saved.keys()].some((name) => !names.has(name));
+    if (unsaved.every(isLog) && !hasRemoved) this.#unsaved = undefined;
+    else this.#unsaved ??= { sinceMs: nowMs, checkedAtMs: nowMs, bytes: 0 };
+    const areLogsDue = unsaved.some(({ isOpen }) => isOpen === false) && nowMs - this.#savedAtMs >= LOGS_WAIT_MS;
+    if (!this.#unsaved && !areLogsDue) return undefined;
+    // A signal can end a program in the middle of a file.
+    if (isGang || isStopping() || this.#ended.signal.aborted) return renamedState(files, this.#saved, isGang) as ListedFile[] | undefined;
+    const mayWait = nowMs - (this.#unsaved?.sinceMs ?? nowMs) < RENAMES_WAIT_MS;
+    const state = quietState(files, this.#saved, nowMs - this.#busyAtMs) ?? (mayWait ? undefined : renamedState(files, this.#saved, false));
+    return state as ListedFile[] | undefined;
+  }
+
+  #warnIfStalled(files: readonly ListedFile[]): void {
+    const [{ isGang, warn }, nowMs, waiting] = [this.#options, performance.now(), this.#unsaved];
+    if (!waiting || nowMs - waiting.checkedAtMs < STALL.ms || this.#ended.signal.aborted) return;
+    const unsaved = unsavedOf(files, this.#saved).filter((file) => !isLog(file));
+    const isGrowing = bytesOfFiles(unsaved) - waiting.bytes > STALL.bytes && nowMs - waiting.sinceMs < STALL.growingMsMax;
+    Object.assign(waiting, { checkedAtMs: nowMs, bytes: bytesOfFiles(unsaved) });
+    if (isGrowing || unsaved.length === 0) return;
+    const last = unsaved.find(({ isOpen }) => isOpen) ?? unsaved.reduce((a, b) => (a.changedAtMs > b.changedAtMs ? a : b));
+    const why =
+      isGang || process.platform !== 'linux'
+        ? `it is written in place. ${isGang ? 'In a gang' : 'On this system'}, write a checkpoint under another name, and rename it`
+        : nowMs - this.#busyAtMs < STALL.ms / 2
+          ? `it ${last.isOpen ? 'stays open' : 'keeps changing'}. That also holds up the other files that are written in place. If it is a log, end its name with .log`
+          : undefined;
+    if (why) warn(`${last.name} in FEITIAN_CHECKPOINT is not saved, because ${why}`);
+  }
+
+  /** @param all the files of the directory, with the logs that can't be read now */
+  async #save(chosen: readonly ListedFile[], all: readonly ListedFile[]): Promise<void> {
+    const { store, directory, isGang, beforeCommit } = this.#options;
+    const problem = filesProblem(chosen, true);
+    if (problem && !chosen.every(({ renamed }) => renamed)) throw new Error(`FEITIAN_CHECKPOINT ${problem}`);
     if (problem) throw new FuxiError('InvalidJob', `FEITIAN_CHECKPOINT ${problem}`);
-    const state: SavedFiles = [];
-    for (const file of files) {
-      const { name, descriptor, stats } = file;
-      if (isGang && this.#known.has(name) && !isKnown(file))
-        throw new FuxiError(
-          'InvalidJob',
-          `the checkpoint ${name} was replaced, so the ranks could restart at different steps; in a gang, give each step its own name, such as step-100.pt`,
-        );
-      const stored = (isKnown(file) && this.#known.get(name)!.stored) || (await store.upload(contentOf(descriptor)));
-      if (identityOf(fstatSync(descriptor)) !== identityOf(stats)) return;
-      state.push({ name, stored });
+    const replaced = isGang && unsavedOf(chosen, this.#saved).find(({ name }) => this.#saved.has(name));
+    if (replaced)
+      throw new FuxiError(
+        'InvalidJob',
+        `the checkpoint ${replaced.name} was replaced, so the ranks could restart at different steps; in a gang, give each step its own name, such as step-100.pt`,
+      );
+    if (!(await this.#upload(realpathSync(directory), chosen))) return;
+    const state = all
+      .flatMap((file) => {
+        const isCurrent = chosen.includes(file) && (file.link !== undefined || this.#uploads.has(file.identity));
+        const earlier = this.#saved.get(file.name);
+        return isCurrent ? file : earlier && isLog(file) && this.#uploads.has(earlier.identity) ? earlier : [];
+      })
+      .sort((a, b) => a.modifiedAtMs - b.modifiedAtMs);
+    await beforeCommit();
+    await store.commit(
+      state.map(
+        (file): SavedFile => ({ name: file.name, stored: this.#uploads.get(file.identity) ?? '', link: file.link && relativeTarget(file) }),
+      ),
+    );
+    [this.#saved, this.#savedAtMs, this.#unsaved] = [byName(state), performance.now(), undefined];
+    for (const identity of this.#uploads.keys()) if (!state.some((file) => file.identity === identity)) this.#uploads.delete(identity);
+  }
+
+  /** Opens all files first, so that the program can remove them meanwhile. @returns false if one has changed that is no log */
+  async #upload(root: string, chosen: readonly ListedFile[]): Promise<boolean> {
+    const files = chosen.filter(({ identity, link }) => link === undefined && !this.#uploads.has(identity)).sort((a, b) => a.size - b.size);
+    const handles: (FileHandle | undefined)[] = await Promise.all(files.map((file) => openListed(root, file)));
+    try {
+      if (files.some((file, i) => !handles[i] && !isLog(file))) return false;
+      for (const [i, file] of files.entries()) {
+        let isChanged = !handles[i];
+        const stored = handles[i] && (await this.#options.store.upload(contentOf(handles[i], file, () => (isChanged = true))));
+        if (!isChanged) this.#uploads.set(file.identity, stored!);
+        else if (!isLog(file)) return false;
+      }
+      return true;
+    } finally {
+      await Promise.all(handles.map((handle) => handle?.close()));
     }
-    if (JSON.stringify(state) === this.#committed) return;
-    await this.#options.notBefore;
-    await store.commit(state);
-    this.#committed = JSON.stringify(state);
-    for (const known of this.#known.values()) delete known.stored;
-    for (const [i, { name, stored }] of state.entries()) this.#known.set(name, { identity: identityOf(files[i]!.stats), stored });
   }
 }
 
-/** A stream would close the descriptor when it fails. */
-async function* contentOf(descriptor: number): AsyncGenerator<Buffer> {
-  for (;;) {
-    const { buffer, bytesRead } = await promisify(read)(descriptor, Buffer.allocUnsafe(BLOCK_BYTES), 0, BLOCK_BYTES, null);
-    if (bytesRead === 0) return;
-    yield buffer.subarray(0, bytesRead);
-  }
-}
+const byName = (files: readonly ListedFile[]): Map<string, ListedFile> => new Map(files.map((file) => [file.name, file]));

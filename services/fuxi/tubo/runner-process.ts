@@ -10,6 +10,7 @@ import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { messageOf } from '../../base/errors.ts';
 import { processStartTime, sendSignal } from '../../base/process.ts';
 import { Slots } from '../../base/slots.ts';
 import { within } from '../../base/within.ts';
@@ -20,7 +21,7 @@ import type { Rest } from '../files-contract.ts';
 import type { MirroredTable } from '../mirror-contract.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
 import type { AttemptAssignment, AttemptIdentity, EndTask, IdentityRenewal, Reusable, RunnerMessage } from '../runner/messages.ts';
-import { progressMsMax, type Stopping } from '../runner/messages.ts';
+import { type Answer, progressMsMax, type Question, type Stopping } from '../runner/messages.ts';
 import { addToLog, PrintedPipe } from './printed-pipe.ts';
 
 /** A runner normally starts in well under a second. On a host without free memory it may never start. */
@@ -76,6 +77,7 @@ export class RunnerProcess {
   /** Called when the running attempt leaves units to others. */
   onRest: (rest: Rest) => void = () => {};
   onTables: (tables: MirroredTable[]) => void = () => {};
+  onQuestion: (question: Question) => Promise<void> = async () => {};
   readonly #child: ChildProcess;
   #onStopping: (() => void) | undefined;
   #ended = false;
@@ -235,6 +237,7 @@ export class RunnerProcess {
     else if (message.kind === 'taskEnded') this.#onTaskEnded?.(message.reusable);
     else if (message.kind === 'rest') this.onRest(message.rest);
     else if (message.kind === 'tables') this.onTables(message.tables);
+    else if (message.kind === 'question') void this.#answer(message.question);
     else if (message.kind === 'stopping') this.#onStopping?.();
     else if (message.kind === 'unfit') this.#settle(undefined);
     else if (message.kind === 'result') {
@@ -242,6 +245,11 @@ export class RunnerProcess {
       this.isTidy = message.isTidy ?? false;
       this.#settle(message.result);
     }
+  }
+
+  async #answer(question: Question): Promise<void> {
+    const error = await this.onQuestion(question).then(() => undefined, messageOf);
+    this.#child.send({ kind: 'answer', question, error } satisfies Answer, () => {});
   }
 
   #settle(result: AttemptResult | undefined): void {

@@ -45,6 +45,7 @@ import { attemptIndexIn } from './attempt-index.ts';
 import { AttemptTable, escapeFileName } from './attempt-table.ts';
 import { BackgroundInstaller } from './background-installer.ts';
 import type { BatchControl, BatchServices } from './batch.ts';
+import { CallTurns } from './call-turns.ts';
 import { Container } from './container.ts';
 import { Containers } from './containers.ts';
 import { openControlGroups } from './control-groups.ts';
@@ -183,6 +184,7 @@ export async function startTubo(
           assignments: new Assignments({ pangu, secrets, host: hostOf(address), caFile: config.caFile }),
           namedInputs: new NamedInputs(packages, storage, config.sharedDirectories ?? []),
           failedCalls,
+          turns: new CallTurns(nuwa, log),
           metrics,
           health,
           identities,

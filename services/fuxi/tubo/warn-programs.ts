@@ -11,8 +11,8 @@ import type { RunnerProcess } from './runner-process.ts';
 /** A cancellation stops many containers at once, which share one scan. */
 let scanning: Promise<RunningProcess[]> | undefined;
 
-/** @param uid the user of a sandbox, whose own helpers are left alone */
-async function findHandlers(runnerPid: number, uid: number | undefined): Promise<{ handlers: number[]; signal(): void }> {
+/** The processes that a runner has started, also through others. */
+export async function processesBelow(runnerPid: number): Promise<{ own: RunningProcess[]; ancestorsOf(pid: number): number[] }> {
   const all = await (scanning ??= runningProcesses().finally(() => (scanning = undefined)));
   const parents = new Map(all.map(({ pid, parent }) => [pid, parent]));
   const ancestorsOf = (pid: number): number[] => {
@@ -20,6 +20,12 @@ async function findHandlers(runnerPid: number, uid: number | undefined): Promise
     return parent ? [parent, ...ancestorsOf(parent)] : [];
   };
   const own = all.filter(({ pid, group }) => pid !== runnerPid && (group === runnerPid || ancestorsOf(pid).includes(runnerPid)));
+  return { own, ancestorsOf };
+}
+
+/** @param uid the user of a sandbox, whose own helpers are left alone */
+async function findHandlers(runnerPid: number, uid: number | undefined): Promise<{ handlers: number[]; signal(): void }> {
+  const { own, ancestorsOf } = await processesBelow(runnerPid);
   const handlers = own.filter((each) => (each.handlesTerm ?? true) && each.uid === (uid ?? each.uid)).map(({ pid }) => pid);
   const warned = own.filter(({ pid }) => [pid, ...ancestorsOf(pid)].some((each) => handlers.includes(each)));
   const above = new Set(handlers.flatMap(ancestorsOf));

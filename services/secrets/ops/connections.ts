@@ -17,6 +17,7 @@ interface StoredConnection {
   /** The id keeps a later database of the same name, which may be another team's, out of reach. */
   database?: { name: string; id: string } | undefined;
   slots?: number | undefined;
+  rate?: string | undefined;
 }
 
 const PREFIX = connectionReference('');
@@ -29,8 +30,9 @@ export async function setConnection(context: SecretsContext, change: ConnectionC
   const target = await targetOf(context, change, caller);
   const connection = await inTransaction(db, async (tx) => {
     await store.lock(tx, id.owner);
-    const { slots, ...earlier }: StoredConnection = JSON.parse((await store.read(tx, id.owner, [id.name])).get(id.name) ?? '{}');
-    await store.write(tx, id, JSON.stringify({ ...(target ?? earlier), slots: change.slots ?? slots }), caller.name);
+    const { slots, rate, ...earlier }: StoredConnection = JSON.parse((await store.read(tx, id.owner, [id.name])).get(id.name) ?? '{}');
+    const limits = { slots: change.slots ?? slots, rate: change.rate === null ? undefined : (change.rate ?? rate) };
+    await store.write(tx, id, JSON.stringify({ ...(target ?? earlier), ...limits }), caller.name);
     const own = await ownConnections(store, tx, group);
     if (own.length > GROUP_SECRETS_MAX)
       throw new SecretsError('TooManySecrets', `the quota group ${group} has ${GROUP_SECRETS_MAX} connections; remove one first`);
@@ -81,7 +83,7 @@ async function ownConnections(store: SecretStore, tx: Queryable, group: string):
     stored.map(({ name }) => name),
   );
   return stored.map(({ name, updatedAt, updatedBy }) => {
-    const { url, database, slots }: StoredConnection = JSON.parse(values.get(name) ?? '{}');
+    const { url, database, slots, rate }: StoredConnection = JSON.parse(values.get(name) ?? '{}');
     const kind = database ? 'postgres' : kindOfUrl(url ?? '');
     return {
       name: name.slice(PREFIX.length),
@@ -89,6 +91,7 @@ async function ownConnections(store: SecretStore, tx: Queryable, group: string):
       kind,
       address: database ? `${database.name} in RDS` : url && addressOf(url),
       slots: slots ?? (kind === 's3' ? undefined : DATABASE_SLOTS_DEFAULT),
+      rate,
       updatedAtMs: updatedAt.getTime(),
       updatedBy,
     };

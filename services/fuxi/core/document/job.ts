@@ -160,6 +160,8 @@ export interface Task {
   bind?: Binding;
   /** The connections of which each of its containers holds a slot, besides those that it reads or writes. */
   uses?: string[];
+  /** The planner links it for a program with `uses`: the least time between two calls, by connection with a rate. */
+  callIntervalsMs?: Record<string, number>;
   cursor?: TaskCursor;
   libraries?: LibraryRequest;
   /** Whether the task may be skipped if its program and inputs are unchanged. @default only if that is known to be safe */

@@ -19,7 +19,7 @@ import { connectionsOf } from './task-connections.ts';
 import { ancestorsOf, orderTasks, predecessorsOf, tableSourcesOf, upstreamOf } from './task-graph.ts';
 
 /** The tables that a query names. `sql` is set if the query had to be rewritten, so that each of them has a single identifier. */
-export interface QueryLinks extends Pick<Task, 'pendingLoads' | 'mirrors' | 'isSelfContained' | 'imageDigest'> {
+export interface QueryLinks extends Pick<Task, 'pendingLoads' | 'mirrors' | 'isSelfContained' | 'imageDigest' | 'callIntervalsMs'> {
   tables: Record<string, TableSource>;
   sql?: string;
   /** The task's `input` is a view, which it can't query itself. The task `<name>.input` does that. */
@@ -63,13 +63,17 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
   return { ok: true, job: { ...job, tasks, order: orderTasks(tasks, refuse) } };
 }
 
-const withLinks = (task: Task, { tables, sql, pendingLoads, mirrors, isSelfContained, imageDigest, slots = {} }: QueryLinks): Task => ({
+const withLinks = (
+  task: Task,
+  { tables, sql, pendingLoads, mirrors, isSelfContained, imageDigest, callIntervalsMs, slots = {} }: QueryLinks,
+): Task => ({
   ...task,
   ...(pendingLoads && { pendingLoads }),
   ...(mirrors && { mirrors }),
   ...(Object.keys(slots).length > 0 && { resources: { ...task.resources, slots } }),
   ...(sql === undefined ? {} : { program: { kind: 'sql', sql } }),
   ...(imageDigest && { imageDigest }),
+  ...(callIntervalsMs && { callIntervalsMs }),
   ...(isSelfContained && { isSelfContained }),
   inputs: Object.fromEntries([
     ...Object.entries(task.inputs),

@@ -23,6 +23,7 @@ export type TaskSettings = Pick<
   | 'inputRights'
   | 'timeoutMs'
   | 'checks'
+  | 'callIntervalsMs'
   | keyof FileSettings
 >;
 

@@ -98,6 +98,8 @@ export type KeptIndex = Record<string, KeptTask>;
 export interface KeptScope {
   directory: string;
   indexes: string[];
+  /** `prefix` begins the paths of saved work. A fresh run takes only that of the run which it `continues`. Plans before 0.4 have none. */
+  saving?: { prefix: string; continues?: string | undefined };
 }
 
 /** What a run takes from an earlier one. Instances are listed as ranges `[from, to)`. */
@@ -117,6 +119,8 @@ export interface Skipping extends Notes {
   reuse?: Reuse;
   /** Set if it takes single calls from an earlier run. `directories` are the kept ones with their output files. */
   calls?: Pick<TaskOutcome, 'used'> & { files: number; directories: string[] };
+  /** With `cache`, what the task has finished outlasts a failure of its run. `found`: an earlier run has left some. */
+  savedWork?: 'none' | 'found';
   /** For people, such as `runs again: clean.py changed`. Absent for a task's first run. */
   because?: string;
 }
@@ -144,6 +148,8 @@ export interface TaskToKeep
   outputs: (KeptPlace | null)[];
   /** Set if its only output is a table that its attempt has described. */
   written?: WrittenTable | undefined;
+  /** Set if the task has not finished: the instances that are left, as ranges. */
+  open?: [number, number][];
   /** Checks without an attempt have no directory. */
   hasPassed?: true | undefined;
 }

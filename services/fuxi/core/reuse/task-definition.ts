@@ -22,6 +22,12 @@ export const VARIABLES = 'its date or parameters';
 /** The name under which the variables are hashed with the hour, if that counts only for some of the task's files. */
 export const HOUR = 'its hour';
 
+const LIMITS = ['resources', 'labels', 'backup', 'maxAttempts', 'memoryMiBMax', 'atOnce', 'timeoutMs', 'graceMs', 'retryDelayMs'] as const;
+
+/** Leaves out what a retry may change. */
+export const withoutLimits = <Fields extends object>(task: Fields): Omit<Fields, (typeof LIMITS)[number]> =>
+  Object.fromEntries(Object.entries(task).filter(([field]) => !(LIMITS as readonly string[]).includes(field))) as never;
+
 /**
  * @param readsHour whether FEITIAN_HOUR counts in any case. Otherwise a daily job can skip the task in a run at another hour.
  * @returns values by the names that messages use, as in "its query changed"
@@ -36,19 +42,15 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
     isSelfContained: _self,
     ...named
   } = encodeTask(task);
-  const { resources: _resources, labels: _labels, backup: _backup, maxAttempts: _attempts, memoryMiBMax: _memory, ...placed } = named;
   const {
-    atOnce: _atOnce,
     uses: _uses,
+    callIntervalsMs: _intervals,
     mayFail: _mayFail,
-    timeoutMs: _timeout,
-    graceMs: _grace,
-    retryDelayMs: _delay,
     afterChecks: _checks,
     imageDigest: _digest,
     imageLogin: _login,
     ...fields
-  } = placed;
+  } = withoutLimits(named);
   const { program, output, forEach, libraries, variables, ...others } = fields;
   const { FEITIAN_HOUR: _hour, ...daily } = variables ?? {};
   const outputs = outputsOf<OneDestination>(output).map((one) => ({ ...one, overwrite: undefined }));

@@ -6,6 +6,9 @@ import { factsOf } from './failure-facts.ts';
 import { ATTEMPTS_DEFAULT, type FailureKind, normalizeMessage, retryDelayMs, UNCOUNTED_MAX } from './failure-policy.ts';
 import type { Instance } from './instance.ts';
 
+/** Four attempts outlast the block of a limit per minute. */
+const SERVICE_DELAY_MS = { first: 4_000, max: 100_000 };
+
 export interface FailedAttempt {
   instance: Instance;
   batch: RunningBatch;
@@ -26,6 +29,8 @@ export interface RetryRules {
   maxAttempts: number;
   /** The wait after a failure. If it is set, the user expects transient failures. @default a short, growing delay */
   retryDelayMs?: number | undefined;
+  /** The program calls a service, whose limit or outage may be the cause. */
+  backsOff?: boolean | undefined;
   /** Whether the run has a rule that older versions lack (workflows/fuxi/version.ts). Call it only when the rule applies. */
   has(rule: PatchedRule): boolean;
 }
@@ -43,7 +48,10 @@ export function countFailure({ instance, batch, result, kind }: FailedAttempt, r
     return ++instance.uncounted >= UNCOUNTED_MAX
       ? exhausted(`was interrupted ${times(instance.uncounted)}`)
       : { kind: 'retry', delayMs: 0 };
+  const backsOff = rules.backsOff && result.code === 'ProgramFailed' && !result.isOutOfMemory;
+  if (backsOff && factsOf(result).hasProgressed) instance.counted = 0;
   if (++instance.counted >= rules.maxAttempts) return exhausted(`failed ${times(instance.counted)}`);
+  if (backsOff) return { kind: 'retry', delayMs: Math.min(SERVICE_DELAY_MS.max, SERVICE_DELAY_MS.first * 5 ** (instance.counted - 1)) };
   // The same message twice indicates a bug.
   const hasErrorText = result.code === 'ProgramFailed' && !factsOf(result).hasNoErrorText;
   const isRepeated = hasErrorText && normalizeMessage(result.message) === instance.lastFailure;

@@ -282,6 +282,12 @@ export class TaskMaster {
     return batch.slice ?? this.#instances.get(index)!;
   }
 
+  /** The instances that are done, and have neither failed nor rejected a row. */
+  get completeInstances(): number[] {
+    const failed = new Set(this.failedInstances.map(({ instance }) => instance));
+    return [...this.#instances.values()].flatMap(({ index, state }) => (state === 'done' && !failed.has(index) ? index : []));
+  }
+
   get winners(): Winners {
     const first = this.#options.firstAttempt ?? 1;
     const exceptions: Record<string, number> = {};

@@ -98,6 +98,11 @@ function nextPiece(table) {
   return receive();
 }
 
+function awaitTurn() {
+  send({ kind: 'turn' });
+  return receive();
+}
+
 const isRow = (value) =>
   typeNameOf(value) === 'Object' &&
   !(Symbol.iterator in value || Symbol.asyncIterator in value || typeof value.then === 'function' || typeof value.toJSON === 'function');
@@ -187,6 +192,7 @@ class Attempt {
       return { kind: 'done', segments: this.#writer.close(), droppedRows: this.#droppedRows, unfinished: ['called process.exit'] };
     };
     for await (const takeRows of files ? [() => files.splice(0)] : (this.#reader?.batches(range) ?? [undefined])) {
+      if (this.#request.hasRate) await awaitTurn();
       const late = new LateRows();
       await trackCall(async (tracked) => {
         const pending = takeRows ? call(takeRows(), this.#values) : call(this.#values);
@@ -212,8 +218,8 @@ class Attempt {
     for (const record of records) replay({ ...record, path: join(this.#request.directory, record.path) }, this.#writer);
   }
 
-  async row({ row }) {
-    return { text: rowAsJson((await this.#reader.firstBatch({ from: row, to: row + 1, keepsFrom: row }))[0]) };
+  async row({ row, keepsFrom }) {
+    return { text: rowAsJson((await this.#reader.firstBatch({ from: row, to: row + 1, keepsFrom }))[0]) };
   }
 
   async probe() {

@@ -56,6 +56,10 @@ class Channel:
         self._answers.write(json.dumps(message).encode() + b'\n')
         self._answers.flush()
 
+    def await_turn(self):
+        self.send({'kind': 'turn'})
+        self.receive()
+
     def next_piece(self, table=None):
         self.send({'kind': 'next', 'table': table})
         return self.receive()
@@ -184,7 +188,7 @@ class Server:
                 replay(file, file.seek(record['offset']) + record['length'], self._writer, self._load)
 
     def _row(self, step):
-        (table,) = self._between(step['row'], step['row'] + 1, step['row'])
+        (table,) = self._between(step['row'], step['row'] + 1, step['keepsFrom'])
         return {'text': row_as_json(table)}
 
     def _probe(self, _step):
@@ -204,6 +208,8 @@ class Server:
         if out:
             os.environ['FEITIAN_OUT'], self._values['out'] = out, Path(out)
         for arguments in calls:
+            if self._request.get('hasRate'):
+                self._channel.await_turn()
             try:
                 self._collect(self._callee.function(*arguments, **self._values), writer)
             except SystemExit as error:

@@ -21,7 +21,7 @@ import { FilesOutput } from '../output/output-files.ts';
 import { OrderedOutput } from '../output/output-ordered.ts';
 import { combineOutputs, outputPartsOf } from '../output/output-several.ts';
 import { findCommand } from '../program-files.ts';
-import type { PreparedProgram, ProgramOutcome, RunnerServices } from '../runner-services.ts';
+import { awaitTurn, type PreparedProgram, type ProgramOutcome, type RunnerServices } from '../runner-services.ts';
 import { bytesOf, StdoutRecordParser, stdinFromFiles, stdinFromShuffle } from './command-streams.ts';
 import { type CommandOptions, runCommand } from './run-command.ts';
 
@@ -35,9 +35,14 @@ export function prepareCommand(
   const directories = assignment.image ? { ...services.directories, package: services.workDirectory } : services.directories;
   const found = findCommand(command, directories);
   const isOneToOne = assignment.input.kind === 'shuffle' && assignment.input.from.some(({ by }) => by === 'one-to-one');
-  const start = (input: CommandOptions['input'], extraEnv: Record<string, string>, onOutput: CommandOptions['onOutput']): Promise<void> => {
+  const start = async (
+    input: CommandOptions['input'],
+    extraEnv: Record<string, string>,
+    onOutput: CommandOptions['onOutput'],
+  ): Promise<void> => {
     const env = { ...programEnvironment(assignment, services), ...extraEnv };
     const { sandbox, forkServer, tmpDirectory, workDirectory } = services;
+    await awaitTurn(assignment, services);
     log.clearTail();
     return runCommand({
       command: found,

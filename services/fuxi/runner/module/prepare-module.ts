@@ -8,7 +8,7 @@ import { containerEnvironment, jobVariables } from '../isolation/environment.ts'
 import { becomeUser, sandboxOptionsOf } from '../isolation/sandbox.ts';
 import { trustInThisProcess, variablesWithTrust } from '../isolation/trust.ts';
 import type { AttemptAssignment } from '../messages.ts';
-import type { PreparedProgram, RunnerServices } from '../runner-services.ts';
+import { awaitTurn, type PreparedProgram, type RunnerServices } from '../runner-services.ts';
 import { awaitLateEmits } from './await-late-emits.ts';
 import { textOfValue } from './emit.ts';
 import { bufferView, GroupValues } from './group-values.ts';
@@ -55,6 +55,7 @@ export async function prepareModule(module: string, assignment: AttemptAssignmen
   return {
     ...(program.combine ? { combine: program.combine === 'sum' ? 'sum' : combineOf(program.combine) } : {}),
     async run(input, output, counts) {
+      await awaitTurn(assignment, services);
       await call(input, output, counts);
       await awaitLateEmits();
     },

@@ -1,13 +1,16 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { hashOf } from '../../../../activities/fuxi/hash.ts';
-import { changesSince, FILES as FILES_HASH, jobPrograms } from '../../../../activities/fuxi/reuse/program-hashes.ts';
+import { changesSince, FILES as FILES_HASH, jobPrograms, withFileNames } from '../../../../activities/fuxi/reuse/program-hashes.ts';
+import { inlineFiles } from '../../../../activities/fuxi/reuse/read-program-files.ts';
 import { compareRecorded } from '../../../../activities/fuxi/reuse/recorded-programs.ts';
 import { newId } from '../../../../services/base/ids.ts';
 import { makeArchive } from '../../../../services/dayu/client.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
-import { rangesOf } from '../../../../services/fuxi/core/plan/instance-ranges.ts';
+import { numbersIn, rangesOf } from '../../../../services/fuxi/core/plan/instance-ranges.ts';
 import { HOUR, VARIABLES } from '../../../../services/fuxi/core/reuse/task-definition.ts';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 const TASKS = { pull: { run: { python: 'pull.py#pull' } }, clean: { run: { python: 'clean.py#clean' }, input: 'pull' } };
 const FILES = {
@@ -49,6 +52,48 @@ describe('the hashes of programs', () => {
   ])('after a task has read only clean.py, %j changes %j', async (edits, expected) => {
     const present = await hashesOf(await pack({ ...FILES, ...edits }));
     expect(changesSince(await recordedAfter(['clean.py']), present.clean!)).toEqual(expected);
+  });
+
+  const EXTRAS = { 'look.ipynb': '{}', 'docs/how.md': '#', 'daily.sql': 'select 1', 'job.yaml': 'tasks: {}', 'shop.yaml': 'models: sql/' };
+
+  it.each(Object.entries(EXTRAS))('%s concerns only a task that has read a file of its kind', async (path, text) => {
+    const present = async (files: object) => (await hashesOf(await pack({ ...FILES, ...files }))).clean!;
+    expect(changesSince(await recordedAfter(['clean.py']), await present({ [path]: text }))).toEqual([]);
+    const [all, other] = [{ ...FILES, ...EXTRAS }, path.replace('.', '2.')];
+    expect(changesSince(await recordedAfter(['clean.py'], all), await present({ [path]: `${text} ` }))).toEqual([]);
+    expect(changesSince(await recordedAfter([path], all), await present({ ...EXTRAS, [path]: `${text} ` }))).toEqual([path]);
+    expect(changesSince(await recordedAfter([path], all), await present({ ...EXTRAS, [other]: text }))).toHaveLength(1);
+  });
+
+  it('generated edits concern a task as a model says, and each reason names its file', async () => {
+    const random = seededRandom(RUN_SEED);
+    const ENDINGS = { py: '', csv: '', ipynb: 'notebook', md: 'docs', sql: 'query' };
+    const newName = () => `${'abcdef'[random.int(6)]}.${Object.keys(ENDINGS)[random.int(5)]}`;
+    const kindOf = (path: string) => ENDINGS[path.split('.')[1] as keyof typeof ENDINGS];
+    for (let round = 0; round < 100; round++) {
+      const before: Record<string, string> = Object.fromEntries([['clean.py', 'a'], ...Array.from({ length: 8 }, () => [newName(), 'a'])]);
+      const read = Object.keys(before).filter(() => random.int(4) === 0);
+      const [path, text] = [newName(), [undefined, 'b', 'bb'][random.int(3)]];
+      const { [path]: old, ...after } = before;
+      if (text) after[path] = text;
+      const isSeen = !kindOf(path) || read.some((each) => kindOf(each) === kindOf(path));
+      const isChanged = !old !== !text ? isSeen : !!old && (read.includes(path) || (path.endsWith('.csv') && text === 'bb'));
+
+      const [former, present] = [inlineFiles(before), inlineFiles(after)];
+      const used = { count: former.all.length, ranges: rangesOf(former.all.flatMap((file, i) => (read.includes(file.path) ? i : []))) };
+      const [recorded, programs] = [
+        { [FILES_HASH]: former.fingerprint(used, '/sent') },
+        { files: present, hashes: { [FILES_HASH]: present.fingerprint() } },
+      ];
+      const named = await withFileNames(changesSince(recorded, programs), recorded, programs, async () => former);
+      expect(named).toEqual(isChanged ? [expect.stringContaining(path)] : []);
+      if (!isChanged) expect(numbersIn(present.usedBy(recorded[FILES_HASH])!.ranges).map((i) => present.all[i]!.path)).toEqual(read.sort());
+    }
+  });
+
+  it('a fingerprint of version 0.3 still matches its files', () => {
+    const files = inlineFiles({ 'a.py': 'a', 'README.md': '#', 'b.csv': '1' });
+    expect(files.changedSince('8sWdJ-XKjoXl9N6m [[1,2]] erC1vf5VI5x5BPBL 3JR8')).toEqual([]);
   });
 
   it('every file counts for a task that was not observed', async () => {

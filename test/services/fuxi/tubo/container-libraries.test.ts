@@ -103,6 +103,7 @@ function start(
     workflows,
     assignments,
     namedInputs: new NamedInputs({} as never, { pangu } as never, []),
+    turns: undefined as never,
     failedCalls: new CallStore(logsDirectory, pangu, silentLogger),
     table: new AttemptTable(),
     logsDirectory,

@@ -1,0 +1,123 @@
+/**
+ * With `cache`, the journals and checkpoints of a task belong to its program and input. When a run ends before the task is complete, they move to the
+ * job's kept directory, under a hash of both. The next run that plans the same work moves them into its own directory, so only one run has them.
+ */
+
+import { posix } from 'node:path';
+import { ignoreCodes, tryOr } from '../../../services/base/errors.ts';
+import { inParallel } from '../../../services/base/in-parallel.ts';
+import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
+import { readsIn, recordedReads, recordReads } from '../../../services/fuxi/client.ts';
+import { jobDirectory } from '../../../services/fuxi/contract.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import type { KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { versionOfPaths } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { attachmentsIn, keptWorkDirectory, SAVED_DIRECTORY, savedDirectory } from '../../../services/fuxi/files-contract.ts';
+import { entriesOf } from '../../../services/pangu/client.ts';
+import { type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
+import { hashOf } from '../hash.ts';
+import { TASKS_AT_ONCE } from '../services.ts';
+import { changedFiles, FILES, withoutFiles, withUsedFiles } from './program-hashes.ts';
+import { type ExaminedTask, ownInputNames } from './task-key.ts';
+
+/** The file `description.json` among the saved work. */
+interface Description {
+  /** The run that has it, or had it last. */
+  runId: string;
+  /** Where it is kept between runs. */
+  keptAt: string;
+  versions: Fingerprints;
+  shared: SharedFiles;
+}
+
+export interface WorkRequest {
+  runId: string;
+  task: Task;
+  examined: ExaminedTask;
+  isFresh?: boolean | undefined;
+  saving: NonNullable<KeptScope['saving']> & { shared: SharedFiles };
+}
+
+const descriptionIn = (directory: string): string => `${directory}/description.json`;
+/** The files of a tree, which the journals refer to, travel with them. */
+const treeIn = (directory: string): string => `${directory}/tree`;
+
+const remove = (pangu: PanguClient, path: string): Promise<void> => pangu.rm(path, { recursive: true, force: true, skipTrash: true });
+
+async function readDescription(pangu: PanguClient, directory: string): Promise<Description | undefined> {
+  const bytes = await pangu.readFile(descriptionIn(directory)).catch(ignoreCodes('ENOENT', 'EIO'));
+  return bytes && tryOr(() => JSON.parse(String(bytes)), undefined);
+}
+
+async function move(pangu: PanguClient, from: string, to: string): Promise<void> {
+  if (!(await pangu.stat(from).catch(ignoreCodes('ENOENT')))) return;
+  await pangu.mkdir(posix.dirname(to), { recursive: true });
+  await pangu.rename(from, to).catch(ignoreCodes('ENOENT'));
+}
+
+const hasWork = async (pangu: PanguClient, directory: string): Promise<boolean> =>
+  (await entriesOf(pangu, directory)).some(({ path }) => /\/\d+$/.test(path));
+
+/** Prepares the directory of a task's saved work. Idempotent. @returns what the program had read, if there is work of an earlier run */
+export async function takeSavedWork(pangu: PanguClient, request: WorkRequest): Promise<{ used: UsedFiles | undefined } | undefined> {
+  const { runId, task, examined, isFresh, saving } = request;
+  // A call on files names its own inputs.
+  const ignored = task.batchFiles ? ownInputNames(task) : [];
+  const shared = Object.entries(withoutFiles(examined.versions)).filter(([name]) => !ignored.includes(name));
+  const keptAt = `${saving.prefix}.${task.name}.${hashOf(shared.map(([name, version]) => [name, versionOfPaths(version)]).sort())}`;
+  const own = keptWorkDirectory(runId, task.name);
+  const findValid = async (directory: string): Promise<Description | undefined> => {
+    const found = await readDescription(pangu, directory);
+    const isSame = found?.keptAt === keptAt && changedFiles(found.versions, examined.programs).length === 0;
+    return isSame && (!isFresh || [runId, saving.continues].includes(found.runId)) ? found : undefined;
+  };
+  let found = await findValid(own);
+  if (!found) {
+    await remove(pangu, own);
+    if (await findValid(keptAt)) await move(pangu, keptAt, own);
+    else if (isFresh) await remove(pangu, keptAt);
+    // Another run may have replaced it just before the move.
+    if (!(found = await findValid(own))) await remove(pangu, own);
+  }
+  const isFound = found && (await hasWork(pangu, own));
+  if (isFound && found!.runId !== runId) {
+    await move(pangu, treeIn(own), attachmentsIn(savedDirectory(runId, task.name), 'files'));
+    // The positions of the files may be others now.
+    await remove(pangu, readsIn(own));
+    await recordReads(pangu, own, examined.programs.files.usedBy(found!.versions[FILES]));
+  }
+  const description: Description = { runId, keptAt, versions: examined.versions, shared: saving.shared };
+  if (found?.runId !== runId) await pangu.writeFile(descriptionIn(own), JSON.stringify(description), { parents: true });
+  return isFound ? { used: await recordedReads(pangu, own) } : undefined;
+}
+
+/** Part of a run's clean-up. Idempotent. @param complete the tasks whose saved work no run needs @returns why some could not be kept */
+export async function keepSavedWork(pangu: PanguClient, runId: string, complete: readonly string[] = []): Promise<string | undefined> {
+  const tasks = (await entriesOf(pangu, `${jobDirectory(runId)}/${SAVED_DIRECTORY}`)).map(({ path }) => posix.basename(path));
+  let problem: string | undefined;
+  const keep = async (task: string): Promise<void> => {
+    const own = keptWorkDirectory(runId, task);
+    const found = await readDescription(pangu, own);
+    if (!found || !(await hasWork(pangu, own))) return;
+    const versions =
+      found.runId === runId ? await withUsedFiles(pangu, found.shared, found.versions, await recordedReads(pangu, own)) : found.versions;
+    await pangu.writeFile(descriptionIn(own), JSON.stringify({ ...found, versions }));
+    await move(pangu, attachmentsIn(savedDirectory(runId, task), 'files'), treeIn(own));
+    // Kept directories expire by their modification time.
+    await pangu.utimes(own, { modifiedAtMs: Date.now() });
+    await remove(pangu, found.keptAt);
+    await move(pangu, own, found.keptAt);
+  };
+  await inParallel(
+    tasks.filter((task) => !complete.includes(task)),
+    TASKS_AT_ONCE,
+    (task) =>
+      keep(task).catch((error) => {
+        if (!(error instanceof PanguError)) throw error;
+        problem = error.reason;
+      }),
+  );
+  return problem;
+}
