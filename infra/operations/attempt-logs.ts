@@ -1,6 +1,8 @@
 /** Fetches the logs of a job's attempts from the nodes, for `feitian job logs`, `app push` and the job's page. */
+
 import { hasCode, messageOf } from '../../services/base/errors.ts';
 import { TUBO_SERVICE } from '../../services/fuxi/contract.ts';
+import { matchesFilter } from '../../services/fuxi/core/node/attempt-filter.ts';
 import { tuboService } from '../../services/fuxi/tubo-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
@@ -76,7 +78,7 @@ async function askNodes<T>(
       const { attempts, omittedLogs = 0 } = await tuboOf(connection, node).attempts(filter);
       gaps.omittedLogs += omittedLogs;
       // An older Tubo filters only by the run.
-      const wanted = attempts.filter(({ task, instance }) => task === (filter.task ?? task) && instance === (filter.instance ?? instance));
+      const wanted = attempts.filter((attempt) => matchesFilter(attempt, filter));
       for (const each of wanted) found.push(await read({ ...each, node }));
     } catch (error) {
       if (hasCode(error, 'PermissionDenied')) throw error;

@@ -204,6 +204,8 @@ export interface FunctionProgram {
   batchRows?: number;
   /** It takes a cursor, and returns the next one beside its rows. */
   hasCursor?: true;
+  /** Set for the calls of a task with `cache.by` (core/plan/key-stages.ts). */
+  key?: string[];
 }
 
 export type JsonValue = null | boolean | number | string | JsonValue[] | { [key: string]: JsonValue };

@@ -30,8 +30,8 @@ export const savedDirectory = (runId: string, task: string): string => `${jobDir
 export const keptWorkDirectory = (runId: string, task: string): string => `${savedDirectory(runId, task)}/work`;
 export const rejectedDirectory = (runId: string, task: string): string => `${savedDirectory(runId, task)}/rejected`;
 
-/** Attachments are in a task's saved directory, and later in its kept one: the files of its tree, and its journals for the next run. */
-export const attachmentsIn = (directory: string, kind?: 'files' | 'journals'): string =>
+/** Attachments are in a task's saved directory, and later in its kept one: the files of its tree, and its journals or digests of keys for the next run. */
+export const attachmentsIn = (directory: string, kind?: 'files' | 'journals' | 'keys'): string =>
   `${directory}/attachments${kind ? `/${kind}` : ''}`;
 
 export interface SavedWork {

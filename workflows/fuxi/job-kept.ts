@@ -4,6 +4,7 @@ import { workflowInfo } from '@temporalio/workflow';
 import { asWarnings, joinNotes } from '../../services/base/notes.ts';
 import { outputsOf } from '../../services/fuxi/contract.ts';
 import { type OneDestination, publishedOutput, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
+import { stageNameOf } from '../../services/fuxi/core/plan/key-stages.ts';
 import type { FinishedTasks, PlannedTask } from '../../services/fuxi/core/plan/planned-job.ts';
 import type { IndexedOutputs, IndexRequest, TaskToKeep } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { hasShuffle } from '../../services/fuxi/core/reuse/skipping.ts';
@@ -83,7 +84,7 @@ function tasksToMove({ indexed, indexRequest, linkedJob, planned, state }: JobRu
     const task = linkedJob.tasks[name]!;
     if (planned!.tasks[name]!.hasPassed) return false;
     return state.isPublished || linkedJob.trial
-      ? (tablePositionOf(task) >= 0 && !movedToTables.has(name)) || task.batchFiles || publishedOutput(task)?.isTree
+      ? (tablePositionOf(task) >= 0 && !movedToTables.has(name)) || task.batchFiles || task.cacheKey || publishedOutput(task)?.isTree
       : !hasShuffle(task);
   });
 }
@@ -104,6 +105,7 @@ export function withKeptFiles(run: JobRun, planned: Record<string, PlannedTask>)
 export function completeTasks({ planned, state, linkedJob }: JobRun): { complete?: string[] } {
   const complete = Object.entries(state.finishedTasks()).flatMap(([name, { failed = [] }]) => {
     const task = linkedJob.tasks[name]!;
+    if (task.cacheKey) return stageNameOf(name, 'calls');
     // The calls on files are kept with the output, and the files of a tree are published.
     const needsJournals = failed.length > 0 && !task.batchFiles && !publishedOutput(task)?.isTree;
     return planned!.tasks[name]!.skipping?.savedWork && !needsJournals ? name : [];

@@ -64,6 +64,7 @@ export const taskLoadsOf = (run: JobRun, loads = run.state.loads()): TaskLoad[] 
     writer: writerOf(run, task),
     isOfQuery: run.linkedJob.tasks[task]!.program.kind === 'sql',
     ...(Object.hasOwn(run.linkedJob.tasks, `${task}.export`) && { isExported: true as const }),
+    ...(run.linkedJob.tasks[task]!.cacheKey && { isReadByKey: true as const }),
   }));
 
 export const describeLoads = (loads: readonly TaskLoad[]): string =>

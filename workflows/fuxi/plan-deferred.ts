@@ -5,6 +5,7 @@ import { encodeTask } from '../../services/fuxi/core/document/encoding.ts';
 import { shuffleSourcesOf } from '../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { plannedSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { type KeyStepRequest, stageNameOf } from '../../services/fuxi/core/plan/key-stages.ts';
 import { planStep, readsStorage, writtenTablePath } from '../../services/fuxi/core/plan/plan-step.ts';
 import type { TaskPlan } from '../../services/fuxi/core/plan/planned-job.ts';
 import { isSmallOutput, SMALL_BYTES_MAX } from '../../services/fuxi/core/plan/small-tasks.ts';
@@ -44,6 +45,7 @@ export function callTaskPlanner(
   run: JobRun,
   task: Task,
   hints: Parameters<JobActivities['planDeferredTask']>[0]['hints'],
+  keyStep?: KeyStepRequest,
 ): Promise<TaskPlan> {
   const { tasks: planned, kept } = run.planned!;
   const ranIn = (name: string): [string, string] => [name, lastRunOf(planned[name]!.skipping, workflowInfo().runId)];
@@ -52,24 +54,28 @@ export function callTaskPlanner(
     output: run.job.tasks[name]!.output,
     ...planned[name]!,
   }));
-  return planner.executeWithOptions({ summary: `plan ${task.name}: its inputs and instances` }, [
-    {
-      runId: workflowInfo().runId,
-      task: encodeTask(task),
-      deferred: planned[task.name]!,
-      shuffleSources: sources.map(({ name, output, instances, inputBytes }) => ({ name, output, instances, inputBytes })),
-      tables: Object.fromEntries(plannedSourcesOf(task).map((name) => [name, tableOf(run, name)])),
-      secrets: run.secrets,
-      shared: run.sharedFiles,
-      trials: run.job.readsTrials,
-      hints: {
-        isUnsized: task.isUnsized,
-        checks: task.checks,
-        // The check of an export is no task of the document.
-        isFresh: Object.hasOwn(run.linkedJob.tasks, task.name) && isFresh(run.linkedJob, task.name),
-        ...hints,
+  return planner.executeWithOptions(
+    { summary: `plan ${keyStep ? stageNameOf(task.name, keyStep.step) : task.name}: its inputs and instances` },
+    [
+      {
+        runId: workflowInfo().runId,
+        task: encodeTask(task),
+        deferred: planned[task.name]!,
+        shuffleSources: sources.map(({ name, output, instances, inputBytes }) => ({ name, output, instances, inputBytes })),
+        tables: Object.fromEntries(plannedSourcesOf(task).map((name) => [name, tableOf(run, name)])),
+        secrets: run.secrets,
+        shared: run.sharedFiles,
+        trials: run.job.readsTrials,
+        ...(keyStep && { keyStep }),
+        hints: {
+          isUnsized: task.isUnsized,
+          checks: task.checks,
+          // The check of an export is no task of the document.
+          isFresh: Object.hasOwn(run.linkedJob.tasks, task.name) && isFresh(run.linkedJob, task.name),
+          ...hints,
+        },
+        ...(planned[task.name]!.skipping ? { kept: { ...kept!, ranIn: Object.fromEntries((task.needs ?? []).map(ranIn)) } } : {}),
       },
-      ...(planned[task.name]!.skipping ? { kept: { ...kept!, ranIn: Object.fromEntries((task.needs ?? []).map(ranIn)) } } : {}),
-    },
-  ]);
+    ],
+  );
 }

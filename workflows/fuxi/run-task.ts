@@ -13,6 +13,7 @@ import { isLargeExtract, withPublication, withReaders } from './job-connections.
 import { beginMirror, stageMirror } from './job-mirrors.ts';
 import type { JobRun } from './job-run.ts';
 import { hasSmallInput, planDeferred } from './plan-deferred.ts';
+import { runByKey } from './run-by-key.ts';
 import { startInOrder } from './run-tasks.ts';
 import { noteLargeFile, sizeByInput } from './size-task.ts';
 import type { TaskMasters } from './task-masters.ts';
@@ -33,6 +34,8 @@ export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Ta
   let planning = 0;
   const hasUnusedContainers = (): boolean => masters.holdsIdleContainers && !(planning > 0 && masters.hasOnlySpare);
 
+  const runStages = (stages: Task[]): Promise<unknown> => Promise.all(startInOrder(run, stages, (stage) => runTask(run, masters, stage)));
+
   async function planAndRun(task: Task): Promise<void> {
     running.add(task);
     try {
@@ -44,7 +47,8 @@ export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Ta
         run.addPlan(plan);
         stages = plan.stages && run.stagesOf(task.name);
       }
-      await (stages ? Promise.all(startInOrder(run, stages, (stage) => runTask(run, masters, stage))) : runTask(run, masters, task));
+      if (run.planned!.tasks[task.name]!.byKey) await runByKey(run, task, runStages, (change) => (planning += change));
+      else await (stages ? runStages(stages) : runTask(run, masters, task));
       queue.finish(task);
     } catch (error) {
       if (!isCancellation(error)) state.failedTask ??= task.name;

@@ -6,6 +6,7 @@ import { isDivided, type Task } from '../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../services/fuxi/core/document/task-options.ts';
 import { fileSettingsOf, needsFileNodes, workDirectoryOf } from '../../services/fuxi/core/plan/file-settings.ts';
 import { SLICES_MAX } from '../../services/fuxi/core/task-master/slices.ts';
+import { mayLoseInstances } from '../../services/fuxi/core/task-master/task-limits.ts';
 import { FILES_NODE_LABEL, keptWorkDirectory, type SavedWork } from '../../services/fuxi/files-contract.ts';
 import type { JobRun } from './job-run.ts';
 import type { TaskMasterRunnerInput } from './task-master-runner.ts';
@@ -36,6 +37,6 @@ export function withFiles(run: JobRun, task: Task, input: TaskMasterRunnerInput)
     task: { ...input.task, labels: { ...input.task.labels, ...FILES_NODE_LABEL } },
     settings: { ...settings, ...fileSettingsOf(task, planned) },
     ...(isDivided(task) && task.atOnce !== 1 && { slicesMax: Math.floor(SLICES_MAX / sharing) }),
-    ...(task.batchFiles && { failuresAllowed: 0 }),
+    ...(!mayLoseInstances(task) && { failuresAllowed: 0 }),
   };
 }

@@ -78,7 +78,13 @@ export function decideVersion(document: unknown): void {
   const tasks = Object.values<JsonObject | null>(Object((document as JsonObject | null)?.tasks));
   const hasChecksOrTable = tasks.some((task) => task?.checks || (task?.output as JsonObject | null)?.table);
   const hasMirror = tasks.some((task) => (task?.output as JsonObject | null)?.schema);
-  if (patched('one-plan') || (tasks.length > EARLIER_TASKS_MAX && patched('many-tasks')) || (hasMirror && patched('mirrors')))
+  const hasCacheKey = tasks.some((task) => (task?.cache as JsonObject | null)?.by);
+  if (
+    patched('one-plan') ||
+    (tasks.length > EARLIER_TASKS_MAX && patched('many-tasks')) ||
+    (hasMirror && patched('mirrors')) ||
+    (hasCacheKey && patched('cache-keys'))
+  )
     version = 'one-plan';
   else version = (hasChecksOrTable && firstPatched('job-version-7')) || firstPatched('quick-steps', 'one-marker');
 }

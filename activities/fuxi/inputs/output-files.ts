@@ -55,6 +55,9 @@ export async function outputFiles(pangu: PanguClient, runId: string, table: Task
   });
 }
 
+/** Takes the place of the attempt's number in the name of a file that is known to be the winner's. */
+export const FINAL_ATTEMPT = 0;
+
 /** The tables of rejected rows. An instance that has one is never skipped, so all are of this run or of the one that it retries. */
 export async function rejectedFiles(pangu: PanguClient, runId: string, { task, winners }: TaskTable): Promise<OutputFile[]> {
   const newest = new Map<number, OutputFile & { attempt: number }>();
@@ -62,8 +65,8 @@ export async function rejectedFiles(pangu: PanguClient, runId: string, { task, w
     const [instance, attempt] = posix.basename(file.path).split('.').map(Number) as [number, number];
     const winner = winningAttempt(winners, instance);
     // The number of a winner without output files is not recorded.
-    if (file.state === 'closed' && (winner === NO_WINNER ? attempt > (newest.get(instance)?.attempt ?? 0) : attempt === winner))
-      newest.set(instance, { ...file, instance, attempt });
+    const hasWon = winner === NO_WINNER ? attempt > (newest.get(instance)?.attempt ?? 0) : attempt === winner;
+    if (file.state === 'closed' && (hasWon || attempt === FINAL_ATTEMPT)) newest.set(instance, { ...file, instance, attempt });
   }
   return [...newest.values()];
 }

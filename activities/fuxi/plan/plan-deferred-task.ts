@@ -3,6 +3,7 @@ import { joinNotes } from '../../../services/base/notes.ts';
 import { decodeTask, type EncodedTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
+import type { KeyStepRequest } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import type { KeptIndex, KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
@@ -17,6 +18,7 @@ import { examineTask, type Predecessors } from '../reuse/task-key.ts';
 import type { JobSecrets } from '../run/read-rows.ts';
 import type { FuxiServices } from '../services.ts';
 import { withTrials } from '../trials/read-trials.ts';
+import { planKeyStep } from './plan-by-key.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
 import { planTask, type TaskToPlan } from './plan-task.ts';
 
@@ -33,6 +35,8 @@ interface DeferredTask {
   shared?: SharedFiles;
   trials?: Job['readsTrials'];
   hints?: Pick<Task, 'isUnsized' | 'checks'> & Pick<TaskToPlan, 'isFresh' | 'hasPassedInAttempt'>;
+  /** Asks for the next stages of a task with `cache.by`, which is planned already. */
+  keyStep?: KeyStepRequest;
   /** Set if the task may be skipped. */
   kept?: KeptScope & Pick<Predecessors, 'ranIn'>;
 }
@@ -62,12 +66,25 @@ export function createPlanDeferredTask(published: FuxiServices) {
     shared = {},
     trials,
     hints,
+    keyStep,
     kept,
   }: DeferredTask): Promise<TaskPlan> =>
     withHeartbeats(async () => {
       const task: Task = { ...decodeTask(encoded), isUnsized: hints?.isUnsized, checks: hints?.checks };
       const services = withMirroredTables(withTrials(published, trials), runId, task);
       try {
+        if (keyStep) {
+          const [programs, saving] = [await programsOf(services, task, deferred, shared), { ...kept!.saving!, shared }];
+          return await planKeyStep(services, {
+            ...keyStep,
+            runId,
+            task,
+            planned: deferred,
+            programs,
+            saving,
+            earlier: { tables, secrets },
+          });
+        }
         // The records of a hash shuffle are already partitioned for the planned number of readers.
         const isFixed = shuffleSources.some((source) => shuffleBetween(source, task.name) === 'hash');
         const shuffleInstances =

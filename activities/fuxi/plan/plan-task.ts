@@ -60,6 +60,8 @@ export interface TaskToPlan {
   isFresh?: boolean | undefined;
   /** Its inputs, if the caller has found them already. */
   found?: TaskInputs;
+  /** For a stage whose caller has opened its tables, and records their versions. */
+  opened?: Record<string, FoundTable>;
   /** Set if the task has batches of files, and may be skipped. */
   keptCalls?: KeptCalls | undefined;
   /** The tables of the earlier tasks that this one reads, and the job's secrets. */
@@ -75,11 +77,11 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   const directory = taskDirectory(runId, name);
   const found = request.found ?? (await findTaskInputs(services, request.task));
   checkAdmitted(found, request.admitted);
-  const versions = { fingerprints: found.fingerprints, inputs: await storeInputVersions(pangu, runId, found) };
+  const versions = request.opened ? {} : { fingerprints: found.fingerprints, inputs: await storeInputVersions(pangu, runId, found) };
   const passed: TaskPlan = { tasks: { [name]: { ...NO_INPUT, instances: 1, hasPassed: true, ...versions } } };
   // The attempt has run the query without the catalogue's functions.
   if (request.hasPassedInAttempt && isDeepStrictEqual(found.task.program, request.task.program)) return passed;
-  const opened = await openTables(services, request, found);
+  const opened = request.opened ? { task: found.task, tables: request.opened } : await openTables(services, request, found);
   const { input, ...tables } = opened.tables;
   const origin = { ...versions, sourceTypes: sourceTypesOf(found.task, opened.tables, found.definitions) };
   const task = checks ? await withoutPassedChecks(services, opened.task, checks, Object.values(opened.tables)) : opened.task;
@@ -138,7 +140,7 @@ export async function makeDirectories(pangu: PanguClient, runId: string, { name,
     await pangu.mkdir(outputDirectory(runId, name, outputIndex), { recursive: true });
 }
 
-async function openTables(
+export async function openTables(
   services: FuxiServices,
   { runId, earlier }: TaskToPlan,
   found: TaskInputs,

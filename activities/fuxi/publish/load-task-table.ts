@@ -26,6 +26,8 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   isOfQuery?: boolean;
   /** An export reads the task's files after the publication, so these must stay. */
   isExported?: true;
+  /** The task has `cache.by`, so a compaction of its files would make all its keys run again. */
+  isReadByKey?: true;
   /** Load the rows even if the table has them already. */
   isForced?: boolean;
 }
@@ -45,13 +47,13 @@ const WRITER_MIB = 2_048;
 /** Writes the table of a finished task as new files of a SQL table, for `publishJob`. Failures: those of `loadTable`. */
 export async function loadRows(
   services: FuxiServices,
-  { runId, table, writer, isOfQuery = false, isExported, ...load }: TaskLoad,
+  { runId, table, writer, isOfQuery = false, isExported, isReadByKey, ...load }: TaskLoad,
   rows: TableRows,
 ): Promise<BegunLoad> {
   const request = { runId, task: table.task, rows, ...load };
   const bytes = rows.files.reduce((sum, { size }) => sum + size, 0);
   if (!writer || rows.isEmpty) return loadTable(services, request);
-  const mayMove = !table.reused && !isExported;
+  const mayMove = !table.reused && !isExported && (!isReadByKey || replacesAll(load.destination));
   // A task can't be skipped once its table has lost the file. Other loads are soon compacted, and other programs may cost much to repeat.
   if (bytes <= SMALL_BYTES_MAX) return loadTable(services, request, { mayMove: isOfQuery && mayMove && replacesAll(load.destination) });
   const capacity = await findCapacity(services, writer.resources);

@@ -31,7 +31,7 @@ export async function findUnchanged(
   examined: ExaminedTask,
 ): Promise<KeptTask | undefined> {
   for (const kept of earlier)
-    if (changesOf(examined, kept).length === 0) {
+    if (!kept.failed?.length && changesOf(examined, kept).length === 0) {
       const hasObjects = (await keptObjectsVersion(services.ossFiles, kept.files)) !== undefined;
       const outputs = hasObjects ? kept.files.outputs.with(0, null) : kept.files.outputs;
       const instances = await readableInstances(services.pangu, { ...kept, files: { ...kept.files, outputs } });

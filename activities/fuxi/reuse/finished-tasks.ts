@@ -8,7 +8,7 @@ import { posix } from 'node:path';
 import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
 import { jobDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { encodeJob } from '../../../services/fuxi/core/document/encoding.ts';
-import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { type Job, ownerOf } from '../../../services/fuxi/core/document/job.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
@@ -163,12 +163,13 @@ async function dropSavedWork(
 ): Promise<void> {
   const stays = (name: string): boolean => Object.hasOwn(done, name) && !outdated.has(name);
   for (const { path } of await entriesOf(pangu, `${jobDirectory(runId)}/${SAVED_DIRECTORY}`)) {
-    const name = posix.basename(path);
+    const stage = posix.basename(path);
+    const name = Object.hasOwn(job.tasks, stage) ? stage : ownerOf(stage);
     if (stays(name)) continue;
     const goesOn =
       !outdated.has(name) && predecessorsOf(job.tasks[name]!).every(stays) && !(Array.isArray(job.fresh) && isFresh(job, name));
     // The journals for the next run don't say which program has made them.
-    for (const each of goesOn ? [rejectedDirectory(runId, name), attachmentsIn(path, 'journals')] : [path])
+    for (const each of goesOn ? [rejectedDirectory(runId, stage), attachmentsIn(path, 'journals'), attachmentsIn(path, 'keys')] : [path])
       await pangu.rm(each, { recursive: true, force: true, skipTrash: true });
   }
 }

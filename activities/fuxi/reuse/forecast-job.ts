@@ -8,6 +8,7 @@ import { admitJob, admittedPrograms } from '../admit/admit-job.ts';
 import { asJobFailure } from '../failures.ts';
 import { pinImages } from '../plan/pin-images.ts';
 import type { FuxiServices } from '../services.ts';
+import { forecastKeys } from './earlier-keys.ts';
 import { forecastTaskWarnings } from './forecast-warnings.ts';
 import { keptRunsOf, keptScopeOf, readIndexes } from './kept-indexes.ts';
 import { planOrSkip, whyRuns } from './plan-or-skip.ts';
@@ -56,10 +57,11 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
   const { isFresh, examined, waitsFor = [] } = verdict;
   const keptRuns = keptRunsOf(indexes, task.name);
   if (isFresh) return runs(FRESH_RUN);
-  if (keptRuns.length === 0) return runs('runs: no earlier output is kept');
+  const keys = task.cacheKey && examined ? `; ${await forecastKeys(services, keptRuns, task, examined)}` : '';
+  if (keptRuns.length === 0) return runs(`runs: no earlier output is kept${keys}`);
   if (examined) {
     const skippable = { runId, task, examined, keptRuns, isFresh };
-    if (!skipsByInstance(task) || waitsForInput(task)) return runs((await whyRuns(services, skippable))!);
+    if (!skipsByInstance(task) || waitsForInput(task)) return runs(`${await whyRuns(services, skippable)}${keys}`);
     // Only its plan tells how many of its instances are skipped.
     return runs((await planOrSkip(services, skippable)).tasks[task.name]!.skipping!.because!);
   }
@@ -71,7 +73,9 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
     return changesSince(Object.fromEntries(comparable), { ...own, hashes: known });
   });
   if (changes.every((names) => names.length > 0))
-    return runs(`runs again: ${describeChanges(await withFileNames(changes[0]!, keptRuns[0]!.key.versions, own, uploadsIn(services.pangu)))}`);
+    return runs(
+      `runs again: ${describeChanges(await withFileNames(changes[0]!, keptRuns[0]!.key.versions, own, uploadsIn(services.pangu)))}`,
+    );
   if (hasShuffle(task)) return runs(`runs again: it has a shuffle, and comes after ${waitsFor.join(', ')}`);
   const conditions = waitsFor.map((name) =>
     task.needs?.includes(name)
@@ -82,5 +86,6 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
           ? `${name} changes none of its tables`
           : `${name} gives the same output`,
   );
-  return { outcome: 'depends', because: `skipped if ${conditions.join(', and ')}` };
+  const otherwise = task.cacheKey ? '; otherwise its new and changed keys run' : '';
+  return { outcome: 'depends', because: `skipped if ${conditions.join(', and ')}${otherwise}` };
 }

@@ -77,6 +77,7 @@ async function entryOf(
     key: {
       versions: await withUsedFiles(pangu, shared, key.versions, used),
       sourceTypes: key.sourceTypes,
+      byKey: key.byKey,
       ...(instances ? { instances } : {}),
     },
   };

@@ -14,9 +14,11 @@ import { withHeartbeats } from '../../heartbeats.ts';
 import { storeInputVersions } from '../inputs/input-versions.ts';
 import { isRepeatableQuery } from '../inputs/resolve-task.ts';
 import { hiddenFileNotes } from '../inputs/task-inputs.ts';
+import { beginByKey } from '../plan/plan-by-key.ts';
 import { NO_INPUT, planTask, type TaskToPlan } from '../plan/plan-task.ts';
 import { storeIfLarge } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
+import { withComparedInput } from './earlier-keys.ts';
 import { findUnchanged, reuseAll, reuseInstances } from './find-reusable.ts';
 import { findKeptCalls } from './kept-calls.ts';
 import { notesOnTimes, uploadsIn, withFileNames } from './program-hashes.ts';
@@ -34,7 +36,8 @@ export interface SkippableTask extends TaskToPlan {
 const keysPath = (runId: string, { name }: Task): string => `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${name}.keys`;
 
 /** Failures: those of `planTask`. */
-export async function planOrSkip(services: FuxiServices, request: SkippableTask): Promise<TaskPlan> {
+export async function planOrSkip(services: FuxiServices, given: SkippableTask): Promise<TaskPlan> {
+  const request = given.task.cacheKey ? { ...given, examined: withComparedInput(given.examined, given.runId) } : given;
   const { runId, task, examined, isFresh, saving } = request;
   const { found } = examined;
   // An earlier task may have changed a view since the job was planned.
@@ -44,6 +47,8 @@ export async function planOrSkip(services: FuxiServices, request: SkippableTask)
   const keptRuns = request.keptRuns.filter(({ madeBy }) => mayReuse && (!isFresh || madeBy.runId === saving?.continues));
   const kept = await findUnchanged(services, keptRuns, examined);
   if (kept) return { tasks: { [task.name]: await planSkipped(services, runId, task, examined, kept) } };
+  const byKey = task.cacheKey && (await beginByKey(services, request, keptRuns, await whyRuns(services, request)));
+  if (byKey) return { tasks: { [task.name]: byKey } };
 
   const keepsWork = saving && mayReuse && task.cache === true;
   const saved = keepsWork && hasOwnProcess(task.program) ? await takeSavedWork(services.pangu, { ...request, saving }) : undefined;
@@ -99,8 +104,8 @@ export async function planSkipped(
   { found, versions, programs }: ExaminedTask,
   kept: KeptTask,
 ): Promise<PlannedTask> {
-  const { instances: keys, sourceTypes = sourceTypesOf(found.task, found.tables, found.definitions) } = kept.key;
-  const key = { versions, sourceTypes, ...(keys ? { instances: await storeIfLarge(pangu, keysPath(runId, task), keys) } : {}) };
+  const { instances: keys, byKey, sourceTypes = sourceTypesOf(found.task, found.tables, found.definitions) } = kept.key;
+  const key = { versions, sourceTypes, byKey, ...(keys ? { instances: await storeIfLarge(pangu, keysPath(runId, task), keys) } : {}) };
   const reuse = await reuseAll(pangu, runId, task.name, kept, programs);
   // These stay with the kept output, because its key takes the present times.
   const notes = joinNotes(kept, withoutNotes(notesOnTimes(task, kept.key.versions, programs), kept));

@@ -35,7 +35,7 @@ interface Description {
 export interface WorkRequest {
   runId: string;
   task: Task;
-  examined: ExaminedTask;
+  examined: Pick<ExaminedTask, 'versions' | 'programs'>;
   isFresh?: boolean | undefined;
   saving: NonNullable<KeptScope['saving']> & { shared: SharedFiles };
 }

@@ -18,9 +18,14 @@ import { deliverBytes } from '../sql/deliver-result.ts';
 const EXAMPLES_MAX = 10;
 const EXAMPLE_LENGTH_MAX = 200;
 
-interface RejectedRow {
-  name?: string;
+export interface DescribedRow {
+  /** The name of a file, or a key as text. */
+  name?: string | undefined;
+  /** A row of a table, as JSON. */
   row?: string;
+}
+
+interface RejectedRow extends DescribedRow {
   error: string;
 }
 
@@ -44,7 +49,7 @@ export class RejectedRows {
     const allowed = Math.max(rowsMax, Math.floor(share * total));
     if (this.#rows.push({ ...row, error: this.#mask.text(row.error).split('\n', 1)[0]! }) <= allowed) return;
     const what =
-      row.name === undefined
+      row.row !== undefined
         ? `more than ${allowed} of its rows have failed`
         : `more files have failed than the ${allowed} that "mayFail" allows`;
     throw new FuxiError('ProgramFailed', `${what}, such as ${this.#examples().join('\n')}`);

@@ -18,7 +18,7 @@ import type { ProgramOutcome, RunnerServices } from '../runner/runner-services.t
 import { inputsOf, Journal, type RowRange } from './journal.ts';
 import { writeJournalFile } from './journal-file.ts';
 import { type FileRow, fetchRows, rowOfFile, taskPath } from './local-files.ts';
-import { isCausedByRows, RejectedRows } from './rejected-rows.ts';
+import { type DescribedRow, isCausedByRows, RejectedRows } from './rejected-rows.ts';
 import { type OutDirectory, TreeOutput } from './tree-output.ts';
 
 /** Results are saved after a twentieth of the attempt's age, within these limits. */
@@ -46,8 +46,7 @@ export interface Caller {
   call(call: Call): Promise<Pick<SavedCall, 'record' | 'droppedRows'>>;
   /** Adds recorded results to the output. */
   replay(records: readonly Extent[]): Promise<void>;
-  /** A row of a table, as JSON. */
-  describeRow?(row: number, keepsFrom: number): Promise<string>;
+  describeRow?(row: number, keepsFrom: number): Promise<DescribedRow>;
   /** Whether earlier calls have left work that a crash would lose. */
   hasUnfinishedWork?(): Promise<boolean>;
   /** Completes that work. */
@@ -151,9 +150,7 @@ class UnitRun {
 
   async #reject(row: number): Promise<void> {
     const [{ caller, input }, rows] = [this.#context, { from: row, to: row + 1 }];
-    const which = input.fileRows
-      ? { name: input.fileRows.files[row]!.name }
-      : { row: await caller.describeRow!(row, this.#keepsFrom(rows)) };
+    const which = input.fileRows ? { name: input.fileRows.files[row]!.name } : await caller.describeRow!(row, this.#keepsFrom(rows));
     this.#firstRejected ??= rows;
     try {
       this.#rejected.add({ ...which, error: this.#journal.failureOf(rows)!.error }, input.bounds.at(-1));

@@ -9,6 +9,7 @@ import { type FunctionProgram, FuxiError, type OneOutput, outputsOf } from '../c
 import { parseType, TEXT_PATTERNS } from '../core/columns/column-type.ts';
 import { COLUMNS_KEY } from '../core/columns/merge-columns.ts';
 import { encodeValue } from '../core/columns/value-types.ts';
+import type { KeyBatches } from '../core/node/key-batches.ts';
 import { fetchAllRows, readFileRows, seenTaskPath } from '../files/local-files.ts';
 import { runUnits } from '../files/run-units.ts';
 import { TreeOutput } from '../files/tree-output.ts';
@@ -29,6 +30,8 @@ import { seenByProgram } from './start-function.ts';
 
 /** The share of the container's memory for one batch of input. The function's copies of it and its result need several times as much. */
 const BATCH_SHARE = 1 / 16;
+/** A key's size is that of its rows as text, and they take several times as much in memory. */
+const KEY_TEXT_SHARE = BATCH_SHARE / 4;
 /** How long the work that a function has left running may take, unless the task has a timeout. */
 const WAIT_MS_DEFAULT = 60_000;
 /** An instance of a table has at most this many units, since each costs a message and an entry in its journal. */
@@ -120,7 +123,7 @@ export async function prepareCall(context: CallContext, directory: string): Prom
   const cursor = program.hasCursor && (await openCursor(assignment, await services.pangu()));
   if (cursor) request.cursor = cursor.value ?? 'null';
   const hasUnits = assignment.isDivided && (fileRows || inputs.input!.rows > 0);
-  const bounds = hasUnits ? (fileRows?.bounds ?? unitBounds(inputs.input!.rows, program.batchRows!)) : undefined;
+  const bounds = hasUnits ? (fileRows?.bounds ?? unitBounds(inputs.input!, program.batchRows!)) : undefined;
   return { request, inputs, fileRows, bounds, cursor };
 }
 
@@ -130,8 +133,12 @@ async function prepareInputs(
 ): Promise<Record<string, FunctionInput>> {
   const inputs: Record<string, FunctionInput> = {};
   const uncounted = () => ({ program, resources: assignment.resources, counts: { bytesIn: 0, recordsIn: 0 } });
+  const byKey = program.key && {
+    limits: { rows: program.batchRows!, bytes: assignment.resources.memoryMiB * 2 ** 20 * KEY_TEXT_SHARE },
+    needsNames: assignment.narrowing !== undefined,
+  };
   if (planned && open.kind !== 'none')
-    inputs.input = await prepareInput({ ...uncounted(), ...(!assignment.isDivided && { counts }), open, planned, directory });
+    inputs.input = await prepareInput({ ...uncounted(), ...(!assignment.isDivided && { counts }), open, planned, directory, byKey });
   for (const { name, ...source } of await sideSources(namedTablesOf(assignment), services)) {
     mkdirSync(join(directory, `table-${name}`));
     inputs[name] = await prepareInput({ ...uncounted(), ...source, directory: join(directory, `table-${name}`) });
@@ -158,6 +165,7 @@ function requestOf(
     ),
     hasTree: assignment.hasTree === true,
     hasOutput: assignment.output.kind !== 'none',
+    key: program.key,
     hasRate: hasRate(assignment),
     waitMsMax: assignment.timeoutMs ?? WAIT_MS_DEFAULT,
     metadataKey: COLUMNS_KEY,
@@ -165,7 +173,14 @@ function requestOf(
   };
 }
 
-function unitBounds(rows: number, batchRows: number): number[] {
+function unitsOfKeys(keys: KeyBatches): number[] {
+  const bounds = keys.boundsOf(0, keys.count);
+  const batchesInUnit = Math.ceil(bounds.length / UNITS_MAX);
+  return bounds.filter((key, i) => i % batchesInUnit === 0 || key === keys.count);
+}
+
+function unitBounds({ rows, keys }: FunctionInput, batchRows: number): number[] {
+  if (keys) return unitsOfKeys(keys.batches);
   const unitRows = batchRows * Math.ceil(rows / batchRows / UNITS_MAX);
   return Array.from({ length: Math.ceil(rows / unitRows) + 1 }, (_, unit) => Math.min(rows, unit * unitRows));
 }
@@ -177,7 +192,7 @@ function valuesOfCall({ values = {}, valueTypes }: AttemptAssignment): Pick<Call
 }
 
 function batchLimits(
-  { batchRows }: FunctionProgram,
+  { batchRows, key }: FunctionProgram,
   { resources, output }: AttemptAssignment,
   planned: PlannedInput,
   { columns }: FunctionInput,
@@ -186,5 +201,7 @@ function batchLimits(
   // Ranges of bytes don't show whether other instances have rows.
   const mayBeOnlyCall = planned.countsRows ? isFirstOfEmptyInput(planned) : planned.part === 0;
   const callsIfEmpty = mayBeOnlyCall && columns.length > 0 && output.kind !== 'none';
+  // The runner chooses the batches of keys itself.
+  if (key) return { rows: Number.MAX_SAFE_INTEGER, bytes: Number.MAX_SAFE_INTEGER, callsIfEmpty };
   return { rows: batchRows, bytes: Math.floor(resources.memoryMiB * 2 ** 20 * BATCH_SHARE), callsIfEmpty };
 }

@@ -2,6 +2,7 @@
 
 import { basename, join } from 'node:path';
 import { joinExtents } from '../files/journal-file.ts';
+import type { DescribedRow } from '../files/rejected-rows.ts';
 import type { Call, Caller } from '../files/run-units.ts';
 import type { Extent } from '../files-contract.ts';
 import type { CallResult, Segment, Step, StepResult } from './function-messages.ts';
@@ -42,16 +43,36 @@ export class FunctionCaller implements Caller {
   }
 
   async call(call: Call): ReturnType<Caller['call']> {
-    const { offset, length, droppedRows } = await this.#ask({ step: 'call', ...call });
-    return { record: { path: join(this.#options.directory, 'calls'), offset, length }, droppedRows };
+    const [first, ...others] = this.#callsOf(call);
+    const { offset, length, droppedRows } = await this.#ask({ step: 'call', ...first! });
+    const record = { path: join(this.#options.directory, 'calls'), offset, length };
+    for (const other of others) record.length += (await this.#ask({ step: 'call', ...other })).length;
+    return { record, droppedRows };
+  }
+
+  /** With a key, the ranges of `runUnits` count keys, and those of the process rows. */
+  #callsOf(call: Call): Call[] {
+    const bounds = this.#options.inputs.input?.keys?.batches.boundsOf(call.from, call.to);
+    const rangeOf = (to: number, i: number): Call => ({
+      ...call,
+      from: this.#rowOf(bounds![i]!),
+      to: this.#rowOf(to),
+      keepsFrom: this.#rowOf(call.keepsFrom ?? to),
+    });
+    return bounds?.slice(1).map(rangeOf) ?? [call];
+  }
+
+  #rowOf(position: number): number {
+    return this.#options.inputs.input?.keys?.batches.firstRowOf(position) ?? position;
   }
 
   async replay(records: readonly Extent[]): Promise<void> {
     await this.#ask({ step: 'replay', records: joinExtents(records).map((record) => ({ ...record, path: basename(record.path) })) });
   }
 
-  async describeRow(row: number, keepsFrom: number): Promise<string> {
-    return (await this.#ask({ step: 'row', row, keepsFrom })).text;
+  async describeRow(row: number, keepsFrom: number): Promise<DescribedRow> {
+    const { text } = await this.#ask({ step: 'row', row: this.#rowOf(row), keepsFrom: this.#rowOf(keepsFrom) });
+    return { name: this.#options.inputs.input?.keys?.names[row], row: text };
   }
 
   async hasUnfinishedWork(): Promise<boolean> {

@@ -14,6 +14,7 @@ import { runQuery } from '../sql/run-query.ts';
 import { withDatabase } from './attempt-database.ts';
 import type { InputColumn, LocalPiece } from './function-messages.ts';
 import { bytesRead, fetchPieces, type InputPiece, listPieces } from './input-pieces.ts';
+import { type InputKeys, type KeyOptions, MEMBER_ROWS, readKeys } from './keyed-input.ts';
 import { fillInputView, hasUnknownColumns } from './open-input-table.ts';
 import { provideOriginalTypes } from './original-types.ts';
 import type { PlannedInput } from './planned-input.ts';
@@ -24,6 +25,7 @@ export interface FunctionInput {
   rows: number;
   bytes: number;
   pieces: AsyncIterator<LocalPiece> | Iterator<LocalPiece>;
+  keys?: InputKeys | undefined;
 }
 
 export interface InputContext {
@@ -33,6 +35,8 @@ export interface InputContext {
   resources: Resources;
   counts: InputCounts;
   directory: string;
+  /** Set for the main input of a function with a key. */
+  byKey?: KeyOptions | undefined;
 }
 
 /** The types that Arrow and DuckDB read alike from any Parquet file. */
@@ -49,7 +53,7 @@ export async function prepareInput(context: InputContext): Promise<FunctionInput
   if (hasUnknownColumns(planned)) return NO_ROWS;
   if (program.language === 'python') await provideOriginalTypes(planned, directory);
   const columns = planned.plan.table?.columns ?? [];
-  if (program.language === 'python' && planned.isParquet && columns.length > 0 && columns.every(isPlain)) {
+  if (program.language === 'python' && planned.isParquet && !context.byKey && columns.length > 0 && columns.every(isPlain)) {
     const pieces = await listPieces(planned, directory);
     if (!pieces.some(({ footer }) => hasCaseCollision(footer.columns)))
       return {
@@ -72,22 +76,23 @@ async function* localPieces(pieces: readonly InputPiece[], counts: InputCounts, 
   }
 }
 
-async function convertInput({ program, open, planned, resources, counts, directory }: InputContext): Promise<FunctionInput> {
+async function convertInput({ program, open, planned, resources, counts, directory, byKey }: InputContext): Promise<FunctionInput> {
   const [file, sources] = ['input', join(directory, 'sources')];
   const path = join(directory, file);
   await mkdir(sources);
   const input = await withDatabase(resources, directory, async (connection): Promise<FunctionInput> => {
     if (!(await fillInputView(connection, { open, planned }, counts, sources))) return NO_ROWS;
-    const described = await describeRows(connection, 'input');
+    const [keys, table] = byKey ? [await readKeys(connection, byKey), MEMBER_ROWS] : [undefined, 'input'];
+    const described = await describeRows(connection, table);
     const refusal = refusedColumn(described, program);
     if (refusal) throw new FuxiError('InvalidJob', refusal);
     const columns = described.map(({ name, type }) => ({ name, type: parseType(type) }));
     const writeLines = async (): Promise<number> =>
-      Number((await runQuery(connection, `copy (${encodedRowsSql('input', columns)}) to ${quoted(path)} (format json)`))[0]![0]);
+      Number((await runQuery(connection, `copy (${encodedRowsSql(table, columns)}) to ${quoted(path)} (format json)`))[0]![0]);
     const shape = { columns, rowBytes: counts.recordsIn && counts.bytesIn / counts.recordsIn };
-    const rows = program.language === 'python' ? await writeTable(connection, 'input', shape, path) : await writeLines();
+    const rows = program.language === 'python' ? await writeTable(connection, table, shape, path) : await writeLines();
     counts.recordsIn = rows;
-    return { columns, rows, bytes: counts.bytesIn, pieces: [{ file, source: 'the input', skip: 0, rows }].values() };
+    return { columns, rows, keys, bytes: counts.bytesIn, pieces: [{ file, source: 'the input', skip: 0, rows }].values() };
   });
   await rm(sources, { recursive: true });
   return input;

@@ -33,6 +33,8 @@ export interface CallRequest {
   /** The process answers at once, and then takes steps. */
   hasSteps?: true;
   hasOutput: boolean;
+  /** The columns of `cache.by`, which each returned row shares with a row of its batch. */
+  key?: string[] | undefined;
   /** The process asks for its `turn` before each call. */
   hasRate?: boolean;
   /** The call runs under pdb or Node's inspector. */

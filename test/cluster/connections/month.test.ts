@@ -46,6 +46,11 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     [run, run, row, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, run],
     [{ ...row, ago: 1 }, { kind: 'repair' }, { kind: 'failCheck' }, { kind: 'retry' }],
   ],
+  'a function with a key follows corrected files, a promotion, an undo and a retry': [
+    { reads: 'files', mode: 'partition', sides: ['inside'], hasCacheKey: true, hasChecks: true },
+    [run, row, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, run],
+    [{ kind: 'row', id: 1, ago: 1 }, { kind: 'repair' }, { kind: 'failCheck' }, { kind: 'retry' }, run],
+  ],
   'a retried export does not overwrite a later one': [
     { reads: 'database', mode: 'key', sides: ['outside'] },
     [run, row, { kind: 'failExport' }],

@@ -56,7 +56,11 @@ function plainDocumentOf(job: JobDefinition) {
   const { from, ...input } = inputOf(job);
   const checks = shape.hasChecks && { checks: { notNull: ['v'] } };
   const sql = `select ${select.join(', ')} from (${from})`;
-  const files = { ...(shape.hasFunction && { 'changes.mjs': CHANGES }), ...(shape.isModel && { [`models/${taskOf(job)}.sql`]: sql }) };
+  const files = {
+    ...(shape.hasFunction && { 'changes.mjs': CHANGES }),
+    ...(shape.hasCacheKey && { 'same.mjs': 'export const same = (rows) => rows;' }),
+    ...(shape.isModel && { [`models/${taskOf(job)}.sql`]: sql }),
+  };
   return {
     name: nameOf(job),
     ...(shape.isRenamed && { renamedFrom: `first_${nameOf(job)}` }),
@@ -73,6 +77,9 @@ function plainDocumentOf(job: JobDefinition) {
         mirror: { input: { connection: CONNECTION, tables: [`${id}.source`, `${id}.shown`] }, output: { schema: id } },
       }),
       ...(shape.hasScript && { script: scriptOf(job) }),
+      ...(shape.hasCacheKey && {
+        keyed: { run: { typescript: 'same.mjs#same' }, input: `/${id}/{date}.csv`, batches: 3, cache: { by: ['id'] } },
+      }),
       [taskOf(job)]: {
         ...input,
         ...checks,
@@ -102,12 +109,13 @@ const CHANGES = `export const changes = ({ source, cursor }) => ({
 
 const viewOf = (id: string) => ({ connection: CONNECTION, table: `${id}.shown` });
 
-function inputOf({ id, shape: { reads, hasScript, hasFunction, hasMirror }, upstream }: JobDefinition) {
+function inputOf({ id, shape: { reads, hasScript, hasFunction, hasMirror, hasCacheKey }, upstream }: JobDefinition) {
   // Only the table is read by its changes, so the values come from there.
   if (hasMirror)
     return { from: `select shown.* exclude (updated_at) replace (source.v as v) from ${id}.shown join ${id}.source using (id)` };
   if (hasFunction) return { from: 'select columns(* exclude (updated_at))::int from "changes"' };
   if (hasScript) return { from: 'select id::int as id, v::int as v from script' };
+  if (hasCacheKey) return { from: 'select id::int as id, v::int as v from keyed' };
   if (reads === 'files') return { from: `select id::int as id, v::int as v from '/${id}/{date}.csv'` };
   const day = upstream?.shape.mode === 'partition' ? "where day = '{date}'" : '';
   if (upstream) return { from: `select id, sum(v)::int as v from ${upstream.id} ${day} group by id` };

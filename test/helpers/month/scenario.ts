@@ -14,6 +14,8 @@ export interface JobShape {
   exportsIds?: boolean;
   /** A command with fixed paths reads the day's file. */
   hasScript?: boolean;
+  /** The day's file passes through a function with `cache.by`. */
+  hasCacheKey?: boolean;
   /** A function with a `cursor` finds the changes, in place of `since`. */
   hasFunction?: boolean;
   /** A mirror copies the view and its table, and the job's query reads the copies. */
@@ -94,7 +96,9 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
   const [hasChecks, hasAfter] = [random.int(2) === 0, isFed && random.int(3) > 0];
   const hasMirror = reads === 'database' && !pipeline && random.int(3) > 0;
   const [isModel, isRenamed] = [!pipeline && sides.includes('inside') && random.int(2) === 0, !pipeline && random.int(3) === 0];
-  return { reads, mode, isModel, isRenamed, hasMirror, sides, exportsIds, hasScript, hasFunction, isLarge, pipeline, hasChecks, hasAfter };
+  const hasCacheKey = reads === 'files' && !pipeline && !hasScript && random.int(3) > 0;
+  const programs = { hasMirror, hasScript, hasFunction, hasCacheKey };
+  return { reads, mode, isModel, isRenamed, sides, exportsIds, ...programs, isLarge, pipeline, hasChecks, hasAfter };
 }
 
 /** Independent events would seldom meet: a retry needs a failure, and a restore needs a change. */

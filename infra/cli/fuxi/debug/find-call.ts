@@ -5,6 +5,8 @@ import { hasCode, messageOf } from '../../../../services/base/errors.ts';
 import { shellWord } from '../../../../services/base/shell-words.ts';
 import { TUBO_SERVICE } from '../../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
+import { ownerOf } from '../../../../services/fuxi/core/document/job.ts';
+import { stageNameOf } from '../../../../services/fuxi/core/plan/key-stages.ts';
 import { type FailedCall, failedCallsService } from '../../../../services/fuxi/debug-contract.ts';
 import type { ServiceClient } from '../../../../services/kuafu/contract.ts';
 import type { ClusterConnection } from '../../../connect/cluster.ts';
@@ -19,6 +21,8 @@ export interface DebuggedTask extends PreparedJob {
   id: string;
   runId: string;
   task: string;
+  /** The task, or its stage that calls the function. */
+  stage: string;
   instance: number | undefined;
 }
 
@@ -27,14 +31,16 @@ export const adviseNewRun = (id: string): string => `debug a newer run, or start
 export const failedCallsOf = ({ cluster, kuafu }: ClusterConnection, node: string): ServiceClient<typeof failedCallsService> =>
   kuafu.service(failedCallsService, `nuwa://${cluster.name}/${TUBO_SERVICE}/${node}`);
 
-export async function findTask(client: Client, id: string, task: string, instance: number | undefined): Promise<DebuggedTask> {
+export async function findTask(client: Client, id: string, given: string, instance: number | undefined): Promise<DebuggedTask> {
   const run = await requireJob(client, id);
   const document = await jobDocumentOf(client, run);
   const parsed = parseJob(document);
   if (!parsed.ok) throw new Error(`the document of ${id} has mistakes; see them with: feitian job status ${shellWord(id)}`);
   const { tasks, order } = parsed.job;
+  const task = given === stageNameOf(ownerOf(given), 'calls') ? ownerOf(given) : given;
   if (!Object.hasOwn(tasks, task)) throw new UsageError(`${id} has no task "${task}"; its tasks are ${order.join(', ')}`);
-  const { program, gang } = tasks[task]!;
+  const { program, gang, cacheKey } = tasks[task]!;
+  const stage = cacheKey ? stageNameOf(task, 'calls') : task;
   const seeLogs = `see what it has printed with: feitian job logs ${shellWord(id)} --task ${shellWord(task)}`;
   if (program.kind !== 'function')
     throw new Error(
@@ -44,14 +50,14 @@ export async function findTask(client: Client, id: string, task: string, instanc
   const result = run.status.name === 'FAILED' ? client.workflow.getHandle(id, run.runId).result() : undefined;
   const { call } = (await result?.then(() => undefined, explainFailure)) ?? {};
   const source = run.memo?.source as JobSource | undefined;
-  return { id, runId: run.runId, task, instance: instance ?? (call?.task === task ? call.instance : undefined), document, source };
+  return { id, runId: run.runId, task, stage, instance: instance ?? (call?.task === stage ? call.instance : undefined), document, source };
 }
 
-export async function findCall(connection: ClusterConnection, { id, runId, task, instance }: DebuggedTask): Promise<FailedCall> {
+export async function findCall(connection: ClusterConnection, { id, runId, task, stage, instance }: DebuggedTask): Promise<FailedCall> {
   const silent: string[] = [];
   const ask = async (node: string): Promise<FailedCall | undefined> => {
     try {
-      return (await failedCallsOf(connection, node).find({ runId, task, instance })).call;
+      return (await failedCallsOf(connection, node).find({ runId, task: stage, instance })).call;
     } catch (error) {
       if (hasCode(error, 'PermissionDenied')) throw error;
       silent.push(`${node} (${messageOf(error)})`);

@@ -13,6 +13,7 @@ import { modelsSchema } from './models.ts';
 import { optional } from './optional.ts';
 import { RUN_FIELDS, timeSchema } from './run-fields.ts';
 import {
+  cacheSchema,
   checksSchema,
   envSchema,
   filesSchema,
@@ -126,8 +127,8 @@ const taskFields = z.strictObject({
   timeout: optional(timeSchema, 'Such as `90s` or `30m`: an attempt that runs longer is killed, and counts as failed.'),
   grace: optional(timeSchema, "The time from SIGTERM to SIGKILL when an attempt is stopped, up to `5m`. Default: '10s'"),
   cache: optional(
-    z.boolean(),
-    'Whether the task is skipped if its program and inputs are unchanged. Default: true for SQL without the clock or random numbers, and with `network: false`',
+    cacheSchema,
+    'Whether the task is skipped if its program and inputs are unchanged. With `by`, a function gets only the rows of new and changed keys. Default: true for SQL without the clock or random numbers, and with `network: false`',
   ),
   env: optional(envSchema, 'Environment variables of the program.'),
   secrets: optional(secretsSchema, 'Secrets that become environment variables: a list of names, or names by variable.'),

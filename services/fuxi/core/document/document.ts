@@ -55,8 +55,8 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
   if (job.period && hasVaguePeriod(document, date)) job.hasVaguePeriod = true;
   const variables = variablesOf(values);
   const { FEITIAN_DATE: _date, FEITIAN_HOUR: _hour, ...undated } = variables;
-  // A program that could read the date would have to process all its files again each day.
-  for (const task of Object.values(job.tasks)) task.variables = task.batchFiles && task.cache ? undated : variables;
+  // A program that could read the date would have to process all its files or keys again each day.
+  for (const task of Object.values(job.tasks)) task.variables = (task.batchFiles && task.cache) || task.cacheKey ? undated : variables;
   if (!after) return { ok: true, job };
   const ambiguousIndex = schedule && isSeveralTimesADay(schedule.cron) ? after.jobs.findIndex((each) => !each.includes('@')) : -1;
   if (ambiguousIndex >= 0) {

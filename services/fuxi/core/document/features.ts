@@ -90,6 +90,7 @@ export const TASK = {
   undivided: feature('`instances` or `gang`', ({ task }) => !isDivided(task)),
   failures: feature('`mayFail`', ({ task }) => task.mayFail, 'mayFail'),
   input: feature('input', ({ task }) => task.inputs.input),
+  table: feature('table as `input`', ({ task }) => task.inputs.input?.kind === 'table'),
   manyCalls: feature(
     '`batches` or the format `file`',
     ({ task: { isBatched, inputs } }) => isBatched || (inputs.input?.kind === 'files' && inputs.input.format.kind === 'file'),

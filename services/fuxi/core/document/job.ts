@@ -166,6 +166,8 @@ export interface Task {
   libraries?: LibraryRequest;
   /** Whether the task may be skipped if its program and inputs are unchanged. @default only if that is known to be safe */
   cache?: boolean;
+  /** The columns of `cache.by`: only the rows of new and changed keys reach the function. */
+  cacheKey?: string[];
 }
 
 export interface Job {

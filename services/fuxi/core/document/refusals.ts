@@ -100,6 +100,13 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
     [fields('mayFail'), TASK.shuffleOut, "can't be combined with a shuffle, whose readers need every instance"],
     [[TASK.failures], both(field('input.files'), both(no(field('batches')), no(field('forEach')))), 'needs "batches" to leave out single files'],
 
+    [fields('cache.by'), no(PROGRAM.function), 'is for functions; use "cache: true"'],
+    [fields('cache.by'), both(PROGRAM.function, no(field('batches'))), 'needs "batches"'],
+    [fields('cache.by'), both(field('batches'), TASK.undivided), 'divides keys by time, so leave out "instances" and "gang"; "atOnce" limits the containers'],
+    [fields('cache.by'), both(field('batches'), no(TASK.table)), 'needs a table as the "input"; with "files", "cache: true" skips each unchanged file'],
+    [fields('cache.by'), field('output.files'), 'is for a function that gives a table, and not "files"'],
+    [fields('cache.by'), TASK.shuffleOut, "can't be combined with a shuffle as the output"],
+
     [fields('cursor'), no(PROGRAM.function), 'is for functions; for a database, use "since" in the "input"'],
     [fields('forEach', 'batches', 'gang', 'cache', 'when'), field('cursor'), 'can\'t be combined with "cursor", which needs one call in each run'],
     [[TASK.severalInstances], field('cursor'), 'must be 1 with "cursor"'],

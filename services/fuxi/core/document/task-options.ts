@@ -23,6 +23,7 @@ type TaskOptions = Pick<
   | 'isResult'
   | 'atOnce'
   | 'cache'
+  | 'cacheKey'
   | 'mayFail'
   | 'timeoutMs'
   | 'graceMs'
@@ -37,7 +38,7 @@ const GRACE_MINUTES_MAX = 5;
 
 /** Fields that the document leaves out are absent, so that the jobs of older documents keep their signatures. */
 export function taskOptionsOf(document: UsableDocument, spec: TaskSpec, program: Program, at: string, refuse: ReportProblem): TaskOptions {
-  const { types, env, secrets, bind, forEach, needs, when, atOnce, mayFail, timeout, retry } = spec;
+  const { types, env, secrets, bind, forEach, needs, when, atOnce, mayFail, timeout, retry, cache } = spec;
   const options = {
     types,
     env,
@@ -51,7 +52,8 @@ export function taskOptionsOf(document: UsableDocument, spec: TaskSpec, program:
     when,
     isResult: spec.result || undefined,
     atOnce,
-    cache: spec.cache,
+    cache: typeof cache === 'object' || cache,
+    cacheKey: typeof cache === 'object' ? cache.by : undefined,
     mayFail,
     timeoutMs: timeout === undefined ? undefined : parseMs(timeout),
     graceMs: spec.grace === undefined ? undefined : parseMs(spec.grace),

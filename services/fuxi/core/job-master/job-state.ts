@@ -209,6 +209,10 @@ export class JobState {
       this.startNotes = [...this.startNotes, `reused from the failed run: ${names.join(', ')}`];
   }
 
+  outcomeOf(task: string): TaskOutcome {
+    return { winners: this.winners(task), ...this.#outcomes.get(task) };
+  }
+
   reportOf(task: string): AttemptReport {
     return this.#outcomes.get(task)?.report ?? {};
   }
@@ -339,7 +343,11 @@ export class JobState {
     const outcomes = [...this.#outcomes].map(([task, { failed = [], report }]) =>
       notesAbout(
         task,
-        joinNotes(report, describeFailures(failed, this.winners(task).instances), describeRejected(this.#job.tasks[task]!, failed)),
+        joinNotes(
+          report,
+          describeFailures(failed, this.winners(task).instances),
+          describeRejected(this.#declaredJob.tasks[task] ?? this.#job.tasks[task]!, failed),
+        ),
       ),
     );
     const restarts = [...new Set(this.conflicts)].map((conflict) => `${conflict}, so the job has started again`);

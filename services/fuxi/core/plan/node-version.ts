@@ -7,12 +7,13 @@ import { hasLabels } from '../pool/shapes.ts';
 import { stampIn } from '../reuse/file-order.ts';
 import { isPythonFunction } from '../reuse/task-definition.ts';
 
-/** Older nodes ignore the original types of Python's tables, `at`, the order of files and the spelling of numbers, and pull no images. */
+/** Older nodes ignore the original types of Python's tables, `at`, `cache.by`, the order of files and the spelling of numbers, and pull no images. */
 export const needsNewNodes = ({ tasks }: Job): boolean =>
   Object.values(tasks).some(
     (task) =>
       isPythonFunction(task.program) ||
       task.fixedPaths ||
+      task.cacheKey ||
       stampIn(task.package ?? task.programs) ||
       needsExactValues(task) ||
       (task.image && hasLabels(task.labels ?? {}, NODE_LABEL_0_4)),

@@ -55,6 +55,8 @@ export interface PlannedTask extends InstanceInputs, Notes {
   isDeferred?: true;
   /** Set if the workflow can plan the deferred task from the table of this one (plan-step.ts). Its directories exist already. */
   stepAfter?: string;
+  /** Set for a task with `cache.by` until its last stage is planned: the Pangu path of the inputs that its stages read. */
+  byKey?: string;
   instanceValues?: BatchRequest['instanceValues'];
   inputRights?: BatchRequest['inputRights'];
   valueTypes?: BatchRequest['valueTypes'];

@@ -78,6 +78,8 @@ export interface TaskKey {
   instances?: string[] | string;
   /** Follows from `versions`. It is kept because a skipped task does not open its files. */
   sourceTypes?: SourceTypes | undefined;
+  /** With `cache.by`: hashes of the calls' definition, the input's columns and the files of digests, and the input's names in `versions`. */
+  byKey?: { calls: string; columns: string; digests: string; inputNames: string[] } | undefined;
 }
 
 /** Its notes, such as what was guessed about its input, hold for a skipped task too. */
@@ -117,7 +119,7 @@ export interface Skipping extends Notes {
   /** Absent while the task is deferred, and if an input has no version. Its output is kept under this key. */
   key?: TaskKey;
   reuse?: Reuse;
-  /** Set if it takes single calls from an earlier run. `directories` are the kept ones with their output files. */
+  /** Set if it takes single calls or keys from an earlier run. `directories` are the kept ones with their output files. */
   calls?: Pick<TaskOutcome, 'used'> & { files: number; directories: string[] };
   /** With `cache`, what the task has finished outlasts a failure of its run. `found`: an earlier run has left some. */
   savedWork?: 'none' | 'found';

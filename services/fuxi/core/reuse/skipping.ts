@@ -57,6 +57,7 @@ export function shuffleGroupOf({ tasks, order }: Job, name: string): string[] {
 /** Whether each file, or each value of `forEach`, has its own instance, which is skipped by itself. A query can't depend on its instance's number. */
 export const skipsByInstance = (task: Task): boolean =>
   !task.gang &&
+  !task.cacheKey &&
   !hasShuffle(task) &&
   task.instances === 'auto' &&
   (task.cache === true || (task.program.kind === 'sql' && Boolean(task.forEach)));

@@ -17,6 +17,9 @@ export function concurrencyOf(atOnce: number | undefined, shards: number): { sha
 export const failuresAllowed = (mayFail: number | string | undefined, instances: number): number =>
   typeof mayFail === 'string' ? Math.floor((Number.parseFloat(mayFail) * instances) / 100 + 1e-9) : (mayFail ?? 0);
 
+/** Whether `mayFail` covers whole instances too. The next run could not tell which files or keys these had. */
+export const mayLoseInstances = ({ batchFiles, cacheKey }: Task): boolean => !batchFiles && !cacheKey;
+
 export const tooManyFailures = (allowed: number): string => `more instances have failed than the ${allowed} that "mayFail" allows`;
 
 /** Only this many failures of a task keep their message, so that the job's result fits a payload. */
@@ -50,8 +53,8 @@ const rejectedIn = (failed: readonly FailedInstance[]): number => failed.reduce(
 const examplesOf = (failed: readonly FailedInstance[]): string[] =>
   failed.flatMap(({ rejected }) => rejected?.examples ?? []).slice(0, SHOWN_MAX);
 
-const describeCount = ({ inputs }: Task, failed: readonly FailedInstance[]): string =>
-  quantity(rejectedIn(failed), inputs.input?.kind === 'table' ? 'row' : 'file');
+const describeCount = ({ inputs, cacheKey }: Task, failed: readonly FailedInstance[]): string =>
+  quantity(rejectedIn(failed), cacheKey ? 'key' : inputs.input?.kind === 'table' ? 'row' : 'file');
 
 export function describeRejected(task: Task, failed: readonly FailedInstance[]): Notes {
   if (rejectedIn(failed) === 0) return {};
@@ -63,7 +66,7 @@ export function describeRejected(task: Task, failed: readonly FailedInstance[]):
   );
 }
 
-/** `mayFail` counts rejected rows. For inputs other than `files`, it also allows that many instances to lose any number of theirs. */
+/** `mayFail` counts rejected rows. Without `files` or `cache.by`, it also allows that many instances to lose any number of theirs. */
 export function whyTooManyRejected(
   task: Task,
   failed: readonly FailedInstance[],
@@ -71,7 +74,7 @@ export function whyTooManyRejected(
 ): string | undefined {
   const [count, allowed] = [rejectedIn(failed), failuresAllowed(task.mayFail, recordsIn)];
   if (count === 0 || (count <= allowed && failed.every(({ rejected }) => rejected))) return undefined;
-  if (!task.batchFiles && failed.length <= failuresAllowed(task.mayFail, instances)) return undefined;
+  if (mayLoseInstances(task) && failed.length <= failuresAllowed(task.mayFail, instances)) return undefined;
   if (count <= allowed) return tooManyFailures(failuresAllowed(task.mayFail, instances));
   return [`${describeCount(task, failed)} failed, but "mayFail" allows ${allowed}`, ...examplesOf(failed)].join('\n');
 }

@@ -12,6 +12,7 @@ import { watchReturn } from './continuations.mjs';
 import { Cursor } from './cursor.mjs';
 import { textPatterns } from './encode.mjs';
 import { describe, Refusal, withSyntaxLocation } from './failures.mjs';
+import { KeyCheck } from './keys.mjs';
 import { LateRows, PENDING_WARNING } from './late-rows.mjs';
 import { findTsconfig, hasTypeScript, isTypeScript, registerLoader } from './loader.mjs';
 import { hasUnfinishedWork, startTracking, trackCall } from './pending-work.mjs';
@@ -180,8 +181,9 @@ class Attempt {
   }
 
   async call({ files, out, isRecorded, ...range }) {
-    const { directory, input, hasOutput, hasSteps, waitMsMax } = this.#request;
+    const { directory, input, hasOutput, hasSteps, waitMsMax, key } = this.#request;
     const recorder = hasOutput && isRecorded && new Recorder(this.#writer, join(directory, 'calls'));
+    const check = key && new KeyCheck(recorder || this.#writer, key);
     const rowsOf = (result) => (this.#cursor ? this.#cursor.rowsOf(result) : result);
     const warn = () => hasOutput && this.#warnings.add(PENDING_WARNING);
     if (out) process.env.FEITIAN_OUT = this.#values.out = out;
@@ -195,7 +197,7 @@ class Attempt {
       if (this.#request.hasRate) await awaitTurn();
       const late = new LateRows();
       await trackCall(async (tracked) => {
-        const pending = takeRows ? call(takeRows(), this.#values) : call(this.#values);
+        const pending = takeRows ? call(check ? check.expect(takeRows()) : takeRows(), this.#values) : call(this.#values);
         watchReturn(tracked, pending);
         const result = await pending;
         const rows = this.#cursor ? result?.rows : result;
@@ -205,7 +207,7 @@ class Attempt {
           watchCallbacks(tracked.startMs, warn);
         }
         await nextTurn(); // Work that needs no I/O is complete by then, so the rows don't depend on the order of microtasks.
-        await collect(rowsOf(result), recorder || this.#writer, late);
+        await collect(rowsOf(result), check || recorder || this.#writer, late);
         watchCallbacks(tracked.startMs, warn);
       });
       if (hasOutput) for (const warning of await late.wait(waitMsMax)) this.#warnings.add(warning);

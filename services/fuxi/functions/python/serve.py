@@ -30,6 +30,7 @@ from .values import decode_values
 try:
     from . import arrays
     from .columns import scalar
+    from .keys import KeyCheck
     from .reader import TableReader, row_as_json
     from .recorder import Recorder, replay
     from .writer import TableWriter
@@ -210,8 +211,10 @@ class Server:
         for arguments in calls:
             if self._request.get('hasRate'):
                 self._channel.await_turn()
+            key = self._request.get('key')
+            collector = KeyCheck(writer, key, *arguments) if key else writer
             try:
-                self._collect(self._callee.function(*arguments, **self._values), writer)
+                self._collect(self._callee.function(*arguments, **self._values), collector)
             except SystemExit as error:
                 # It ends only this call, so that no batch is left out.
                 if not is_success(error) or os.getpid() != self._pid:

@@ -1,6 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
+import { matchesFilter } from '../../core/node/attempt-filter.ts';
 import { byRelevance } from '../../core/node/attempt-order.ts';
 import type { tuboService } from '../../tubo-contract.ts';
 import { type AttemptRow, type AttemptTable, logFile, logName } from '../attempt-table.ts';
@@ -18,7 +19,7 @@ export function createAttempts(
 ): ServiceHandlers<typeof tuboService>['attempts'] {
   return async ({ runId, task, instance, limit = ATTEMPTS_MAX }, { caller }) => {
     if (!mayRead(caller, runId)) return { attempts: [] };
-    const isWanted = (row: AttemptRow): boolean => row.task === (task ?? row.task) && row.instance === (instance ?? row.instance);
+    const isWanted = (row: AttemptRow): boolean => matchesFilter(row, { task, instance });
     const all = runId === undefined ? table.running().filter(isWanted) : await table.list(runId, isWanted);
     const { rows, omittedLogs } = await mostRelevant(all, Math.min(limit, ATTEMPTS_MAX), logsDirectory);
     const attempts = await Promise.all(

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { pause } from '../../../base/pause.ts';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
+import { matchesFilter } from '../../core/node/attempt-filter.ts';
 import { type LogCursor, type LogPiece, OPEN_LOGS_MAX, type TailRequest } from '../../log-contract.ts';
 import type { tuboService } from '../../tubo-contract.ts';
 import { type AttemptTable, logFile } from '../attempt-table.ts';
@@ -84,7 +85,7 @@ function withNewAttempts(
   const open = new Map(from.open.map((log) => [keyOf(log), log]));
   let { newestMs } = from;
   for (const row of rows) {
-    const isWanted = row.task === (task ?? row.task) && row.instance === (instance ?? row.instance);
+    const isWanted = matchesFilter(row, { task, instance });
     if (!isWanted || row.startedAtMs <= from.knownUntilMs || open.has(keyOf(row))) continue;
     open.set(keyOf(row), { task: row.task, instance: row.instance, attempt: row.attempt, part: 0, offset: 0 });
     newestMs = Math.max(newestMs, row.startedAtMs);

@@ -1,0 +1,94 @@
+/** Finds the earlier run from which a task with `cache.by` takes the output of its unchanged keys (core/plan/key-stages.ts). */
+
+import { heartbeat } from '@temporalio/activity';
+import { vectorAt } from '../../../services/base/deletion-vectors.ts';
+import { mapInParallel } from '../../../services/base/in-parallel.ts';
+import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
+import { tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { callsStage } from '../../../services/fuxi/core/plan/key-stages.ts';
+import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { DEFINITION, definitionOf } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import { attachmentsIn } from '../../../services/fuxi/files-contract.ts';
+import { entriesOf } from '../../../services/pangu/client.ts';
+import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { hashOf } from '../hash.ts';
+import { type ListedFile, LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
+import { hasReplicas } from '../inputs/has-replicas.ts';
+import { findKeptFiles } from '../inputs/output-files.ts';
+import type { FuxiServices } from '../services.ts';
+import { FILES } from './program-hashes.ts';
+import { changesOf, type ExaminedTask, ownInputNames } from './task-key.ts';
+
+export interface EarlierKeys {
+  table: ListedFile[];
+  digests: ListedFile[];
+  used: UsedFiles | undefined;
+}
+
+/** Hashes the definition of the calls, which leaves out where the rows come from and where they go. */
+export const callsHashOf = (task: Task): string => hashOf(definitionOf(callsStage(task, task.cacheKey!, 0), false));
+
+export const digestsIn = (pangu: PanguClient, directory: string): Promise<ListedFile[]> =>
+  entriesOf(pangu, attachmentsIn(directory, 'keys'));
+
+export const digestsHashOf = (files: readonly ListedFile[]): string => hashOf(files.map(({ version }) => version));
+
+/** The rows of the main input are compared one by one, so it needs no version. */
+export function withComparedInput(examined: ExaminedTask, runId: string): ExaminedTask {
+  const own = examined.unversioned.filter((name) => ownInputNames(examined.found.task).includes(name));
+  return {
+    ...examined,
+    versions: { ...examined.versions, ...Object.fromEntries(own.map((name) => [name, runId])) },
+    unversioned: examined.unversioned.filter((name) => !own.includes(name)),
+  };
+}
+
+/** The earlier runs that differ at most in their main input and their destinations. */
+export function withSameCalls(keptRuns: readonly KeptTask[], task: Task, examined: ExaminedTask): KeptTask[] {
+  const [calls, own] = [callsHashOf(task), [DEFINITION, ...ownInputNames(task)]];
+  return keptRuns.filter((kept) => {
+    const { byKey } = kept.key;
+    return byKey?.calls === calls && changesOf(examined, kept).every((name) => own.includes(name) || byKey.inputNames.includes(name));
+  });
+}
+
+/** The first of these runs whose table and digests are whole. */
+export async function findEarlierKeys(
+  pangu: PanguClient,
+  runs: readonly KeptTask[],
+  { programs }: ExaminedTask,
+): Promise<EarlierKeys | undefined> {
+  for (const { files, key, counts } of runs) {
+    const found = await findKeptFiles(pangu, files, files.outputs.length - 1);
+    const table = [...found.values()].filter((file) => file !== null);
+    const digests = await digestsIn(pangu, files.directories[0]!);
+    if (found.size < counts.instances || digestsHashOf(digests) !== key.byKey!.digests) continue;
+    const readable = await mapInParallel(
+      [...table, ...digests],
+      LOCATE_CONCURRENCY,
+      async ({ path, size }) => size === 0 || hasReplicas(pangu, path),
+    );
+    if (readable.every(Boolean)) return { table, digests, used: programs.files.usedBy(key.versions[FILES]) };
+  }
+  return undefined;
+}
+
+/** For `job plan`: which rows would reach the function. Only a run can tell how many keys have changed. */
+export async function forecastKeys(
+  { sql }: FuxiServices,
+  keptRuns: readonly KeptTask[],
+  task: Task,
+  examined: ExaminedTask,
+): Promise<string> {
+  const { found, sources, unversioned } = withComparedInput(examined, '');
+  if (unversioned.length === 0 && withSameCalls(keptRuns, task, examined).length > 0) return 'only new and changed keys run';
+  const source = tablesOf(task).input!;
+  const files = 'task' in source ? sources[source.task] : 'sqlTable' in source ? found.tables.input?.files : undefined;
+  if (!files || files.some(({ path }) => vectorAt(path))) return 'all rows run';
+  const groups = await sql.rowGroups(
+    { files: files.map(({ path }) => path), sizes: files.map(({ size }) => size), format: 'parquet' },
+    () => heartbeat(),
+  );
+  return `all rows run: ${groups.flat().reduce((sum, { rows }) => sum + rows, 0)}`;
+}

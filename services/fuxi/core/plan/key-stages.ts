@@ -1,0 +1,133 @@
+/**
+ * A function with `cache.by` runs as stages, each planned when the one before is done:
+ *
+ *     <task>.keys      a digest of each key's rows, and whether the earlier run had the same
+ *     <task>.changes   the rows of the other keys, as one list for each key, so that no split or batch divides a key
+ *     <task>.calls     the function
+ *     <task>.known     the digests without the rejected keys, if there are any
+ *     <task>           the earlier output of the unchanged keys, and the output of the calls
+ *
+ * The digests are kept with the task's table, and the next run reads both.
+ */
+
+import { quoted, quotedName } from '../../../base/sql-quote.ts';
+import { withoutUndefined } from '../../../base/without-undefined.ts';
+import type { TableColumn } from '../../../datasets/contract.ts';
+import { type FunctionProgram, outputsOf } from '../../contract.ts';
+import { helperQueryOf } from '../document/helper-task.ts';
+import { asInputs } from '../document/inputs.ts';
+import type { OneDestination, TableSource, Task } from '../document/job.ts';
+import { failuresAllowed } from '../task-master/task-limits.ts';
+import type { TaskTable } from './planned-job.ts';
+
+export type KeyStep = 'keys' | 'changes' | 'calls' | 'known' | 'join';
+
+export interface KeyStepRequest {
+  step: KeyStep;
+  /** The tables of the steps that have run, with their numbers of rows. */
+  done: Partial<Record<KeyStep, TaskTable & { rows: number }>>;
+}
+
+export type KeyColumns = readonly Pick<TableColumn, 'name' | 'type'>[];
+
+export const DIGEST_COLUMNS: TableColumn[] = [
+  { name: 'key', type: 'VARCHAR' },
+  { name: 'digest', type: 'UBIGINT' },
+  { name: 'is_known', type: 'BOOLEAN' },
+];
+
+/** A runner holds the size of each of its instance's keys in memory. */
+const CALLS_SPLIT_BYTES = 16 << 20;
+
+/** Equal values of these types have one text, and come back from a function as they went in. */
+const KEY_TYPE =
+  /^(BOOLEAN|U?(TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|DECIMAL\([\d, ]+\)|VARCHAR|ENUM\(.*\)|UUID|DATE|TIMESTAMP( WITH TIME ZONE)?)$/s;
+
+export const stageNameOf = (task: string, step: KeyStep): string => (step === 'join' ? task : `${task}.${step}`);
+
+/** The columns that `cache.by` names, or why they can't be a key. */
+export function findKeyColumns(by: readonly string[], columns: readonly TableColumn[]): KeyColumns | string {
+  const found: KeyColumns[number][] = [];
+  for (const name of by) {
+    const column = columns.find((each) => each.name.toLowerCase() === name.toLowerCase());
+    if (!column) return `its input has no column "${name}"; the columns are ${columns.map((each) => each.name).join(', ')}`;
+    if (!KEY_TYPE.test(column.type))
+      return `the column "${column.name}" has the type ${column.type}; a key consists of integers, decimals, texts, UUIDs, dates or timestamps`;
+    if (!found.some((each) => each.name === column.name)) found.push({ name: column.name, type: column.type });
+  }
+  return found;
+}
+
+const structOf = (fields: [name: string, value: string][]): string =>
+  `struct_pack(${fields.map(([name, value]) => `${quotedName(name)} := ${value}`).join(', ')})`;
+
+/** A key as text, such as `{'id': 5}`. A function may return it in another type, as pandas does for integers with nulls. */
+const keySql = (key: KeyColumns, table: string): string =>
+  `cast(${structOf(key.map(({ name, type }) => [name, `try_cast(${table}.${quotedName(name)} as ${type})`]))} as varchar)`;
+
+const keyedRowsSql = (key: KeyColumns, columns: readonly TableColumn[]): string =>
+  `(select ${keySql(key, 'input')} as key, ${structOf(columns.map(({ name }) => [name, `input.${quotedName(name)}`]))} as fields from input)`;
+
+const keysSql = (isKnown: boolean): string => `(select keys.key from keys where keys.is_known = ${isKnown})`;
+
+/** The planner gives the stage these files itself. */
+const given = (name: string, splitBytes?: number): TableSource => ({ files: [{ filePattern: name, ...(splitBytes && { splitBytes }) }] });
+
+function queryStage(task: Task, step: KeyStep, after: KeyStep | undefined, sql: string, tables: string[]): Task {
+  const { package: _package, programs: _programs, ...stage } = helperQueryOf(task, stageNameOf(task.name, step), sql);
+  return {
+    ...stage,
+    isSelfContained: true,
+    inputs: asInputs(Object.fromEntries(tables.map((name) => [name, given(name)]))),
+    output: { kind: 'table' },
+    ...(after && { needs: [stageNameOf(task.name, after)] }),
+  };
+}
+
+/** The sum of the rows' hashes does not depend on their order. */
+export function keysStage(task: Task, key: KeyColumns, columns: readonly TableColumn[]): Task {
+  const digest = `cast(sum(md5_number_lower(cast(fields as varchar))) % ${2n ** 64n} as ubigint)`;
+  const sql = `select present.key, present.digest, earlier.key is not null as is_known
+    from (select key, ${digest} as digest from ${keyedRowsSql(key, columns)} group by key) as present
+    left join earlier on present.key = earlier.key and present.digest = earlier.digest`;
+  return queryStage(task, 'keys', undefined, sql, ['input', 'earlier']);
+}
+
+/** The same rows give the same file, so that a run can go on from the saved work of one that has failed. */
+export function changesStage(task: Task, key: KeyColumns, columns: readonly TableColumn[]): Task {
+  const sql = `select key, cast(sum(strlen(cast(fields as varchar))) as bigint) as size, list_sort(list(fields)) as members
+    from ${keyedRowsSql(key, columns)} as keyed where keyed.key in ${keysSql(false)} group by key order by key`;
+  return queryStage(task, 'changes', 'keys', sql, ['input', 'keys']);
+}
+
+/** @param keys the number of all keys, to which a share in `mayFail` refers as it does in a run from nothing */
+export function callsStage(task: Task, key: readonly string[], keys: number): Task {
+  const { load: _load, isResult: _result, checks: _checks, afterChecks: _after, types: _types, ...settings } = task;
+  return withoutUndefined({
+    ...settings,
+    name: stageNameOf(task.name, 'calls'),
+    program: { ...(task.program as FunctionProgram), key: [...key] },
+    inputs: { ...task.inputs, ...asInputs({ input: given('changes', CALLS_SPLIT_BYTES) }) },
+    output: { kind: 'table' },
+    needs: [stageNameOf(task.name, 'changes')],
+    mayFail: failuresAllowed(task.mayFail, keys) || undefined,
+  }) as Task;
+}
+
+export const knownStage = (task: Task): Task =>
+  queryStage(task, 'known', 'calls', 'select * from keys where keys.key not in (select name from rejected)', ['keys', 'rejected']);
+
+/** @param columns those of the earlier output and of the calls together. They lack the key only if there is no row. */
+export function joinStage(task: Task, after: KeyStep, key: KeyColumns, columns: readonly TableColumn[]): Task {
+  const hasKey = key.every(({ name }) => columns.some((column) => column.name === name));
+  const unknown = `error(${quoted('the function has returned a key that its input lacks: ')} || ${keySql(key, 'calls')})`;
+  const sql = `select * from earlier where ${keySql(key, 'earlier')} in ${keysSql(true)}
+    union all select * from calls where case when ${keySql(key, 'calls')} in ${keysSql(false)} then true else ${unknown} end`;
+  const stage = hasKey
+    ? queryStage(task, 'join', after, sql, ['earlier', 'calls', 'keys'])
+    : queryStage(task, 'join', after, 'from calls', ['calls']);
+  const outputs = outputsOf<OneDestination>(task.output).map(
+    (one): OneDestination => (one.kind === 'files' ? { ...one, parts: true } : one),
+  );
+  return { ...stage, output: outputs.length === 1 ? outputs[0]! : { kind: 'several', outputs } };
+}

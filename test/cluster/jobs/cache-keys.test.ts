@@ -1,0 +1,241 @@
+/** With `cache.by`, only new and changed keys reach a function, and its table is that of a run from nothing. */
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { newId } from '../../../services/base/ids.ts';
+import { failureOf, openCluster, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { fileJobs } from '../../helpers/file-jobs.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
+import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
+import { query, shortJobs } from '../../helpers/short-jobs.ts';
+import { feitian } from '../../infra/feitian.ts';
+
+let test: TestCluster;
+const { run, start, fail, notes, put, sql } = shortJobs(() => test);
+const { callLog } = fileJobs(() => test);
+beforeAll(async () => {
+  test = await openCluster({ nodes: 2, cpuPerNode: 2, memoryMiBPerNode: 4_096 });
+});
+afterAll(() => test?.stop());
+
+/** A key gives a row for each word of its texts, with the number of its rows. It fails while CALLS.<id> exists, and is killed once by CALLS.kill. */
+const WORDS = {
+  'words.py': `import os
+calls = os.environ['CALLS']
+def words(table):
+    texts = {}
+    for row in table.to_pylist(): texts.setdefault(row['id'], []).append(row['text'])
+    if os.path.exists(f'{calls}.kill'):
+        os.remove(f'{calls}.kill')
+        os._exit(3)
+    if any(os.path.exists(f'{calls}.{id}') for id in texts): raise RuntimeError('refused')
+    with open(calls, 'a') as log: log.writelines(f'{id}\\n' for id in texts)
+    mark = open('mark.txt').read()
+    return [{'id': id, 'word': word + mark, 'n': len(own)} for id, own in texts.items() for word in ' '.join(own).split()]`,
+  'words.mjs': `import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
+const calls = process.env.CALLS;
+export function words(rows) {
+  const ids = [...new Set(rows.map(({ id }) => id))];
+  if (existsSync(calls + '.kill')) (rmSync(calls + '.kill'), process.exit(3));
+  if (ids.some((id) => existsSync(calls + '.' + id))) throw new Error('refused');
+  appendFileSync(calls, ids.map((id) => id + '\\n').join(''));
+  const mark = readFileSync('mark.txt', 'utf8');
+  return rows.flatMap(({ id, text }) => text.split(' ').filter(Boolean).map((word) => ({ id, word: word + mark, n: rows.filter((row) => row.id === id).length })));
+}`,
+};
+const RUNS = [{ python: 'words.py#words' }, { typescript: 'words.mjs#words' }];
+
+type Texts = Map<number, string[]>;
+const textsOf = (byId: Record<number, string[]>): Texts => new Map(Object.entries(byId).map(([id, texts]) => [Number(id), texts]));
+
+const expected = (texts: Texts, mark = ''): string[] =>
+  [...texts]
+    .flatMap(([id, own]) => own.flatMap((text) => text.split(' ').filter(Boolean)).map((word) => `${id} ${word}${mark} ${own.length}`))
+    .sort();
+
+function wordsJob(program: object) {
+  const [calls, name] = [callLog(), `w${newId('').replace(/\W/g, '').toLowerCase()}`];
+  const tasks = (more: object = {}) => ({
+    words: { run: program, input: `/${name}/in.json`, batches: 3, cache: { by: ['id'] }, env: calls.env, output: { table: name }, ...more },
+  });
+  return {
+    name,
+    calls,
+    tasks,
+    more: (mark = '', others: object = {}) => ({ name, files: { ...WORDS, 'mark.txt': mark }, ...others }),
+    write(texts: Texts, order: (rows: string[]) => string[] = (rows) => rows) {
+      const rows = [...texts].flatMap(([id, own]) => own.map((text) => `${JSON.stringify({ id, text })}\n`));
+      return put(`/${name}/in.json`, order(rows).join(''));
+    },
+    table: async () => (await sql(`select id || ' ' || word || ' ' || n from ${name}`)).flat().sort(),
+    refuse(what: number | string) {
+      writeFileSync(`${calls.path}.${what}`, '');
+      return () => rmSync(`${calls.path}.${what}`);
+    },
+  };
+}
+
+describe.each(RUNS)('%o', (program) => {
+  it('gets all rows of each new or changed key in one call, and no others', async () => {
+    const job = wordsJob(program);
+    const texts = textsOf({ 1: ['a b'], 2: ['c', 'd', 'e', 'f', 'g'], 3: [''], 4: ['h'], 5: ['i', 'i'] });
+    await job.write(texts);
+    await run(job.tasks(), job.more());
+    expect([await job.table(), job.calls.takeNew()]).toEqual([expected(texts), ['1', '2', '3', '4', '5']]);
+
+    texts.set(5, ['i']).set(6, ['j']).delete(1);
+    await job.write(texts, (rows) => rows.reverse());
+    expect(await notes(job.tasks(), job.more())).toContain('in.json changed; 3 of 5 keys skipped: unchanged');
+    expect([await job.table(), job.calls.takeNew()]).toEqual([expected(texts), ['5', '6']]);
+
+    expect((await run(job.tasks(), job.more())).tasks.words!.skipped).toBe(1);
+    texts.delete(2);
+    await job.write(texts);
+    await run(job.tasks({ output: { path: `/${job.name}/out`, format: 'csv' }, result: true }), job.more()).then(({ values }) =>
+      expect(values!.words!.map(({ id, word, n }) => `${id} ${word} ${n}`).sort()).toEqual(expected(texts)),
+    );
+    expect(job.calls.takeNew()).toEqual([]);
+
+    await run(job.tasks(), job.more('!'));
+    expect([await job.table(), job.calls.takeNew()]).toEqual([expected(texts, '!'), ['3', '4', '5', '6']]);
+  });
+
+  it('tries rejected keys again, and counts a share of all keys', async () => {
+    const job = wordsJob(program);
+    const texts = textsOf({ 1: ['a'], 2: ['b', 'c'], 3: ['d'], 4: ['e'] });
+    const tasks = { ...job.tasks({ mayFail: '25%' }), bad: query('select name from words.rejected', { result: true }) };
+    await job.write(texts);
+    const allow = job.refuse(2);
+    for (const called of [['1', '3', '4'], []]) {
+      const { values, warnings } = await run(tasks, job.more());
+      expect([values!.bad, job.calls.takeNew()]).toEqual([[{ name: "{'id': 2}" }], called]);
+      expect(warnings).toEqual([expect.stringContaining('words: rejected 1 key')]);
+    }
+    allow();
+    expect((await run(tasks, job.more())).values!.bad).toEqual([]);
+    expect([await job.table(), job.calls.takeNew()]).toEqual([expected(texts), ['2']]);
+  });
+});
+
+const FUNCTIONS = {
+  'f.py': `import pyarrow as pa
+def same(table): return table
+def frame(table): return table.to_pandas()
+def nothing(table): return None
+def shift(table): return [{'id': id ^ 1} for id in table['id'].to_pylist()]
+def lose(table): return table.drop_columns('id')
+def vary(table): return [{'id': row['id'], row['name']: row['id'] if row['id'] % 2 else row['id'] + .5} for row in table.to_pylist()]`,
+  'f.mjs': 'export const same = (rows) => rows; export const shift = (rows) => rows.map(({ id }) => ({ id: Number(id) ^ 1 }));',
+};
+const through = (name: string, rows: string, more: object = {}) => ({
+  rows: query(rows),
+  f: {
+    run: { [name.includes('.py') ? 'python' : 'typescript']: name },
+    input: 'rows',
+    batches: 1,
+    cache: { by: ['id'] },
+    result: true,
+    ...more,
+  },
+});
+const sorted = (rows: object[] | undefined): string[] => rows!.map((row) => JSON.stringify(row)).sort();
+
+it.each([
+  ['f.py#shift', {}, 'a row with id = 1, but its batch has no such key'],
+  ['f.mjs#shift', { mayFail: 5 }, 'a row with id = 1, but its batch has no such key'],
+  ['f.py#lose', {}, 'a row without the column "id"'],
+  ['f.py#same', { cache: { by: ['di'] } }, 'its input has no column "di"; the columns are id, x'],
+  ['f.py#same', { cache: { by: ['x'] } }, 'the column "x" has the type DOUBLE'],
+])('%s with %o fails', async (name, more, message) => {
+  const tasks = through(name, 'select id, 1.5::double as x from range(2) t(id)', more);
+  expect((await fail(tasks, { name: newId('bad'), files: FUNCTIONS })).message).toContain(message);
+});
+
+it.each(['f.py#same', 'f.py#frame', 'f.mjs#same'])(
+  '%s keeps keys of each type apart, also nulls and texts that look alike',
+  async (name) => {
+    const rowsWith = (value: number) => `select *, if(id is null, ${value}, 0) as fields, [1.5, 2]::float[] as members from (values
+    (1, 'NULL', date '2026-01-01', timestamp '2026-01-01 10:00:00.123', 1.50, uuid '00000000-0000-0000-0000-000000000001', true),
+    (1, null, '2026-01-01', '2026-01-01 10:00:00.123', 1.50, '00000000-0000-0000-0000-000000000001', true),
+    (null, ' a'', ''b', null, null, null, null, null)) t(id, key, "a day", "at", price, u, is_known)`;
+    const [by, more] = [['ID', 'key', 'a day', 'at', 'price', 'u', 'is_known'], { name: newId('types'), files: FUNCTIONS }];
+    await run(through(name, rowsWith(1), { cache: { by }, batches: 5 }), more);
+    const handle = await start(
+      { ...through(name, rowsWith(2), { cache: { by }, batches: 5 }), direct: query('from rows', { result: true }) },
+      more,
+    );
+    const { values } = await resultOf(handle);
+    expect(sorted(values!.f)).toEqual(sorted(values!.direct));
+    expect((await progressOf(handle)).notes!.join()).toContain('2 of 3 keys skipped');
+  },
+);
+
+it('merges the columns of old and new rows, and takes inputs and outputs without rows', async () => {
+  const more = { name: newId('vary'), files: FUNCTIONS };
+  const rowsOf = async (name: string, where: string) =>
+    sorted((await run(through(name, `from (values (1, 'a'), (2, 'a'), (3, 'b')) t(id, name) where ${where}`), more)).values!.f);
+  expect(await rowsOf('f.py#vary', 'id = 1')).toEqual(['{"id":1,"a":1}']);
+  expect(await rowsOf('f.py#vary', 'true')).toEqual(['{"id":1,"a":1,"b":null}', '{"id":2,"a":2.5,"b":null}', '{"id":3,"a":null,"b":3}']);
+  expect(await rowsOf('f.py#vary', 'false')).toEqual([]);
+  for (const where of ['id = 1', 'true']) expect(await rowsOf('f.py#nothing', where)).toEqual([]);
+});
+
+it('goes on from the calls of a failed run, and shows them to job logs and job plan', async () => {
+  const job = wordsJob(RUNS[0]!);
+  const tasks = job.tasks({ batches: 1, atOnce: 1, retry: { maxAttempts: 1 } });
+  const texts = textsOf({ 1: ['a'], 2: ['b'], 3: ['c'], 4: ['d'] });
+  await job.write(texts);
+  const allow = job.refuse(3);
+  const failed = await start(tasks, job.more());
+  await failureOf(failed);
+  expect(job.calls.takeNew()).toEqual(['1', '2']);
+  expect((await feitian(['job', 'logs', failed.workflowId, '--task', 'words', '--dir', test.dir])).stdout).toContain(
+    'RuntimeError: refused',
+  );
+  allow();
+  await run(tasks, job.more('', { retryOf: (await failed.describe()).runId }));
+  expect([await job.table(), job.calls.takeNew()]).toEqual([expected(texts), ['3', '4']]);
+
+  const planOf = async (mark: string): Promise<string> => {
+    const file = join(test.dir, 'words.json');
+    writeFileSync(file, JSON.stringify({ ...job.more(mark), tasks: job.tasks({ input: { table: job.name }, output: undefined }) }));
+    return (await feitian(['job', 'plan', file, '--dir', test.dir])).stdout;
+  };
+  expect(await planOf('!')).toContain('all rows run: 4');
+});
+
+it('generated edits of rows and files, with kills, failures, trials and undo, give the table of a plain loop', async () => {
+  const random = seededRandom(RUN_SEED);
+  const below = random.int;
+  const job = wordsJob(RUNS[RUN_SEED % 2]!);
+  const newTexts = (): string[] => Array.from({ length: 1 + below(4) }, () => ['', 'a', 'b c', `w${below(100)}`][below(4)]!);
+  const texts: Texts = new Map([[0, ['always']], ...Array.from({ length: 8 }, (_, i): [number, string[]] => [i + 1, newTexts()])]);
+  const versionOf = (id: number, mark: string): string => JSON.stringify([mark, texts.get(id)!.toSorted()]);
+  let [mark, known] = ['', new Map<number, string>()];
+
+  for (let round = 0, rounds = seeds(30, 6); round < rounds; round++) {
+    for (let edits = below(4); edits > 0; edits--) below(3) === 0 ? texts.delete(1 + below(12)) : texts.set(1 + below(12), newTexts());
+    if (below(6) === 0) mark = `${round}`;
+    await job.write(texts, (rows) => rows.sort(() => random.next() - 0.5));
+    const changed = [...texts.keys()].filter((id) => known.get(id) !== versionOf(id, mark));
+    const event = round === 0 ? 'run' : ['run', 'kill', 'fail', 'trial', 'promote', 'undo'][below(6)];
+    const [before, seen] = [round === 0 ? [] : await job.table(), `round ${round}: ${event}`];
+    const tasks = job.tasks({ atOnce: 1 });
+    if (event === 'kill' && changed.length > 0) job.refuse('kill');
+    if (event === 'fail' && changed.length > 0) {
+      const allow = job.refuse(changed[below(changed.length)]!);
+      await fail(tasks, job.more(mark));
+      allow();
+    }
+    const isTrial = event === 'trial' || event === 'promote';
+    const handle = await start(tasks, job.more(mark, isTrial ? { trial: true } : {}));
+    await resultOf(handle);
+    if (event === 'promote' || event === 'undo') {
+      const { code, stderr } = await feitian(['job', event, handle.workflowId, '--dir', test.dir]);
+      expect(code === 0 || stderr, seen).toBe(true);
+    }
+    expect(job.calls.takeNew(), seen).toEqual(changed.map(String).sort());
+    expect(await job.table(), seen).toEqual(event === 'trial' || event === 'undo' ? before : expected(texts, mark));
+    if (event !== 'trial') known = new Map([...texts.keys()].map((id) => [id, versionOf(id, mark)]));
+  }
+}, 900_000);

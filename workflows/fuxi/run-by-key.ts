@@ -1,0 +1,54 @@
+/** Runs a task with `cache.by` step by step (core/plan/key-stages.ts). */
+
+import { joinNotes } from '../../services/base/notes.ts';
+import { type EncodedTask, encodeTask } from '../../services/fuxi/core/document/encoding.ts';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { type KeyStep, type KeyStepRequest, stageNameOf } from '../../services/fuxi/core/plan/key-stages.ts';
+import { isSmallOutput } from '../../services/fuxi/core/plan/small-tasks.ts';
+import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
+import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
+import { callTaskPlanner } from './plan-deferred.ts';
+import { runStep } from './short-steps.ts';
+
+/** @param countPlanning is told when a step's planning begins and ends, since the job keeps its idle containers meanwhile */
+export async function runByKey(
+  run: JobRun,
+  task: Task,
+  runStages: (stages: Task[]) => Promise<unknown>,
+  countPlanning: (change: 1 | -1) => void,
+): Promise<void> {
+  const { state } = run;
+  const [done, earlierStages]: [KeyStepRequest['done'], EncodedTask[]] = [{}, []];
+
+  async function take(step: KeyStep): Promise<void> {
+    const isLocal = step !== 'keys' && Object.values(done).every((table) => isSmallOutput(state.taskProgress(table.task)));
+    countPlanning(1);
+    const plan = await runStep(PLAN_OPTIONS, (steps) => callTaskPlanner(steps.planDeferredTask, run, task, {}, { step, done }), {
+      isLocal,
+    });
+    countPlanning(-1);
+    const stages = plan.stages![task.name]!;
+    earlierStages.push(...stages);
+    // Until its last stage is planned, the task stands in for it.
+    run.addPlan({ tasks: plan.tasks, stages: { [task.name]: step === 'join' ? earlierStages : [...earlierStages, encodeTask(task)] } });
+    await runStages(stages.map(({ name }) => run.job.tasks[name]!));
+    const name = stageNameOf(task.name, step);
+    const rows = state.taskProgress(name).recordsOut;
+    done[step] = { task: name, position: 0, winners: state.winners(name), written: run.smallTables.get(name), rows };
+  }
+
+  await take('keys');
+  await take('changes');
+  // Without any key, the function is called with no rows, which shows its columns.
+  if (done.changes!.rows > 0 || done.keys!.rows === 0) await take('calls');
+  const { failed, report, ...calls } = state.outcomeOf(stageNameOf(task.name, 'calls'));
+  if (failed) await take('known');
+  await take('join');
+
+  // What the calls have read, rejected and reported is the task's own outcome.
+  const { calls: earlier } = run.planned!.tasks[task.name]!.skipping!;
+  const used = joinUsedFiles([...(done.calls ? [calls] : []), ...(earlier ? [earlier] : [])].map((each) => each.used));
+  const own = state.outcomeOf(task.name);
+  if (done.calls) state.finishTask(done.calls.task, { winners: done.calls.winners }, Date.now());
+  state.finishTask(task.name, { ...own, used, ...(failed && { failed }), report: joinNotes(report, own.report) }, Date.now());
+}
