@@ -2,6 +2,7 @@ import { CancellationScope, ParentClosePolicy, startChild, workflowInfo } from '
 import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
 import { decodeProgram, encodeTask } from '../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { isOrCalls } from '../../services/fuxi/core/plan/key-stages.ts';
 import { onNewNodes } from '../../services/fuxi/core/plan/node-version.ts';
 import { memoryKeyOf, startResources } from '../../services/fuxi/core/plan/start-resources.ts';
 import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/plan/task-io.ts';
@@ -270,7 +271,7 @@ export class TaskMasters {
 
   /** Sends a control message to the running TaskMasters of the task `only`, or of all tasks. */
   async control(controlOf: (task: string) => Control, only?: string): Promise<void> {
-    const targets = [...this.running].filter(({ task }) => only === undefined || task === only);
+    const targets = [...this.running].filter(({ task }) => only === undefined || isOrCalls(task, only));
     await Promise.allSettled(targets.map((running) => running.control(controlOf(running.task))));
   }
 

@@ -6,7 +6,7 @@ import { ignoreCodes } from '../../../services/base/errors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { joinNotes } from '../../../services/base/notes.ts';
 import { quantity } from '../../../services/base/units.ts';
-import { attemptPath, outputDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
+import { attemptPath, NO_WINNER, outputDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import {
@@ -39,7 +39,7 @@ import { contentHashOf, FINAL_ATTEMPT, rejectedFiles, tableFiles } from '../inpu
 import { hiddenFileNotes, type TaskInputs } from '../inputs/task-inputs.ts';
 import { callsHashOf, digestsHashOf, digestsIn, type EarlierKeys, findEarlierKeys, withSameCalls } from '../reuse/earlier-keys.ts';
 import type { TaskPrograms } from '../reuse/program-hashes.ts';
-import { takeSavedWork, type WorkRequest } from '../reuse/saved-work.ts';
+import { describeSavedWork, GOES_ON, takeSavedWork, type WorkRequest } from '../reuse/saved-work.ts';
 import { type ExaminedTask, ownInputNames } from '../reuse/task-key.ts';
 import type { FuxiServices } from '../services.ts';
 import { NO_INPUT, openTables, planTask, type TaskToPlan } from './plan-task.ts';
@@ -165,9 +165,14 @@ async function planCalls(services: FuxiServices, request: StepToPlan, { found, v
   // A journal names rows by their positions.
   const rows = contentHashOf(await tableFiles(pangu, runId, done.changes!)) ?? runId;
   const others = Object.entries(versions).filter(([name]) => !ownInputNames(task).includes(name));
-  const examined = { programs, versions: { ...Object.fromEntries(others), [DEFINITION]: hashOf([callsHashOf(task), rows]) } };
-  const saved = await takeSavedWork(pangu, { runId, task: stage, examined, isFresh: skipping!.isFresh, saving });
-  calls.skipping = saved ? { savedWork: 'found', because: 'it goes on from its saved work' } : { savedWork: 'none' };
+  const examined = {
+    programs,
+    versions: { ...Object.fromEntries(others), [DEFINITION]: callsHashOf(task), 'its new and changed rows': rows },
+  };
+  const work = { runId, task: stage, examined, isFresh: skipping!.isFresh, saving };
+  const saved = await takeSavedWork(pangu, work);
+  const because = saved ? GOES_ON : work.isFresh ? undefined : await describeSavedWork(pangu, work);
+  calls.skipping = { savedWork: saved ? 'found' : 'none', ...(because && { because }) };
   return plan;
 }
 
@@ -226,11 +231,14 @@ async function planJoin(services: FuxiServices, request: StepToPlan, { tables, k
 async function keepDigests(pangu: PanguClient, runId: string, task: string, { task: stage, winners }: TaskTable): Promise<ListedFile[]> {
   const to = attachmentsIn(savedDirectory(runId, task), 'keys');
   await pangu.mkdir(to, { recursive: true });
-  await inParallel(Array(winners.instances).keys(), LOCATE_CONCURRENCY, (instance) => {
+  const written = [...Array(winners.instances).keys()].filter((instance) => winningAttempt(winners, instance) !== NO_WINNER);
+  await inParallel(written, LOCATE_CONCURRENCY, (instance) => {
     const from = attemptPath(outputDirectory(runId, stage, 0), instance, winningAttempt(winners, instance));
     return pangu.rename(from, `${to}/${posix.basename(from)}`).catch(ignoreCodes('ENOENT'));
   });
-  return digestsIn(pangu, savedDirectory(runId, task));
+  const digests = await digestsIn(pangu, savedDirectory(runId, task));
+  if (digests.length !== written.length) throw refuse('StorageFailed', `${stage} has lost a part of its output; run the job again`);
+  return digests;
 }
 
 /** The rejected keys of the calls become those of the task, because a retry knows no stages. */

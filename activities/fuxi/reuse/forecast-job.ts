@@ -10,9 +10,10 @@ import { pinImages } from '../plan/pin-images.ts';
 import type { FuxiServices } from '../services.ts';
 import { forecastKeys } from './earlier-keys.ts';
 import { forecastTaskWarnings } from './forecast-warnings.ts';
-import { keptRunsOf, keptScopeOf, readIndexes } from './kept-indexes.ts';
+import { keptRunsOf, keptScopeOf, readIndexes, savingPrefixOf } from './kept-indexes.ts';
 import { planOrSkip, whyRuns } from './plan-or-skip.ts';
 import { changesSince, uploadsIn, withFileNames } from './program-hashes.ts';
+import { describeSavedWork, type WorkRequest } from './saved-work.ts';
 import { type SkipRequest, skipTasks, type Verdict } from './skip-tasks.ts';
 import { examineTask } from './task-key.ts';
 
@@ -30,13 +31,17 @@ export function createForecastJob(services: FuxiServices) {
         programs: await admittedPrograms(pangu, admitted),
         indexes: await readIndexes(pangu, keptScopeOf(job)),
       };
-      const forecast: JobForecast = {};
+      const [forecast, saving]: [JobForecast, WorkRequest['saving']] = [{}, { prefix: savingPrefixOf(job), shared: {} }];
       const ofJob = (await services.otherRuns?.replacedOutputNotes(job)) ?? [];
       for (const [name, verdict] of await skipTasks(services, request)) {
         const ofTask = await forecastTaskWarnings(services, { runId, job, resolved }, name, verdict);
         const warnings = name === job.order[0] ? [...ofJob, ...ofTask] : ofTask;
+        const { outcome, because } = await forecastTask(services, request, job.tasks[name]!, verdict);
+        const examined = verdict.kind === 'undecided' && job.tasks[name]!.cache && verdict.examined;
+        const saved = examined && (await describeSavedWork(pangu, { runId, task: job.tasks[name]!, examined, saving }));
         forecast[name] = {
-          ...(await forecastTask(services, request, job.tasks[name]!, verdict)),
+          outcome,
+          because: saved ? `${because}; ${saved}` : because,
           ...(warnings.length > 0 && { warnings }),
         };
       }

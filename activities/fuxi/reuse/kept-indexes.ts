@@ -20,10 +20,12 @@ export function keptScopeOf(job: Job): KeptScope {
   return { directory, indexes: [...new Set(scopes.map((scope) => `${directory}/${hashOf([user, scope])}.json`))] };
 }
 
+/** A trial must not take the saved work of production with it. */
+export const savingPrefixOf = (job: Job): string => `${keptDirectoryOf(job)}/saved-${hashOf([job.user, job.trial])}`;
+
 /** A trial also reads the indexes of the user for whom production runs. It writes none. */
 export async function findKeptScope({ otherRuns }: Pick<FuxiServices, 'otherRuns'>, job: Job, continues?: string): Promise<KeptScope> {
-  // A trial must not take the saved work of production with it.
-  const saving = { prefix: `${keptDirectoryOf(job)}/saved-${hashOf([job.user, job.trial])}`, continues };
+  const saving = { prefix: savingPrefixOf(job), continues };
   const [own, user] = [{ ...keptScopeOf(job), saving }, job.trial && (await otherRuns?.lastSuccessOf(job))?.user];
   return user && user !== job.user ? { ...own, indexes: [...keptScopeOf({ ...job, user }).indexes, ...own.indexes] } : own;
 }

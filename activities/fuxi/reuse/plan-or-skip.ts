@@ -22,7 +22,7 @@ import { withComparedInput } from './earlier-keys.ts';
 import { findUnchanged, reuseAll, reuseInstances } from './find-reusable.ts';
 import { findKeptCalls } from './kept-calls.ts';
 import { notesOnTimes, uploadsIn, withFileNames } from './program-hashes.ts';
-import { takeSavedWork, type WorkRequest } from './saved-work.ts';
+import { describeSavedWork, GOES_ON, takeSavedWork, type WorkRequest } from './saved-work.ts';
 import { changesOf, type ExaminedTask, instanceKeys } from './task-key.ts';
 
 export interface SkippableTask extends TaskToPlan {
@@ -52,18 +52,19 @@ export async function planOrSkip(services: FuxiServices, given: SkippableTask): 
 
   const keepsWork = saving && mayReuse && task.cache === true;
   const saved = keepsWork && hasOwnProcess(task.program) ? await takeSavedWork(services.pangu, { ...request, saving }) : undefined;
+  const unused = keepsWork && !saved && !isFresh ? await describeSavedWork(services.pangu, { ...request, saving }) : undefined;
   const journals = saved && { ...saved, directory: keptWorkDirectory(runId, task.name) };
   const keptCalls = task.batchFiles ? await withHeartbeats(() => findKeptCalls(services.pangu, keptRuns, examined, journals)) : undefined;
   const plan = await planTask(services, { ...request, found, keptCalls });
   const planned = plan.tasks[task.name]!;
   const because = (await whyRuns(services, request)) ?? (saved && 'runs again: an earlier run has not finished it');
   const skipping: Skipping = { ...(because && { because }), ...withoutNotes(planned, hiddenFileNotes(found)) };
-  plan.tasks[task.name] = { ...planned, skipping };
+  plan.tasks[task.name] = { ...planned, ...joinNotes(planned, unused && unused !== GOES_ON ? [unused] : []), skipping };
   if (examined.unversioned.length > 0) return plan;
 
   skipping.key = { versions: examined.versions, sourceTypes: planned.sourceTypes };
   if (keepsWork) skipping.savedWork = saved ? 'found' : 'none';
-  if (saved && !keptCalls) skipping.because = `${because}; it goes on from its saved work`;
+  if (saved && !keptCalls) skipping.because = `${because}; ${GOES_ON}`;
   if (keptCalls?.claimed.files) {
     skipping.calls = keptCalls.claimed;
     skipping.because = `${because}; ${skipping.calls.files} of ${quantity(planned.inputFiles, 'file')} skipped: unchanged`;

@@ -6,6 +6,7 @@
 import { posix } from 'node:path';
 import { ignoreCodes, tryOr } from '../../../services/base/errors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
+import { DAY_MS } from '../../../services/base/units.ts';
 import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import { readsIn, recordedReads, recordReads } from '../../../services/fuxi/client.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
@@ -13,13 +14,14 @@ import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import type { KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
-import { versionOfPaths } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { describeChanges, versionOfPaths } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { HOUR, VARIABLES } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { attachmentsIn, keptWorkDirectory, SAVED_DIRECTORY, savedDirectory } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import { type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
-import { changedFiles, FILES, withoutFiles, withUsedFiles } from './program-hashes.ts';
+import { changedFiles, changesSince, FILES, uploadsIn, withFileNames, withoutFiles, withUsedFiles } from './program-hashes.ts';
 import { type ExaminedTask, ownInputNames } from './task-key.ts';
 
 /** The file `description.json` among the saved work. */
@@ -30,6 +32,8 @@ interface Description {
   keptAt: string;
   versions: Fingerprints;
   shared: SharedFiles;
+  /** The hour that the program was told. */
+  date?: string | undefined;
 }
 
 export interface WorkRequest {
@@ -39,6 +43,10 @@ export interface WorkRequest {
   isFresh?: boolean | undefined;
   saving: NonNullable<KeptScope['saving']> & { shared: SharedFiles };
 }
+
+export const GOES_ON = 'it goes on from its saved work';
+/** Long enough for a run that has failed before a weekend. */
+const MENTIONED_MS = 3 * DAY_MS;
 
 const descriptionIn = (directory: string): string => `${directory}/description.json`;
 /** The files of a tree, which the journals refer to, travel with them. */
@@ -60,13 +68,38 @@ async function move(pangu: PanguClient, from: string, to: string): Promise<void>
 const hasWork = async (pangu: PanguClient, directory: string): Promise<boolean> =>
   (await entriesOf(pangu, directory)).some(({ path }) => /\/\d+$/.test(path));
 
+// A call on files names its own inputs.
+const withoutOwnFiles = (task: Task, names: string[]): string[] =>
+  task.batchFiles ? names.filter((name) => !ownInputNames(task).includes(name)) : names;
+
+function keptPathOf({ task, examined: { versions }, saving }: WorkRequest): string {
+  const names = withoutOwnFiles(task, Object.keys(withoutFiles(versions)));
+  return `${saving.prefix}.${task.name}.${hashOf(names.map((name) => [name, versionOfPaths(versions[name]!)]).sort())}`;
+}
+
+const dateOf = ({ variables: { FEITIAN_DATE: date, FEITIAN_HOUR: hour } = {} }: Task): string | undefined => date && `${date}T${hour}:00`;
+
+/** Tells the user whether a run goes on from the task's recent saved work, or why not. It changes nothing. */
+export async function describeSavedWork(pangu: PanguClient, request: WorkRequest): Promise<string | undefined> {
+  const [{ task, examined }, keptAt] = [request, keptPathOf(request)];
+  const withoutHash = (path: string): string => path.slice(0, path.lastIndexOf('.'));
+  const all = await entriesOf(pangu, posix.dirname(keptAt), posix.basename(withoutHash(keptAt)));
+  const own = all.filter(({ path }) => withoutHash(path) === withoutHash(keptAt)).sort((a, b) => b.modifiedAtMs - a.modifiedAtMs);
+  const closest = own.find(({ path }) => path === keptAt) ?? own.find(({ modifiedAtMs }) => Date.now() - modifiedAtMs < MENTIONED_MS);
+  const found = closest && (await readDescription(pangu, closest.path));
+  if (!found) return undefined;
+  const changes = withoutOwnFiles(task, changesSince(found.versions, { ...examined.programs, hashes: examined.versions }));
+  if (changes.length === 0) return closest.path === keptAt ? GOES_ON : undefined;
+  const named = await withFileNames(changes, found.versions, examined.programs, uploadsIn(pangu));
+  const hasOtherDate = found.date !== dateOf(task) && changes.every((name) => [VARIABLES, HOUR].includes(name));
+  const advice = hasOtherDate && found.date ? `; that work is for --date ${found.date}` : '';
+  return `it does not go on from the saved work of an earlier run, because ${describeChanges(named)}${advice}`;
+}
+
 /** Prepares the directory of a task's saved work. Idempotent. @returns what the program had read, if there is work of an earlier run */
 export async function takeSavedWork(pangu: PanguClient, request: WorkRequest): Promise<{ used: UsedFiles | undefined } | undefined> {
   const { runId, task, examined, isFresh, saving } = request;
-  // A call on files names its own inputs.
-  const ignored = task.batchFiles ? ownInputNames(task) : [];
-  const shared = Object.entries(withoutFiles(examined.versions)).filter(([name]) => !ignored.includes(name));
-  const keptAt = `${saving.prefix}.${task.name}.${hashOf(shared.map(([name, version]) => [name, versionOfPaths(version)]).sort())}`;
+  const keptAt = keptPathOf(request);
   const own = keptWorkDirectory(runId, task.name);
   const findValid = async (directory: string): Promise<Description | undefined> => {
     const found = await readDescription(pangu, directory);
@@ -88,7 +121,7 @@ export async function takeSavedWork(pangu: PanguClient, request: WorkRequest): P
     await remove(pangu, readsIn(own));
     await recordReads(pangu, own, examined.programs.files.usedBy(found!.versions[FILES]));
   }
-  const description: Description = { runId, keptAt, versions: examined.versions, shared: saving.shared };
+  const description: Description = { runId, keptAt, versions: examined.versions, shared: saving.shared, date: dateOf(task) };
   if (found?.runId !== runId) await pangu.writeFile(descriptionIn(own), JSON.stringify(description), { parents: true });
   return isFound ? { used: await recordedReads(pangu, own) } : undefined;
 }

@@ -2,6 +2,7 @@
 
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { describeValues } from '../../../services/fuxi/core/document/for-each.ts';
+import { ownerOf } from '../../../services/fuxi/core/document/job.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { describeMirror, mirrorCells } from '../../../services/fuxi/core/job-master/mirror-tables.ts';
 import { plainNotes } from '../../../services/fuxi/core/job-master/warnings.ts';
@@ -87,6 +88,8 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   if (!progress && hasEnded(job.status))
     lines.push('', 'no worker answered in time, so the outputs and the state of the tasks are missing here; ask again');
   if (job.failure) lines.push('', describeFailure(job.failure));
+  const late = job.failure?.type === 'TimedOut' && progress?.failedTask;
+  if (late) lines.push('', `to go on with more time: feitian job retry ${shellWord(job.id)} --with ${ownerOf(late)}.timeout=TIME`);
   if (job.failure?.call)
     lines.push('', `to repeat the call on this computer: feitian job debug ${shellWord(job.id)} ${shellWord(job.failure.call.task)}`);
   return withWarnings(sanitizeText(lines.join('\n')), progress?.warnings);

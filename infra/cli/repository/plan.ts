@@ -66,7 +66,7 @@ export async function planRepository(
   if (newer)
     problems.unshift({
       level: ifOlder,
-      message: `the cluster has ${describeRevision(newer)}, and ${what}; to go back to it on purpose, apply it with --force`,
+      message: `the cluster has ${describeRevision(newer)}, and ${what}${flags.force ? '' : '; to go back to it on purpose, apply it with --force'}`,
     });
   for (const { document, file, programs, pipeline } of jobs) {
     const messages = [

@@ -12,7 +12,7 @@ import { pause } from '../../base/pause.ts';
 import { removeUntrusted } from '../../base/untrusted-files.ts';
 import { FuxiError } from '../contract.ts';
 import { briefly } from '../core/job-master/warnings.ts';
-import { isLog, quietState, renamedState, unsavedOf } from '../core/node/checkpoint-state.ts';
+import { isLog, QUIET_MS, quietState, renamedState, unsavedOf } from '../core/node/checkpoint-state.ts';
 import { filesProblem } from '../core/plan/file-names.ts';
 import { bytesOfFiles } from '../files-contract.ts';
 import {
@@ -36,6 +36,10 @@ const LOGS_WAIT_MS = 30_000;
 /** The user is warned if files stay unsaved for this long, and have grown less than a checkpoint would that is being written. */
 const STALL = { ms: 10_000, bytes: 10 << 20, growingMsMax: 600_000 };
 
+const IF_LOG = 'If it is a log, end its name with .log';
+const STAYS_OPEN = `it stays open. That also holds up the other files that are written in place. ${IF_LOG}`;
+const NEVER_QUIET = `the directory is never quiet for ${QUIET_MS / 1_000} s. Save less often, or write under another name and rename. ${IF_LOG}`;
+
 export interface CheckpointOptions {
   store: CheckpointStore;
   directory: string;
@@ -58,6 +62,10 @@ export class Checkpoints {
   readonly #written = new Set<string>();
   /** The last state. A restored file is not uploaded yet. */
   #saved = new Map<string, ListedFile>();
+  /** The files that were written in place, and that the last state lacks. */
+  #leftOut = new Map<string, ListedFile>();
+  /** The reasons that the user has been warned of. */
+  readonly #reasons = new Set<string>();
   /** By identity. */
   readonly #uploads = new Map<string, string>();
   /** The identities of the files that no process had open while the program ran. */
@@ -208,9 +216,24 @@ export class Checkpoints {
       isGang || process.platform !== 'linux'
         ? `it is written in place. ${isGang ? 'In a gang' : 'On this system'}, write a checkpoint under another name, and rename it`
         : nowMs - this.#busyAtMs < STALL.ms / 2
-          ? `it ${last.isOpen ? 'stays open' : 'keeps changing'}. That also holds up the other files that are written in place. If it is a log, end its name with .log`
+          ? last.isOpen
+            ? STAYS_OPEN
+            : NEVER_QUIET
           : undefined;
-    if (why) warn(`${last.name} in FEITIAN_CHECKPOINT is not saved, because ${why}`);
+    if (why) this.#warnOnce(last.name, why);
+  }
+
+  /** A temporary file is left out too, but the next state has another one. */
+  #warnIfLeftOut(all: readonly ListedFile[]): void {
+    const leftOut = all.filter((file) => !this.#saved.has(file.name) && !file.renamed && !isLog(file));
+    const again = leftOut.find(({ name, inode }) => this.#leftOut.get(name)?.inode === inode);
+    if (again && !this.#options.isGang) this.#warnOnce(again.name, again.isOpen ? STAYS_OPEN : NEVER_QUIET);
+    this.#leftOut = byName(leftOut);
+  }
+
+  #warnOnce(name: string, why: string): void {
+    if (!this.#reasons.has(why)) this.#options.warn(`${name} in FEITIAN_CHECKPOINT is not saved, because ${why}`);
+    this.#reasons.add(why);
   }
 
   /** @param all the files of the directory, with the logs that can't be read now */
@@ -240,6 +263,7 @@ export class Checkpoints {
       ),
     );
     [this.#saved, this.#savedAtMs, this.#unsaved] = [byName(state), performance.now(), undefined];
+    this.#warnIfLeftOut(all);
     for (const identity of this.#uploads.keys()) if (!state.some((file) => file.identity === identity)) this.#uploads.delete(identity);
   }
 

@@ -135,6 +135,7 @@ const through = (name: string, rows: string, more: object = {}) => ({
     batches: 1,
     cache: { by: ['id'] },
     result: true,
+    ...(name === 'f.py#frame' && { requirements: ['pandas'] }),
     ...more,
   },
 });

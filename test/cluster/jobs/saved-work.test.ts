@@ -93,6 +93,23 @@ def ask(table):
     expect(calls.takeNew()).toEqual(range(0, 12));
   });
 
+  it('belong to their date, which the plan and the notes of another run say', async () => {
+    const { calls, tasksWith, refuse, more } = askJob();
+    const ask = { ...tasksWith(ONCE).ask, input: '/dated.csv' };
+    await test.pangu.writeFile('/dated.csv', ['n', 0, 1, 2, 3, ''].join('\n'));
+    const allow = refuse(2);
+    await fail({ ask }, { ...more, date: '2026-03-01T23:00' });
+    allow();
+    const file = join(test.dir, 'dated.json');
+    writeFileSync(file, JSON.stringify({ ...more, tasks: { ask } }));
+    const planOf = async (date: string) => (await feitian(['job', 'plan', file, '--date', date, '--dir', test.dir])).stdout;
+    expect(await planOf('2026-03-01T23:00')).toContain('it goes on from its saved work');
+    const why = 'because its date or parameters changed; that work is for --date 2026-03-01T23:00';
+    expect(await planOf('2026-03-02T01:00')).toContain(why);
+    expect(await notes({ ask }, { ...more, date: '2026-03-02T01:00' })).toContain(why);
+    expect(calls.takeNew()).toEqual(['0', '0', '1', '1', '2', '3']);
+  });
+
   it('survive rejected rows', async () => {
     const { calls, tasksWith, refuse, more } = askJob();
     const allow = refuse(5);

@@ -6,7 +6,7 @@ import { shellWord } from '../../../../services/base/shell-words.ts';
 import { TUBO_SERVICE } from '../../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 import { ownerOf } from '../../../../services/fuxi/core/document/job.ts';
-import { stageNameOf } from '../../../../services/fuxi/core/plan/key-stages.ts';
+import { isOrCalls, stageNameOf } from '../../../../services/fuxi/core/plan/key-stages.ts';
 import { type FailedCall, failedCallsService } from '../../../../services/fuxi/debug-contract.ts';
 import type { ServiceClient } from '../../../../services/kuafu/contract.ts';
 import type { ClusterConnection } from '../../../connect/cluster.ts';
@@ -37,7 +37,7 @@ export async function findTask(client: Client, id: string, given: string, instan
   const parsed = parseJob(document);
   if (!parsed.ok) throw new Error(`the document of ${id} has mistakes; see them with: feitian job status ${shellWord(id)}`);
   const { tasks, order } = parsed.job;
-  const task = given === stageNameOf(ownerOf(given), 'calls') ? ownerOf(given) : given;
+  const task = isOrCalls(given, ownerOf(given)) ? ownerOf(given) : given;
   if (!Object.hasOwn(tasks, task)) throw new UsageError(`${id} has no task "${task}"; its tasks are ${order.join(', ')}`);
   const { program, gang, cacheKey } = tasks[task]!;
   const stage = cacheKey ? stageNameOf(task, 'calls') : task;

@@ -48,7 +48,9 @@ export function buildJob(document: UsableDocument): ParsedJob {
   expandShortForms(document, tasks, refuse);
   expandTasks(document, tasks, refuse);
   const connected = new Set(
-    Object.values(tasks).flatMap(({ owner, program, load }) => (usesConnection(program) || hasCursor(program) || load?.key ? owner : [])),
+    Object.values(tasks).flatMap(({ owner, program, load, cacheKey }) =>
+      usesConnection(program) || hasCursor(program) || load?.key || cacheKey ? owner : [],
+    ),
   );
   if (connected.size > CONNECTED_TASKS_MAX)
     refuse(

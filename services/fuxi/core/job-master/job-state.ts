@@ -22,6 +22,7 @@ import { isExport, type Job, publishedOutput } from '../document/job.ts';
 import { describeAwaitedJob } from '../document/run-fields.ts';
 import { predecessorsOf } from '../document/task-graph.ts';
 import { holdsInput } from '../plan/holds-input.ts';
+import { isOrCalls } from '../plan/key-stages.ts';
 import type { EarlierOutput, FinishedTasks, PlannedJob, TaskOutcome, TaskPublication } from '../plan/planned-job.ts';
 import { startResources } from '../plan/start-resources.ts';
 import { withStages } from '../plan/task-stages.ts';
@@ -285,7 +286,7 @@ export class JobState {
   }
 
   isPaused(task: string): boolean {
-    return this.paused || this.#pausedTasks.has(task);
+    return this.paused || [...this.#pausedTasks].some((paused) => isOrCalls(task, paused));
   }
 
   // ---- winners and repairs ----

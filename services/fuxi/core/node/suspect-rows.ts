@@ -4,8 +4,8 @@
  * last. If they still fail after `PATIENCE_MS`, the rows are blamed after all.
  */
 
-/** Longer than the block of a limit per minute. A task whose last row is bad ends this much later. */
-export const PATIENCE_MS = 120_000;
+/** While untried rows are left, and again after the last. The second is longer than the block of a limit per minute, and delays a task whose last row is bad. */
+export const PATIENCE_MS = { meanwhile: 300_000, atEnd: 120_000 };
 const DELAY_MS = { first: 1_000, max: 30_000 };
 const STRIKES_MAX = 2;
 
@@ -18,6 +18,7 @@ export class SuspectRows {
   /** By row. The next to be tried comes first. */
   readonly #suspects = new Map<number, Suspect & { strikes: number }>();
   #hasSucceeded = false;
+  #isAtEnd = false;
   /** The suspect of the last call, if the call before that has succeeded. */
   #lone: { strikes: number } | undefined;
   /** Since the last success: the failures of single rows, and the waits. */
@@ -27,8 +28,13 @@ export class SuspectRows {
     return Math.min(...this.#suspects.keys());
   }
 
+  get #hasGivenUp(): boolean {
+    return this.#streak.waitedMs >= PATIENCE_MS[this.#isAtEnd ? 'atEnd' : 'meanwhile'];
+  }
+
   /** @param isLast no other rows are left, whose success could show that the service works */
   next(isLast: boolean): number | undefined {
+    if (isLast && !this.#isAtEnd) [this.#isAtEnd, this.#streak.waitedMs] = [true, 0];
     return isLast || this.#hasSucceeded ? this.#suspects.keys().next().value : undefined;
   }
 
@@ -55,7 +61,7 @@ export class SuspectRows {
   /** The wait before the next call. */
   takeDelayMs(): number {
     const streak = this.#streak;
-    if (streak.rows < 2 || streak.waitedMs >= PATIENCE_MS) return 0;
+    if (streak.rows < 2 || this.#hasGivenUp) return 0;
     const delayMs = Math.min(DELAY_MS.max, DELAY_MS.first * 2 ** streak.waits++);
     streak.waitedMs += delayMs;
     return delayMs;
@@ -63,7 +69,7 @@ export class SuspectRows {
 
   /** Removes the rows that are known to be bad. */
   takeBlamed(): Suspect[] {
-    const blamed = [...this.#suspects.values()].filter(({ strikes }) => strikes >= STRIKES_MAX || this.#streak.waitedMs >= PATIENCE_MS);
+    const blamed = [...this.#suspects.values()].filter(({ strikes }) => strikes >= STRIKES_MAX || this.#hasGivenUp);
     for (const { row } of blamed) this.#suspects.delete(row);
     return blamed.sort((a, b) => a.row - b.row);
   }

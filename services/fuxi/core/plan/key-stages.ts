@@ -45,6 +45,9 @@ const KEY_TYPE =
 
 export const stageNameOf = (task: string, step: KeyStep): string => (step === 'join' ? task : `${task}.${step}`);
 
+/** What a user asks of a task holds for the stage that calls its function too. */
+export const isOrCalls = (name: string, task: string): boolean => name === task || name === stageNameOf(task, 'calls');
+
 /** The columns that `cache.by` names, or why they can't be a key. */
 export function findKeyColumns(by: readonly string[], columns: readonly TableColumn[]): KeyColumns | string {
   const found: KeyColumns[number][] = [];

@@ -56,6 +56,17 @@ it('sends few calls into an outage, and does not wait for one bad row', () => {
   ).toMatchObject({ blamed: [7], nowMs: 10_100 });
 });
 
+it('outlasts an outage of four minutes, also if the last row is reached during it', () => {
+  for (const rows of [20, 100])
+    expect(
+      play(
+        rows,
+        () => false,
+        (nowMs) => nowMs < 1_000 || nowMs > 241_000,
+      ).blamed,
+    ).toEqual([]);
+});
+
 it('ends if all rows are bad', () => {
   const { blamed, nowMs } = play(
     100,
@@ -63,5 +74,5 @@ it('ends if all rows are bad', () => {
     () => true,
   );
   expect(blamed).toHaveLength(100);
-  expect(nowMs).toBeLessThan(1.2 * PATIENCE_MS);
+  expect(nowMs).toBeLessThan(1.2 * PATIENCE_MS.meanwhile);
 });
