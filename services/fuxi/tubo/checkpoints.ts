@@ -205,7 +205,7 @@ export class Checkpoints {
   }
 
   #warnIfStalled(files: readonly ListedFile[]): void {
-    const [{ isGang, warn }, nowMs, waiting] = [this.#options, performance.now(), this.#unsaved];
+    const [{ isGang }, nowMs, waiting] = [this.#options, performance.now(), this.#unsaved];
     if (!waiting || nowMs - waiting.checkedAtMs < STALL.ms || this.#ended.signal.aborted) return;
     const unsaved = unsavedOf(files, this.#saved).filter((file) => !isLog(file));
     const isGrowing = bytesOfFiles(unsaved) - waiting.bytes > STALL.bytes && nowMs - waiting.sinceMs < STALL.growingMsMax;
