@@ -123,7 +123,9 @@ function planRuns(
         notes.push(`${nameOf(node)} replaces the rows that it appended when ${ranWith(parameters)}`);
     } else if (overwrite) {
       const problem = `${overwrite}, and the later ${nameOf(node)} can't run again to restore that: ${obstacle}`;
-      if (!dates) throw new UsageError(problem);
+      const lacked = lackedBy(node, shared, planned);
+      const advice = lacked ? `. Repair that first: ${backfillCommand(lacked)} --only failed,missing` : '';
+      if (!dates) throw new UsageError(problem + advice);
       warnings.push(problem);
     } else if (obstacle === risk) {
       spared.add(node);
@@ -184,11 +186,19 @@ function whyBlocked(node: PeriodNode, shared: SharedOutputs, planned: PlannedRun
     // A cumulative run has the data of the earlier periods too.
     if (waits && shared.laterOwners(other, reads).some((owner) => !node.upstream.get(owner)?.waits && !owner.run?.isCumulative))
       return `a later period replaces what it reads of ${nameOf(other)}`;
-    const isNeeded = waits || (node.state === 'missing' && !node.isChosen && other.job !== node.job && !shared.isReplaced(other));
-    if (isNeeded && !planned.has(other) && (other.state === 'failed' || other.state === 'missing'))
-      return `it needs ${nameOf(other)}, which ${other.state === 'failed' ? 'has failed' : 'is missing'}`;
   }
-  return undefined;
+  const lacked = lackedBy(node, shared, planned);
+  return lacked && `it needs ${nameOf(lacked)}, which ${lacked.state === 'failed' ? 'has failed' : 'is missing'}`;
+}
+
+/** A period that it needs, which has no result and gets none from this plan. */
+function lackedBy(node: PeriodNode, shared: SharedOutputs, planned: PlannedRuns): PeriodNode | undefined {
+  const [lacked] =
+    [...node.upstream].find(([other, { waits }]) => {
+      const isNeeded = waits || (node.state === 'missing' && !node.isChosen && other.job !== node.job && !shared.isReplaced(other));
+      return isNeeded && !planned.has(other) && (other.state === 'failed' || other.state === 'missing');
+    }) ?? [];
+  return lacked;
 }
 
 function coveredBy(nodes: readonly PeriodNode[], roots: readonly PeriodNode[], downstream: boolean): Set<PeriodNode> {

@@ -19,5 +19,11 @@ export async function run({ minutes, seed = randomInt(1e9), say }: { minutes: nu
       say(`seed ${own}: ${scenario.events.length} events passed in ${Math.round((Date.now() - startedMs) / 1000)} s`);
     } while (Date.now() < untilMs);
   }
-  await Promise.all(Array.from({ length: MONTHS_AT_ONCE }, playMonths)).finally(servers.stop);
+  // Stopping the servers breaks the other month, whose error could end the process before this one is shown.
+  await Promise.all(Array.from({ length: MONTHS_AT_ONCE }, playMonths))
+    .catch((error) => {
+      say(`${error.message}: ${error.cause?.message}`);
+      throw error;
+    })
+    .finally(servers.stop);
 }

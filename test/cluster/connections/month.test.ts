@@ -97,6 +97,33 @@ function checkDays(job: JobShape, ...days: Action[][]): Promise<void> {
 
 for (const [name, each] of Object.entries(CASES)) it(name, { timeout }, () => checkDays(...each));
 
+it('a repair that needs an undone day of another job is refused, and succeeds after the advised one', { timeout }, () => {
+  const jobs: JobShape[] = [
+    { reads: 'files', mode: 'partition', sides: ['inside'] },
+    { reads: 0, mode: 'replace', sides: ['inside'], hasAfter: true, pipeline: 'twoJobs' },
+  ];
+  const days: [job: number, Action][][] = [
+    [
+      [0, run],
+      [1, run],
+    ],
+    [
+      [0, run],
+      [1, run],
+    ],
+    [
+      [0, { kind: 'undo' }],
+      [1, { kind: 'edit', edit: 'column' }],
+      [1, { kind: 'repair' }],
+    ],
+  ];
+  return checkScenario(
+    servers,
+    { jobs, events: days.flatMap((events, day) => events.map(([job, action]) => ({ day, job, ...action }))) },
+    0,
+  );
+});
+
 it('a table with marked rows is right after a promotion, an undo and a restore', { timeout }, async () => {
   const vectors = async () => (await servers.cluster.pangu.glob(`${TABLES_DIRECTORY}/*/*.dv`)).length;
   const before = await vectors();

@@ -94,7 +94,8 @@ def ask(table):
   });
 
   it('belong to their date, which the plan and the notes of another run say', async () => {
-    const { calls, tasksWith, refuse, more } = askJob();
+    const { calls, tasksWith, refuse, more: own } = askJob();
+    const more = { ...own, user: 'ann' };
     const ask = { ...tasksWith(ONCE).ask, input: '/dated.csv' };
     await test.pangu.writeFile('/dated.csv', ['n', 0, 1, 2, 3, ''].join('\n'));
     const allow = refuse(2);

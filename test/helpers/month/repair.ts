@@ -3,7 +3,14 @@ import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@temporalio/client';
 import { requestPlan, startAlone } from '../../../infra/operations/backfills.ts';
-import { type Backfill, backfilledJobId, FUXI_REPAIR, REPAIRED_STATES, repairOf } from '../../../services/fuxi/backfill-contract.ts';
+import {
+  type Backfill,
+  type BackfillPlan,
+  backfilledJobId,
+  FUXI_REPAIR,
+  REPAIRED_STATES,
+  repairOf,
+} from '../../../services/fuxi/backfill-contract.ts';
 import { dateOf, documentOf, nameOf, scheduledTime } from './document.ts';
 import { batchOf, linesOf } from './model.ts';
 import { childIdsOf, isPublished, type PlayedJob } from './played-job.ts';
@@ -29,7 +36,9 @@ export async function repair(context: Context, { day, job: index, downstream, fo
     if (keepsDays(job) && !readsPresent(job) && right && !isDeepStrictEqual(made && linesOf(made.rows), linesOf(right.rows)))
       wrong.push(date);
   }
-  const { runs, notes } = await backfill(context, job, { from: dates[0], to: dates.at(-1), only: [...REPAIRED_STATES], downstream });
+  const plan = await repairAsAdvised(context, job, { from: dates[0], to: dates.at(-1), only: [...REPAIRED_STATES], downstream });
+  if (!plan) return;
+  const { runs, notes } = plan;
   for (const date of dates) {
     const note = notes.find((each) => each.startsWith(`${nameOf(job)} ${date} is left out`));
     const isPlanned = runs.some((run) => run.job === nameOf(job) && run.period === date);
@@ -41,6 +50,23 @@ export async function repair(context: Context, { day, job: index, downstream, fo
     }
     await backfill(context, job, { dates: [scheduledTime(date)] });
   }
+}
+
+/** A repair is refused if it would leave an older day's rows in a table. Undefined if the advised repair can't run either. */
+async function repairAsAdvised(context: Context, job: PlayedJob, options: Partial<Backfill>): Promise<BackfillPlan | undefined> {
+  for (let advised: string | undefined; ; )
+    try {
+      return await backfill(context, job, options);
+    } catch (error) {
+      const { message } = error as Error;
+      if (!message.includes("can't run again to restore that")) throw error;
+      context.say(`  refused: ${message}`);
+      const [command, name, date] = /feitian job backfill (\S+) --from (\S+) .* --only failed,missing/.exec(message) ?? [];
+      const other = context.jobs.find((each) => nameOf(each) === name);
+      if (!other || command === advised) return undefined;
+      advised = command;
+      await repairAsAdvised(context, other, { from: date, to: date, only: ['failed', 'missing'] });
+    }
 }
 
 async function backfill({ client, jobs, say }: Context, root: PlayedJob, options: Partial<Backfill>) {
