@@ -123,10 +123,7 @@ export interface JobTask {
   /** The time from SIGTERM to SIGKILL when an attempt is stopped, up to `5m`. @default '10s' */
   grace?: string;
   /** Whether the task is skipped if its program and inputs are unchanged. With `by`, a function gets only the rows of new and changed keys. @default true for SQL without the clock or random numbers, and with `network: false` */
-  cache?: boolean | {
-    /** The key. A key's output rows follow from its input rows alone, and have its columns. */
-    by: string[];
-  };
+  cache?: boolean | { by: string[] };
   /** Environment variables of the program. */
   env?: Record<string, string>;
   /** Secrets that become environment variables: a list of names, or names by variable. */

@@ -57,7 +57,11 @@ function parseFingerprint(text: string): Fingerprint {
 export const uploadOf = (fingerprint: string): string | undefined => parseFingerprint(fingerprint).upload || undefined;
 
 /** What `changedSince` says if the fingerprint can't name the file. */
-const UNNAMED = { list: 'the list of its program files', metadata: 'the size, mode or link target of one of its files', content: 'one of its files' };
+const UNNAMED = {
+  list: 'the list of its program files',
+  metadata: 'the size, mode or link target of one of its files',
+  content: 'one of its files',
+};
 export const isUnnamedChange = (change: string): boolean => Object.values(UNNAMED).includes(change);
 
 export class ProgramFiles {
@@ -154,10 +158,14 @@ export class ProgramFiles {
       const [read, hash] = [filesIn(files, ranges), createHash('sha256')];
       for (const file of files) hash.update(`${metadataOf(file)}\n`);
       for (const { sha256 } of read) hash.update(sha256);
-      this.#hashes.set(key, { rest: hashOf(hash.digest('hex')), shortHashes: read.length > NAMED_FILES_MAX ? '' : read.map(shortHashOf).join('') });
+      this.#hashes.set(key, {
+        rest: hashOf(hash.digest('hex')),
+        shortHashes: read.length > NAMED_FILES_MAX ? '' : read.map(shortHashOf).join(''),
+      });
     }
     return this.#hashes.get(key)!;
   }
 }
 
-const filesIn = (files: readonly ProjectFile[], ranges: Ranges): ProjectFile[] => numbersIn(ranges).flatMap((position) => files[position] ?? []);
+const filesIn = (files: readonly ProjectFile[], ranges: Ranges): ProjectFile[] =>
+  numbersIn(ranges).flatMap((position) => files[position] ?? []);

@@ -132,7 +132,9 @@ export async function withUsedFiles(
 ): Promise<Fingerprints> {
   const files = shared && used && hashes[FILES] !== undefined ? await readProgramFiles(pangu, shared) : undefined;
   // An archive of the user may have been replaced since the task was planned.
-  return files && files.changedSince(hashes[FILES]!).length === 0 ? { ...hashes, [FILES]: files.fingerprint(used, shared!.programs) } : hashes;
+  return files && files.changedSince(hashes[FILES]!).length === 0
+    ? { ...hashes, [FILES]: files.fingerprint(used, shared!.programs) }
+    : hashes;
 }
 
 /** The scripts of a task that its hashes do not cover, because they are on the nodes. */

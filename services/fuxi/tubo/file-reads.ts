@@ -10,7 +10,16 @@ import type { UsedFiles } from '../batch-contract.ts';
 import type { Program } from '../contract.ts';
 import { rangesOf } from '../core/plan/instance-ranges.ts';
 import { BUILD_FILE, BUILD_RECORD } from '../core/reuse/file-order.ts';
-import { comparePaths, DOCUMENT_FILE, DOCUMENTATION, joinUsedFiles, kindOf, SEARCHED_BYTES_MAX, SOURCE_FILE, traitsOf } from '../core/reuse/used-files.ts';
+import {
+  comparePaths,
+  DOCUMENT_FILE,
+  DOCUMENTATION,
+  joinUsedFiles,
+  kindOf,
+  SEARCHED_BYTES_MAX,
+  SOURCE_FILE,
+  traitsOf,
+} from '../core/reuse/used-files.ts';
 
 /** What a file system's access times show. With `reads`, it can also clone a file without a trace, as `cp` does on XFS, Btrfs and APFS. */
 export type AccessTimes = 'reads and copies' | 'reads' | 'nothing';

@@ -165,13 +165,9 @@ export const mayFailSchema = z.union([z.int().min(0), z.string().regex(/^(100|\d
   error: 'must be a number of instances, or a share such as "5%"',
 });
 
-export const cacheSchema = z.union(
-  [
-    z.boolean(),
-    z.strictObject({ by: columnsSchema.describe("The key. A key's output rows follow from its input rows alone, and have its columns.") }),
-  ],
-  { error: 'must be true, false or like { "by": ["id"] }' },
-);
+export const cacheSchema = z.union([z.boolean(), z.strictObject({ by: columnsSchema })], {
+  error: 'must be true, false or like { "by": ["id"] }',
+});
 
 const VARIABLE_RULE = 'a variable has letters, digits and "_", and does not begin with a digit or FEITIAN_';
 const variableSchema = z.string().regex(/^(?!FEITIAN_)[A-Za-z_]\w{0,127}$/, VARIABLE_RULE);

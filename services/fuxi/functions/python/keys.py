@@ -8,14 +8,15 @@ from typing import Any
 import pyarrow as pa
 
 from .failures import Refusal
+from .recorder import Recorder
 from .typed import untyped
-from .writer import NO_SCHEMA, Collector
+from .writer import NO_SCHEMA, Collector, TableWriter
 
 
 class KeyCheck(Collector):
     """Checks the rows, and passes them on to `collector`."""
 
-    def __init__(self, collector: Collector, key: Sequence[str], batch: pa.Table) -> None:
+    def __init__(self, collector: Recorder | TableWriter, key: Sequence[str], batch: pa.Table) -> None:
         super().__init__()
         self._collector = collector
         self._key = key
@@ -43,12 +44,12 @@ class KeyCheck(Collector):
                 raise Refusal(f'the function returned a row with {shown}, but its batch has no such key; with "cache.by", a row keeps the key that it was made from')
 
     def _keys_of(self, columns: Mapping[str, Any]) -> list[tuple[object, ...]]:
-        lists = (untyped(values) if isinstance(values, list) else values.to_pylist() for values in map(columns.get, self._key))
+        lists = (untyped(values) if isinstance(values, list) else values.to_pylist() for values in (columns[name] for name in self._key))
         return list(zip(*(map(_comparable, values) for values in lists)))  # noqa: B905
 
 
 def _comparable(value: object) -> object:
-    """pandas has NaN for a missing value."""
+    """pandas has NaN for a missing value. A UUID may come back as text, and a collection can't be hashed."""
     if isinstance(value, (uuid.UUID, list, dict, set, bytearray)):
         return str(value)
     return None if value != value else value
