@@ -63,16 +63,23 @@ function tasksToKeep({ planned, state, linkedJob, smallTables, finishedInstances
 
 /** For the clean-up: the tasks whose private directories have files that later runs can use. */
 export async function outputsToKeep(run: JobRun): Promise<ReturnType<typeof directoriesToKeep>> {
-  if (run.job.trial) return {};
+  if (run.job.trial) return keepOf(run, debuggedInputs(run));
   // An unpublished job has failed or was cancelled. Ignore an indexing error, so that it does not hide that outcome.
   if (!run.state.isPublished && !run.planned?.finished?.isPublished) await indexOutputs(run).catch(() => {});
   return directoriesToKeep(run);
 }
 
-export function directoriesToKeep(run: JobRun): { keep?: { directory: string; tasks: string[] } } {
-  const tasks = tasksToMove(run);
-  return tasks.length > 0 ? { keep: { directory: run.planned!.kept!.directory, tasks } } : {};
-}
+export const directoriesToKeep = (run: JobRun): ReturnType<typeof keepOf> => keepOf(run, [...tasksToMove(run), ...debuggedInputs(run)]);
+
+const keepOf = ({ planned }: JobRun, tasks: string[]): { keep?: { directory: string; tasks: string[] } } =>
+  tasks.length > 0 ? { keep: { directory: planned!.kept!.directory, tasks } } : {};
+
+/** The stages with the input of calls that have failed, which `job debug` reads. */
+const debuggedInputs = ({ linkedJob, state }: JobRun): string[] =>
+  Object.values(linkedJob.tasks)
+    .filter(({ name, cacheKey }) => cacheKey && (!state.isFinished(name) || state.outcomeOf(name).failed))
+    .map(({ name }) => stageNameOf(name, 'changes'))
+    .filter((stage) => state.isFinished(stage));
 
 /**
  * The tasks whose private directories move to the kept directory. After publishing, only tasks with a table or attachments still have files to keep. After a

@@ -5,7 +5,7 @@ import { heartbeat } from '@temporalio/activity';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { joinNotes } from '../../../services/base/notes.ts';
-import { quantity } from '../../../services/base/units.ts';
+import { formatCount, quantity } from '../../../services/base/units.ts';
 import { attemptPath, NO_WINNER, outputDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
@@ -31,13 +31,20 @@ import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { checkAdmitted } from '../admit/check-submitter.ts';
 import { asReadFailure, refuse } from '../failures.ts';
-import { hashOf } from '../hash.ts';
 import { type ListedFile, LOCATE_CONCURRENCY, locateFiles } from '../inputs/find-input.ts';
 import { type FoundTable, findRejectedTable, findTaskTable, tableInputOf } from '../inputs/find-tables.ts';
 import { storeInputVersions } from '../inputs/input-versions.ts';
 import { contentHashOf, FINAL_ATTEMPT, rejectedFiles, tableFiles } from '../inputs/output-files.ts';
 import { hiddenFileNotes, type TaskInputs } from '../inputs/task-inputs.ts';
-import { callsHashOf, digestsHashOf, digestsIn, type EarlierKeys, findEarlierKeys, withSameCalls } from '../reuse/earlier-keys.ts';
+import {
+  callsHashOf,
+  columnsHashOf,
+  digestsHashOf,
+  digestsIn,
+  type EarlierKeys,
+  findEarlierKeys,
+  withSameCalls,
+} from '../reuse/earlier-keys.ts';
 import type { TaskPrograms } from '../reuse/program-hashes.ts';
 import { describeSavedWork, GOES_ON, takeSavedWork, type WorkRequest } from '../reuse/saved-work.ts';
 import { type ExaminedTask, ownInputNames } from '../reuse/task-key.ts';
@@ -51,8 +58,6 @@ interface FixedInputs extends Pick<ExaminedTask, 'found' | 'versions'> {
   key: KeyColumns;
   earlier: EarlierKeys | undefined;
 }
-
-const columnsHashOf = ({ reading }: FoundTable): string => hashOf(reading.columns.map(({ name, type }) => [name, type]));
 
 /** Plans the task itself. Undefined if its input has no columns, and so no keys. @param because why it is not skipped */
 export async function beginByKey(
@@ -71,9 +76,9 @@ export async function beginByKey(
   if (typeof key === 'string') throw refuse('InvalidJob', `"cache.by" of task ${task.name}: ${key}`);
 
   const sameCalls = withSameCalls(keptRuns, task, examined);
-  const sameColumns = sameCalls.filter((kept) => kept.key.byKey!.columns === columnsHashOf(input));
+  const sameColumns = sameCalls.filter((kept) => kept.key.byKey!.columns === columnsHashOf(input.reading));
   const earlier = await findEarlierKeys(pangu, sameColumns, examined);
-  const loss = sameColumns.length > 0 ? 'its earlier output is gone' : 'the columns of its input are others';
+  const loss = sameColumns.length > 0 ? 'its earlier output is gone' : 'the columns of its input have changed';
   const tables = Object.entries(opened).map(([name, { files, format, reading }]) => [name, { files, format, reading }]);
   const fixed: FixedInputs = { found: { ...found, tables: {}, stored: {} }, versions, tables: Object.fromEntries(tables), key, earlier };
   const [notes, sourceTypes] = [joinNotes(...Object.values(opened)), sourceTypesOf(found.task, opened, found.definitions)];
@@ -204,12 +209,14 @@ async function planJoin(services: FuxiServices, request: StepToPlan, { tables, k
   const byKey = {
     calls: callsHashOf(task),
     inputNames: ownInputNames(task),
-    columns: columnsHashOf(tables.input!),
+    columns: columnsHashOf(tables.input!.reading),
     digests: digestsHashOf(digests),
   };
   const skipping: Skipping = {
     ...planned.skipping,
-    ...(because && { because: `${because}; ${all - changed} of ${quantity(all, 'key')} skipped${earlier ? ': unchanged' : ''}` }),
+    ...(because && {
+      because: `${because}; ${formatCount(all - changed)} of ${quantity(all, 'key')} skipped${earlier ? ': unchanged' : ''}`,
+    }),
     ...(taskKey && { key: { ...taskKey, byKey } }),
     ...(earlier && { calls: { files: 0, directories: [], used: earlier.used } }),
   };

@@ -3,6 +3,7 @@
 import { heartbeat } from '@temporalio/activity';
 import { vectorAt } from '../../../services/base/deletion-vectors.ts';
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
+import type { TableReading } from '../../../services/datasets/contract.ts';
 import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import { tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
@@ -28,6 +29,10 @@ export interface EarlierKeys {
 
 /** Hashes the definition of the calls, which leaves out where the rows come from and where they go. */
 export const callsHashOf = (task: Task): string => hashOf(definitionOf(callsStage(task, task.cacheKey!, 0), false));
+
+export const columnsHashOf = ({ columns }: TableReading): string => hashOf(columns.map(({ name, type }) => [name, type]));
+
+export const IF_SAME_COLUMNS = ', or all if the columns of its input change';
 
 export const digestsIn = (pangu: PanguClient, directory: string): Promise<ListedFile[]> =>
   entriesOf(pangu, attachmentsIn(directory, 'keys'));
@@ -82,7 +87,9 @@ export async function forecastKeys(
   examined: ExaminedTask,
 ): Promise<string> {
   const { found, sources, unversioned } = withComparedInput(examined, '');
-  if (unversioned.length === 0 && withSameCalls(keptRuns, task, examined).length > 0) return 'only new and changed keys run';
+  const columns = found.tables.input?.reading && columnsHashOf(found.tables.input.reading);
+  const usable = withSameCalls(keptRuns, task, examined).filter(({ key }) => key.byKey!.columns === (columns ?? key.byKey!.columns));
+  if (unversioned.length === 0 && usable.length > 0) return `only new and changed keys run${columns ? '' : IF_SAME_COLUMNS}`;
   const source = tablesOf(task).input!;
   const files = 'task' in source ? sources[source.task] : 'sqlTable' in source ? found.tables.input?.files : undefined;
   if (!files || files.some(({ path }) => vectorAt(path))) return 'all rows run';

@@ -8,7 +8,7 @@ import { admitJob, admittedPrograms } from '../admit/admit-job.ts';
 import { asJobFailure } from '../failures.ts';
 import { pinImages } from '../plan/pin-images.ts';
 import type { FuxiServices } from '../services.ts';
-import { forecastKeys } from './earlier-keys.ts';
+import { forecastKeys, IF_SAME_COLUMNS } from './earlier-keys.ts';
 import { forecastTaskWarnings } from './forecast-warnings.ts';
 import { keptRunsOf, keptScopeOf, readIndexes, savingPrefixOf } from './kept-indexes.ts';
 import { planOrSkip, whyRuns } from './plan-or-skip.ts';
@@ -91,6 +91,6 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
           ? `${name} changes none of its tables`
           : `${name} gives the same output`,
   );
-  const otherwise = task.cacheKey ? '; otherwise its new and changed keys run' : '';
+  const otherwise = task.cacheKey ? `; otherwise its new and changed keys run${IF_SAME_COLUMNS}` : '';
   return { outcome: 'depends', because: `skipped if ${conditions.join(', and ')}${otherwise}` };
 }

@@ -1,5 +1,5 @@
 /** With `cache.by`, only new and changed keys reach a function, and its table is that of a run from nothing. */
-import { rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { newId } from '../../../services/base/ids.ts';
@@ -123,9 +123,11 @@ def same(table): return table
 def frame(table): return table.to_pandas()
 def nothing(table): return None
 def shift(table): return [{'id': id ^ 1} for id in table['id'].to_pylist()]
+def floats(table): return table.set_column(0, 'id', table['id'].cast(pa.float64(), safe=False))
 def lose(table): return table.drop_columns('id')
 def vary(table): return [{'id': row['id'], row['name']: row['id'] if row['id'] % 2 else row['id'] + .5} for row in table.to_pylist()]`,
-  'f.mjs': 'export const same = (rows) => rows; export const shift = (rows) => rows.map(({ id }) => ({ id: Number(id) ^ 1 }));',
+  'f.mjs':
+    'export const same = (rows) => rows; export const floats = (rows) => rows.map(({ id }) => ({ id: Number(id) })); export const shift = (rows) => rows.map(({ id }) => ({ id: Number(id) ^ 1 }));',
 };
 const through = (name: string, rows: string, more: object = {}) => ({
   rows: query(rows),
@@ -142,14 +144,19 @@ const through = (name: string, rows: string, more: object = {}) => ({
 const sorted = (rows: object[] | undefined): string[] => rows!.map((row) => JSON.stringify(row)).sort();
 
 it.each([
-  ['f.py#shift', {}, 'a row with id = 1, but its batch has no such key'],
-  ['f.mjs#shift', { mayFail: 5 }, 'a row with id = 1, but its batch has no such key'],
+  ['f.py#shift', {}, 'a row with id = 1, but with "cache.by" it needs a key of its batch'],
+  ['f.mjs#shift', { mayFail: 5 }, 'a row with id = 1, but with "cache.by" it needs a key of its batch'],
   ['f.py#lose', {}, 'a row without the column "id"'],
   ['f.py#same', { cache: { by: ['di'] } }, 'its input has no column "di"; the columns are id, x'],
   ['f.py#same', { cache: { by: ['x'] } }, 'the column "x" has the type DOUBLE'],
 ])('%s with %o fails', async (name, more, message) => {
   const tasks = through(name, 'select id, 1.5::double as x from range(2) t(id)', more);
   expect((await fail(tasks, { name: newId('bad'), files: FUNCTIONS })).message).toContain(message);
+});
+
+it.each(['f.py#floats', 'f.mjs#floats'])('%s may not round a key to another one of its batch', async (name) => {
+  const tasks = through(name, `select ${2 ** 53} + range as id from range(2)`, { batches: 2 });
+  expect((await fail(tasks, { name: newId('round'), files: FUNCTIONS })).message).toContain('may have rounded it');
 });
 
 it.each(['f.py#same', 'f.py#frame', 'f.mjs#same'])(
@@ -181,7 +188,7 @@ it('merges the columns of old and new rows, and takes inputs and outputs without
   for (const where of ['id = 1', 'true']) expect(await rowsOf('f.py#nothing', where)).toEqual([]);
 });
 
-it('goes on from the calls of a failed run, and shows them to job logs and job plan', async () => {
+it('goes on from the calls of a failed run, and shows them to job logs, job debug and job plan', async () => {
   const job = wordsJob(RUNS[0]!);
   const tasks = job.tasks({ batches: 1, atOnce: 1, retry: { maxAttempts: 1 } });
   const texts = textsOf({ 1: ['a'], 2: ['b'], 3: ['c'], 4: ['d'] });
@@ -193,6 +200,10 @@ it('goes on from the calls of a failed run, and shows them to job logs and job p
   expect((await feitian(['job', 'logs', failed.workflowId, '--task', 'words', '--dir', test.dir])).stdout).toContain(
     'RuntimeError: refused',
   );
+  const project = mkdtempSync(join(test.dir, 'project-'));
+  writeFileSync(join(project, 'words.py'), "def words(table): raise ValueError(f'got {table.to_pylist()}')");
+  const debugged = await feitian(['job', 'debug', failed.workflowId, 'words', '--no-debugger', '--project', project, '--dir', test.dir]);
+  expect(debugged.stderr).toContain("got [{'id': 3, 'text': 'c'}]");
   allow();
   await run(tasks, job.more('', { retryOf: (await failed.describe()).runId }));
   expect([await job.table(), job.calls.takeNew()]).toEqual([expected(texts), ['3', '4']]);

@@ -102,7 +102,7 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
 
     [fields('cache.by'), no(PROGRAM.function), 'is for functions; use "cache: true"'],
     [fields('cache.by'), both(PROGRAM.function, no(field('batches'))), 'needs "batches"'],
-    [fields('cache.by'), both(field('batches'), TASK.undivided), 'divides keys by time, so leave out "instances" and "gang"; "atOnce" limits the containers'],
+    [fields('cache.by'), both(field('batches'), TASK.undivided), 'lets Feitian choose the instances, so leave out "instances" and "gang"; "atOnce" limits the containers'],
     [fields('cache.by'), both(field('batches'), no(TASK.table)), 'needs a table as the "input"; with "files", "cache: true" skips each unchanged file'],
     [fields('cache.by'), field('output.files'), 'is for a function that gives a table, and not "files"'],
     [fields('cache.by'), TASK.shuffleOut, "can't be combined with a shuffle as the output"],

@@ -26,11 +26,13 @@ export class KeyCheck {
     const missing = this.#key.find((name) => row[name] === undefined);
     if (missing !== undefined)
       throw new Refusal(`the function returned a row without the column "${missing}", which "cache.by" needs in each row`);
+    // A rounded key can equal another one of the batch.
+    const rounded = this.#key.find((name) => typeof row[name] === 'number' && Math.abs(row[name]) > Number.MAX_SAFE_INTEGER);
+    if (rounded !== undefined)
+      throw new Refusal(`the function returned the key "${rounded}" as a number, which may have rounded it; keep it a BigInt`);
     if (!this.#expected.has(this.#textOf(row))) {
       const shown = this.#key.map((name) => `${name} = ${row[name]}`).join(', ');
-      throw new Refusal(
-        `the function returned a row with ${shown}, but its batch has no such key; with "cache.by", a row keeps the key that it was made from`,
-      );
+      throw new Refusal(`the function returned a row with ${shown}, but with "cache.by" it needs a key of its batch`);
     }
     this.#writer.add(row);
   }

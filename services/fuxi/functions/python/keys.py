@@ -9,8 +9,11 @@ import pyarrow as pa
 
 from .failures import Refusal
 from .recorder import Recorder
-from .typed import untyped
+from .typed import Typed, untyped
 from .writer import NO_SCHEMA, Collector, TableWriter
+
+EXACT_BELOW = {pa.float16(): 2**11, pa.float32(): 2**24, pa.float64(): 2**53}
+PANDAS_ADVICE = 'pandas does that to integers with nulls, unless it gets to_pandas(types_mapper=pandas.ArrowDtype)'
 
 
 class KeyCheck(Collector):
@@ -38,14 +41,29 @@ class KeyCheck(Collector):
         for name in self._key:
             if name not in columns:
                 raise Refusal(f'the function returned a row without the column "{name}", which "cache.by" needs in each row')
+            if _may_be_rounded(columns[name]):
+                raise Refusal(f'the function returned the key "{name}" as floats, which may have rounded it; {PANDAS_ADVICE}')
         for key in self._keys_of(columns):
             if key not in self._expected:
-                shown = ', '.join(f'{name} = {value!r}' for name, value in zip(self._key, key))  # noqa: B905
-                raise Refusal(f'the function returned a row with {shown}, but its batch has no such key; with "cache.by", a row keeps the key that it was made from')
+                example = f', such as {self._show(next(iter(self._expected)))}' if self._expected else ''
+                raise Refusal(f'the function returned a row with {self._show(key)}, but with "cache.by" it needs a key of its batch{example}')
+
+    def _show(self, key: tuple[object, ...]) -> str:
+        return ', '.join(f'{name} = {value!r}' for name, value in zip(self._key, key))  # noqa: B905
 
     def _keys_of(self, columns: Mapping[str, Any]) -> list[tuple[object, ...]]:
         lists = (untyped(values) if isinstance(values, list) else values.to_pylist() for values in (columns[name] for name in self._key))
         return list(zip(*(map(_comparable, values) for values in lists)))  # noqa: B905
+
+
+def _may_be_rounded(values: list[Any] | pa.Array) -> bool:
+    """A rounded key can equal another one of the batch."""
+    if isinstance(values, list):
+        typed = [(each.value, each.type) if type(each) is Typed else (each, pa.float64()) for each in values]
+    else:
+        typed = [(each, values.type) for each in values.to_pylist()] if pa.types.is_floating(values.type) else []
+    floats = ((value, EXACT_BELOW.get(kind, 0)) for value, kind in typed if isinstance(value, float) and value == value)
+    return any(abs(value) >= limit or not value.is_integer() for value, limit in floats)
 
 
 def _comparable(value: object) -> object:
