@@ -189,7 +189,7 @@ it('merges the columns of old and new rows, and takes inputs and outputs without
 });
 
 it('goes on from the calls of a failed run, and shows them to job logs, job debug and job plan', async () => {
-  const job = wordsJob(RUNS[0]!);
+  const job = wordsJob(RUNS[1]!);
   const tasks = job.tasks({ batches: 1, atOnce: 1, retry: { maxAttempts: 1 } });
   const texts = textsOf({ 1: ['a'], 2: ['b'], 3: ['c'], 4: ['d'] });
   await job.write(texts);
@@ -197,13 +197,11 @@ it('goes on from the calls of a failed run, and shows them to job logs, job debu
   const failed = await start(tasks, job.more());
   await failureOf(failed);
   expect(job.calls.takeNew()).toEqual(['1', '2']);
-  expect((await feitian(['job', 'logs', failed.workflowId, '--task', 'words', '--dir', test.dir])).stdout).toContain(
-    'RuntimeError: refused',
-  );
+  expect((await feitian(['job', 'logs', failed.workflowId, '--task', 'words', '--dir', test.dir])).stdout).toContain('Error: refused');
   const project = mkdtempSync(join(test.dir, 'project-'));
-  writeFileSync(join(project, 'words.py'), "def words(table): raise ValueError(f'got {table.to_pylist()}')");
+  writeFileSync(join(project, 'words.mjs'), 'export function words([{ id, text }]) { throw new Error("got " + id + text); }');
   const debugged = await feitian(['job', 'debug', failed.workflowId, 'words', '--no-debugger', '--project', project, '--dir', test.dir]);
-  expect(debugged.stderr).toContain("got [{'id': 3, 'text': 'c'}]");
+  expect(debugged.stderr).toContain('got 3c');
   allow();
   await run(tasks, job.more('', { retryOf: (await failed.describe()).runId }));
   expect([await job.table(), job.calls.takeNew()]).toEqual([expected(texts), ['3', '4']]);
