@@ -89,6 +89,6 @@ it('the failed runs of an earlier release are taken over, and expire', async () 
 
 it('the clean-up sends heartbeats while Pangu is slow', async () => {
   const environment = new MockActivityEnvironment();
-  const pangu = { rm: () => once(environment, 'heartbeat') };
+  const pangu = { readdir: () => [], rm: () => once(environment, 'heartbeat') };
   await expect(environment.run(createCleanupJob({ pangu } as never), { runId: 'slow' })).resolves.toBeUndefined();
 });
