@@ -127,7 +127,7 @@ def floats(table): return table.set_column(0, 'id', table['id'].cast(pa.float64(
 def lose(table): return table.drop_columns('id')
 def vary(table): return [{'id': row['id'], row['name']: row['id'] if row['id'] % 2 else row['id'] + .5} for row in table.to_pylist()]`,
   'f.mjs':
-    'export const same = (rows) => rows; export const floats = (rows) => rows.map(({ id }) => ({ id: Number(id) })); export const shift = (rows) => rows.map(({ id }) => ({ id: Number(id) ^ 1 }));',
+    'export const same = (rows) => rows; export const rate = (rows, { rates }) => rows.map(({ id }) => ({ id, type: typeof rates[0].rate })); export const floats = (rows) => rows.map(({ id }) => ({ id: Number(id) })); export const shift = (rows) => rows.map(({ id }) => ({ id: Number(id) ^ 1 }));',
 };
 const through = (name: string, rows: string, more: object = {}) => ({
   rows: query(rows),
@@ -177,6 +177,15 @@ it.each(['f.py#same', 'f.py#frame', 'f.mjs#same'])(
     expect((await progressOf(handle)).notes!.join()).toContain('2 of 3 keys skipped');
   },
 );
+
+it('calls all keys again for other types of a named input', async () => {
+  const more = { name: newId('rate'), files: FUNCTIONS };
+  await put('/rates.csv', 'rate\n1\n');
+  const typeWith = async (rate: string) =>
+    (await run(through('f.mjs#rate', 'select 1 as id', { inputs: { rates: '/rates.csv' }, types: { rates: { rate } } }), more)).values!
+      .f![0]!.type;
+  expect([await typeWith('DOUBLE'), await typeWith('VARCHAR')]).toEqual(['number', 'string']);
+});
 
 it('merges the columns of old and new rows, and takes inputs and outputs without rows', async () => {
   const more = { name: newId('vary'), files: FUNCTIONS };

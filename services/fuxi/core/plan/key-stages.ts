@@ -105,7 +105,7 @@ export function changesStage(task: Task, key: KeyColumns, columns: readonly Tabl
 
 /** @param keys the number of all keys, to which a share in `mayFail` refers as it does in a run from nothing */
 export function callsStage(task: Task, key: readonly string[], keys: number): Task {
-  const { load: _load, isResult: _result, checks: _checks, afterChecks: _after, types: _types, ...settings } = task;
+  const { load: _load, isResult: _result, checks: _checks, afterChecks: _after, ...settings } = task;
   return withoutUndefined({
     ...settings,
     name: stageNameOf(task.name, 'calls'),
