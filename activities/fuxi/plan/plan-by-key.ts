@@ -102,7 +102,8 @@ export async function beginByKey(
 interface StepToPlan extends TaskToPlan, KeyStepRequest {
   /** The task's own plan, from `beginByKey`. */
   planned: PlannedTask;
-  programs: TaskPrograms;
+  /** It reads the project's manifest, which only the calls need. */
+  programs(): Promise<TaskPrograms>;
   saving: WorkRequest['saving'];
 }
 
@@ -171,7 +172,7 @@ async function planCalls(services: FuxiServices, request: StepToPlan, { found, v
   const rows = contentHashOf(await tableFiles(pangu, runId, done.changes!)) ?? runId;
   const others = Object.entries(versions).filter(([name]) => !ownInputNames(task).includes(name));
   const examined = {
-    programs,
+    programs: await programs(),
     versions: { ...Object.fromEntries(others), [DEFINITION]: callsHashOf(task), 'its new and changed rows': rows },
   };
   const work = { runId, task: stage, examined, isFresh: skipping!.isFresh, saving };

@@ -74,7 +74,7 @@ export function createPlanDeferredTask(published: FuxiServices) {
       const services = withMirroredTables(withTrials(published, trials), runId, task);
       try {
         if (keyStep) {
-          const [programs, saving] = [await programsOf(services, task, deferred, shared), { ...kept!.saving!, shared }];
+          const [programs, saving] = [() => programsOf(services, task, deferred, shared), { ...kept!.saving!, shared }];
           return await planKeyStep(services, {
             ...keyStep,
             runId,
