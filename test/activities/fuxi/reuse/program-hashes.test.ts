@@ -77,7 +77,8 @@ describe('the hashes of programs', () => {
       const { [path]: old, ...after } = before;
       if (text) after[path] = text;
       const isSeen = !kindOf(path) || read.some((each) => kindOf(each) === kindOf(path));
-      const isChanged = !old !== !text ? isSeen : !!old && (read.includes(path) || (path.endsWith('.csv') && text === 'bb'));
+      const sizeCounts = isSeen && /\.(csv|ipynb)$/.test(path);
+      const isChanged = !old !== !text ? isSeen : !!old && (read.includes(path) || (sizeCounts && text === 'bb'));
 
       const [former, present] = [inlineFiles(before), inlineFiles(after)];
       const used = { count: former.all.length, ranges: rangesOf(former.all.flatMap((file, i) => (read.includes(file.path) ? i : []))) };
