@@ -150,11 +150,34 @@ export interface LoadedTable {
   namesAfter?: string;
   /** For a merge: how many rows of the table or partition it does not replace. */
   keptRows?: number | undefined;
+  /** It has only the changes of a table's rows, and needs `beginMerge` for those that it removes. */
+  isChange?: true;
   /** It stands for all copies of a mirror, and `table` is their schema. */
   isMirror?: true;
 }
 
+/** The keys of a task with `cache.by` whose earlier output no longer holds. */
+export interface StaleKeys {
+  /** The names of the key's columns. */
+  key: string[];
+  /** The key of a row of the relation `earlier`, as text. */
+  keySql: string;
+  /** Parquet files with these texts in the column `key`. */
+  files: TableRows['files'];
+}
+
+/** How the rows of a load that replaces a whole table differ from those of one of its versions. */
+export interface ChangedRows {
+  /** The files of that version. */
+  paths: string[];
+  stale: StaleKeys;
+  /** Those of the load's files that have the new rows. */
+  added: TableRows['files'];
+}
+
 export interface LoadOptions {
+  /** Only these rows are written. The commit fails as for a merge if the table's rows have changed since. */
+  changes?: ChangedRows | undefined;
   /** The files belong to this run, so the table may take them. */
   mayMove: boolean;
   /** How many instances of a task write the files otherwise. @default the worker writes them */
@@ -192,7 +215,7 @@ export interface SqlTables {
   /** Like `load`, but takes the files as they are if it can. If it returns a `plan`, run that, and give `finishLoad` the outputs of its instances. */
   beginLoad(load: TableLoad, directory: string, options: LoadOptions, signal: AbortSignal): Promise<LoadedTable & { plan?: QueryPlan }>;
   finishLoad(load: LoadedTable, outputs: readonly string[]): Promise<LoadedTable>;
-  /** For a finished load with a `key`: a plan that removes the rows which it replaces, if there can be any. Then call `finishLoad` again. */
+  /** For a finished load with a `key` or `isChange`: a plan that removes the rows which it replaces, if there can be any. Then call `finishLoad` again. */
   beginMerge(
     load: LoadedTable,
     instancesFor: (bytes: number) => number,

@@ -5,3 +5,5 @@ export { createSqlTables } from './loads/sql-tables.ts';
 export { createTaskCutter } from './stages/cut-task.ts';
 export { nameJobTables } from './stages/name-job-tables.ts';
 export { functionResource, schemaResource, tableResources } from './table-resources.ts';
+export { planKeptVectors } from './tasks/plan-removal.ts';
+export { readWrittenFiles } from './tasks/table-work.ts';

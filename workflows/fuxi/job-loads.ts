@@ -38,7 +38,7 @@ export async function prepareLoads(run: JobRun, masters: TaskMasters, { isRepeat
       const { table, destination } = loads[i]!;
       if (index && loaded?.movesTo) index = withMovedTable(index, table, loaded);
       const written = loaded?.writing ? await runWriter(run, masters, table.task, loaded) : loaded;
-      if (written) tables.push(destination.key ? await runMerge(run, masters, table.task, written) : written);
+      if (written) tables.push(destination.key || written.isChange ? await runMerge(run, masters, table.task, written) : written);
       compared.push(prepared.compared);
       run.state.addNotes(prepared);
     }
@@ -64,8 +64,14 @@ export const taskLoadsOf = (run: JobRun, loads = run.state.loads()): TaskLoad[] 
     writer: writerOf(run, task),
     isOfQuery: run.linkedJob.tasks[task]!.program.kind === 'sql',
     ...(Object.hasOwn(run.linkedJob.tasks, `${task}.export`) && { isExported: true as const }),
-    ...(run.linkedJob.tasks[task]!.cacheKey && { isReadByKey: true as const }),
+    ...(run.linkedJob.tasks[task]!.cacheKey && { isReadByKey: true as const, changes: changesOf(run, task) }),
   }));
+
+/** A retry has the table of a finished task, but not the files of its stages. */
+function changesOf({ planned }: JobRun, task: string): string | undefined {
+  const reuse = planned!.tasks[task]!.skipping?.reuse;
+  return reuse?.madeBy.runId === workflowInfo().runId ? reuse.assembled?.changes : undefined;
+}
 
 export const describeLoads = (loads: readonly TaskLoad[]): string =>
   `prepare the rows for ${briefly(loads.map(({ destination }) => describeDestination(destination)))}`;

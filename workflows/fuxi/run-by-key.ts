@@ -3,6 +3,7 @@
 import { joinNotes } from '../../services/base/notes.ts';
 import { type EncodedTask, encodeTask } from '../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { CHANGED_SHARE_MAX } from '../../services/fuxi/core/plan/carried-files.ts';
 import { type KeyStep, type KeyStepRequest, stageNameOf } from '../../services/fuxi/core/plan/key-stages.ts';
 import { isSmallOutput } from '../../services/fuxi/core/plan/small-tasks.ts';
 import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
@@ -27,10 +28,11 @@ export async function runByKey(
       isLocal,
     });
     countPlanning(-1);
-    const stages = plan.stages![task.name]!;
+    const stages = plan.stages?.[task.name] ?? [];
     earlierStages.push(...stages);
     // Until its last stage is planned, the task stands in for it.
     run.addPlan({ tasks: plan.tasks, stages: { [task.name]: step === 'join' ? earlierStages : [...earlierStages, encodeTask(task)] } });
+    if (stages.length === 0) return;
     await runStages(stages.map(({ name }) => run.job.tasks[name]!));
     const name = stageNameOf(task.name, step);
     const rows = state.taskProgress(name).recordsOut;
@@ -43,6 +45,13 @@ export async function runByKey(
   if (done.changes!.rows > 0 || done.keys!.rows === 0) await take('calls');
   const { failed, report, ...calls } = state.outcomeOf(stageNameOf(task.name, 'calls'));
   if (failed) await take('known');
+  const isFew = (step: KeyStep): boolean => done[step]!.rows < CHANGED_SHARE_MAX * done.keys!.rows;
+  if (run.planned!.tasks[task.name]!.mayCarry && isFew('changes')) await take('stale');
+  if (done.stale && isFew('stale')) {
+    if (done.stale.rows > 0) await take('mark');
+    if (done.calls) await take('new');
+    await take('rest');
+  }
   await take('join');
 
   // What the calls have read, rejected and reported is the task's own outcome.

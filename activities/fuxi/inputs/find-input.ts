@@ -1,4 +1,5 @@
 import { activityInfo, heartbeat } from '@temporalio/activity';
+import { dataFileOf } from '../../../services/base/deletion-vectors.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import {
@@ -139,7 +140,7 @@ export async function locateFiles(pangu: PanguClient, found: readonly ListedFile
 
 /** Returns the byte range and the replica nodes of each chunk of a file. */
 export async function locateChunks(pangu: PanguClient, path: string): Promise<PlannedFile['chunks']> {
-  return (await pangu.locate(path)).map(({ offset, length, nodes }) => ({ offset, length, nodes }));
+  return (await pangu.locate(dataFileOf(path))).map(({ offset, length, nodes }) => ({ offset, length, nodes }));
 }
 
 async function findInBucket({ ossFiles, outsideObjects }: InputServices, pattern: string, { asRows }: FindOptions): Promise<PlannedFile[]> {

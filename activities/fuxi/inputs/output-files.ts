@@ -1,12 +1,13 @@
 /** Finds the files of a finished task: those that its attempts wrote, and those that it has taken from earlier runs (core/reuse/kept-outputs.ts). */
 
 import { posix } from 'node:path';
+import { canHaveKeptVector, keptVectorSize, vectorAt } from '../../../services/base/deletion-vectors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { isOssPath } from '../../../services/datasets/core/object-path.ts';
 import { attemptPath, NO_WINNER, outputDirectory, outputSubdirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { writtenTablePath } from '../../../services/fuxi/core/plan/plan-step.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
-import type { KeptFiles } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { type KeptFiles, recordsOfVersion } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import { rejectedDirectory } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
@@ -92,7 +93,7 @@ export async function findKeptFiles(pangu: PanguClient, kept: KeptFiles, positio
   const directories = kept.directories.map((directory) => `${directory}${outputSubdirectory(position)}`);
   const byVersion = new Map<string | undefined, FileStat[]>();
   const search = async (directory: string, from?: string): Promise<void> => {
-    for (const file of await listFiles(pangu, directory, from))
+    for (const file of withVectorsAsFiles(await listFiles(pangu, directory, from)))
       byVersion.get(file.version)?.push(file) ?? byVersion.set(file.version, [file]);
   };
   if (destination !== undefined && !isOssPath(destination)) await search(destination, after);
@@ -106,6 +107,19 @@ export async function findKeptFiles(pangu: PanguClient, kept: KeptFiles, positio
     if (file || file === null) found.set(instance, file);
   }
   return found;
+}
+
+/** A kept deletion vector stands for the remaining rows of its data file, and is gone if that is. It has no id, since a reader opens both. */
+export function withVectorsAsFiles(listed: readonly FileStat[]): FileStat[] {
+  const versions = new Map(listed.map(({ path, version }) => [path, version]));
+  return listed.flatMap((file) => {
+    const vector = canHaveKeptVector(file.path) && vectorAt(file.path);
+    if (!vector) return file;
+    const data = versions.get(vector.dataFile);
+    if (data === undefined) return [];
+    const version = `${hashOf([data, file.version])}.${recordsOfVersion(data) - vector.deletedRows}`;
+    return { ...file, id: undefined, size: keptVectorSize(file.path), version };
+  });
 }
 
 /** One hash for the bytes of these files. Undefined if a version is unknown. */

@@ -1,63 +1,32 @@
-/** Plans the stages of a task with `cache.by` (core/plan/key-stages.ts). Failures: those of `planTask`. */
-
-import { posix } from 'node:path';
-import { heartbeat } from '@temporalio/activity';
-import { ignoreCodes } from '../../../services/base/errors.ts';
-import { inParallel } from '../../../services/base/in-parallel.ts';
 import { joinNotes } from '../../../services/base/notes.ts';
-import { formatCount, quantity } from '../../../services/base/units.ts';
-import { attemptPath, NO_WINNER, outputDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
-import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
-import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { filesToCarry } from '../../../services/fuxi/core/plan/carried-files.ts';
 import {
   callsStage,
   changesStage,
-  DIGEST_COLUMNS,
   findKeyColumns,
-  joinStage,
-  type KeyColumns,
-  type KeyStepRequest,
   keysStage,
   knownStage,
-  stageNameOf,
+  staleStage,
 } from '../../../services/fuxi/core/plan/key-stages.ts';
-import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts';
-import type { KeptTask, Skipping } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts';
-import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
-import { attachmentsIn, rejectedDirectory, savedDirectory } from '../../../services/fuxi/files-contract.ts';
-import { entriesOf } from '../../../services/pangu/client.ts';
-import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { checkAdmitted } from '../admit/check-submitter.ts';
-import { asReadFailure, refuse } from '../failures.ts';
-import { type ListedFile, LOCATE_CONCURRENCY, locateFiles } from '../inputs/find-input.ts';
-import { type FoundTable, findRejectedTable, findTaskTable, tableInputOf } from '../inputs/find-tables.ts';
+import { refuse } from '../failures.ts';
+import { type FoundTable, findRejectedTable, findTaskTable } from '../inputs/find-tables.ts';
 import { storeInputVersions } from '../inputs/input-versions.ts';
-import { contentHashOf, FINAL_ATTEMPT, rejectedFiles, tableFiles } from '../inputs/output-files.ts';
-import { hiddenFileNotes, type TaskInputs } from '../inputs/task-inputs.ts';
-import {
-  callsHashOf,
-  columnsHashOf,
-  digestsHashOf,
-  digestsIn,
-  type EarlierKeys,
-  findEarlierKeys,
-  withSameCalls,
-} from '../reuse/earlier-keys.ts';
-import type { TaskPrograms } from '../reuse/program-hashes.ts';
-import { describeSavedWork, GOES_ON, takeSavedWork, type WorkRequest } from '../reuse/saved-work.ts';
+import { contentHashOf, tableFiles } from '../inputs/output-files.ts';
+import { hiddenFileNotes } from '../inputs/task-inputs.ts';
+import { callsHashOf, columnsHashOf, findEarlierKeys, withSameCalls } from '../reuse/earlier-keys.ts';
+import { describeSavedWork, GOES_ON, takeSavedWork } from '../reuse/saved-work.ts';
 import { type ExaminedTask, ownInputNames } from '../reuse/task-key.ts';
 import type { FuxiServices } from '../services.ts';
-import { NO_INPUT, openTables, planTask, type TaskToPlan } from './plan-task.ts';
-import { readStored, writeUniqueFile } from './store-plan.ts';
-
-/** What the first planning has found. All stages read these versions, whatever changes in between. */
-interface FixedInputs extends Pick<ExaminedTask, 'found' | 'versions'> {
-  tables: Record<string, FoundTable>;
-  key: KeyColumns;
-  earlier: EarlierKeys | undefined;
-}
+import { digestTable, type FixedInputs, lastStep, planJoin, planStage, type StepToPlan, storeFixed } from './key-step.ts';
+import { planMark, planRest } from './plan-carried.ts';
+import { planLastStage } from './plan-keyed-table.ts';
+import { NO_INPUT, openTables, type TaskToPlan } from './plan-task.ts';
+import { readStored } from './store-plan.ts';
 
 /** Plans the task itself. Undefined if its input has no columns, and so no keys. @param because why it is not skipped */
 export async function beginByKey(
@@ -88,7 +57,8 @@ export async function beginByKey(
     fingerprints: found.fingerprints,
     inputs: await storeInputVersions(pangu, runId, found),
     sourceTypes,
-    byKey: await writeUniqueFile(pangu, `${taskDirectory(runId, stageNameOf(task.name, 'keys'))}/inputs`, JSON.stringify(fixed)),
+    byKey: await storeFixed(pangu, request, fixed),
+    ...(task.output.kind === 'table' && filesToCarry(earlier?.table ?? []).length > 0 && { mayCarry: true }),
     skipping: {
       ...(because && { because: earlier || sameCalls.length === 0 ? because : `${because}, and ${loss}` }),
       ...(examined.unversioned.length === 0 && { key: { versions, sourceTypes } }),
@@ -97,14 +67,6 @@ export async function beginByKey(
     },
     ...joinNotes(notes, hiddenFileNotes(found)),
   };
-}
-
-interface StepToPlan extends TaskToPlan, KeyStepRequest {
-  /** The task's own plan, from `beginByKey`. */
-  planned: PlannedTask;
-  /** It reads the project's manifest, which only the calls need. */
-  programs(): Promise<TaskPrograms>;
-  saving: WorkRequest['saving'];
 }
 
 /** @returns the stages of this step only. Idempotent. */
@@ -126,37 +88,19 @@ export async function planKeyStep(services: FuxiServices, request: StepToPlan): 
       const rejected = await findRejectedTable(services, runId, done.calls!);
       return planStage(services, request, knownStage(task), { keys: await keys(), rejected });
     }
+    case 'stale': {
+      const earlier = await digestTable(pangu, fixed.earlier!.digests);
+      return planStage(services, request, staleStage(task, lastStep(request)), { earlier, keys: await keys() });
+    }
+    case 'mark':
+      return planMark(services, request, fixed);
+    case 'new':
+      return planJoin(services, request, fixed, 'new', []);
+    case 'rest':
+      return planRest(services, request, fixed);
     case 'join':
-      return planJoin(services, request, fixed);
+      return planLastStage(services, request, fixed);
   }
-}
-
-const digestTable = async (pangu: PanguClient, files: readonly ListedFile[]): Promise<FoundTable> => ({
-  files: await locateFiles(pangu, files),
-  format: 'parquet',
-  reading: { columns: DIGEST_COLUMNS },
-});
-
-const NOTHING_FOUND = {
-  files: [],
-  sideInputs: {},
-  fileInputs: {},
-  tables: {},
-  stored: {},
-  definitions: {},
-  fingerprints: {},
-  unversioned: [],
-};
-
-async function planStage(
-  services: FuxiServices,
-  { runId, task: { name }, earlier }: TaskToPlan,
-  task: Task,
-  opened: Record<string, FoundTable>,
-  found: Omit<TaskInputs, 'task'> = NOTHING_FOUND,
-): Promise<Required<TaskPlan>> {
-  const { tasks, stages } = await planTask(services, { runId, task, found: { ...found, task }, opened, ...(earlier && { earlier }) });
-  return { tasks, stages: { [name]: stages?.[task.name] ?? [encodeTask(task)] } };
 }
 
 async function planCalls(services: FuxiServices, request: StepToPlan, { found, versions, tables, key }: FixedInputs): Promise<TaskPlan> {
@@ -180,82 +124,4 @@ async function planCalls(services: FuxiServices, request: StepToPlan, { found, v
   const because = saved ? GOES_ON : work.isFresh ? undefined : await describeSavedWork(pangu, work);
   calls.skipping = { savedWork: saved ? 'found' : 'none', ...(because && { because }) };
   return plan;
-}
-
-async function planJoin(services: FuxiServices, request: StepToPlan, { tables, key, ...fixed }: FixedInputs): Promise<TaskPlan> {
-  const [{ pangu, sql }, { runId, task, planned, done }] = [services, request];
-  const [all, changed] = [done.keys!.rows, done.changes!.rows];
-  const earlier = changed < all ? fixed.earlier : undefined;
-  const earlierFiles = await locateFiles(pangu, earlier?.table ?? []);
-  const newFiles = await locateFiles(pangu, done.calls ? await tableFiles(pangu, runId, done.calls) : []);
-  const merged = await sql
-    .readTaskTable(tableInputOf([...earlierFiles, ...newFiles], 'parquet'), () => heartbeat())
-    .catch((error) => {
-      throw asReadFailure(error, `the table of ${task.name}${earlier ? ', with the rows of its unchanged keys' : ''}: `);
-    });
-  const digests = await keepDigests(pangu, runId, task.name, done.known ?? done.keys!);
-  if (done.known) await takeRejected(pangu, runId, task.name, done.calls!);
-
-  const reading = { columns: merged.columns, ...(merged.isEmpty && { isEmpty: merged.isEmpty }) };
-  const stage = joinStage(task, done.known ? 'known' : done.calls ? 'calls' : 'changes', key, reading.columns);
-  const opened = Object.entries<FoundTable>({
-    earlier: { files: earlierFiles, format: 'parquet', reading },
-    calls: { files: newFiles, format: 'parquet', reading },
-    keys: await digestTable(pangu, digests),
-  });
-  const plan = await planStage(services, request, stage, Object.fromEntries(opened.filter(([name]) => name in stage.inputs)));
-
-  const { fingerprints, inputs, sourceTypes, programs, bound } = planned;
-  const { because, key: taskKey } = planned.skipping!;
-  const byKey = {
-    calls: callsHashOf(task),
-    inputNames: ownInputNames(task),
-    columns: columnsHashOf(tables.input!.reading),
-    digests: digestsHashOf(digests),
-  };
-  const skipping: Skipping = {
-    ...planned.skipping,
-    ...(because && {
-      because: `${because}; ${formatCount(all - changed)} of ${quantity(all, 'key')} skipped${earlier ? ': unchanged' : ''}`,
-    }),
-    ...(taskKey && { key: { ...taskKey, byKey } }),
-    ...(earlier && { calls: { files: 0, directories: [], used: earlier.used } }),
-  };
-  const last = plan.tasks[task.name]!;
-  plan.tasks[task.name] = {
-    ...last,
-    ...joinNotes(planned, last),
-    fingerprints,
-    inputs,
-    sourceTypes,
-    programs,
-    bound,
-    skipping,
-  } as PlannedTask;
-  return plan;
-}
-
-/** Moves the digests to the task's attachments, which are kept with its table. */
-async function keepDigests(pangu: PanguClient, runId: string, task: string, { task: stage, winners }: TaskTable): Promise<ListedFile[]> {
-  const to = attachmentsIn(savedDirectory(runId, task), 'keys');
-  await pangu.mkdir(to, { recursive: true });
-  const written = [...Array(winners.instances).keys()].filter((instance) => winningAttempt(winners, instance) !== NO_WINNER);
-  await inParallel(written, LOCATE_CONCURRENCY, (instance) => {
-    const from = attemptPath(outputDirectory(runId, stage, 0), instance, winningAttempt(winners, instance));
-    return pangu.rename(from, `${to}/${posix.basename(from)}`).catch(ignoreCodes('ENOENT'));
-  });
-  const digests = await digestsIn(pangu, savedDirectory(runId, task));
-  if (digests.length !== written.length) throw refuse('StorageFailed', `${stage} has lost a part of its output; run the job again`);
-  return digests;
-}
-
-/** The rejected keys of the calls become those of the task, because a retry knows no stages. */
-async function takeRejected(pangu: PanguClient, runId: string, task: string, calls: TaskTable): Promise<void> {
-  const to = rejectedDirectory(runId, task);
-  await pangu.mkdir(to, { recursive: true });
-  const moved = new Set((await entriesOf(pangu, to)).map(({ path }) => posix.basename(path)));
-  for (const { path, instance } of await rejectedFiles(pangu, runId, calls)) {
-    const target = attemptPath(to, instance, FINAL_ATTEMPT);
-    if (!moved.has(posix.basename(target))) await pangu.rename(path, target);
-  }
 }

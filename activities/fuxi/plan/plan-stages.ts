@@ -1,5 +1,4 @@
 import { heartbeat } from '@temporalio/activity';
-import { dataFileOf } from '../../../services/base/deletion-vectors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { isObjectPath } from '../../../services/datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
@@ -57,7 +56,7 @@ export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Pr
 async function locateFiles(pangu: PanguClient, { files, sizes }: QueryTablePlan): Promise<InputFile['chunks'][]> {
   const chunks: InputFile['chunks'][] = files.map(() => []);
   await inParallel(files.entries(), LOCATE_CONCURRENCY, async ([i, path]) => {
-    if (!isObjectPath(path) && !isSharedDirectoryPath(path) && sizes[i]! > 0) chunks[i] = await locateChunks(pangu, dataFileOf(path));
+    if (!isObjectPath(path) && !isSharedDirectoryPath(path) && sizes[i]! > 0) chunks[i] = await locateChunks(pangu, path);
     heartbeat(path);
   });
   return chunks;

@@ -1,10 +1,8 @@
-import { storedPathsOf } from '../../../services/base/deletion-vectors.ts';
-import { inParallel } from '../../../services/base/in-parallel.ts';
+import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
 import type { UnchangedLoad } from '../../../services/lineage/publish-contract.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
-import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
 import { hashOf } from '../hash.ts';
@@ -29,33 +27,19 @@ interface Load {
   destination: TableDestination;
 }
 
+type Services = Pick<FuxiServices, 'pangu' | 'findUnchangedLoad' | 'sql' | 'sqlTables'>;
+
 /**
  * The activity that finds the loads that would change nothing. Leaving them out keeps the versions of their tables, so the jobs that read these stay
  * fresh. Idempotent. Failures: StorageFailed, KeptOutputLost.
  */
-export function createCompareLoads(services: Pick<FuxiServices, 'pangu' | 'findUnchangedLoad' | 'sql' | 'sqlTables'>) {
-  const { pangu, findUnchangedLoad, sql, sqlTables } = services;
-
-  /** The defaults of the columns that the rows lack. Undefined if one of them, such as `now()`, may give another value each time. */
-  async function usedDefaults(runId: string, { table, destination }: Load): Promise<[column: string, value: string][] | undefined> {
-    const target = await sqlTables.read(destination.table);
-    const defaults = Object.entries(target && 'defaults' in target ? target.defaults : {});
-    if (defaults.length === 0) return [];
-    const { columns } = (await findTaskTable(services, runId, table)).reading;
-    const used = defaults.filter(([name]) => !findColumn(columns, name));
-    return (await sql.isRepeatable(used.map(([, value]) => `select ${value}`))) ? used : undefined;
-  }
-
-  async function compare(runId: string, { table, destination }: Load): Promise<ComparedLoad> {
+export function createCompareLoads(services: Services) {
+  async function compare(runId: string, load: Load): Promise<ComparedLoad> {
+    const { table, destination } = load;
     const { task } = table;
     if (destination.supersedes || (destination.append && destination.batch === undefined)) return { task };
-    const filesHash = contentHashOf(await tableFiles(pangu, runId, table));
-    const defaults = await usedDefaults(runId, { table, destination });
-    if (filesHash === undefined || !defaults) return { task };
-    const content = hashOf([destination, filesHash, defaults]);
-    const found = await findUnchangedLoad(content);
-    if (!found || !(await haveReplicas(pangu, found.paths.flatMap(storedPathsOf)))) return { task, content };
-    return { task, content, unchanged: { output: found.output, version: found.version } };
+    const { content, found } = await findLoaded(services, runId, load, contentHashOf(await tableFiles(services.pangu, runId, table)));
+    return { task, ...(content && { content }), ...(found && { unchanged: { output: found.output, version: found.version } }) };
   }
 
   return ({ runId, loads }: { runId: string; loads: Load[] }): Promise<ComparedLoad[]> =>
@@ -64,12 +48,32 @@ export function createCompareLoads(services: Pick<FuxiServices, 'pangu' | 'findU
     });
 }
 
-/** Whether every chunk of these files has a replica. If not, the load is repeated, which repairs the table. */
-async function haveReplicas(pangu: PanguClient, paths: readonly string[]): Promise<boolean> {
-  let isIntact = true;
-  const check = async (path: string): Promise<void> => {
-    if (!(await hasReplicas(pangu, path))) isIntact = false;
-  };
-  await inParallel(paths, LOCATE_CONCURRENCY, check);
-  return isIntact;
+/** `found` is set if the destination still has what such a load of the files with this hash has given it. */
+export async function findLoaded(
+  services: Services,
+  runId: string,
+  load: Load,
+  filesHash: string | undefined,
+): Promise<{ content?: string; found?: Awaited<ReturnType<Services['findUnchangedLoad']>> }> {
+  const defaults = await usedDefaults(services, runId, load);
+  if (filesHash === undefined || !defaults) return {};
+  const content = hashOf([load.destination, filesHash, defaults]);
+  const found = await services.findUnchangedLoad(content);
+  // If a replica is missing, the load is repeated, which repairs the table.
+  const intact = await mapInParallel(found?.paths ?? [], LOCATE_CONCURRENCY, (path) => hasReplicas(services.pangu, path));
+  return intact.every(Boolean) ? { content, found } : { content };
+}
+
+/** The defaults of the columns that the rows lack. Undefined if one of them, such as `now()`, may give another value each time. */
+async function usedDefaults(
+  services: Services,
+  runId: string,
+  { table, destination }: Load,
+): Promise<[column: string, value: string][] | undefined> {
+  const target = await services.sqlTables.read(destination.table);
+  const defaults = Object.entries(target && 'defaults' in target ? target.defaults : {});
+  if (defaults.length === 0) return [];
+  const { columns } = (await findTaskTable(services, runId, table)).reading;
+  const used = defaults.filter(([name]) => !findColumn(columns, name));
+  return (await services.sql.isRepeatable(used.map(([, value]) => `select ${value}`))) ? used : undefined;
 }

@@ -14,7 +14,7 @@ interface LoadNotesRequest {
   destination: TableDestination;
 }
 
-interface InspectedLoad {
+export interface InspectedLoad {
   /** Absent if there is no such table yet. */
   target: (StoredRows & { version: number }) | undefined;
   rows: TableRows;

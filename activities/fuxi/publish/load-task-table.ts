@@ -6,7 +6,7 @@ import { SMALL_BYTES_MAX } from '../../../services/fuxi/core/plan/small-tasks.ts
 import { tasksOfStages, withTaskNames } from '../../../services/fuxi/core/plan/task-stages.ts';
 import type { QueryPlan } from '../../../services/fuxi/query-contract.ts';
 import type { Capacity } from '../../../services/fuxi/sql-contract.ts';
-import type { LoadedTable, TableLoad, TableRows } from '../../../services/fuxi/tables-contract.ts';
+import type { ChangedRows, LoadedTable, TableLoad, TableRows } from '../../../services/fuxi/tables-contract.ts';
 import { replacesAll } from '../../../services/fuxi/tables-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -28,6 +28,8 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   isExported?: true;
   /** The task has `cache.by`, so a compaction of its files would make all its keys run again. */
   isReadByKey?: true;
+  /** The Pangu path of its `TableChanges`. */
+  changes?: string | undefined;
   /** Load the rows even if the table has them already. */
   isForced?: boolean;
 }
@@ -41,23 +43,28 @@ export interface BegunLoad extends LoadedTable {
 const PART_BYTES = 256 << 20;
 /** A merge reads only the keys of most files. */
 const MERGE_BYTES_MIN = 128 << 20;
+/** Each instance reads all keys to remove, so there is only one wave of them. */
+export const mergeInstances = (bytes: number, { slots }: Capacity): number => Math.min(slots, Math.ceil(bytes / MERGE_BYTES_MIN));
 /** Enough for DuckDB to write wide rows, or many partitions. */
 const WRITER_MIB = 2_048;
 
 /** Writes the table of a finished task as new files of a SQL table, for `publishJob`. Failures: those of `loadTable`. */
 export async function loadRows(
   services: FuxiServices,
-  { runId, table, writer, isOfQuery = false, isExported, isReadByKey, ...load }: TaskLoad,
+  { runId, table, writer, isOfQuery = false, isExported, isReadByKey, changes: _, ...load }: TaskLoad,
   rows: TableRows,
+  changes?: ChangedRows,
 ): Promise<BegunLoad> {
   const request = { runId, task: table.task, rows, ...load };
-  const bytes = rows.files.reduce((sum, { size }) => sum + size, 0);
+  const bytes = (changes?.added ?? rows.files).reduce((sum, { size }) => sum + size, 0);
   if (!writer || rows.isEmpty) return loadTable(services, request);
-  const mayMove = !table.reused && !isExported && (!isReadByKey || replacesAll(load.destination));
+  const mayMove = !table.reused && !isExported && !isReadByKey;
   // A task can't be skipped once its table has lost the file. Other loads are soon compacted, and other programs may cost much to repeat.
-  if (bytes <= SMALL_BYTES_MAX) return loadTable(services, request, { mayMove: isOfQuery && mayMove && replacesAll(load.destination) });
+  if (bytes <= SMALL_BYTES_MAX)
+    return loadTable(services, request, { changes, mayMove: isOfQuery && mayMove && replacesAll(load.destination) });
   const capacity = await findCapacity(services, writer.resources);
   const { plan, ...loaded } = await loadTable(services, request, {
+    changes,
     mayMove,
     instances: instancesFor(bytes, PART_BYTES, capacity.slots),
   });
@@ -70,12 +77,12 @@ interface WriterRequest {
   writer: EncodedTask;
 }
 
-async function planWriter(
+export async function planWriter(
   pangu: PanguClient,
-  { runId, loaded, writer }: WriterRequest,
+  { runId, loaded, writer }: Omit<WriterRequest, 'loaded'> & { loaded: Pick<LoadedTable, 'table' | 'directory'> },
   plan: QueryPlan,
   { slots, slotMiB }: Capacity,
-): Promise<BegunLoad['writing']> {
+): Promise<NonNullable<BegunLoad['writing']>> {
   try {
     const named = withTaskNames(writer.name, plan);
     const stages = tasksOfStages(
@@ -96,10 +103,9 @@ export function createBeginMerge(services: FuxiServices) {
   return (request: WriterRequest & { looseColumns?: LooseColumn[] }): Promise<BegunLoad> =>
     withHeartbeats(async () => {
       const capacity = await findCapacity(services, request.writer.resources);
-      // Each instance reads all new keys, so there is only one wave of them.
       const { plan, ...loaded } = await services.sqlTables.beginMerge(
         request.loaded,
-        (bytes) => Math.min(capacity.slots, Math.ceil(bytes / MERGE_BYTES_MIN)),
+        (bytes) => mergeInstances(bytes, capacity),
         request.looseColumns,
       );
       return plan ? { ...loaded, writing: await planWriter(services.pangu, { ...request, loaded }, plan, capacity) } : loaded;

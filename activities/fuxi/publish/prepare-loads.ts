@@ -1,11 +1,15 @@
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
+import { type ChangedRows, replacesAll } from '../../../services/fuxi/tables-contract.ts';
+import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
+import type { TableChanges } from '../plan/plan-carried.ts';
+import { readStored } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
 import { assertNotRestored, withoutExpiredClearance } from './check-restored.ts';
 import type { ComparedLoad } from './compare-loads.ts';
-import { createCompareLoads } from './compare-loads.ts';
-import type { LoadNotes } from './find-load-notes.ts';
+import { createCompareLoads, findLoaded } from './compare-loads.ts';
+import type { InspectedLoad, LoadNotes } from './find-load-notes.ts';
 import { inspectLoad, loadNotes } from './find-load-notes.ts';
 import type { BegunLoad, TaskLoad } from './load-task-table.ts';
 import { loadRows } from './load-task-table.ts';
@@ -31,5 +35,19 @@ export async function prepareLoad(services: FuxiServices, { isForced, ...given }
   // An earlier program may have loaded the same rows into other columns.
   if (isForced || columnChanges.length > 0) compared.unchanged = undefined;
   if (compared.unchanged && target) await services.sqlTables.confirmProgram(load.destination, rows, target.version);
-  return { ...loadNotes(load, inspected), compared, loaded: compared.unchanged ? undefined : await loadRows(services, load, rows) };
+  const loaded = compared.unchanged ? undefined : await loadRows(services, load, rows, await findChanges(services, load, inspected));
+  return { ...loadNotes(load, inspected), compared, loaded };
+}
+
+/** Undefined unless the table still has the task's earlier output, with the same columns, and with its keys as they were. */
+async function findChanges(
+  services: FuxiServices,
+  load: TaskLoad,
+  { target, rows, columnChanges }: InspectedLoad,
+): Promise<ChangedRows | undefined> {
+  if (!load.changes || !target || !replacesAll(load.destination) || columnChanges.length > 0) return undefined;
+  const { since, stale, added } = await readStored<TableChanges>(services.pangu, load.changes);
+  if (stale.key.some((name) => findColumn(target.columns, name)?.type !== findColumn(rows.columns, name)!.type)) return undefined;
+  const { found } = await findLoaded(services, load.runId, load, since);
+  return found && { paths: found.paths, stale, added };
 }

@@ -16,13 +16,15 @@ import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
 import { type ListedFile, LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
 import { hasReplicas } from '../inputs/has-replicas.ts';
-import { findKeptFiles } from '../inputs/output-files.ts';
+import { contentHashOf, findKeptFiles } from '../inputs/output-files.ts';
 import type { FuxiServices } from '../services.ts';
 import { FILES } from './program-hashes.ts';
 import { changesOf, type ExaminedTask, ownInputNames } from './task-key.ts';
 
 export interface EarlierKeys {
   table: ListedFile[];
+  /** The hash by which a load has recorded the table. */
+  content: string | undefined;
   digests: ListedFile[];
   used: UsedFiles | undefined;
 }
@@ -66,7 +68,7 @@ export async function findEarlierKeys(
 ): Promise<EarlierKeys | undefined> {
   for (const { files, key, counts } of runs) {
     const found = await findKeptFiles(pangu, files, files.outputs.length - 1);
-    const table = [...found.values()].filter((file) => file !== null);
+    const table = [...found].flatMap(([instance, file]) => (file ? { ...file, instance } : []));
     const digests = await digestsIn(pangu, files.directories[0]!);
     if (found.size < counts.instances || digestsHashOf(digests) !== key.byKey!.digests) continue;
     const readable = await mapInParallel(
@@ -74,7 +76,7 @@ export async function findEarlierKeys(
       LOCATE_CONCURRENCY,
       async ({ path, size }) => size === 0 || hasReplicas(pangu, path),
     );
-    if (readable.every(Boolean)) return { table, digests, used: programs.files.usedBy(key.versions[FILES]) };
+    if (readable.every(Boolean)) return { table, content: contentHashOf(table), digests, used: programs.files.usedBy(key.versions[FILES]) };
   }
   return undefined;
 }

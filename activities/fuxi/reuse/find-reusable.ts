@@ -84,7 +84,7 @@ export async function reuseInstances(
   return { kept, reuse: await storeReuse(pangu, runId, task, { ...kept.files, outputs }, { ...originOf(kept, programs), counts, toRun }) };
 }
 
-async function storeReuse(
+export async function storeReuse(
   pangu: PanguClient,
   runId: string,
   task: string,

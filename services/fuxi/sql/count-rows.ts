@@ -1,3 +1,4 @@
+import { deletedRowsOf } from '../../base/deletion-vectors.ts';
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { columnStatistics } from '../../datasets/core/column-statistics.ts';
 import { readFooter } from '../../datasets/core/parquet-footer.ts';
@@ -15,7 +16,7 @@ export async function countRows(files: readonly TableFile[], columns: readonly s
     FILES_AT_ONCE,
     async (file) => {
       const found = columnStatistics(readFooter(await readFooterBytes(file)));
-      counts.rows += found.rows;
+      counts.rows += found.rows - deletedRowsOf(file.path);
       if (found.rows > 0) counts.withoutNulls = counts.withoutNulls.filter((name) => found.columns.get(name)?.hasNoNulls);
     },
   );

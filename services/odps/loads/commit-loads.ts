@@ -42,10 +42,10 @@ export const commitLoads: Participant<readonly LoadChange[]>['commit'] = async (
 
 /** Publishes all loads of one table as one version. What they replace is chosen under the table's lock. Lineage has checked before that none of it has changed since the job read it. */
 async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, loads: readonly StagedLoad[]): Promise<void> {
-  const { layout, owner, rewritten, key, batch, merged, writer, program, follows } = loads[0]!;
+  const { layout, owner, rewritten, key, changes, batch, merged, writer, program, follows } = loads[0]!;
   const table = await readDefinition(tx, name, { lock: true });
   if (table && table.query !== null) throw new SqlError('InvalidSql', `${name} has become a view`);
-  if (key && !(await isMergeCurrent(tx, loads[0]!, table)))
+  if ((key || changes) && !(await isMergeCurrent(tx, loads[0]!, table)))
     throw new SqlError('TransactionConflict', `the table ${name} has changed during the merge`);
   const hasProgram = table !== undefined && (await readPrograms(tx, name)) !== undefined;
   const fits = (load: StagedLoad): boolean => !table || (load.follows ? hasProgram && canFollow(load, table) : fitsTable(load, table));
@@ -90,14 +90,17 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
 const comparedColumns = ({ key, partition, layout }: StagedLoad): string[] | undefined =>
   key?.concat(partition.length > 0 ? partitionColumns(layout).map(({ name }) => name) : []).map((name) => name.toLowerCase());
 
-/** Inserts since the merge began count as later than it, and a compaction of other files has no effect. Any other change may have moved or added its keys. */
+/**
+ * Inserts since the merge began count as later than it, unless it replaces all rows. A compaction of other files has no effect. Any other change may
+ * have moved or added its keys.
+ */
 async function isMergeCurrent(tx: Queryable, load: StagedLoad, table: TableRow | undefined): Promise<boolean> {
   if (!load.merged || load.merged.base?.id !== table?.id) return false;
   if (!table) return true;
   const { version } = load.merged.base!;
   const harmless = await rows(
     tx,
-    sql`select from odps.table_states where table_id = ${table.id} and version > ${version} and change in ('insert', 'compact')`,
+    sql`select from odps.table_states where table_id = ${table.id} and version > ${version} and change in (${load.changes ? 'compact' : 'insert'}, 'compact')`,
   );
   if (version + harmless.length !== table.version || !fitsTable(load, table)) return false;
   return harmless.length === 0 || areFilesCurrent(tx, load.merged.remove);

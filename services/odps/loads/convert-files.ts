@@ -1,6 +1,7 @@
 /** Checks local Parquet files with a job's rows, and rewrites them as files of a table. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { DELETED_COLUMN } from '../../base/deletion-vectors.ts';
 import { quoted, quotedName } from '../../datasets/client.ts';
 import type { TableColumn as RowColumn } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
@@ -52,9 +53,11 @@ async function checkedQuery(
   plan: LoadPlan,
 ): Promise<string> {
   const { table, layout, partition } = plan;
-  const rows = `read_parquet(${listSql(paths)}, hive_partitioning = false)`;
-  const described = await connection.runAndReadAll(`select column_name, column_type from (describe from ${rows})`);
-  const given = (described.getRows() as [string, string][]).flatMap(([name, type]): AssignedColumn[] => {
+  const stored = `read_parquet(${listSql(paths)}, hive_partitioning = false)`;
+  const described = await connection.runAndReadAll(`select column_name, column_type from (describe from ${stored})`);
+  const found = (described.getRows() as [string, string][]).filter(([name]) => name !== DELETED_COLUMN);
+  const rows = found.length < described.currentRowCount ? `(from ${stored} where not ${quotedName(DELETED_COLUMN)})` : stored;
+  const given = found.flatMap(([name, type]): AssignedColumn[] => {
     const merged = columns.find((column) => nameInFiles(column).toLowerCase() === name.toLowerCase());
     const to = targetColumn(table, layout, merged ?? { name, type });
     return isNullType(type) ? [] : [{ name, type, to }];

@@ -1,14 +1,45 @@
-/** Finds the files of a table whose statistics allow that they have keys of a load. */
+/** Plans the removal of the rows that a load replaces: those with its keys, or with the stale keys of its `changes`. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { jsonHash } from '../../base/json-hash.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import { type LooseColumn, loosenessOf, normalizedSql } from '../../connections/keys-contract.ts';
 import { knownColumn } from '../core/alter-columns.ts';
+import { batchesByPath } from '../core/batches.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { isOrdered } from '../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
+import { removalOf } from '../tasks/plan-removal.ts';
+import type { TableWork } from '../tasks/table-work.ts';
 import { overlap, type StagedLoad } from './manifest.ts';
 
+export const pathsHashOf = (paths: readonly string[]): string => jsonHash(paths.toSorted());
+
+/** The files that may have such rows. `isOutdated`: the changes are for other files than the table has now. */
+export async function findCandidates(
+  connection: DuckDBConnection,
+  table: StoredTable,
+  load: StagedLoad,
+  looseColumns?: readonly LooseColumn[],
+): Promise<{ candidates: TableFile[]; isOutdated?: boolean }> {
+  if (!load.changes) return { candidates: await mergeCandidates(connection, table, load, looseColumns) };
+  const isOutdated = load.changes.pathsHash !== pathsHashOf(table.files.map(({ path }) => path));
+  return { candidates: isOutdated || load.changes.stale.files.length === 0 ? [] : table.files, isOutdated };
+}
+
+export function mergeWork(
+  { layout, key = [], files, changes, replaces }: StagedLoad,
+  candidates: readonly TableFile[],
+  markable: Record<string, TableFile>,
+  looseColumns?: LooseColumn[],
+): TableWork {
+  const partitions = Object.fromEntries(candidates.map(({ path, partition }) => [path, partition]));
+  if (changes) return { ...removalOf(layout.columns, changes.stale), markable, rewrite: { columns: layout.columns, partitions } };
+  const batches = batchesByPath(candidates);
+  return { kind: 'merge', layout, key, looseColumns, newFiles: files.length, partitions, batches, markable, comparesValues: !replaces };
+}
+
+/** Leaves out the files whose statistics exclude all keys of the load. */
 export async function mergeCandidates(
   connection: DuckDBConnection,
   table: StoredTable,

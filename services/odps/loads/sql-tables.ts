@@ -25,7 +25,7 @@ import {
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
-import { batchesByPath, batchOfFile } from '../core/batches.ts';
+import { batchOfFile } from '../core/batches.ts';
 import { isSameLayout, partitionColumns } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
 import { jobTableName } from '../core/table-name.ts';
@@ -49,7 +49,7 @@ import { describeColumnChanges, followsLoad, mayFollow } from './follow-program.
 import { draftPath, type LoadChange, type Manifest, type MirrorManifest, manifestPath, overlap, type StagedLoad } from './manifest.ts';
 import { createMirrors } from './mirrors.ts';
 import { findLayout, type LoadPlan, planLoads, type Workspace } from './plan-load.ts';
-import { mergeCandidates } from './plan-merge.ts';
+import { findCandidates, mergeWork, pathsHashOf } from './plan-merge.ts';
 import { queryAfterLoads } from './query-after.ts';
 import { rewriteZeros, stageFiles } from './stage-files.ts';
 import { storedRows } from './table-rows.ts';
@@ -125,7 +125,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
   /** @param source the new files, or who writes them. @returns the files, unless tasks have to write them */
   async function stage(
     request: TableLoad,
-    plan: LoadPlan & Pick<StagedLoad, 'newId'>,
+    plan: LoadPlan & Pick<StagedLoad, 'newId' | 'changes'>,
     to: string,
     signal: AbortSignal,
     source: TableFile[] | 'worker' | 'tasks' = 'worker',
@@ -204,14 +204,17 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
         const [planned] = await plan([request], await findLayout(catalogue(), request.destination));
         return { table: planned!.table, directory, rows: countRows((await stage(request, planned!, directory, signal))!) };
       }),
-    beginLoad: (request, directory, { mayMove, instances }, signal) =>
+    beginLoad: (whole, directory, { mayMove, instances, changes: given }, signal) =>
       withJobErrors(async () => {
-        const { rows } = request;
-        const planned = (await plan([request], await findLayout(catalogue(), request.destination)))[0]!;
+        const planned: Parameters<typeof stage>[1] = (await plan([whole], await findLayout(catalogue(), whole.destination)))[0]!;
+        const changes = planned.replaces ? undefined : given;
+        if (changes) planned.changes = { pathsHash: pathsHashOf(changes.paths), stale: changes.stale };
+        const rows = { ...whole.rows, files: changes?.added ?? whole.rows.files };
+        const request = { ...whole, rows };
         const [{ table }, newId] = [planned, randomUUID()];
         const adopted = mayMove ? await withPlanner((workspace) => adoptFiles(pangu, workspace, rows, planned)) : undefined;
         const files = await stage(request, { ...planned, newId }, directory, signal, adopted ?? (instances ? 'tasks' : 'worker'));
-        const loaded = { table, directory, rows: countRows(files ?? []) };
+        const loaded = { table, directory, rows: countRows(files ?? []), ...(changes && { isChange: true as const }) };
         if (adopted)
           return {
             ...loaded,
@@ -244,8 +247,11 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
       withJobErrors(async () => {
         const { request, staged } = (await readManifest(load))!;
         const [table] = await readTables(catalogue(), [staged.table]);
-        const candidates = table ? await withPlanner(({ connection }) => mergeCandidates(connection, table, staged, looseColumns)) : [];
-        staged.merged = { base: table && { id: table.id, version: table.version }, remove: [], add: [] };
+        const { candidates, isOutdated } = table
+          ? await withPlanner(({ connection }) => findCandidates(connection, table, staged, looseColumns))
+          : { candidates: [], isOutdated: staged.changes !== undefined };
+        // Without `merged`, the commit makes the load begin again.
+        staged.merged = isOutdated ? undefined : { base: table && { id: table.id, version: table.version }, remove: [], add: [] };
         // A call that has timed out may still be running, with another version of the table.
         const directory = `${load.directory}/${newId('merge')}`;
         const rowsBefore = countRows(table?.files.filter((file) => overlap(staged.partition, file.partition)) ?? []);
@@ -255,21 +261,9 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
         const manifest: Manifest = { request, staged, rowsBefore, candidateRows, foreign };
         await pangu.writeFile((candidates.length > 0 ? draftPath : manifestPath)(directory), JSON.stringify(manifest), { parents: true });
         if (candidates.length === 0) return { ...load, directory, keptRows: rowsBefore };
-        const { layout, key = [], files } = staged;
-        const partitions = Object.fromEntries(candidates.map(({ path, partition }) => [path, partition]));
-        const work = {
-          kind: 'merge',
-          layout,
-          key,
-          looseColumns,
-          newFiles: files.length,
-          partitions,
-          batches: batchesByPath(candidates),
-          markable: await vectors!.markable(candidates),
-          comparesValues: !staged.replaces,
-        } as const;
-        const units = candidates.map((file) => [file]);
-        return { ...load, directory, plan: planTableWork(work, units, instancesFor(sizeOfFiles(candidates)), directory, files) };
+        const work = mergeWork(staged, candidates, await vectors!.markable(candidates), looseColumns);
+        const [units, shared] = [candidates.map((file) => [file]), staged.changes?.stale.files ?? staged.files];
+        return { ...load, directory, plan: planTableWork(work, units, instancesFor(sizeOfFiles(candidates)), directory, shared) };
       }),
 
     readCursor: (cursor) => catalogue().transaction((tx) => readCursor(tx, cursor), { isolationLevel: 'repeatable read' }),
@@ -303,7 +297,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
         for (const table of new Set(loads.flatMap(({ table, isMirror }) => (isMirror ? [] : table)))) {
           const own = loads.filter((load) => load.table === table);
           const manifests = (await Promise.all(own.map((load) => readManifest(load)))).filter((manifest) => manifest !== undefined);
-          if (manifests.length < own.length || manifests[0]!.staged.key) continue;
+          if (manifests.length < own.length || manifests.some(({ staged }) => staged.key || staged.changes)) continue;
           const plans = await plan(
             manifests.map(({ request }) => request),
             await findLayout(catalogue(), { table }),

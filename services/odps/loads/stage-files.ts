@@ -2,7 +2,7 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { vectorEndingOf } from '../../base/deletion-vectors.ts';
+import { vectorAt, vectorEndingOf } from '../../base/deletion-vectors.ts';
 import { newId } from '../../base/ids.ts';
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { duckDbMessage, withoutSql } from '../../datasets/client.ts';
@@ -14,6 +14,7 @@ import { batchOfFile, inBatch } from '../core/batches.ts';
 import { provisionalIds } from '../core/provisional-columns.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
+import { readableFiles } from '../tasks/file-rows.ts';
 import { convertFiles } from './convert-files.ts';
 import type { StagedLoad } from './manifest.ts';
 import type { LoadPlan, Workspace } from './plan-load.ts';
@@ -36,7 +37,7 @@ export async function stageFiles(
   for (const batch of batchesOf(rows.isEmpty ? [] : rows.files)) {
     const directory = await mkdtemp(join(scratch, 'batch-'));
     const paths = batch.map((_, i) => join(directory, `${String(i).padStart(6, '0')}.parquet`));
-    await copyAll(batch, ({ path }, i) => pipeline(pangu.createReadStream(path), createWriteStream(paths[i]!), { signal }));
+    await copyAll(batch, (file, i) => pipeline(bytesOf(pangu, file), createWriteStream(paths[i]!), { signal }));
     const written = await convertFiles({ connection, directory }, paths, rows.columns, plan).catch((error) => {
       signal.throwIfAborted();
       throw conversionError(error, paths, batch);
@@ -46,6 +47,9 @@ export async function stageFiles(
   }
   return staged;
 }
+
+const bytesOf = (pangu: PanguClient, file: Files[number]): AsyncIterable<Uint8Array> =>
+  vectorAt(file.path) ? readableFiles(pangu, [file])[0]!.read(0, file.size) : pangu.createReadStream(file.path);
 
 export async function uploadFiles(pangu: PanguClient, files: readonly TableFile[], to: string, signal: AbortSignal): Promise<TableFile[]> {
   const stored = files.map((file) => ({ ...file, path: `${to}/${newId()}${vectorEndingOf(file.path) ?? ''}` }));

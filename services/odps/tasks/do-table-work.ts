@@ -14,6 +14,7 @@ import { stageFiles, uploadFiles } from '../loads/stage-files.ts';
 import type { Upload } from './file-rows.ts';
 import { joinFiles } from './join-files.ts';
 import { removeKeys } from './remove-keys.ts';
+import { removeStaleKeys } from './remove-stale-keys.ts';
 import type { Files, TableWork } from './table-work.ts';
 import { joinWrittenFiles } from './table-work.ts';
 
@@ -31,6 +32,7 @@ export async function doTableWork(
   const upload: Upload = (written) => uploadFiles(pangu, written, to, signal);
   try {
     if (work.kind === 'merge') return await removeKeys(own, work, files, upload);
+    if (work.kind === 'remove') return await removeStaleKeys(own, work, files, upload);
     if (work.kind === 'load')
       return {
         add: await stageFiles(pangu, workspace, { rows: { files, columns: work.columns }, plan: work.plan, to }, signal),

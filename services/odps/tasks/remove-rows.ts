@@ -24,17 +24,30 @@ export async function matchedFiles({ connection }: FileWorkspace, files: Readonl
   return (found.getRows() as [number, number][]).map(([index, firstRow]) => ({ ...files[index]!, index, firstRow }));
 }
 
-/** @param save uploads the local files that take the place of this one. @returns the uploaded files */
-export async function removeMatches(
+type Markable = Record<string, TableFile> | undefined;
+/** Uploads the local files that take the place of this one. */
+type Save = (path: string, written: TableFile[]) => Promise<TableFile[]>;
+
+/** @returns the uploaded vector of each file, or undefined if it should be written again instead */
+export const markMatches = (
   workspace: FileWorkspace,
-  { columns, markable }: { columns: TableColumn[]; markable: Record<string, TableFile> | undefined },
+  markable: Markable,
   files: readonly MatchedFile[],
-  save: (path: string, written: TableFile[]) => Promise<TableFile[]>,
-): Promise<TableFile[]> {
-  const added = await mapInParallel(files, VECTORS_AT_ONCE, async ({ path, index }) => {
+  save: Save,
+): Promise<(TableFile[] | undefined)[]> =>
+  mapInParallel(files, VECTORS_AT_ONCE, async ({ path, index }) => {
     const positions = await positionsToMark(workspace, markable?.[path], matchesIn(index));
     return positions && save(path, [await writeVector(workspace, markable![path]!, positions)]);
   });
+
+/** @returns the uploaded files */
+export async function removeMatches(
+  workspace: FileWorkspace,
+  { columns, markable }: { columns: TableColumn[]; markable: Markable },
+  files: readonly MatchedFile[],
+  save: Save,
+): Promise<TableFile[]> {
+  const added = await markMatches(workspace, markable, files, save);
   for (const [i, file] of files.entries()) added[i] ??= await save(file.path, await writeOtherRows(workspace, columns, file));
   return added.flatMap((each) => each!);
 }

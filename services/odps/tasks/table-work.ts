@@ -4,7 +4,7 @@ import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import type { LooseColumn } from '../../connections/keys-contract.ts';
 import { balancedRanges } from '../../fuxi/client.ts';
 import type { QueryPlan } from '../../fuxi/query-contract.ts';
-import type { TableRows } from '../../fuxi/tables-contract.ts';
+import type { StaleKeys, TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { TableLayout } from '../core/load-target.ts';
 import type { RowRewrite, WrittenFiles } from '../engine/changes/rewrite-file.ts';
@@ -26,6 +26,14 @@ export type TableWork =
       markable?: RowRewrite['markable'];
       comparesValues?: boolean;
     }
+  /** The last `keyFiles` of each instance list the keys whose rows are removed. Without `rewrite`, a file is marked or left alone, but never rewritten. */
+  | (Pick<StaleKeys, 'keySql'> & {
+      kind: 'remove';
+      keyColumns: TableLayout['columns'];
+      keyFiles: number;
+      markable: RowRewrite['markable'];
+      rewrite?: { columns: TableLayout['columns']; partitions: Record<string, (string | null)[]> };
+    })
   /** Each file is written again, as one file with the same rows. */
   | { kind: 'compact'; columns: TableLayout['columns'] }
   /** Each of the table's files is followed by one with its changes. */
@@ -74,6 +82,7 @@ export function joinWrittenFiles(all: readonly WrittenFiles[]): WrittenFiles & {
   return {
     add: all.flatMap(({ add }) => add),
     remove: all.flatMap(({ remove = [] }) => remove),
+    marked: Object.assign({}, ...all.map(({ marked }) => marked)),
     returned: all.flatMap(({ returned }) => returned),
     changesNothing: all.every(({ changesNothing, checksums }) => changesNothing && (checksums?.all ?? matched) === matched),
   };

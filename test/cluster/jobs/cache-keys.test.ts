@@ -1,5 +1,6 @@
 /** With `cache.by`, only new and changed keys reach a function, and its table is that of a run from nothing. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { newId } from '../../../services/base/ids.ts';
@@ -62,7 +63,8 @@ function wordsJob(program: object) {
     name,
     calls,
     tasks,
-    more: (mark = '', others: object = {}) => ({ name, files: { ...WORDS, 'mark.txt': mark }, ...others }),
+    // The command promotes as this user, whose kept outputs the next run must read.
+    more: (mark = '', others: object = {}) => ({ name, user: userInfo().username, files: { ...WORDS, 'mark.txt': mark }, ...others }),
     write(texts: Texts, order: (rows: string[]) => string[] = (rows) => rows) {
       const rows = [...texts].flatMap(([id, own]) => own.map((text) => `${JSON.stringify({ id, text })}\n`));
       return put(`/${name}/in.json`, order(rows).join(''));

@@ -171,13 +171,19 @@ export class JobState {
 
   /** Records why a task runs or is skipped, and counts the instances that it takes from an earlier run as done. */
   recordSkipping(task: string, { because, reuse }: Skipping, nowMs: number): void {
-    if (because !== undefined) this.note(task, reuse ? 'skip' : 'run-again', because, nowMs);
+    if (because !== undefined) this.note(task, reuse && !reuse.assembled ? 'skip' : 'run-again', because, nowMs);
     if (!reuse) return;
     const { instances } = reuse.counts;
     this.report(
       task,
       SKIPPED_SHARD,
-      { ...noProgress(0, 0), ...reuse.counts, done: instances, skipped: instances, finishedAtMs: nowMs },
+      {
+        ...noProgress(0, 0),
+        ...reuse.counts,
+        done: instances,
+        ...(reuse.assembled ? { startedAtMs: nowMs } : { skipped: instances }),
+        finishedAtMs: nowMs,
+      },
       [],
       nowMs,
     );

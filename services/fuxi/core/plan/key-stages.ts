@@ -7,7 +7,13 @@
  *     <task>.known     the digests without the rejected keys, if there are any
  *     <task>           the earlier output of the unchanged keys, and the output of the calls
  *
- * The digests are kept with the task's table, and the next run reads both.
+ * The digests are kept with the task's table, and the next run reads both. If that table is large and few keys have changed, its files are *carried*
+ * into the new table (carried-files.ts). `<task>` then only lists them, after these stages:
+ *
+ *     <task>.stale     the earlier keys that have changed or are gone
+ *     <task>.mark      a deletion vector for each file with such keys
+ *     <task>.new       the output of the calls
+ *     <task>.rest      the earlier output of the unchanged keys, from the files that are not carried
  */
 
 import { quoted, quotedName } from '../../../base/sql-quote.ts';
@@ -20,7 +26,7 @@ import type { OneDestination, TableSource, Task } from '../document/job.ts';
 import { failuresAllowed } from '../task-master/task-limits.ts';
 import type { TaskTable } from './planned-job.ts';
 
-export type KeyStep = 'keys' | 'changes' | 'calls' | 'known' | 'join';
+export type KeyStep = 'keys' | 'changes' | 'calls' | 'known' | 'stale' | 'mark' | 'new' | 'rest' | 'join';
 
 export interface KeyStepRequest {
   step: KeyStep;
@@ -65,7 +71,7 @@ const structOf = (fields: [name: string, value: string][]): string =>
   `struct_pack(${fields.map(([name, value]) => `${quotedName(name)} := ${value}`).join(', ')})`;
 
 /** A key as text, such as `{'id': 5}`. A function may return it in another type, as pandas does for integers with nulls. */
-const keySql = (key: KeyColumns, table: string): string =>
+export const keySql = (key: KeyColumns, table: string): string =>
   `cast(${structOf(key.map(({ name, type }) => [name, `try_cast(${table}.${quotedName(name)} as ${type})`]))} as varchar)`;
 
 const keyedRowsSql = (key: KeyColumns, columns: readonly TableColumn[]): string =>
@@ -120,15 +126,30 @@ export function callsStage(task: Task, key: readonly string[], keys: number): Ta
 export const knownStage = (task: Task): Task =>
   queryStage(task, 'known', 'calls', 'select * from keys where keys.key not in (select name from rejected)', ['keys', 'rejected']);
 
+export const staleStage = (task: Task, after: KeyStep): Task =>
+  queryStage(task, 'stale', after, `select key from earlier where earlier.key not in ${keysSql(true)}`, ['earlier', 'keys']);
+
+/** A stage whose work is no query. */
+export const bareStage = (task: Task, step: KeyStep, after: KeyStep): Task => queryStage(task, step, after, '', []);
+
+export const hasKeyColumns = (key: KeyColumns, columns: readonly TableColumn[]): boolean =>
+  key.every(({ name }) => columns.some((column) => column.name === name));
+
+export type JoinStep = 'new' | 'rest' | 'join';
+
 /** @param columns those of the earlier output and of the calls together. They lack the key only if there is no row. */
-export function joinStage(task: Task, after: KeyStep, key: KeyColumns, columns: readonly TableColumn[]): Task {
-  const hasKey = key.every(({ name }) => columns.some((column) => column.name === name));
+export function joinStage(task: Task, step: JoinStep, after: KeyStep, key: KeyColumns, columns: readonly TableColumn[]): Task {
   const unknown = `error(${quoted('the function has returned a key that its input lacks: ')} || ${keySql(key, 'calls')})`;
-  const sql = `select * from earlier where ${keySql(key, 'earlier')} in ${keysSql(true)}
-    union all select * from calls where case when ${keySql(key, 'calls')} in ${keysSql(false)} then true else ${unknown} end`;
-  const stage = hasKey
-    ? queryStage(task, 'join', after, sql, ['earlier', 'calls', 'keys'])
-    : queryStage(task, 'join', after, 'from calls', ['calls']);
+  const queries = {
+    ...(step !== 'new' && { earlier: `select * from earlier where ${keySql(key, 'earlier')} in ${keysSql(true)}` }),
+    ...(step !== 'rest' && {
+      calls: `select * from calls where case when ${keySql(key, 'calls')} in ${keysSql(false)} then true else ${unknown} end`,
+    }),
+  };
+  const stage = hasKeyColumns(key, columns)
+    ? queryStage(task, step, after, Object.values(queries).join(' union all '), [...Object.keys(queries), 'keys'])
+    : queryStage(task, step, after, 'from calls', ['calls']);
+  if (step !== 'join') return stage;
   const outputs = outputsOf<OneDestination>(task.output).map(
     (one): OneDestination => (one.kind === 'files' ? { ...one, parts: true } : one),
   );

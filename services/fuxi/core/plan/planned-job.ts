@@ -57,6 +57,8 @@ export interface PlannedTask extends InstanceInputs, Notes {
   stepAfter?: string;
   /** Set for a task with `cache.by` until its last stage is planned: the Pangu path of the inputs that its stages read. */
   byKey?: string;
+  /** With `byKey`: files of its earlier table can be carried into the new one. */
+  mayCarry?: true;
   instanceValues?: BatchRequest['instanceValues'];
   inputRights?: BatchRequest['inputRights'];
   valueTypes?: BatchRequest['valueTypes'];

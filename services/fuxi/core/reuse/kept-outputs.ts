@@ -110,6 +110,8 @@ export interface Reuse extends Pick<KeptTask, 'madeBy' | 'counts'>, Pick<TaskOut
   toRun: [number, number][];
   /** The reused instances that have no file. */
   empty: [number, number][];
+  /** Set if `madeBy` has put the table together from earlier files and new ones. `changes` is the Pangu path of a description for its load. */
+  assembled?: { changes?: string | undefined };
 }
 
 /** The part of a task's plan that concerns skipping. A task that always runs has none. */
@@ -127,7 +129,8 @@ export interface Skipping extends Notes {
   because?: string;
 }
 
-export const isSkipped = (skipping: Pick<Skipping, 'reuse'> | undefined): boolean => skipping?.reuse?.toRun.length === 0;
+export const isSkipped = (skipping: Pick<Skipping, 'reuse'> | undefined): boolean =>
+  skipping?.reuse?.toRun.length === 0 && !skipping.reuse.assembled;
 
 /** The id of the run in which a finished task of the run `runId` last ran. */
 export const lastRunOf = (skipping: Skipping | undefined, runId: string): string =>

@@ -37,6 +37,8 @@ export interface WrittenFiles {
   returned: TableFile[];
   /** For a merge of a job: the files that it replaces. */
   remove?: string[];
+  /** For the kept table of a task: the new vectors, by the paths of the files that they replace. */
+  marked?: Record<string, TableFile>;
   /** Each matching row is known to keep its values. */
   changesNothing?: boolean;
   /** For a merge of a job: checksums of all new rows, and of those that have a match. */
