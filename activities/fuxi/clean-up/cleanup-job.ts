@@ -1,4 +1,5 @@
-import { ignoreCodes } from '../../../services/base/errors.ts';
+import { activityInfo } from '@temporalio/activity';
+import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
@@ -15,6 +16,9 @@ import { type EndedStep, recordStep } from './record-step.ts';
 
 /** Timeout for recording the job, because a job must end even while Shennong is down. */
 const RECORD_MS_MAX = 1_000;
+
+/** These take longer than the restart of a Pangu master. */
+const KEEP_ATTEMPTS = 6;
 
 export interface Cleanup {
   runId: string;
@@ -89,8 +93,9 @@ export async function removePrivateFiles(
   const notKept = keep && (await keepDirectories(pangu, runId, keep.directory, keep.tasks));
   if (mayBeContinued)
     await keepFinished(pangu, runId, finished, shared).catch((error) => {
-      // Pangu's errors, such as full disks, are ignored, because the job must still end.
-      if (!(error instanceof PanguError)) throw error;
+      // The job must end also with full disks, or if Pangu keeps failing.
+      const isLasting = hasCode(error, 'ENOSPC', 'EDQUOT') || activityInfo().attempt >= KEEP_ATTEMPTS;
+      if (!(error instanceof PanguError && isLasting)) throw error;
     });
   await pangu.rm(jobDirectory(runId), { recursive: true, force: true, skipTrash: true });
   return notKept;

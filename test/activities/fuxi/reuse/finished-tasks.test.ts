@@ -1,12 +1,13 @@
 import { once } from 'node:events';
 import { MockActivityEnvironment } from '@temporalio/testing';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { createCleanupJob } from '../../../../activities/fuxi/clean-up/cleanup-job.ts';
 import { takeOverFinished } from '../../../../activities/fuxi/reuse/finished-tasks.ts';
 import { expireKeptOutputs } from '../../../../infra/kept/outputs.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import type { FinishedTasks } from '../../../../services/fuxi/core/plan/planned-job.ts';
 import { noProgress } from '../../../../services/fuxi/core/task-master/progress.ts';
+import { PanguError } from '../../../../services/pangu/contract.ts';
 import { type PanguCluster, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
 
 let cluster: PanguCluster;
@@ -32,8 +33,8 @@ const left = async (): Promise<string[]> => [
     ),
   ),
 ];
-const cleanupJob = (input: Parameters<ReturnType<typeof createCleanupJob>>[0]) =>
-  new MockActivityEnvironment().run(createCleanupJob({ pangu: cluster.pangu } as Parameters<typeof createCleanupJob>[0]), input);
+const cleanupJob = (input: Parameters<ReturnType<typeof createCleanupJob>>[0], attempt = 1) =>
+  new MockActivityEnvironment({ attempt }).run(createCleanupJob({ pangu: cluster.pangu } as Parameters<typeof createCleanupJob>[0]), input);
 
 async function failedRun(runId: string): Promise<void> {
   for (const path of ['map/00000.1', 'reduce/00000.1']) await cluster.pangu.writeFile(`/.fuxi/${runId}/${path}`, 'x', { parents: true });
@@ -60,6 +61,16 @@ it('a failed run keeps just its finished tasks, and one other run gets them', as
     planned: planned('three'),
   });
   await cleanupJob({ runId: 'three' });
+  expect(await left()).toEqual([]);
+});
+
+it('a write that fails is tried again before the finished tasks are given up', async () => {
+  await cluster.pangu.writeFile('/.fuxi/one/map/00000.1', 'x', { parents: true });
+  const writeFile = vi.spyOn(cluster.pangu, 'writeFile').mockRejectedValue(new PanguError('ESTALE', 'the writer has lost its lease'));
+  onTestFinished(() => writeFile.mockRestore());
+  await expect(cleanupJob({ runId: 'one', failed: true, finished })).rejects.toThrow('lease');
+  expect(await left()).toEqual(['one/map/00000.1']);
+  await cleanupJob({ runId: 'one', failed: true, finished }, 6);
   expect(await left()).toEqual([]);
 });
 
