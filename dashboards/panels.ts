@@ -13,6 +13,8 @@ import {
 import {
   type DashboardLink,
   DashboardLinkBuilder,
+  MappingType,
+  SpecialValueMatch,
   type Threshold,
   ThresholdsConfigBuilder,
   ThresholdsMode,
@@ -66,15 +68,21 @@ export interface Stat extends PanelOptions {
   valueTexts?: Record<string, string>;
 }
 
-/** A panel with the current value as a number, and a sparkline in the background. */
+/** Without it, a missing value gets the colour of the lowest threshold, which is mostly green. */
+const NO_DATA: ValueMapping = {
+  type: MappingType.SpecialValue,
+  options: { match: SpecialValueMatch.NullAndNan, result: { text: 'no data', color: 'gray' } },
+};
+
+/** A panel with the current value. Its query is instant, because over a range Grafana would show the last value of a series that has vanished. */
 export function stat({ title, description, unit, limits, link, expression, valueTexts: words }: Stat): StatBuilder {
   const panel = new StatBuilder().title(title).description(description).unit(unit).span(4).height(4).datasource(DATASOURCE);
-  panel.reduceOptions(new ReduceDataOptionsBuilder().calcs(['lastNotNull']));
-  panel.colorMode(limits ? BigValueColorMode.Background : BigValueColorMode.Value).graphMode(BigValueGraphMode.Area);
+  panel.reduceOptions(new ReduceDataOptionsBuilder().calcs(['last']));
+  panel.colorMode(limits ? BigValueColorMode.Background : BigValueColorMode.Value).graphMode(BigValueGraphMode.None);
   panel.thresholds(thresholds(limits));
   if (link) panel.dataLinks([dataLink(link)]);
-  if (words) panel.mappings([valueMapping(words)]);
-  return panel.withTarget(query(0, expression).range());
+  panel.mappings([...(words ? [valueMapping(words)] : []), NO_DATA]);
+  return panel.withTarget(query(0, expression).instant());
 }
 
 export interface Table extends PanelOptions, Pick<Stat, 'valueTexts'> {

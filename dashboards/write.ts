@@ -12,6 +12,8 @@ export interface WriteOptions extends DashboardSettings {
   runbooks?: string;
   /** Path of the dashboards as Grafana sees it, if that differs from where they are written, such as in a container. @default `<out>/dashboards` */
   mountedAt?: string;
+  /** For the cluster's own Grafana. Another one refuses to start with a second default data source. */
+  isDefault?: boolean;
 }
 
 /**
@@ -33,7 +35,7 @@ export async function writeDashboards(out: string, options: Partial<WriteOptions
   // Grafana and Prometheus read YAML, and JSON is valid YAML.
   const provision = (kind: string, content: object): Promise<void> =>
     write(join(out, 'provisioning', kind, 'feitian.yaml'), { apiVersion: 1, ...content });
-  await provision('datasources', { datasources: [{ ...dataSource(options.prometheusUrl), isDefault: true }] });
+  await provision('datasources', { datasources: [{ ...dataSource(options.prometheusUrl), isDefault: options.isDefault ?? false }] });
   await provision('dashboards', {
     providers: [
       { name: 'feitian', folder: FOLDER.title, folderUid: FOLDER.uid, type: 'file', options: { path: options.mountedAt ?? folder } },
@@ -48,7 +50,6 @@ export const FOLDER = { uid: 'feitian', title: 'Feitian' };
 /**
  * The data source in the format of both Grafana's provisioning and its HTTP API. `timeInterval` is the scrape interval, from which Grafana computes the
  * windows of rates.
- * It is the default data source only in the Grafana of a local cluster.
  */
 export function dataSource(prometheusUrl: string): object {
   return { name: 'Feitian', ...DATASOURCE, access: 'proxy', url: prometheusUrl, jsonData: { timeInterval: '5s', httpMethod: 'POST' } };

@@ -229,6 +229,11 @@ class Launcher {
         if (this.#adoption) await this.#adoption.start(this.#supervisor, spec);
         else await (this.#upgrade ? this.#upgrade.start(spec) : this.#supervisor.start(spec));
       },
+      giveUp: async (role) => {
+        this.#stopping.signal.throwIfAborted();
+        this.#upgrade?.forget(role);
+        await this.#supervisor.removeRole(role, 0);
+      },
     });
     await upgrade?.removeUnplanned();
     await adoption?.stopUnadopted();

@@ -1,21 +1,14 @@
-/** Starts and supervises Prometheus, Alertmanager and Grafana in a local cluster. One that is not on PATH is reported (`note`) and skipped. */
+/** Starts and supervises Prometheus, Alertmanager and Grafana in a local cluster. One that is not on PATH or does not start is reported (`note`) and skipped. */
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { messageOf } from '../../services/base/errors.ts';
+import { hasCode, messageOf } from '../../services/base/errors.ts';
 import { ensurePasswordFile } from '../directory/password-file.ts';
 import { localAlertmanagerConfig, localPrometheusConfig } from '../prometheus/local.ts';
 import { NOTIFY_FILE, readAlertRecipients } from '../prometheus/notify.ts';
 import { grafanaSettings, type MonitoringProcess, monitoringSpec, PROMETHEUS_FLAGS } from '../prometheus/processes.ts';
 import { copySmtpPassword, keepSmtpPasswordCopied, withPasswordCopy } from '../prometheus/smtp-password.ts';
-import {
-  type FoundMonitoring,
-  findMonitoring,
-  grafanaHome,
-  grafanaServer,
-  MONITORING_PROGRAMS,
-  type MonitoringProgram,
-} from '../setup/monitoring.ts';
+import { type FoundMonitoring, findMonitoring, grafanaServer, MONITORING_PROGRAMS, type MonitoringProgram } from '../setup/monitoring.ts';
 import { replaceDefaultPassword } from './grafana-password.ts';
 import { stablePort } from './stable-port.ts';
 import type { StartContext } from './start-context.ts';
@@ -39,13 +32,21 @@ export async function startMonitoring(context: StartContext, targets: Monitoring
     findOrReport('grafana'),
   ]);
   const running: MonitoringUrls = {};
-  if (alertmanager) running.alertmanager = await startAlertmanager(context, targets, alertmanager);
-  if (prometheus) running.prometheus = await startPrometheus(context, targets, prometheus, running.alertmanager);
-  if (grafana && running.prometheus) {
-    const url = await startGrafana(context, targets, grafana, running.prometheus);
-    if (url) running.grafana = url;
-  }
+  if (alertmanager) await startOrReport('alertmanager', () => startAlertmanager(context, targets, alertmanager));
+  if (prometheus) await startOrReport('prometheus', () => startPrometheus(context, targets, prometheus, running.alertmanager));
+  if (grafana && running.prometheus) await startOrReport('grafana', () => startGrafana(context, targets, grafana, running.prometheus!));
   return running;
+
+  async function startOrReport(what: MonitoringProgram, begin: () => Promise<string | undefined>): Promise<void> {
+    try {
+      const url = await begin();
+      if (url) running[what] = url;
+    } catch (error) {
+      if (!hasCode(error, 'StartFailed')) throw error;
+      await context.giveUp(what);
+      context.note(what, `the cluster runs without it, because ${error.reason.split('\n')[0]}; see ${context.layout.logOf(what)}`);
+    }
+  }
 
   async function findOrReport(what: MonitoringProgram): Promise<FoundMonitoring | undefined> {
     const found = await findMonitoring(what, targets.env);
@@ -105,8 +106,8 @@ async function startGrafana(
   { path, version }: FoundMonitoring,
   prometheus: string,
 ): Promise<string | undefined> {
-  const home = await grafanaHome(path, env);
-  if (!home) {
+  const server = await grafanaServer(path, env);
+  if (!server) {
     context.note(
       'grafana',
       `${path} exists, but its other files were not found: set GF_PATHS_HOME to the directory with conf/defaults.ini`,
@@ -116,13 +117,18 @@ async function startGrafana(
   const { directory, port, url } = await prepareMonitoringProgram(context, 'grafana');
   const { writeDashboards } = await import('../../dashboards/write.ts');
   const { namespace, ui } = temporal;
-  await writeDashboards(directory, { prometheusUrl: prometheus, temporalNamespace: namespace, ...(ui ? { temporalUi: ui } : {}) });
+  await writeDashboards(directory, {
+    prometheusUrl: prometheus,
+    isDefault: true,
+    temporalNamespace: namespace,
+    ...(ui ? { temporalUi: ui } : {}),
+  });
   const passwordFile = join(context.layout.keys, 'grafana-password');
   const password = await ensurePasswordFile(passwordFile);
-  const { command, args } = grafanaServer(path);
-  const settings = grafanaSettings(directory, port, passwordFile);
-  const withHome = [...args, `--homepath=${home}`];
-  await start(context, { role: 'grafana', command, args: withHome, env: { ...env, ...settings }, url, version, ready: '/api/health' });
+  const { command, args } = server;
+  const settings = grafanaSettings(server, directory, port, passwordFile);
+  if (!server.hasPrometheusPlugin) context.note('grafana', 'it lacks the plugin for Prometheus, and so downloads its default plugins');
+  await start(context, { role: 'grafana', command, args, env: { ...env, ...settings }, url, version, ready: '/api/health' });
   const passwordNote = await replaceDefaultPassword(url, env.GF_SECURITY_ADMIN_USER || 'admin', password.trim()).catch(
     (error) => `the password of its administrator could not be checked: ${messageOf(error)}`,
   );

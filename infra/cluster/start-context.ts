@@ -23,4 +23,6 @@ export interface StartContext {
   isUpgrade: boolean;
   /** Starts a process. Resolves when it is ready. */
   start(spec: ProcessSpec): Promise<void>;
+  /** Stops restarting the processes of a role whose start has failed. */
+  giveUp(role: string): Promise<void>;
 }

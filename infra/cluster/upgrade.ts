@@ -70,6 +70,12 @@ export class Upgrade {
     }
   }
 
+  /** A rollback leaves this process out. Errors: StartFailed, if the upgrade was interrupted. */
+  forget(name: string): void {
+    this.#interrupted.signal.throwIfAborted();
+    this.#changed.splice(0, Number.POSITIVE_INFINITY, ...this.#changed.filter((each) => each.name !== name));
+  }
+
   /** Stops the processes that this version no longer has. */
   async removeUnplanned(): Promise<void> {
     await this.#options.supervisor.removeAll(({ name }) => !this.#planned.has(name), GRACE_MS);

@@ -12,7 +12,7 @@ import { hostAlertmanagerConfig, hostPrometheusConfig } from '../prometheus/loca
 import { type AlertRecipients, NOTIFY_FILE, readAlertRecipients } from '../prometheus/notify.ts';
 import { grafanaSettings, type MonitoringProcess, monitoringSpec, PROMETHEUS_FLAGS } from '../prometheus/processes.ts';
 import { withPasswordCopy } from '../prometheus/smtp-password.ts';
-import { findMonitoring, grafanaHome, grafanaServer, type MonitoringProgram } from '../setup/monitoring.ts';
+import { findMonitoring, grafanaServer, type MonitoringProgram } from '../setup/monitoring.ts';
 import type { ProcessSpec } from '../supervisor/process-run.ts';
 import type { Environment } from '../temporal-config.ts';
 
@@ -94,22 +94,22 @@ async function prometheusProcess({ layout, member, control }: Host, command: str
 }
 
 async function grafanaProcess({ layout, member }: Host, path: string, env: Environment): Promise<MonitoringProcess | undefined> {
-  const home = await grafanaHome(path, env);
-  if (!home) return undefined;
+  const server = await grafanaServer(path, env);
+  if (!server) return undefined;
   const directory = layout.dataOf('grafana');
   const { writeDashboards } = await import('../../dashboards/write.ts');
   await writeDashboards(directory, {
     prometheusUrl: monitoringUrl(member, 'prometheus'),
+    isDefault: true,
     temporalUi: `https://${member.address}:${PORTS.gateUi}`,
   });
   const passwordFile = join(layout.keys, 'grafana-password');
   await ensurePasswordFile(passwordFile);
-  const { command, args } = grafanaServer(path);
   return {
     role: 'grafana',
-    command,
-    args: [...args, `--homepath=${home}`],
-    env: { ...env, ...grafanaSettings(directory, PORTS.grafana, passwordFile) },
+    command: server.command,
+    args: server.args,
+    env: { ...env, ...grafanaSettings(server, directory, PORTS.grafana, passwordFile) },
     url: `http://127.0.0.1:${PORTS.grafana}`,
     ready: '/api/health',
   };

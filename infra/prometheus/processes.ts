@@ -2,13 +2,14 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterLayout } from '../directory/layout.ts';
+import type { GrafanaServer } from '../setup/monitoring.ts';
 import type { ProcessSpec } from '../supervisor/process-run.ts';
 import { STOP_TIERS } from '../supervisor/process-run.ts';
 
 /** The lookback is how long the last value of a series counts as current. With the default of 5 minutes, a restarted cluster would be counted twice. */
 export const PROMETHEUS_FLAGS = ['--query.lookback-delta=30s', '--log.level=warn'];
 
-export function grafanaSettings(directory: string, port: number, passwordFile: string): Record<string, string> {
+export function grafanaSettings(server: GrafanaServer, directory: string, port: number, passwordFile: string): Record<string, string> {
   return {
     GF_SERVER_HTTP_ADDR: '127.0.0.1',
     GF_SERVER_HTTP_PORT: `${port}`,
@@ -26,6 +27,10 @@ export function grafanaSettings(directory: string, port: number, passwordFile: s
     GF_ANALYTICS_REPORTING_ENABLED: 'false',
     GF_ANALYTICS_CHECK_FOR_UPDATES: 'false',
     GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: 'false',
+    GF_NEWS_NEWS_FEED_ENABLED: 'false',
+    // Download nothing, unless the dashboards would lack their data source.
+    GF_PLUGINS_PREINSTALL_DISABLED: String(server.hasPrometheusPlugin),
+    GF_PLUGINS_PUBLIC_KEY_RETRIEVAL_DISABLED: String(server.hasPrometheusPlugin),
   };
 }
 

@@ -51,13 +51,32 @@ export async function findMonitoring(program: MonitoringProgram, env: Environmen
   return undefined;
 }
 
-/** The command that starts Grafana's server. Newer versions have a single program with subcommands. */
-export function grafanaServer(path: string): { command: string; args: string[] } {
-  return { command: path, args: basename(path) === 'grafana' ? ['server'] : [] };
+export interface GrafanaServer {
+  command: string;
+  args: string[];
+  /** From 13.2 on, Prometheus is a plugin, and packages keep it where only Grafana's own user may read. */
+  hasPrometheusPlugin: boolean;
+}
+
+/** Undefined if Grafana's other files can't be found. */
+export async function grafanaServer(path: string, env: Environment): Promise<GrafanaServer | undefined> {
+  const home = await grafanaHome(path, env);
+  if (!home) return undefined;
+  const firstOf = async (...paths: string[]): Promise<string | undefined> => {
+    for (const each of paths) if (await exists(join(home, each))) return join(home, each);
+    return undefined;
+  };
+  // The program on PATH of a Debian or RPM package is a wrapper, which names a configuration that only root and the user grafana may read.
+  const command = (await firstOf('bin/grafana', 'bin/grafana-server')) ?? path;
+  return {
+    command,
+    args: [...(basename(command) === 'grafana' ? ['server'] : []), `--homepath=${home}`],
+    hasPrometheusPlugin: (await firstOf('public/app/plugins/datasource/prometheus', 'data/plugins-bundled/prometheus')) !== undefined,
+  };
 }
 
 /** Directory of Grafana's own files, such as its web pages: next to the program, or where packages install them. */
-export async function grafanaHome(path: string, env: Environment = process.env): Promise<string | undefined> {
+async function grafanaHome(path: string, env: Environment): Promise<string | undefined> {
   const installRoot = dirname(dirname(await realpath(path)));
   const candidates = [
     env.GF_PATHS_HOME,

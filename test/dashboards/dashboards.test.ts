@@ -22,7 +22,7 @@ interface Drawn {
     datasource: object;
     options: object;
     targets: { expr: string; legendFormat?: string }[];
-    fieldConfig: { defaults: { unit?: string; custom?: object; links?: { title: string; url: string }[] } };
+    fieldConfig: { defaults: { unit?: string; custom?: object; mappings?: object[]; links?: { title: string; url: string }[] } };
     gridPos: { x: number; y: number; w: number; h: number };
   }[];
 }
@@ -71,7 +71,7 @@ describe('dashboards', () => {
     const provider = JSON.parse(await readFile(join(out, 'provisioning/dashboards/feitian.yaml'), 'utf8'));
     expect(provider.providers[0]).toMatchObject({ folder: 'Feitian', options: { path: join(out, 'dashboards') } });
     const source = JSON.parse(await readFile(join(out, 'provisioning/datasources/feitian.yaml'), 'utf8'));
-    expect(source.datasources[0]).toMatchObject({ ...DATASOURCE, url: 'http://prometheus.test:9090' });
+    expect(source.datasources[0]).toMatchObject({ ...DATASOURCE, url: 'http://prometheus.test:9090', isDefault: false });
   });
 
   it('say in every panel what it shows, in which unit and from where', () => {
@@ -102,7 +102,7 @@ describe('dashboards', () => {
       },
       stat: {
         options: {
-          graphMode: 'area',
+          graphMode: 'none',
           colorMode: expect.toBeOneOf(['value', 'background']),
           justifyMode: 'auto',
           textMode: 'auto',
@@ -110,7 +110,7 @@ describe('dashboards', () => {
           wideLayout: true,
           showPercentChange: false,
           percentChangeColorMode: 'standard',
-          reduceOptions: { calcs: ['lastNotNull'] },
+          reduceOptions: { calcs: ['last'] },
         },
       },
       table: {
@@ -126,6 +126,15 @@ describe('dashboards', () => {
     };
     for (const { type, title, options, fieldConfig } of [...drawn.values()].flatMap(panelsOf))
       expect({ options, custom: fieldConfig.defaults.custom }, title).toEqual(expected[type]);
+  });
+
+  it('show a single value only while its metric exists, and are not green without it', () => {
+    for (const { type, title, targets, fieldConfig } of [...drawn.values()].flatMap(panelsOf))
+      if (type === 'stat')
+        expect({ targets, mapping: fieldConfig.defaults.mappings!.at(-1) }, title).toMatchObject({
+          targets: [{ instant: true, range: false }],
+          mapping: { type: 'special', options: { match: 'null+nan', result: { color: 'gray' } } },
+        });
   });
 
   it('show their links above the panels, and not in a menu', () => {

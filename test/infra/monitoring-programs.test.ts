@@ -4,7 +4,8 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { localAlertmanagerConfig, localPrometheusConfig } from '../../infra/prometheus/local.ts';
-import { findMonitoring, grafanaHome, grafanaServer } from '../../infra/setup/monitoring.ts';
+import { grafanaSettings } from '../../infra/prometheus/processes.ts';
+import { findMonitoring, grafanaServer } from '../../infra/setup/monitoring.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { isInstalled } from '../helpers/programs.ts';
 import { lacks } from '../helpers/requirements.ts';
@@ -46,23 +47,40 @@ describe('a program that watches', () => {
     if (isInstalled('prometheus-alertmanager')) expect(await findMonitoring('alertmanager')).toBeDefined();
   });
 
+  async function grafanaFiles(home: string, ...directories: string[]): Promise<string> {
+    for (const directory of ['conf', ...directories]) await mkdir(join(here, home, directory), { recursive: true });
+    await writeFile(join(here, home, 'conf', 'defaults.ini'), '');
+    return `--homepath=${join(here, home)}`;
+  }
+
   it.each([
     ['opt/grafana/bin/grafana', 'grafana version 11.0.0', 'opt/grafana', ['server']],
     ['usr/bin/grafana-server', 'Version 9.5.2 (commit: abc, branch: HEAD)', 'usr/share/grafana', []],
   ])('%s: Grafana is found with its own files beside it', async (path, says, home, args) => {
-    const whole = await program(path, says);
-    await mkdir(join(here, home, 'conf'), { recursive: true });
-    await writeFile(join(here, home, 'conf', 'defaults.ini'), '');
-    expect((await findMonitoring('grafana', { PATH: dirname(whole) }))?.path).toBe(whole);
-    expect(await grafanaHome(whole, {})).toBe(join(here, home));
-    expect(grafanaServer(whole)).toEqual({ command: whole, args });
+    const [command, homepath] = [await program(path, says), await grafanaFiles(home)];
+    expect((await findMonitoring('grafana', { PATH: dirname(command) }))?.path).toBe(command);
+    expect(await grafanaServer(command, {})).toMatchObject({ command, args: [...args, homepath] });
   });
 
   it('Grafana takes its own files from where GF_PATHS_HOME says', async () => {
-    await mkdir(join(here, 'home', 'conf'), { recursive: true });
-    await writeFile(join(here, 'home', 'conf', 'defaults.ini'), '');
-    const path = await program('bin/grafana', 'grafana version 11.0.0');
-    expect(await grafanaHome(path, { GF_PATHS_HOME: join(here, 'home') })).toBe(join(here, 'home'));
+    const [path, homepath] = [await program('bin/grafana', 'grafana version 11.0.0'), await grafanaFiles('home')];
+    expect((await grafanaServer(path, { GF_PATHS_HOME: join(here, 'home') }))?.args).toContain(homepath);
+  });
+
+  it("Grafana starts without its package's wrapper", async () => {
+    const wrapper = await program('usr/sbin/grafana-server', 'Version 12.0.0');
+    const [command, homepath] = [await program('usr/share/grafana/bin/grafana', ''), await grafanaFiles('usr/share/grafana')];
+    expect(await grafanaServer(wrapper, {})).toMatchObject({ command, args: ['server', homepath] });
+  });
+
+  it.each([
+    ['public/app/plugins/datasource/prometheus', 'true'],
+    ['data/plugins-bundled/prometheus', 'true'],
+    ['data/plugins-bundled/loki', 'false'],
+  ])('with %s, it is %s that Grafana downloads no plugins', async (plugin, isDisabled) => {
+    await grafanaFiles('grafana', plugin);
+    const server = await grafanaServer(await program('grafana/bin/grafana', ''), {});
+    expect(grafanaSettings(server!, here, 3000, 'password').GF_PLUGINS_PREINSTALL_DISABLED).toBe(isDisabled);
   });
 });
 
