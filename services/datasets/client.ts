@@ -1,7 +1,7 @@
 /** The API for finding files and reading them as tables. Fuxi's runner imports single files instead, so that it starts fast. */
 
 export { quoted, quotedName } from '../base/sql-quote.ts';
-export { COMPRESSION_HEADER_BYTES, compressionOf, detectCompression } from './core/compression.ts';
+export { COMPRESSION_HEADER_BYTES, detectCompression, isPackedName } from './core/compression.ts';
 export { rowProblem } from './core/csv-row-problem.ts';
 export { CsvRows } from './core/csv-rows.ts';
 export { CSV_START_BYTES, sniffCsv } from './core/csv-start.ts';

@@ -78,6 +78,11 @@ export interface TableReading extends Notes {
   forms?: CsvForm[];
   /** CSV: each file's index into `forms`, by file index. Absent if all have the first form. */
   formOf?: number[];
+  /** The same for the members of zip files, by path. */
+  formOfMember?: Record<string, number>;
+  archive?: ArchiveChoice;
+  /** All files are workbooks, which are read as CSV. */
+  isWorkbook?: true;
   /** JSON: indexes of the files that can't be split, because not every object is on its own line. */
   uncut?: number[];
   /** There are no rows, so no value has shown a type (duckdb/empty-tables.ts). */
@@ -86,6 +91,9 @@ export interface TableReading extends Notes {
   sampled?: true;
   originals?: OriginalTypes;
 }
+
+/** What is read of each workbook and zip file. */
+export type ArchiveChoice = Pick<TableOptions, 'sheet' | 'member'>;
 
 /** Where a Python function's table describes the types that its columns had in Arrow and pandas. */
 export interface OriginalTypes {
@@ -139,6 +147,8 @@ export const tableOptionsSchema = z
       .describe('How dates of `csv` are written, such as `%d.%m.%Y`.'),
     decimal: z.enum(['.', ','], 'must be "." or ","').optional().describe('The decimal separator of numbers in `csv`.'),
     thousands: z.enum(['.', ',', "'", ' '], `must be ".", ",", "'" or " "`).optional(),
+    sheet: z.string().min(1).optional().describe('The sheet of a workbook, if several have data.'),
+    member: z.string().min(1).optional().describe('The files to read in a zip file, such as `orders.csv` or `sales-*.csv`.'),
   })
   .refine(({ decimal, thousands }) => decimal === undefined || decimal !== thousands, {
     path: ['thousands'],

@@ -77,7 +77,7 @@ export async function readTableFiles({ sql }: FuxiServices, task: Task, name: st
       const exact = await sql.readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat());
       return { files, reading: exact, format: 'parquet', ...joinNotes(exact) };
     }
-    const format = source.format ?? (await sql.formatOf(tableInputOf(files, 'parquet')));
+    const format = source.format ?? (await sql.formatOf({ ...tableInputOf(files, 'parquet'), ...(options && { options }) }));
     if (options && format === 'parquet')
       throw refuse('InvalidJob', `task ${task.name}: ${name} is Parquet, which has no options and its own types`);
     const read = await sql.read({ ...tableInputOf(files, format), ...(options ? { options } : {}) }, named, () => heartbeat());

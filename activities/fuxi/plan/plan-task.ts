@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { heartbeat } from '@temporalio/activity';
 import { asWarnings, joinNotes, type Notes, notesAbout } from '../../../services/base/notes.ts';
 import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
-import { compressionOf } from '../../../services/datasets/core/compression.ts';
+import { isPackedName } from '../../../services/datasets/core/compression.ts';
 import { formatTraits } from '../../../services/datasets/core/formats.ts';
 import { outputDirectory, outputsOf, type SideInputs, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { refusedColumn } from '../../../services/fuxi/core/columns/column-support.ts';
@@ -213,7 +213,7 @@ async function splitFiles(
       ? await services.sql.rowStarts(tableInputOf(found, 'csv'), table, found[0].splitBytes, () => heartbeat())
       : [];
   const files = found.map((file, i) =>
-    cut === 'never' || uncut.has(i) || (decompress && compressionOf(file.path))
+    cut === 'never' || uncut.has(i) || (decompress && isPackedName(file.path))
       ? { ...file, whole: true, cuts: rowStarts[i], record: format.kind === 'file' }
       : file,
   );

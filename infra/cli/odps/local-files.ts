@@ -31,7 +31,7 @@ interface Loan {
 
 const WILDCARD = /[*?[{]/;
 /** A name with one of these extensions means a file, even if that file does not exist. */
-const DATA_EXTENSION = /\.(csv|tsv|txt|json|jsonl|ndjson|parquet|pq)(\.(gz|zst|bz2))?$/i;
+const DATA_EXTENSION = /\.(csv|tsv|txt|json|jsonl|ndjson|parquet|pq|xlsx|xlsm|zip)(\.(gz|zst|bz2))?$/i;
 
 export interface SqlEdit {
   start: number;

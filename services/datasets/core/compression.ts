@@ -15,11 +15,18 @@ export function compressionOf(path: string): Compression | undefined {
   return BY_EXTENSION[path.slice(path.lastIndexOf('.') + 1).toLowerCase()];
 }
 
+export const isZipName = (path: string): boolean => /\.zip$/i.test(path);
+/** A zip file or a workbook. Some programs name a workbook `.xls`. */
+export const isArchiveName = (path: string): boolean => /\.(zip|xls[xm]?)$/i.test(path);
+/** Such a file can be read only from its beginning. */
+export const isPackedName = (path: string): boolean => compressionOf(path) !== undefined || isArchiveName(path);
+
 /** A detected compression or binary format. Jobs can't read `other` as text: `what` describes it, and `advice` tells the user what to do. */
-export type DetectedCompression = { kind: Compression } | { kind: 'other'; what: string; advice: string };
+export type DetectedCompression = { kind: Compression } | { kind: 'other'; what: string; advice: string; isZip?: true };
 
 const CONVERT = 'convert it to text or Parquet first';
 const UNPACK = 'unpack it first, or give a command the whole file with "format": "file"';
+const UNPACK_OR_QUERY = `only queries and functions read that as a table; for other programs, ${UNPACK}`;
 
 /** Magic bytes of each format, in hexadecimal. No text begins with these. */
 const BINARY_MAGIC: readonly [RegExp, DetectedCompression][] = [
@@ -28,14 +35,17 @@ const BINARY_MAGIC: readonly [RegExp, DetectedCompression][] = [
   [/^(28b52ffd|5.2a4d18)/, { kind: 'zstd' }],
   [/^fd377a585a00/, unreadable('packed with xz')],
   [/^5d0000/, unreadable('packed with lzma')],
-  [/^504b(0304|0506|0708)/, unreadable('packed with zip, as a spreadsheet in .xlsx is too')],
+  [
+    /^504b(0304|0506|0708)/,
+    { kind: 'other', what: 'packed with zip, as a spreadsheet in .xlsx is too', advice: UNPACK_OR_QUERY, isZip: true },
+  ],
   [/^377abcaf271c/, unreadable('packed with 7-Zip')],
   [/^526172211a07/, unreadable('packed with RAR')],
   [/^(04224d18|02214c18)/, unreadable('packed with lz4')],
   [/^(ff060000734e61507059|82534e4150505900)/, unreadable('packed with Snappy')],
   [/^894c5a4f000d0a1a0a/, unreadable('packed with lzop')],
   [/^1f9d/, unreadable('packed with compress')],
-  [/^d0cf11e0a1b11ae1/, unreadable('a file of Microsoft Office', 'save it as CSV or as text first')],
+  [/^d0cf11e0a1b11ae1/, unreadable('a file of Microsoft Office in an old format, or with a password', 'save it as .xlsx or as CSV first')],
   [/^4f626a01/, unreadable('an Avro file', CONVERT)],
   [/^53455106/, unreadable('a SequenceFile of Hadoop', CONVERT)],
 ];

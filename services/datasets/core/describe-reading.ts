@@ -4,14 +4,14 @@ const COLUMNS_SHOWN_MAX = 12;
 const NAMES: Readonly<Record<string, string>> = { '\t': 'tabs', ' ': 'spaces' };
 
 /** A one-line summary for the user of how a table's files were read: the format, the CSV dialects (`forms`), and the column types. */
-export function describeReading({ columns, forms = [], sampled }: TableReading, format: string): string {
+export function describeReading({ columns, forms = [], sampled, isWorkbook }: TableReading, format: string): string {
   const [form] = forms;
   const separators = [...new Set(forms.map(({ delimiter }) => (delimiter === '' ? 'nothing' : (NAMES[delimiter] ?? `"${delimiter}"`))))];
   const headers = new Set(forms.map(({ header }) => header));
   const header = headers.size > 1 ? 'some with a header' : form?.header ? 'with a header' : 'without a header';
-  const how = format === 'csv' && form ? ` separated by ${separators.join(' or ')}, ${header}` : '';
+  const how = format === 'csv' && form ? `${isWorkbook ? '' : ` separated by ${separators.join(' or ')}`}, ${header}` : '';
   const shown = columns.slice(0, COLUMNS_SHOWN_MAX).map(({ name, type }) => `${name} ${type}`);
   const more = columns.length - shown.length;
   const types = columns.length === 0 ? 'no columns' : `${shown.join(', ')}${more > 0 ? `, and ${more} more` : ''}`;
-  return `${format.toUpperCase()}${how}: ${types}${sampled ? ' (from samples)' : ''}`;
+  return `${isWorkbook ? 'XLSX' : format.toUpperCase()}${how}: ${types}${sampled ? ' (from samples)' : ''}`;
 }

@@ -11,6 +11,8 @@ export const READING_HINTS = {
   thousands: { job: 'set "thousands": "." in "table"', sql: "write read_csv('…', thousands = '.')" },
   encoding: { job: 'set "encoding" in "table"', sql: "write read_csv('…', encoding = '…')" },
   encodingExample: { job: '"table": { "encoding": "windows-1252" } beside "format"', sql: "read_csv('…', encoding = 'windows-1252')" },
+  sheet: { job: 'name one as "sheet" in the "options" of the input', sql: "write read_xlsx('…', sheet = '…')" },
+  member: { job: 'name one as "member" in the "options" of the input', sql: "write read_csv('…', member = '…'), or read_json" },
   parquet: { job: 'with "format": "parquet"', sql: "with read_parquet('…')" },
 };
 

@@ -67,7 +67,8 @@ export async function openTable(
     reading.columns = [...analysis.columns, 'column0'].map((column) => ({ name: column, type: 'VARCHAR', also: 'DOUBLE' }));
   }
   const fileIndexes = new Map(files.map((file, i) => [file, i]));
-  const formOf = (file: string): CsvForm | undefined => reading.forms?.[reading.formOf?.[fileIndexes.get(file) ?? 0] ?? 0];
+  const formOf = (file: string): CsvForm | undefined =>
+    reading.forms?.[(fileIndexes.has(file) ? reading.formOf?.[fileIndexes.get(file)!] : reading.formOfMember?.[file]) ?? 0];
   const fill = async (counts: InputCounts): Promise<void> => {
     const decoded = inUtf8(rows, (file) => formOf(file)?.encoding ?? reading.encoding);
     if (format === 'csv') {

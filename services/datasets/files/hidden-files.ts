@@ -4,9 +4,9 @@
  */
 import { globMatcher } from '../../pangu/client.ts';
 
-/** A name such as `_year=2024` is a partition, and not hidden. Hadoop appends `._COPYING_` to a file that it is still copying. */
+/** A name such as `_year=2024` is a partition, and not hidden. Hadoop appends `._COPYING_` to a file that it is still copying, and Excel locks with `~$x.xlsx`. */
 const isHiddenName = (name: string): boolean =>
-  name.startsWith('.') || (name.startsWith('_') && !name.includes('=')) || name.endsWith('._COPYING_');
+  name.startsWith('.') || (name.startsWith('_') && !name.includes('=')) || name.endsWith('._COPYING_') || /^~\$.*\.xls[xm]$/.test(name);
 
 /** Matches a pattern segment that starts like a hidden name, also inside braces. */
 const HIDDEN_SEGMENT = /(?:^|[{,])\\?[._]|\._COPYING_$/;
@@ -21,7 +21,7 @@ export function hiddenFileTest(pattern: string): (path: string) => boolean {
 }
 
 /** The markers and checksums of Hadoop, Spark, macOS and Git, which nobody misses. */
-const BY_PRODUCT = /\/(_SUCCESS|_(common_)?metadata|\.DS_Store|\.(git)?keep|\.gitignore|\._[^/]*|\.[^/]*\.crc)$/;
+const BY_PRODUCT = /\/(_SUCCESS|_(common_)?metadata|\.DS_Store|\.(git)?keep|\.gitignore|\._[^/]*|\.[^/]*\.crc|~\$[^/]*\.xls[xm])$/;
 
 export interface VisibleFiles<File> {
   visible: File[];

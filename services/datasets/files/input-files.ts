@@ -8,7 +8,8 @@
  */
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { DatasetError, type InputFormat, type Splits } from '../contract.ts';
+import type { Members } from '../archives/members.ts';
+import { type ArchiveChoice, DatasetError, type InputFormat, type Splits } from '../contract.ts';
 import { COMPRESSION_HEADER_BYTES, type Compression, type DetectedCompression, detectCompression } from '../core/compression.ts';
 import { formatTraits } from '../core/formats.ts';
 import { NO_BYTES } from '../core/memory.ts';
@@ -21,7 +22,7 @@ import { inputFailure } from './input-failure.ts';
 import type { ObjectFiles } from './object-files.ts';
 import { type PlannedFiles, readSplits } from './read-splits.ts';
 import { SharedFiles } from './shared-files.ts';
-import { checkedText, refuseCompressed } from './text-pieces.ts';
+import { checkedText, memberText, refuseCompressed } from './text-pieces.ts';
 import { type OpenFile, openWithVector } from './with-vector.ts';
 
 /** Large enough that the cost per request does not matter, small enough for a container's memory. */
@@ -72,6 +73,13 @@ export interface Storage {
   open?(path: string): OpenFile;
 }
 
+interface WholeFile {
+  path: string;
+  version: string | undefined;
+  size: number;
+}
+
+const isZip = (compression: TextCompression | undefined): boolean => compression?.kind === 'other' && compression.isZip === true;
 const isInPangu = (path: string): boolean => !isSharedDirectoryPath(path) && !isObjectPath(path);
 
 export class FileInput {
@@ -121,10 +129,11 @@ export class FileInput {
         const range = await opening.shift()!;
         bytesAhead -= Math.min(ranges[i]![2], BLOCK_BYTES);
         readAhead();
-        const [, offset, length] = ranges[i]!;
+        const [file, offset, length] = ranges[i]!;
         try {
           if (length === 0 && this.#format.kind === 'file') yield { block: NO_BYTES, start: 0, end: 0, path: range.path, first: true };
-          yield* formatTraits(this.#format).text ? this.#readText(range, offset) : this.#read(range);
+          const whole = { path: range.path, version: versions?.[file], size: planned.sizes?.[file] ?? length };
+          yield* formatTraits(this.#format).text ? this.#readText(range, offset, whole, planned.table?.archive) : this.#read(range);
         } finally {
           await close(range);
         }
@@ -132,6 +141,22 @@ export class FileInput {
     } finally {
       for (const open of opening) void open.then(close).catch(() => {});
     }
+  }
+
+  /** The tables in a zip file or a workbook. Undefined if the file is neither. `onRead` is called at each read. */
+  async members({ path, version = '', size }: WholeFile, choice: ArchiveChoice, onRead = (): void => {}): Promise<Members | undefined> {
+    const read = async (position: number, length: number): Promise<Buffer> => {
+      onRead();
+      try {
+        const file = await this.#openFile(path, version);
+        return await file.read(position, Math.min(length, size - position)).finally(() => file.close());
+      } catch (error) {
+        throw inputFailure(error, path);
+      }
+    };
+    if (size === 0 || !isZip(detectCompression(path, await read(0, COMPRESSION_HEADER_BYTES)))) return undefined;
+    const { findMembers } = await import('../archives/members.ts');
+    return findMembers({ path, size, read }, choice);
   }
 
   async #readSplits(path: string): Promise<PlannedFiles> {
@@ -192,11 +217,15 @@ export class FileInput {
     return compression;
   }
 
-  async *#readText(range: OpenRange, offset: number): AsyncGenerator<InputSlice> {
+  async *#readText(range: OpenRange, offset: number, whole: WholeFile, choice: ArchiveChoice = {}): AsyncGenerator<InputSlice> {
     const { path } = range;
     const compression = await range.compression.catch((error) => {
       throw inputFailure(error, path);
     });
+    if (this.#isTable && isZip(compression)) {
+      if (offset === 0) for (const member of (await this.members(whole, choice))!.members) yield* memberText(member);
+      return;
+    }
     if (compression?.kind === 'other') refuseCompressed(path, compression);
     if (offset === 0)
       yield* checkedText(compression ? this.#decompress(range, compression.kind) : this.#read(range), this.#format.kind === 'lines');

@@ -1,7 +1,8 @@
 import type { TableInput } from '../../fuxi/sql-contract.ts';
-import { compressionOf } from '../core/compression.ts';
+import { isArchiveName, isPackedName } from '../core/compression.ts';
 import type { TableFile } from '../schema/samples.ts';
 import type { FileInput } from './input-files.ts';
+import { memberText } from './text-pieces.ts';
 
 /** Adapts a task's input files to `TableFile`, through which schema inference reads samples. `onFile` is called at each read. */
 export function asTableFiles(
@@ -13,11 +14,23 @@ export function asTableFiles(
     const size = sizes[i]!;
     async function* read(start: number, length: number): AsyncGenerator<Uint8Array> {
       onFile();
-      const oneFile = { files: [path], ...(versions ? { versions: [versions[i]!] } : {}), decompress: start === 0 };
+      const oneFile = { files: [path], sizes: [size], ...(versions ? { versions: [versions[i]!] } : {}), decompress: start === 0 };
       const range: [number, number, number] = [0, start, Math.min(length, size - start)];
       for await (const { block, start: from, end } of input.pieces({ ...oneFile, instances: [[range]] }, 0))
         yield block.subarray(from, end);
     }
-    return { path, size, isCompressed: compressionOf(path) !== undefined, read };
+    const open: TableFile['open'] = async (choice = {}) => {
+      const found = await input.members({ path, version: versions?.[i], size }, choice, onFile);
+      const files = found?.members.map(({ packedBytes, read: _, ...member }, i) => ({
+        ...member,
+        size: packedBytes,
+        isCompressed: true,
+        async *read(): AsyncGenerator<Uint8Array> {
+          for await (const { block, start, end } of memberText(found.members[i]!)) yield block.subarray(start, end);
+        },
+      }));
+      return files && { files, notes: found!.notes };
+    };
+    return { path, size, isCompressed: isPackedName(path), read, ...(isArchiveName(path) && { open }) };
   });
 }

@@ -1,6 +1,8 @@
+import type { Member } from '../archives/members.ts';
 import { DatasetError } from '../contract.ts';
 import { COMPRESSION_HEADER_BYTES, type DetectedCompression, detectCompression } from '../core/compression.ts';
 import { textStart } from '../core/text-start.ts';
+import { fromUtf16 } from './from-utf16.ts';
 import type { InputSlice } from './input-files.ts';
 
 const NEWLINE = 0x0a;
@@ -25,6 +27,19 @@ export async function* checkedText(pieces: AsyncIterable<InputSlice>, lines: boo
   if (begun || !beginning) return;
   const short = checkStart(beginning, lines);
   if (short.start < short.end) yield short;
+}
+
+/** The text of a table in a zip file. Like a file, it may be in UTF-16. */
+export function memberText({ path, read }: Member): AsyncGenerator<InputSlice> {
+  async function* slices(): AsyncGenerator<InputSlice> {
+    let first = true;
+    for await (const bytes of fromUtf16(read())) {
+      if (bytes.length > 0)
+        yield { block: Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), start: 0, end: bytes.length, path, first };
+      first &&= bytes.length === 0;
+    }
+  }
+  return checkedText(slices(), false);
 }
 
 /** Throws InputCorrupt for a compressed or binary file that should be text. */

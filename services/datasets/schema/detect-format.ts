@@ -1,10 +1,13 @@
-import { DatasetError, type TableFormat } from '../contract.ts';
-import { compressionOf } from '../core/compression.ts';
+import { DatasetError, type TableFormat, type TableOptions } from '../contract.ts';
+import { compressionOf, isZipName } from '../core/compression.ts';
+import { choiceOf } from './infer-members.ts';
 import type { TableFile } from './samples.ts';
 
 const FORMATS: Readonly<Record<string, TableFormat>> = {
   csv: 'csv',
   tsv: 'csv',
+  xlsx: 'csv',
+  xlsm: 'csv',
   json: 'json',
   jsonl: 'json',
   ndjson: 'json',
@@ -14,8 +17,12 @@ const FORMATS: Readonly<Record<string, TableFormat>> = {
 const START_BYTES = 64;
 
 /** Files without a known extension, such as the parts that jobs write, count as having the format of the first of them that is not empty. */
-export async function detectFormat(files: readonly TableFile[]): Promise<TableFormat> {
-  const formatByExtension = ({ path }: TableFile): TableFormat | undefined =>
+export async function detectFormat(given: readonly TableFile[], options?: TableOptions): Promise<TableFormat> {
+  // The first zip file stands for all. Workbooks need not be opened.
+  const zip = given.find(({ path, size }) => isZipName(path) && size > 0);
+  const files = [...given.filter(({ path }) => !isZipName(path)), ...((await zip?.open?.(choiceOf(options)))?.files ?? [])];
+  const formatByExtension = ({ path, format }: TableFile): TableFormat | undefined =>
+    format ??
     FORMATS[
       path
         .toLowerCase()
@@ -29,7 +36,7 @@ export async function detectFormat(files: readonly TableFile[]): Promise<TableFo
   if (formats.length <= 1) return formats[0] ?? 'csv';
   throw new DatasetError(
     'InputCorrupt',
-    `${files[0]!.path} and the files beside it have several formats (${formats.join(', ')}); name those of one, such as *.csv`,
+    `${given[0]!.path} and the files beside it have several formats (${formats.join(', ')}); name those of one, such as *.csv`,
   );
 }
 

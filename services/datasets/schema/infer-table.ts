@@ -3,6 +3,7 @@ import type { TableColumn, TableOptions, TableReading, TextFormat } from '../con
 import { withPathColumns } from '../core/path-columns.ts';
 import { inferCsv } from './infer-csv.ts';
 import { inferJson } from './infer-json.ts';
+import { inferWithMembers } from './infer-members.ts';
 import type { TableFile } from './samples.ts';
 
 /** Infers the schema and dialect of CSV or JSON files. @param named the query's column names in lowercase, which help to tell a header from data */
@@ -14,7 +15,9 @@ export async function inferTable(
 ): Promise<TableReading> {
   // Drop an explicit UTF-8, because a decoder would silently replace invalid bytes.
   const options: TableOptions = encoding === undefined || /^utf-?8$/i.test(encoding) ? others : { ...others, encoding };
-  const reading = withPathColumns(format === 'csv' ? await inferCsv(files, named, options) : await inferJson(files, options), files);
+  const infer = (all: readonly TableFile[]): Promise<TableReading> =>
+    format === 'csv' ? inferCsv(all, named, options) : inferJson(all, options);
+  const reading = withPathColumns(await inferWithMembers(files, options, infer), files);
   return withTypes(options.encoding === undefined ? reading : { ...reading, encoding: options.encoding }, options, format);
 }
 

@@ -1,5 +1,7 @@
 /** Chooses the parts of files to sample for schema inference: everything if they are small, otherwise the beginning of each and a few later ranges. */
 
+import type { ArchiveChoice, TextFormat } from '../contract.ts';
+
 export interface TableFile {
   path: string;
   size: number;
@@ -7,6 +9,11 @@ export interface TableFile {
   isCompressed: boolean;
   /** Streams the text, without a byte-order mark. The caller may stop early. */
   read(start: number, length: number): AsyncIterable<Uint8Array>;
+  /** Set if its name is that of a zip file or a workbook. Undefined if it is neither after all. */
+  open?(choice: ArchiveChoice | undefined): Promise<{ files: TableFile[]; notes: string[] } | undefined>;
+  /** Set for what `open` returns. */
+  format?: TextFormat | undefined;
+  isWorkbook?: boolean | undefined;
 }
 
 export interface Sample {

@@ -59,7 +59,7 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
     link: (job) => linkQueries(job, nameTables, connect),
     describe: (query, tables) =>
       descriptions.orCompute(jsonHash([query, tables]), () => withConnection((connection) => describeQuery(connection, query, tables))),
-    formatOf: (input) => detectFormat(asTableFiles(parquet, input)),
+    formatOf: (input) => detectFormat(asTableFiles(parquet, input), input.options),
     async readTaskTable(input, onFile) {
       await mkdir(scratch, { recursive: true });
       return withConnection((connection) => readTableSchema(connection, asTableFiles(parquet, input, onFile), scratch));

@@ -51,6 +51,7 @@ function withOriginalCase(table: string, last: Token): string {
 function readTarget(reader: TokenReader): CopyTarget {
   const path = readPath(reader);
   if (/\.bz2$/i.test(path)) reader.refuse('a result can be compressed as .gz or .zst, but not as .bz2');
+  if (/\.(xlsx|zip)$/i.test(path)) reader.refuse('a result can be CSV, JSON or Parquet, but no workbook or zip file');
   const given = { format: formatOfName(path), overwrites: false, options: [] as [string, string][] };
   reader.accept('with');
   const checks: (() => unknown)[] = [];

@@ -11,6 +11,8 @@ export interface FileOptions {
   dateFormat?: string;
   decimal?: string;
   thousands?: string;
+  sheet?: string;
+  member?: string;
 }
 
 export interface FileReading {
@@ -29,6 +31,7 @@ export const READERS: Readonly<Record<string, FileFormat>> = {
   read_json_auto: 'json',
   read_ndjson: 'json',
   read_parquet: 'parquet',
+  read_xlsx: 'csv',
 };
 
 const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = {
@@ -41,10 +44,12 @@ const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = 
   dateformat: (reader) => ({ dateFormat: readText(reader) }),
   decimal_separator: (reader) => ({ decimal: readText(reader) }),
   thousands: (reader) => ({ thousands: readText(reader) }),
+  sheet: (reader) => ({ sheet: readText(reader) }),
+  member: (reader) => ({ member: readText(reader) }),
   union_by_name: alwaysOn,
   hive_partitioning: alwaysOn,
 };
-const KNOWN = 'header, delim, encoding, types, dateformat, decimal_separator and thousands';
+const KNOWN = 'header, delim, encoding, types, dateformat, decimal_separator, thousands, sheet and member';
 
 /** Parses a call of one of READERS, from its name to its closing parenthesis. */
 export function readFileCall(reader: TokenReader): FileReading {

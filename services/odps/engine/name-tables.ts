@@ -2,8 +2,11 @@
  * Finds the files, tables and past table versions (`states`) that a statement references, and the edits of its text that replace each reference with
  * one identifier, under which DuckDB will find the data. A reference's `first` and `last` are token indexes.
  */
+
 import { createHash } from 'node:crypto';
 import type { Node } from '../../datasets/client.ts';
+import { isArchiveName } from '../../datasets/core/compression.ts';
+import { webAdvice } from '../../datasets/core/web-path.ts';
 import { SqlError } from '../contract.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import { isOtsName, type OtsName, otsName } from '../core/ots-name.ts';
@@ -52,6 +55,8 @@ export interface NamingOptions {
 const CLUSTER_PATH = /^(pangu|oss|file):\/\//;
 
 const SENT_FILE = /[/\\]|\.(csv|tsv|json|jsonl|ndjson|parquet|gz|zst)$/i;
+/** DuckDB can't open these by itself. */
+const NO_SENT_FILE = /^https?:\/\/|\.(xls[xm]|zip)$/i;
 
 export const isFileReaderCall = (node: Node): boolean =>
   node.type === 'TABLE_FUNCTION' && Object.hasOwn(READERS, String((node.function as Node).function_name).toLowerCase());
@@ -81,7 +86,8 @@ export function nameTables(
       return tokens().findIndex((token) => token.start === start);
     };
     if (isFileReaderCall(node)) {
-      if (isJob && !isInCluster(tokens()[firstToken() + 2]?.value ?? '')) {
+      const given = tokens()[firstToken() + 2]?.value ?? '';
+      if (isJob && !isInCluster(given) && !NO_SENT_FILE.test(given)) {
         found.namesSentFile = true;
         continue;
       }
@@ -105,12 +111,12 @@ export function nameTables(
     }
     const written = [node.catalog_name, node.schema_name, node.table_name].filter(Boolean).map(String);
     const path = written.join('.');
-    if (isJob && SENT_FILE.test(path) && !isInCluster(path)) {
+    if (isJob && SENT_FILE.test(path) && !isInCluster(path) && !NO_SENT_FILE.test(path)) {
       found.namesSentFile = true;
       continue;
     }
     // DuckDB treats any name with a slash as a file.
-    if (/[/\\]/.test(path)) {
+    if (/[/\\]/.test(path) || (isJob && written.length === 1 && NO_SENT_FILE.test(path))) {
       const position = characterPosition(sql, byteOffset);
       if (!isInCluster(path) || written.length > 1) throw unknownFileError(path, position);
       if (node.at_clause) throw new SqlError('InvalidSql', 'only tables have versions', { details: { position } });
@@ -160,5 +166,7 @@ const isFirstWithName = ({ name }: NamedFiles, i: number, all: readonly NamedFil
 
 function unknownFileError(path: string, position: number): SqlError {
   const hint = "Files of the cluster are named 'pangu://<cluster>/<path>', 'oss://<bucket>/<key>' or 'file:///<shared directory>/<path>'.";
-  return new SqlError('UnknownTable', `there is no table ${path}`, { details: { position, hint } });
+  const archive = isArchiveName(path) && `${path} is not in the cluster; copy it there with feitian fs put, and name its path`;
+  const problem = webAdvice(path, 'pangu://<cluster>/') ?? (archive || `there is no table ${path}`);
+  return new SqlError('UnknownTable', problem, { details: { position, hint } });
 }

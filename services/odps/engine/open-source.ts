@@ -113,7 +113,8 @@ export async function openSource(
   const versions = found.map(({ version = '' }) => version);
   const sizes = found.map(({ size }) => size);
   const inputOf = (kind: TableSource['format']): FileInput => new FileInput(storage, sharedDirectories, { kind });
-  const format = from.format ?? (columns ? 'parquet' : await detectFormat(asTableFiles(inputOf('parquet'), { files, versions, sizes })));
+  const format =
+    from.format ?? (columns ? 'parquet' : await detectFormat(asTableFiles(inputOf('parquet'), { files, versions, sizes }), from.options));
   const input = inputOf(format);
   const tableFiles = asTableFiles(input, { files, versions, sizes }, () => fetching.signal.throwIfAborted());
   const parquet = tableFiles.map((file, i) => {

@@ -18,7 +18,7 @@ interface ReadingOptions {
 }
 
 /** The options that JSON and Parquet accept. CSV accepts all. */
-const OPTIONS: Partial<Record<FileFormat, readonly string[]>> = { json: ['types', 'encoding'], parquet: [] };
+const OPTIONS: Partial<Record<FileFormat, readonly string[]>> = { json: ['types', 'encoding', 'member'], parquet: [] };
 
 export async function planReading(
   connection: DuckDBConnection,
@@ -26,7 +26,7 @@ export async function planReading(
   { format, files, named, types, directory, used }: ReadingOptions,
 ): Promise<TableReading> {
   if (Object.keys(options).some((option) => OPTIONS[format]?.includes(option) === false))
-    throw new SqlError('InvalidSql', format === 'json' ? 'JSON has only the options types and encoding' : 'Parquet has no options');
+    throw new SqlError('InvalidSql', format === 'json' ? 'JSON has only the options types, encoding and member' : 'Parquet has no options');
   const { data: given, error } = tableOptionsSchema.safeParse(options);
   if (error) throw new SqlError('InvalidSql', `the option ${String(error.issues[0]!.path[0]).toLowerCase()} ${error.issues[0]!.message}`);
   const table =

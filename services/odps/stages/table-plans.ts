@@ -1,5 +1,5 @@
 /** Assigns each table's files, byte ranges or row groups to a query's instances. `uncut` files can't be split; `isStar`: all columns are read. */
-import { compressionOf } from '../../datasets/client.ts';
+import { isPackedName } from '../../datasets/client.ts';
 import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
 import { assignRanges, type SizedRange } from '../core/assign-ranges.ts';
 import type { NeededByTable } from '../engine/fill-tables.ts';
@@ -21,7 +21,7 @@ const TEXT_RANGE_BYTES = 4 << 20;
 /** Splits a text file anywhere if each line is a row, and otherwise only at `rowStarts`. */
 function textRanges({ format, files, sizes, reading }: TableSource, file: number, rowStarts: readonly number[] = []): SizedRange[] {
   const size = sizes[file]!;
-  const isWhole = format === 'csv' || reading.uncut?.includes(file) || compressionOf(files[file]!) || size === 0;
+  const isWhole = format === 'csv' || reading.uncut?.includes(file) || isPackedName(files[file]!) || size === 0;
   if (isWhole)
     return [0, ...rowStarts].map((start, i) => {
       const bytes = (rowStarts[i] ?? size) - start;

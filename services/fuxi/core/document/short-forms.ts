@@ -5,6 +5,7 @@
 
 import type { ReportProblem } from '../../../base/problems.ts';
 import type { TableFormat } from '../../../datasets/contract.ts';
+import { webAdvice } from '../../../datasets/core/web-path.ts';
 import { mentionsDate, NO_DATE } from '../schedule/job-dates.ts';
 import { setFixedPaths } from './at-field.ts';
 import { checksNameOf, checksOfSpec, checksTaskOf } from './checks.ts';
@@ -85,7 +86,8 @@ function addInput(
   if (typeof given === 'string' && !ANY_PATH.test(given))
     return refuse(
       at,
-      `there is no task "${given}"; the tasks are ${[...names].join(', ')}. For a SQL table, write { "table": "${given}" }`,
+      webAdvice(given) ??
+        `there is no task "${given}"; the tasks are ${[...names].join(', ')}. For a SQL table, write { "table": "${given}" }`,
     );
   const { path, table, partition, format, options } =
     typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { TABLE_FORMATS, tableOptionsSchema } from '../../../datasets/contract.ts';
+import { webAdvice } from '../../../datasets/core/web-path.ts';
 import { connectionName } from '../../connections-contract.ts';
 import { type JsonValue, secretReference } from '../../contract.ts';
 import { isJson } from './for-each.ts';
@@ -13,7 +14,9 @@ export const tableFormatSchema = z.enum(TABLE_FORMATS, { error: mustBeOneOf(TABL
 
 /** A path in this cluster's Pangu, or a URL of Pangu, OSS or a shared directory. */
 export const ANY_PATH = /^(\/|pangu:\/\/[^/]+\/|file:\/\/\/.|oss:\/\/[^/]+\/)/;
-const pathSchema = z.string().regex(ANY_PATH, 'must be a path such as /sales/*.csv or oss://bucket/sales');
+const pathSchema = z
+  .string()
+  .regex(ANY_PATH, { error: ({ input }) => webAdvice(input) ?? 'must be a path such as /sales/*.csv or oss://bucket/sales' });
 const sqlTableSchema = z
   .string()
   .regex(/^([^\s./\\"]+\.)?[^\s./\\"]+$/, 'must be the name of a SQL table, such as "totals" or "sales.totals"');
@@ -39,6 +42,7 @@ function checkLocation(fields: Record<string, unknown>, context: z.RefinementCtx
   const refuse = (field: string, message: string): void => context.addIssue({ code: 'custom', path: [field], message });
   if (fields.at !== undefined && fields.files === undefined) refuse('at', 'needs "files", since a table has no path of its own');
   if (fields.connection !== undefined) return;
+  if (webAdvice(fields.files)) refuse('files', webAdvice(fields.files)!);
   for (const [field, schema] of Object.entries({ path: pathSchema, table: sqlTableSchema }))
     for (const { message } of schema.optional().safeParse(fields[field]).error?.issues ?? []) refuse(field, message);
   for (const field of ['query', 'since', 'overlap', 'tables']) if (field in fields) refuse(field, 'needs a "connection"');
