@@ -116,9 +116,11 @@ export async function planAssembly(services: FuxiServices, request: StepToPlan, 
 
   // With other columns, a load would convert the earlier rows in another way.
   const { table, content: since } = fixed.earlier!;
-  const [before, after] = await Promise.all([table, files].map((each) => readKeyedTable(services, task.name, each)));
+  const columnsOf = async (each: readonly ListedFile[]): Promise<object[]> =>
+    (await readKeyedTable(services, task.name, each)).columns.map(({ hasOnlyNulls, hasOnlyZeros, ...column }) => column);
+  const [before, after] = await Promise.all([table, files].map(columnsOf));
   const changes: TableChanges | undefined =
-    since !== undefined && isDeepStrictEqual(before!.columns, after!.columns)
+    since !== undefined && isDeepStrictEqual(before, after)
       ? { since, stale: await staleKeysOf(pangu, request, fixed), added: added.map(pathAndSize) }
       : undefined;
   const reuse = await storeReuse(

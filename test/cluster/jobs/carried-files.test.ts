@@ -20,12 +20,12 @@ afterAll(() => test?.stop());
 
 const KEYS = 600;
 const FILES = {
-  // A key gives `n % 3` rows of 20 KB that don't compress.
+  // A key gives `n % 3` rows of 20 KB that don't compress. `late` has only zeros at first.
   'f.py': `import os
 def widen(table):
     rows = table.to_pylist()
     with open(os.environ['CALLS'], 'a') as log: log.writelines(f"{row['id']}\\n" for row in rows)
-    return [{**row, 'part': part, 'data': os.urandom(20_000)} for row in rows for part in range(row['n'] % 3)]
+    return [{**row, 'part': part, 'late': int(row['id'] == ${KEYS}), 'data': os.urandom(20_000)} for row in rows for part in range(row['n'] % 3)]
 def narrow(table): return table.select(['id', 'n', 'part'])`,
   'f.mjs': 'export const narrow = (rows) => rows.map(({ id, n, part }) => ({ id, n, part }));',
 };
@@ -95,7 +95,7 @@ it('adds little to the disks, and gives all rows to queries, functions and check
 
 it('calls all keys again if a carried file is gone, and fills a table whose key has another type', async () => {
   const wide = wideJob();
-  await sql(`create table ${wide.name} (id double, n bigint, part bigint, data blob)`);
+  await sql(`create table ${wide.name} (id double, n bigint, part bigint, late bigint, data blob)`);
   const published = async () => (await sql(digestOf(`(select * replace (id::int as id) from ${wide.name})`)))[0]![0];
   for (const n of [1, 2]) {
     wide.values.set(3, n);
