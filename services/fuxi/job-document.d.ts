@@ -294,6 +294,10 @@ export interface JobTableOptions {
   /** The decimal separator of numbers in `csv`. */
   decimal?: '.' | ',';
   thousands?: '.' | ',' | "'" | ' ';
+  /** The sheet of a workbook, if several have data. */
+  sheet?: string;
+  /** The files to read in a zip file, such as `orders.csv` or `sales-*.csv`. */
+  member?: string;
 }
 
 export interface JobFileDestination {

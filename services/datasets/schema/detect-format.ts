@@ -1,4 +1,4 @@
-import { DatasetError, type TableFormat, type TableOptions } from '../contract.ts';
+import { type ArchiveChoice, DatasetError, type TableFormat } from '../contract.ts';
 import { compressionOf, isZipName } from '../core/compression.ts';
 import { choiceOf } from './infer-members.ts';
 import type { TableFile } from './samples.ts';
@@ -17,7 +17,7 @@ const FORMATS: Readonly<Record<string, TableFormat>> = {
 const START_BYTES = 64;
 
 /** Files without a known extension, such as the parts that jobs write, count as having the format of the first of them that is not empty. */
-export async function detectFormat(given: readonly TableFile[], options?: TableOptions): Promise<TableFormat> {
+export async function detectFormat(given: readonly TableFile[], options?: ArchiveChoice): Promise<TableFormat> {
   // The first zip file stands for all. Workbooks need not be opened.
   const zip = given.find(({ path, size }) => isZipName(path) && size > 0);
   const files = [...given.filter(({ path }) => !isZipName(path)), ...((await zip?.open?.(choiceOf(options)))?.files ?? [])];

@@ -44,5 +44,5 @@ export async function inferWithMembers(
   };
 }
 
-export const choiceOf = ({ sheet, member }: TableOptions = {}): ArchiveChoice | undefined =>
+export const choiceOf = ({ sheet, member }: ArchiveChoice = {}): ArchiveChoice | undefined =>
   (sheet ?? member) === undefined ? undefined : { sheet, member };

@@ -5,6 +5,7 @@ import { lineageSuite } from './lineage.suite.ts';
 import { salesSuite } from './sales.suite.ts';
 import { taskControlSuite } from './task-control.suite.ts';
 import { taskTablesSuite } from './task-tables.suite.ts';
+import { workbooksSuite } from './workbooks.suite.ts';
 
 /** Jobs in the short form. */
 describe('tasks on tables', () => {
@@ -20,4 +21,5 @@ describe('tasks on tables', () => {
   lineageSuite(cluster);
   salesSuite(cluster);
   jobInitSuite(cluster);
+  workbooksSuite(cluster);
 });

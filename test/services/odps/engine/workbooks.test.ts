@@ -1,11 +1,8 @@
-/** Workbooks and zip files, as openpyxl and Python's zipfile write them. */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
-import { lacks } from '../../../helpers/requirements.ts';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
+import { lacksOpenpyxl, writeWorkbook } from '../../../helpers/workbooks.ts';
 import { type EngineUnderTest, ROOT, startEngine } from './engine-under-test.ts';
 
 let odps: EngineUnderTest;
@@ -14,11 +11,9 @@ beforeAll(async () => {
 });
 afterAll(() => odps?.stop());
 
-const write = (given: object): Buffer =>
-  execFileSync('python3', [join(import.meta.dirname, 'write-workbook.py')], { input: JSON.stringify(given), maxBuffer: 1 << 26 });
-const workbook = (rows: unknown[][], more: object = {}): Buffer => write({ sheets: { data: rows }, ...more });
+const workbook = (rows: unknown[][], more: object = {}): Buffer => writeWorkbook({ sheets: { data: rows }, ...more });
 const zip = (files: Record<string, string | Buffer>, like?: Buffer): Buffer =>
-  write({
+  writeWorkbook({
     files: Object.fromEntries(Object.entries(files).map(([name, content]) => [name, Buffer.from(content).toString('base64')])),
     like: like?.toString('base64'),
   });
@@ -49,7 +44,7 @@ const CITIES = [
   ['Ulm', 1],
 ];
 
-describe.skipIf(lacks('openpyxl', spawnSync('python3', ['-c', 'import openpyxl']).status === 0))('with openpyxl', () => {
+describe.skipIf(lacksOpenpyxl())('with openpyxl', () => {
   test('generated cells arrive with their values and types, below a title and in both date systems', async () => {
     const random = seededRandom(RUN_SEED);
     const pick = <T>(...all: T[]): T => all[random.int(all.length)]!;
@@ -116,9 +111,9 @@ describe.skipIf(lacks('openpyxl', spawnSync('python3', ['-c', 'import openpyxl']
   });
 
   test('several visible sheets with data need a name, and the message lists them', async () => {
-    const one = write({ sheets: { empty: [], 'hidden lists': [['x']], only: CITIES } });
+    const one = writeWorkbook({ sheets: { empty: [], 'hidden lists': [['x']], only: CITIES } });
     expect((await read({ 'a.xlsx': one, '~$a.xlsx': 'a lock' })).rows).toEqual(['Ulm|1']);
-    const path = await saved({ 'a.xlsx': write({ sheets: { '2025': [['n'], ['=1']], Now: CITIES } }) });
+    const path = await saved({ 'a.xlsx': writeWorkbook({ sheets: { '2025': [['n'], ['=1']], Now: CITIES } }) });
     await expect(ask(`from ${path}`)).rejects.toThrow(`has the sheets "2025", "Now"; write read_xlsx('…', sheet = '…')`);
     expect((await ask(`from read_xlsx(${path}, sheet = 'now')`)).rows).toEqual(['Ulm|1']);
     await expect(ask(`from read_xlsx(${path}, sheet = 'x')`)).rejects.toThrow('has no sheet "x", only "2025", "Now"');
