@@ -1,6 +1,7 @@
 /**
- * Gives every workflow run a trace (services/base/traceparent.ts): the one in the header `traceparent`, or a new one. Activities and child workflows
- * get spans of that trace. These interceptors add no commands to the history, so histories replay with and without them.
+ * Gives every workflow run a trace (services/base/traceparent.ts): the one in the header `traceparent`, or in `_tracer-data`, which the SDKs'
+ * interceptors for OpenTelemetry send, or a new one. Activities and child workflows get spans of that trace.
+ * These interceptors add no commands to the history, so histories replay with and without them.
  */
 import {
   defaultPayloadConverter,
@@ -10,6 +11,7 @@ import {
   type WorkflowOutboundCallsInterceptor,
   workflowInfo,
 } from '@temporalio/workflow';
+import { tryOr } from '../services/base/errors.ts';
 import { childTrace, traceIdOf, traceOfRun } from '../services/base/traceparent.ts';
 import { passStamp } from './rights/pass-stamp.ts';
 
@@ -23,8 +25,9 @@ class Inbound implements WorkflowInboundCallsInterceptor {
   }
 
   async execute(...[input, next]: Parameters<NonNullable<WorkflowInboundCallsInterceptor['execute']>>): Promise<unknown> {
-    const { traceparent } = input.headers;
-    const sent = traceparent === undefined ? undefined : defaultPayloadConverter.fromPayload<unknown>(traceparent);
+    const read = (name: string): unknown =>
+      tryOr(() => input.headers[name] && defaultPayloadConverter.fromPayload(input.headers[name]), undefined);
+    const sent: unknown = read('traceparent') ?? Object(read('_tracer-data')).traceparent;
     if (typeof sent === 'string' && traceIdOf(sent) !== undefined) this.#trace.current = sent;
     return await next(input);
   }

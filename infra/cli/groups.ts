@@ -71,6 +71,7 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
     completion: { summary: 'print a tab completion script for your shell', load: () => import('./completion/completion.ts') },
   },
   Hidden: {
+    'sql-request': { load: () => import('./odps/sql-request.ts') },
     launch: { load: () => import('./cluster/launch.ts') },
     'upgrade-task': { load: () => import('./hosts/upgrade-task.ts') },
     'compile-workflows': { load: () => import('./cluster/compile-workflows.ts') },

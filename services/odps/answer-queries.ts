@@ -13,7 +13,7 @@ export const queryHandlers = (
   measure: MeasureQuery,
   audit?: AuditLog,
 ): Pick<ServiceHandlers<typeof odpsService>, 'query' | 'plan'> => ({
-  async query({ sql, quotaGroup, preview }, { caller, peer, signal, send }) {
+  async query({ sql, quotaGroup, preview, asParquet }, { caller, peer, signal, send }) {
     const { toJsonValue } = await import('./json-value.ts'); // imported lazily, because it loads DuckDB
     const session = await engine.open(
       {
@@ -31,9 +31,13 @@ export const queryHandlers = (
       const change = /temp/i.test(sql) ? readChange(sql) : undefined;
       if (change && 'table' in change && isTemporary(change.table))
         throw new SqlError('InvalidSql', 'a temporary table would end with this statement; use a Postgres client such as psql');
-      const { columns, rows, command, changed = 0, notes = [] } = await query.run([], signal);
+      const { columns, rows, parquet, command, changed = 0, notes = [] } = await query.run([], signal);
       await send({ columns: columns.map(({ name, type }) => ({ name, type: String(type) })), rows: [] });
       let count = columns.length > 0 ? 0 : changed;
+      if (asParquet && parquet) {
+        for await (const bytes of parquet()) await send({ rows: [] }, bytes);
+        return { command, rows: changed, notes: [...notes] };
+      }
       for await (const batch of rows) {
         await send({ rows: batch.map((row) => row.map((value, i) => toJsonValue(value, columns[i]!.type))) });
         count += batch.length;

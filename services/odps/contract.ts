@@ -55,6 +55,8 @@ export const odpsService = defineService(ODPS_SERVICE, {
         sql: sqlTextSchema,
         quotaGroup: groupNameSchema.default(DEFAULT_GROUP),
         preview: z.enum(['all-files', 'first-files']).optional(),
+        /** The attachments are then a Parquet file with the rows, which the reply does not count. */
+        asParquet: z.boolean().optional(),
       }),
       down: z.object({
         columns: z.array(columnSchema).optional(),

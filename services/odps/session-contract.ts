@@ -35,6 +35,8 @@ export interface SqlAnswer {
   readonly columns: readonly ResultColumn[];
   /** Batches of rows, read from the engine only as fast as they are consumed. Ending the iteration early cancels the query. */
   readonly rows: AsyncIterable<DuckDBValue[][]>;
+  /** In place of `rows`: the bytes of a Parquet file (engine/result-file.ts). Close the session afterwards. */
+  parquet?(): AsyncIterable<Buffer>;
   /** The Postgres command tag: `SELECT`, `INSERT`, `CREATE TABLE`. */
   readonly command: string;
   /** Notices for the user, such as how a file was parsed. */

@@ -46,6 +46,7 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   mirror: () => import('./mirror.ts'),
   plan: () => import('./plan.ts'),
   models: () => import('./models.ts'),
+  notebook: () => import('./notebook.ts'),
   nuwa: () => import('./nuwa.ts'),
   odps: () => import('./odps.ts'),
   oss: () => import('./oss.ts'),

@@ -28,6 +28,7 @@ const SUITES_BY_FOLDERS: Record<string, readonly Suite[]> = {
   kept: ['storage', 'schedules'],
   'lineage repair repository pipelines': ['schedules', 'jobs', 'connections', 'teams', 'install'],
   'odps datasets': ['sql', 'jobs', 'connections', 'teams', 'install'],
+  python: ['sql', 'teams'],
   pangu: ['storage', 'jobs', 'teams', 'backup', 'install'],
   'oss ots': ['storage', 'jobs', 'databases', 'teams', 'operations', 'install'],
   'nuwa kuafu': ['coordination', 'teams', 'operations', 'hosts', 'install'],

@@ -4,6 +4,7 @@ import { interruptOn } from '../interrupt-on.ts';
 import type { ResultColumn, SqlAnswer } from '../session-contract.ts';
 import type { OpenQuery } from './open-query.ts';
 import { notesOfTable } from './open-source.ts';
+import { parquetOf } from './result-file.ts';
 import { takeTurn } from './turns.ts';
 import { typesOfValues } from './types-of-values.ts';
 
@@ -47,7 +48,8 @@ export async function streamResult(query: OpenQuery, columns: readonly ResultCol
   const result = await connection.stream(`from ${RESULT_TABLE}`);
   // Keep the query's column names, because RESULT_TABLE renames duplicates.
   const typed = columns.map(({ name }, i) => ({ name, type: result.columnType(i) }));
-  return { command: 'SELECT', columns: typed, rows: batchesOf(result, signal), notes: notesOf(query) };
+  const parquet = (): AsyncIterable<Buffer> => parquetOf(query, RESULT_TABLE, typed);
+  return { command: 'SELECT', columns: typed, rows: batchesOf(result, signal), parquet, notes: notesOf(query) };
 }
 
 async function* batchesOf(result: DuckDBResult, signal: AbortSignal): AsyncGenerator<DuckDBValue[][]> {

@@ -269,8 +269,8 @@ export class Session implements SqlSession {
           const { result, ...outcome } = await recordingChange(this.#user, change, services.cluster, prepared.run(values, signal, input));
           if (!result) return { columns: [], rows: noRows(), ...outcome };
           // The change may be committed, so a cancellation must not make it look failed.
-          const { columns, rows } = await streamResult(result, result.columns, this.#closing.signal);
-          return { columns, rows: this.#closingAfter(result, rows, this.#closing.signal), ...outcome };
+          const { notes: _, rows, ...answer } = await streamResult(result, result.columns, this.#closing.signal);
+          return { ...answer, rows: this.#closingAfter(result, rows, this.#closing.signal), ...outcome };
         } finally {
           this.#epoch++;
           if (!this.#tables.transaction) await this.#tables.discardUnpublished();
