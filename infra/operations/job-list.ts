@@ -1,6 +1,10 @@
 import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
+import { GenerationCache } from '../../services/base/generation-cache.ts';
+import { mapInParallel } from '../../services/base/in-parallel.ts';
+import { diffJobId } from '../../services/fuxi/trials-contract.ts';
 import { JOB_WORKFLOW_TYPE } from '../temporal/job-schedules.ts';
-import { OPEN_WORKFLOWS_QUERY, quotedForQuery } from '../temporal/running-workflows.ts';
+import { OPEN_WORKFLOWS_QUERY, quotedForQuery, workflowInputOf } from '../temporal/running-workflows.ts';
+import { ignoreNotFound } from '../temporal/workflow-access.ts';
 
 export interface ListedJob {
   id: string;
@@ -12,6 +16,8 @@ export interface ListedJob {
   phase?: string | undefined;
   startedAtMs: number;
   tookMs: number;
+  /** Set by `withTrials`. */
+  isTrial?: boolean;
 }
 
 export interface JobFilter {
@@ -21,6 +27,8 @@ export interface JobFilter {
   running?: boolean;
   /** The id of the workflow that has started them. */
   parent?: string;
+  /** Leaves out the jobs that compare the rows of a trial. */
+  withoutDiffs?: boolean;
 }
 
 export function jobAttributesOf(
@@ -31,7 +39,7 @@ export function jobAttributesOf(
 }
 
 /** Lists jobs from Temporal's search attributes, newest first. The filter `group` is a quota group, and includes its subgroups. */
-export async function listJobs(client: Client, { limit, user, group, running, parent }: JobFilter): Promise<ListedJob[]> {
+export async function listJobs(client: Client, { limit, user, group, running, parent, withoutDiffs }: JobFilter): Promise<ListedJob[]> {
   const conditions = [`WorkflowType='${JOB_WORKFLOW_TYPE}'`];
   if (user !== undefined) conditions.push(`FeitianUser=${quotedForQuery(user)}`);
   if (group !== undefined)
@@ -44,6 +52,7 @@ export async function listJobs(client: Client, { limit, user, group, running, pa
     pageSize: Math.min(1_000, limit + 1),
   })) {
     if (jobs.length === limit) break;
+    if (withoutDiffs && id === diffJobId(run.parentExecution?.workflowId ?? '')) continue;
     const startedAtMs = run.startTime.getTime();
     const tookMs = (run.closeTime?.getTime() ?? Date.now()) - startedAtMs;
     const { user, group, phase } = jobAttributesOf(searchAttributes);
@@ -51,3 +60,14 @@ export async function listJobs(client: Client, { limit, user, group, running, pa
   }
   return jobs;
 }
+
+const DOCUMENTS_AT_ONCE = 8;
+/** By run id. Only a job's document tells. */
+const trials = new GenerationCache<boolean>(1_000);
+
+export const withTrials = (client: Client, jobs: readonly ListedJob[]): Promise<ListedJob[]> =>
+  mapInParallel(jobs, DOCUMENTS_AT_ONCE, async (job) => {
+    const ask = async (): Promise<boolean> =>
+      Object(await workflowInputOf(client, { workflowId: job.id, runId: job.runId }).catch(ignoreNotFound)).trial === true;
+    return { ...job, isTrial: await trials.orCompute(job.runId, ask) };
+  });

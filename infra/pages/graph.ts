@@ -26,6 +26,10 @@ const [NODE_WIDTH, NODE_HEIGHT] = [192, 70];
 const [NAME_LENGTH_MAX, LINE_LENGTH_MAX] = [21, 27];
 /** More edges take seconds to lay out, and nobody could follow them. */
 const EDGES_MAX = 300;
+const NODES_WITHOUT_CONTROLS = 6;
+const GAP = 14;
+/** This many nodes fit the width of a page. */
+const GRID_COLUMNS = 5;
 
 /** A running job is drawn every few seconds, with the same shape. */
 const layouts = new GenerationCache<Layout>(32);
@@ -39,26 +43,42 @@ export function drawGraph(label: string, nodes: readonly GraphNode[]): Html {
   const found = layouts.get(key) ?? layOut(sources);
   layouts.set(key, found);
   const { width, height, centres, edges } = found;
-  return scrolling(
+  const drawing = scrolling(
     label,
-    html`<svg class="graph" width="${width}" height="${height}">
+    html`<svg class="graph" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}">
 <marker id="arrow" markerWidth="6" markerHeight="6" refX="6" refY="3" orient="auto"><path d="M0 0L6 3L0 6z"/></marker>
 ${edges.map(drawEdge)}${nodes.map((node, i) => drawNode(node, centres[i]!))}</svg>`,
   );
+  return html`${nodes.length > NODES_WITHOUT_CONTROLS && CONTROLS}${drawing}`;
 }
 
+/** `assets/graph.js` makes them work. */
+const CONTROLS = html`<div class="row graph-controls"><input type="search" aria-label="Search the graph" placeholder="A name or a state">
+<button data-zoom="out" aria-label="Zoom out">−</button><button data-zoom="in" aria-label="Zoom in">+</button><button data-zoom="fit">Show all</button><output class="hint"></output></div>`;
+
 function layOut(sources: readonly number[][]): Layout {
-  const graph = new Graph().setGraph({ rankdir: 'LR', nodesep: 14, ranksep: 40, marginx: 4, marginy: 4 });
-  for (const i of sources.keys()) graph.setNode(`${i}`, { width: NODE_WIDTH, height: NODE_HEIGHT });
+  const graph = new Graph().setGraph({ rankdir: 'LR', nodesep: GAP, ranksep: 40, marginx: 4, marginy: 4 });
+  const linked = new Set(sources.flatMap((all, to) => all.flatMap((from) => (from === to ? [] : [from, to]))));
+  for (const i of sources.keys()) if (linked.has(i)) graph.setNode(`${i}`, { width: NODE_WIDTH, height: NODE_HEIGHT });
   for (const [to, all] of sources.entries()) for (const from of all) if (from !== to) graph.setEdge(`${from}`, `${to}`, {});
   layout(graph);
   const side = (node: string, sign: number): Point => ({ x: graph.node(node).x + (sign * NODE_WIDTH) / 2, y: graph.node(node).y });
   // Dagre gives a point at each end, in each gap between ranks, and in each rank that the edge passes.
   const passages = (points: Point[]): Point[] =>
     points.slice(1, -1).flatMap(({ x, y }, i) => (i % 2 === 0 ? [] : [-1, 1].map((sign) => ({ x: x + (sign * NODE_WIDTH) / 2, y }))));
+  // Dagre would put the nodes without an edge into one tall column.
+  const [top, alone] = [linked.size > 0 ? graph.graph().height + GAP : 4, [...sources.keys()].filter((i) => !linked.has(i))];
+  const columns = Math.max(GRID_COLUMNS, Math.floor(Math.sqrt(alone.length)));
+  const centres: Point[] = sources.map((_, i) => graph.node(`${i}`));
+  for (const [at, i] of alone.entries())
+    centres[i] = {
+      x: 4 + NODE_WIDTH / 2 + (at % columns) * (NODE_WIDTH + GAP),
+      y: top + NODE_HEIGHT / 2 + Math.floor(at / columns) * (NODE_HEIGHT + GAP),
+    };
   return {
-    ...graph.graph(),
-    centres: sources.map((_, i) => graph.node(`${i}`)),
+    width: Math.max(linked.size > 0 ? graph.graph().width : 0, ...alone.map((i) => centres[i]!.x + NODE_WIDTH / 2 + 4)),
+    height: Math.max(top - GAP, ...alone.map((i) => centres[i]!.y + NODE_HEIGHT / 2 + 4)),
+    centres,
     edges: graph.edges().map((edge: { v: string; w: string }) => [side(edge.v, 1), ...passages(graph.edge(edge).points), side(edge.w, -1)]),
   };
 }

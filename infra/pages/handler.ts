@@ -18,6 +18,7 @@ const ASSETS: Record<string, string> = {
   'style.css': 'text/css',
   'browser.js': 'text/javascript',
   'actions.js': 'text/javascript',
+  'graph.js': 'text/javascript',
   'session.js': 'text/javascript',
   'icon.svg': 'image/svg+xml',
 };

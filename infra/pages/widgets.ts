@@ -1,7 +1,10 @@
 /** Pieces of markup that several pages use. */
 import { shellWords } from '../../services/base/shell-words.ts';
+import { quantity } from '../../services/base/units.ts';
 import { sanitizeText } from '../terminal/sanitize.ts';
 import { type Content, type Html, html } from './html.ts';
+
+const LINES_UNFOLDED_MAX = 5;
 
 /** Each state has a symbol and a word beside its colour. */
 export const SYMBOLS = {
@@ -34,6 +37,11 @@ export const command = (...args: string[]): Html => html`<code class="command">f
 export const textBlock = (text: string, kind = ''): Html => html`<pre class="${kind}">${sanitizeText(text)}</pre>`;
 export const inRow = (...items: Content[]): Html => html`<div class="row">${items}</div>`;
 export const lines = (items: readonly Content[]): Html[] => items.map((item) => html`<div>${item}</div>`);
+/** Many lines are folded, so that they don't fill the screen. */
+export const folded = (items: readonly Content[], noun: string): Content =>
+  items.length <= LINES_UNFOLDED_MAX
+    ? lines(items)
+    : html`<details><summary>${quantity(items.length, noun)}</summary>${lines(items)}</details>`;
 export const shorten = (text: string, lengthMax: number): string => (text.length > lengthMax ? `${text.slice(0, lengthMax - 1)}…` : text);
 
 /** A box that scrolls, also by keyboard, if its content is too wide. */

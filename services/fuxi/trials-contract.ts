@@ -41,9 +41,14 @@ export interface UndoResult {
   outputs: { name: string; from?: string | undefined }[];
   cursors: number;
   laterRuns: number;
+  /** Their workflow ids. Absent in the results of earlier versions. */
+  laterJobs?: string[];
   /** What can't be taken back, such as exports. */
   notUndone: string[];
 }
+
+/** The job that compares the rows for this diff. */
+export const diffJobId = (diffId: string): string => `${diffId}/rows`;
 
 export const CHANGE_KINDS = ['changed', 'added', 'removed'] as const;
 export type ChangeKind = (typeof CHANGE_KINDS)[number];

@@ -130,6 +130,9 @@ const lineageSchema = z.object({
 });
 export type Lineage = z.output<typeof lineageSchema>;
 
+const tablePublisherSchema = z.object({ table: z.string(), job: z.string(), quotaGroup: z.string(), description: z.string().nullable() });
+export type TablePublisher = z.output<typeof tablePublisherSchema>;
+
 /** The role `shennong` serves these calls. Errors: TooManyRecords. */
 export const lineageService = defineService('lineage', {
   errors: LineageError,
@@ -145,6 +148,18 @@ export const lineageService = defineService('lineage', {
         toDate: z.string().optional(),
       }),
       response: checkedRecordsSchema,
+      access: 'identified',
+    }),
+    /** The job that has last published each SQL table, or one of them. */
+    tablePublishers: idempotentMethod({
+      request: z.object({ table: z.string().optional() }),
+      response: z.object({ publishers: z.array(tablePublisherSchema) }),
+      access: 'identified',
+    }),
+    /** For each of these SQL tables that has records, the latest of its least fresh ones. */
+    tableStates: idempotentMethod({
+      request: z.object({ tables: z.array(z.string()).max(100) }),
+      response: z.object({ records: z.array(checkedRecordSchema) }),
       access: 'identified',
     }),
     /** The failed checks of a task, each with one of its rows. Empty unless the caller may read all that the run reads and writes. */

@@ -11,6 +11,7 @@ import { describe } from './ops/describe.ts';
 import { publishersOf } from './ops/publishers-of.ts';
 import { readersOf } from './ops/readers-of.ts';
 import { recordsOfJob } from './ops/records-of-job.ts';
+import { tablePublishers, tableStates } from './ops/tables.ts';
 import { withSnapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
 
@@ -34,5 +35,7 @@ export function implementLineage(db: Database, storage: Storage, cluster: string
     readersOf: handle(readersOf),
     checkExamples: handle(checkExamples),
     publishersOf: handle(publishersOf),
+    tablePublishers: handle(tablePublishers),
+    tableStates: handle(tableStates),
   });
 }

@@ -125,6 +125,20 @@ export const tableStates = odps.table(
   (row) => [primaryKey({ columns: [row.tableId, row.version] })],
 );
 
+/** store/row-counts.ts */
+export const rowCounts = odps.table(
+  'row_counts',
+  {
+    tableId: uuid('table_id')
+      .notNull()
+      .references(() => sqlTables.id, { onDelete: 'cascade' }),
+    version: count('version').notNull(),
+    at: time('at').notNull(),
+    rows: count('rows').notNull(),
+  },
+  (row) => [primaryKey({ columns: [row.tableId, row.version] })],
+);
+
 export const sqlFunctions = odps.table('functions', {
   name: text('name').primaryKey(),
   owner: text('owner').notNull(),

@@ -3,11 +3,13 @@ import { fileURLToPath } from 'node:url';
 import { pageUrl } from '../../services/base/page-links.ts';
 import { openCluster } from '../helpers/cluster.ts';
 import { WebUi } from '../helpers/web-ui.ts';
+import { runModels } from './run-models.ts';
 import { MONTH, runShop } from './run-shop.ts';
 
 const PICTURES = [
   ['job', 'job', { id: 'sales' }, 'light', '#graph', '#attempts'],
   ['calendar', 'calendar', { job: 'orders', day: `${MONTH}-03` }, 'dark', '#day', '#months'],
+  ['catalogue', 'data', {}, 'light', '#controls', '#tables'],
 ] as const;
 
 const cluster = await openCluster({ cpuPerNode: 1 });
@@ -15,6 +17,7 @@ const { pages } = cluster.cluster.info;
 const ui = await WebUi.open(pages!);
 try {
   await runShop(cluster);
+  await runModels(cluster);
   await ui.page.setViewportSize({ width: 1280, height: 800 });
   for (const [name, page, query, colorScheme, firstSection, lastSection] of PICTURES) {
     await ui.page.emulateMedia({ colorScheme });

@@ -93,6 +93,7 @@ export function createUndo(services: FuxiServices) {
           outputs: outputs.map(([name, { replaces }]) => ({ name, from: replaces?.workflowId })),
           cursors: entries[0]!.cursors,
           laterRuns: later.length,
+          laterJobs: later.map((entry) => entry.run.workflowId),
           notUndone,
         },
         records: [

@@ -160,9 +160,9 @@ export function progressLine(progress: JobProgress): string {
 export const jobTable = (jobs: readonly ListedJob[]): string =>
   renderTable(
     ['job', 'status', 'started', right('time'), 'user', 'group'],
-    jobs.map(({ id, status, startedAtMs, tookMs, user = '', group = '' }) => [
+    jobs.map(({ id, status, isTrial, startedAtMs, tookMs, user = '', group = '' }) => [
       id,
-      status,
+      isTrial ? `${status} (trial)` : status,
       formatTime(startedAtMs),
       formatMs(tookMs),
       user,

@@ -6,7 +6,7 @@ import type { Decision } from '../../../services/fuxi/progress-contract.ts';
 import { onTemporal } from '../../connect/temporal.ts';
 import { cancelJob, requireOpenJob } from '../../operations/cancel-job.ts';
 import { JOB_AND_BACKFILL_TYPES, requireJob } from '../../operations/existing-job.ts';
-import { type JobFilter, listJobs } from '../../operations/job-list.ts';
+import { type JobFilter, listJobs, withTrials } from '../../operations/job-list.ts';
 import { traceJob } from '../../operations/job-trace.ts';
 import { tryQuery } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
@@ -70,7 +70,7 @@ export function register(program: Command): void {
     .option('--limit <n>', 'how many', wholeNumber, 30)
     .option('--user <name>', 'only those of this user')
     .option('--group <group>', 'only those of this quota group, and of the groups below it')
-    .run(onTemporal, ({ client }, filter: VerbOptions & JobFilter) => listJobs(client, filter), jobTable);
+    .run(onTemporal, async ({ client }, filter: VerbOptions & JobFilter) => withTrials(client, await listJobs(client, filter)), jobTable);
 
   verb(
     job,

@@ -25,7 +25,7 @@ export const undo: Action = async (actor, { id = '', run: runId, later }) => ({
     actor.assertMayControl(id, await jobDocumentOf(client, run));
     const andLater = Boolean(later);
     const preview = await resultOf<UndoResult>(await startUndo(client, run, { preview: true, andLater }));
-    const { publishedAtMs, outputs, cursors, laterRuns, notUndone } = preview;
+    const { publishedAtMs, outputs, cursors, laterRuns, laterJobs = [], notUndone } = preview;
     return {
       content: [
         lines([
@@ -39,7 +39,7 @@ export const undo: Action = async (actor, { id = '', run: runId, later }) => ({
             prose(from ? `the output of the run ${from}` : 'what was there before; it is removed if the run has created it'),
           ]),
         ),
-        laterRuns > 0 && warning(`This also undoes ${quantity(laterRuns, 'later run')}.`),
+        laterRuns > 0 && warning(`This also undoes ${quantity(laterRuns, 'later run')}: ${laterJobs.join(', ')}.`),
         notUndone.map((effect) => warning(`Not taken back: ${effect}`)),
       ],
       confirmation: {

@@ -1,4 +1,5 @@
 /** Loads the sections that are pending (`aria-busy`), and reloads those that are live. All markup comes from the server. */
+import { drawGraphs } from './graph.js';
 import { fetchInSession } from './session.js';
 
 const INTERVAL_MS = 2000;
@@ -43,7 +44,7 @@ function isInUse(section) {
   return isEdited || section.querySelector('button:active') || (!selection.isCollapsed && section.contains(selection.anchorNode));
 }
 
-/** Keeps the focus and the scroll positions. */
+/** Keeps the focus, the scroll positions, and what is unfolded. */
 function replace(section, markup) {
   const focused = [...section.querySelectorAll(FOCUSABLE)].indexOf(document.activeElement);
   const before = new Map(
@@ -52,9 +53,14 @@ function replace(section, markup) {
       { left, top, isAtEnd: scrollHeight - top - clientHeight < 8 },
     ]),
   );
+  const opened = [...section.querySelectorAll('details')].map(({ open }) => open);
   section.innerHTML = markup;
+  for (const [i, details] of section.querySelectorAll('details').entries()) details.open = opened[i] ?? details.open;
+  drawGraphs(section);
   section.ariaBusy = 'false';
-  section.querySelectorAll(FOCUSABLE)[focused]?.focus({ preventScroll: true });
+  const element = section.querySelectorAll(FOCUSABLE)[focused];
+  element?.focus({ preventScroll: true });
+  if (element?.type === 'search') element.setSelectionRange(element.value.length, element.value.length);
   for (const box of section.querySelectorAll('.scroll')) {
     const { left = 0, top = (box.querySelector('.log mark')?.offsetTop ?? 0) - 60, isAtEnd = true } = before.get(box.ariaLabel) ?? {};
     box.scrollTo(left, 'follow' in box.dataset && isAtEnd ? box.scrollHeight : top);

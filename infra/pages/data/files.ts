@@ -16,7 +16,7 @@ import { previewSql, ROWS_MAX } from './sql.ts';
 
 const ENTRIES_MAX = 1_000;
 const TEXT_BYTES_MAX = 8 * 1024;
-const TABLE_FILE = /\.(parquet|csv|tsv|json|jsonl|ndjson)(\.\w{2,3})?$/i;
+const TABLE_FILE = /\.(parquet|csv|tsv|json|jsonl|ndjson|xlsx)(\.\w{2,3})?$/i;
 
 const pathOf = ({ path }: FileStat): string => path.replace(/^pangu:\/\/[^/]+/, '');
 

@@ -1,98 +1,59 @@
-/** Who made a directory or table, which checks it passed, and its lineage as a graph. */
-import { ignoreCodes } from '../../../services/base/errors.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
-import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
-import { BATCH_COLUMN } from '../../../services/fuxi/tables-contract.ts';
-import { lineageClient } from '../../../services/lineage/client.ts';
 import type { CheckedRecord, Lineage, Output } from '../../../services/lineage/contract.ts';
 import { isOfConnection, isPath, outputName, rootOf } from '../../../services/lineage/core/locations.ts';
-import { withoutBatch } from '../../../services/lineage/versions.ts';
-import { withProgramChanges } from '../../repair/check-outputs.ts';
-import { useSources } from '../../repair/sources.ts';
-import { workflowInputOf } from '../../temporal/running-workflows.ts';
 import { formatTime, quantity } from '../../terminal/units.ts';
 import type { Viewer } from '../contract.ts';
 import { drawGraph, type GraphNode } from '../graph.ts';
 import { type Content, html } from '../html.ts';
 import { badge, facts, heading, hint, inRow, lines, link, prose, table } from '../widgets.ts';
-import { hideSteps } from './hide-steps.ts';
 import { dataLink, dataUrl, linkedReason } from './links.ts';
+import { describeOrigin } from './origin.ts';
+import { readLineage } from './read-lineage.ts';
 
 const STATES = { fresh: ['done', 'fresh'], stale: ['stale', 'stale'], unknown: ['unknown', 'may be stale'] } as const;
 /** With more outputs than this, the graph has one node for those of each task. */
 const NODES_MAX = 12;
 const WITHHELD = '(not shown)';
 
-const badgeOf = ({ freshness }: CheckedRecord): Content => badge(STATES[freshness][0], STATES[freshness][1]);
+export const badgeOf = ({ freshness }: CheckedRecord): Content => badge(STATES[freshness][0], STATES[freshness][1]);
 const runLink = ({ workflowId: id, runId: run }: CheckedRecord): Content => link(pageUrl('job', { id, run }), id);
 
 export async function renderLineage(viewer: Viewer, target: Output): Promise<Content> {
-  const asking = lineageClient(viewer.kuafu, viewer.cluster.name).describe(withoutBatch(target), {
-    timeoutMs: 120_000,
-    signal: viewer.signal,
-  });
-  // The other section reports a name that does not exist.
-  const found = await asking.catch(ignoreCodes('InvalidTarget'));
-  if (!found) return undefined;
-  const batch = target.partition?.[BATCH_COLUMN];
-  const steps = found.downstream.filter(({ output }) => isStepTable(output.location));
+  const { lineage, steps = [] } = (await readLineage(viewer, target)) ?? {};
+  // Another section reports a name that does not exist.
+  if (!lineage) return undefined;
   const pipelines = new Map(steps.map(({ job, quotaGroup: group }) => [pageUrl('calendar', { job, group }), job]));
-  const checked = await useSources(viewer.client, viewer, (sources) => withProgramChanges(sources, found));
-  const lineage = hideSteps({
-    ...checked,
-    records: checked.records.filter(({ output }) => batch === undefined || output.partition?.[BATCH_COLUMN] === batch),
-    downstream: found.downstream.filter((record) => !steps.includes(record)),
-  });
   const { records, upstream, downstream, withheld, omitted } = lineage;
   const isGrouped = records.length + upstream.length + downstream.length > NODES_MAX;
   return [
-    records.length === 1 && (await describeRecord(viewer, records[0]!)),
+    records.length === 1 && describeRecord(records[0]!),
     heading('Lineage'),
     records.length + downstream.length > 0
       ? drawGraph('Graph of the lineage', nodesOf(outputName(target), lineage, isGrouped))
       : pipelines.size === 0 && hint('No job has published or read this.'),
-    records.length > 1 && [
-      recordTable('Output', records),
-      facts({ [`Checks in the job that made ${outputName(records.at(-1)!.output)}`]: await checksOf(viewer, records.at(-1)!) }),
-    ],
+    records.length > 1 && recordTable('Output', records),
     isGrouped && recordTable('Upstream', upstream),
     recordTable('Made from this', downstream),
     pipelines.size > 0 && facts({ 'Read by the pipelines': lines([...pipelines].map(([url, job]) => link(url, job))) }),
     withheld > 0 && hint(`Not shown: ${quantity(withheld, 'output')} that you may not read.`),
     omitted > 0 && hint(`Not shown: ${quantity(omitted, 'more output')}. Choose one directory or partition.`),
+    records.length > 0 && (await describeOrigin(viewer, records.at(-1)!)),
   ];
 }
 
-async function describeRecord(viewer: Viewer, record: CheckedRecord): Promise<Content> {
+function describeRecord(record: CheckedRecord): Content {
   const { job, quotaGroup: group, output, reasons, task, publishedAtMs, version } = record;
   return [
     inRow(badgeOf(record), link(pageUrl('calendar', { job, group }), `Calendar of ${job}`)),
     lines(reasons.map(linkedReason)),
     facts({
       Output: outputName(output),
-      Description: record.description,
+      Description: isPath(output.location) && record.description,
       'Made by': [runLink(record), `, task ${task}`],
       Published: formatTime(publishedAtMs),
       Version: html`<code>${version.slice(0, 12)}</code>`,
-      'Checks in that job': await checksOf(viewer, record),
     }),
   ];
-}
-
-/** A job publishes nothing unless all of its checks pass. */
-async function checksOf({ client }: Viewer, record: CheckedRecord): Promise<Content> {
-  const document = (await workflowInputOf(client, record).catch(() => undefined)) as
-    | { tasks?: Record<string, { checks?: object; when?: string }> }
-    | undefined;
-  if (!document) return "unknown, because the job's document can't be read";
-  const checks = Object.entries(document.tasks ?? {}).flatMap(([task, { checks = {}, when }]) =>
-    when ? [] : Object.entries(checks).map((check) => [task, ...check]),
-  );
-  return checks.length === 0
-    ? 'none'
-    : lines(
-        checks.map(([task, name, value]) => html`${badge('done', 'passed')} <code>${name}: ${[value].flat().join(', ')}</code> of ${task}`),
-      );
 }
 
 const recordTable = (title: string, records: readonly CheckedRecord[]): Content =>

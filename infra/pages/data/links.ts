@@ -25,9 +25,11 @@ export function linkedReason(reason: Reason): Content {
 const WORD = String.raw`("(?:[^"\\]|\\.)*"|[^,=]+?)`;
 const PAIR = new RegExp(`${WORD} ?= ?${WORD}(?:, |$)`, 'gs');
 
+export const isDataPath = (name: string): boolean => /^(\/|\w+:\/\/)/.test(name);
+
 /** The reverse of `outputName`: reads a path, a table, or a partition such as `sales (day = 2026-01-31)`. */
 export function parseDataName(name: string): Output {
-  if (/^(\/|\w+:\/\/)/.test(name)) return { location: plainPath(name) };
+  if (isDataPath(name)) return { location: plainPath(name) };
   const [, location, values] = /^(.+?) \((.+)\)$/s.exec(name) ?? [];
   if (location === undefined) return { location: name };
   const unquoted = (word: string): string => (word.startsWith('"') ? JSON.parse(word) : word);

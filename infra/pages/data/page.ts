@@ -1,45 +1,37 @@
-import { pageUrl } from '../../../services/base/page-links.ts';
 import { BATCH_COLUMN } from '../../../services/fuxi/tables-contract.ts';
+import type { Output } from '../../../services/lineage/contract.ts';
 import { isOfConnection } from '../../../services/lineage/core/locations.ts';
 import { withoutBatch } from '../../../services/lineage/versions.ts';
-import type { Page, Query, Viewer } from '../contract.ts';
-import { type Content, html } from '../html.ts';
-import { heading, hint, inRow } from '../widgets.ts';
+import type { Page, Viewer } from '../contract.ts';
+import type { Content } from '../html.ts';
+import { hint } from '../widgets.ts';
+import { renderAbout } from './about.ts';
+import { renderCatalogue, searchForm } from './catalogue.ts';
+import { renderCause } from './cause.ts';
 import { renderFiles, renderRoots } from './files.ts';
 import { renderLineage } from './lineage.ts';
-import { dataLink, parseDataName } from './links.ts';
-import { ask, previewSql, renderVersions } from './sql.ts';
+import { isDataPath, parseDataName } from './links.ts';
+import { previewSql, renderVersions } from './sql.ts';
 
-export const dataPage: Page = ({ name }): ReturnType<Page> =>
-  name === undefined
-    ? { title: 'Data', sections: { files: { render: renderStart }, tables: { render: renderTables, isSlow: true } } }
-    : {
-        title: name,
-        sections: {
-          content: { render: renderContent, isSlow: true },
-          lineage: { render: (viewer) => renderLineage(viewer, parseDataName(name)), isSlow: true },
-          versions: { render: (viewer) => renderVersions(viewer, parseDataName(name).location), isSlow: true },
-        },
-      };
+export const dataPage: Page = ({ search = '', name = isDataPath(search) ? search : undefined }): ReturnType<Page> => {
+  if (name === undefined) {
+    const sections = { controls: { render: async () => searchForm(search) }, tables: { render: renderCatalogue, isSlow: true as const } };
+    return { title: 'Data', sections: search ? sections : { ...sections, files: { render: renderRoots } } };
+  }
+  const output = (): Output => parseDataName(name);
+  return {
+    title: name,
+    sections: {
+      about: { render: (viewer) => renderAbout(viewer, output().location), isSlow: true },
+      cause: { render: (viewer) => renderCause(viewer, output()), isSlow: true },
+      content: { render: (viewer) => renderContent(viewer, output()), isSlow: true },
+      lineage: { render: (viewer) => renderLineage(viewer, output()), isSlow: true },
+      versions: { render: (viewer) => renderVersions(viewer, output().location), isSlow: true },
+    },
+  };
+};
 
-const renderStart = async (viewer: Viewer): Promise<Content> => [
-  html`<form action="${pageUrl('data')}"><input name="name" required aria-label="Path or table" placeholder="/a/path, oss://bucket/prefix or a table"><button>Open</button></form>`,
-  await renderRoots(viewer),
-];
-
-async function renderTables(viewer: Viewer): Promise<Content> {
-  const { rows } = await ask(viewer, 'show tables');
-  const names = rows.map(([name]) => `${name}`).filter((name) => !name.startsWith('ots.'));
-  return [
-    heading('SQL tables'),
-    names.length > 0
-      ? inRow(names.map((name) => dataLink(name)))
-      : hint('There is no table yet. A task makes one with ', html`<code>output: { table: totals }</code>`),
-  ];
-}
-
-async function renderContent(viewer: Viewer, { name }: Query): Promise<Content> {
-  const output = parseDataName(name!);
+async function renderContent(viewer: Viewer, output: Output): Promise<Content> {
   if (output.location.startsWith('/')) return await renderFiles(viewer, output.location);
   if (isOfConnection(output.location)) return hint('This data is outside the cluster. Only jobs read it, through its connection.');
   const batch = output.partition?.[BATCH_COLUMN];

@@ -31,7 +31,7 @@ export async function ask(
   return { ...answer, notes: (await call.reply).notes };
 }
 
-const sourceOf = (location: string): string => (isPath(location) ? quoted(location) : location.split('.').map(quotedName).join('.'));
+export const sourceOf = (location: string): string => (isPath(location) ? quoted(location) : location.split('.').map(quotedName).join('.'));
 
 const cellOf = (value: QueryValue): Content =>
   value === null ? html`<i class="hint">null</i>` : shorten(typeof value === 'string' ? value : JSON.stringify(value), CELL_LENGTH_MAX);

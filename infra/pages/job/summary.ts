@@ -16,7 +16,7 @@ import { button } from '../actions/button.ts';
 import type { Viewer } from '../contract.ts';
 import { dataLink } from '../data/links.ts';
 import type { Content } from '../html.ts';
-import { badge, command, facts, inRow, lines, link, textBlock, warning } from '../widgets.ts';
+import { badge, command, facts, folded, inRow, lines, link, textBlock, warning } from '../widgets.ts';
 import { type Run, statusBadge } from './run.ts';
 import { undoneAtMs } from './undone.ts';
 
@@ -47,7 +47,7 @@ export async function renderSummary({ client, cluster, kuafu }: Viewer, { descri
   const phase = status === 'running' && progress && phaseOf(progress);
   const ui = workflowRunUrl(cluster, id, runId);
   const copies = Object.values(progress?.mirrors ?? {}).flatMap((tables) => tables.map(({ table }) => table));
-  const outputs = lines([...(progress?.outputs ?? []), ...(progress?.tables ?? []), ...copies].map((name) => dataLink(name)));
+  const outputs = [...(progress?.outputs ?? []), ...(progress?.tables ?? []), ...copies].map((name) => dataLink(name));
   const isRepeatable = !isOpen && job !== undefined && !whyNotRerun(id, document);
   const target = { id, run: runId };
   const isTrial = Boolean(document.trial ?? progress?.trial);
@@ -83,7 +83,7 @@ export async function renderSummary({ client, cluster, kuafu }: Viewer, { descri
       Repository: revision && describeRevision(revision),
       'Waits for': isOpen && lines(progress?.waitsFor ?? []),
       After: lines((progress?.after ?? []).map(({ workflowId: id, runId: run }) => link(pageUrl('job', { id, run }), id))),
-      [isPublished ? (undoneMs ? 'Had published' : 'Published') : `${tense} publish`]: outputs,
+      [isPublished ? (undoneMs ? 'Had published' : 'Published') : `${tense} publish`]: folded(outputs, 'output'),
       Exported: lines(exports.flatMap(({ to, isDone }) => (isDone ? to : []))),
       [isPublished && !isOpen ? 'Export not confirmed' : `${tense} export`]: lines(exports.flatMap(({ to, isDone }) => (isDone ? [] : to))),
     }),

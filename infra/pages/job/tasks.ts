@@ -9,15 +9,15 @@ import { drawGraph, type GraphNode } from '../graph.ts';
 import { type Content, html } from '../html.ts';
 import { badge, heading, hint, LIVE, link, shorten, table, warning } from '../widgets.ts';
 import { type Run, statusBadge } from './run.ts';
-import { taskState } from './task-state.ts';
+import { shownTasks } from './shown-tasks.ts';
 
 const STEPS_MAX = 500;
 
 /** The rows of a Parquet input are not counted. */
 const inputOf = ({ recordsIn, bytesIn }: TaskProgress): string =>
   [recordsIn > 0 && quantity(recordsIn, 'row'), bytesIn > 0 && formatBytes(bytesIn)].filter(Boolean).join(', ');
-const outputOf = (name: string, { recordsOut, bytesOut }: TaskProgress): string =>
-  recordsOut + bytesOut === 0 || name.endsWith('.checks') ? '' : `${quantity(recordsOut, 'row')}, ${formatBytes(bytesOut)}`;
+const outputOf = ({ recordsOut, bytesOut }: TaskProgress): string =>
+  recordsOut + bytesOut === 0 ? '' : `${quantity(recordsOut, 'row')}, ${formatBytes(bytesOut)}`;
 
 export async function renderGraph(viewer: Viewer, run: Run, query: Query): Promise<Content> {
   // An invalid document gives the job no name, and no queries.
@@ -26,10 +26,10 @@ export async function renderGraph(viewer: Viewer, run: Run, query: Query): Promi
   if (!progress) return [warning('No worker answers, so the state of the tasks is unknown.'), LIVE];
   if (!plan) return [heading('Tasks'), hint(run.isOpen ? 'The job is not planned yet.' : 'The job ended before it was planned.')];
   if (plan.order.length === 0) return await renderSteps(viewer, run);
-  const nodes = plan.order.map((name): GraphNode => {
-    const [state, text] = taskState(progress, name, run.isOpen);
-    const lines = [text, outputOf(name, progress.tasks[name]!)];
-    return { name, after: plan.tasks[name]!.after, state, lines, url: run.url({ task: name }, 'logs'), isCurrent: name === query.task };
+  const nodes = shownTasks(plan, progress, run.isOpen).map(({ name, after, state: own, checks, logs }): GraphNode => {
+    const [state, text] = checks?.[0] === 'failed' || checks?.[0] === 'running' ? checks : own;
+    const lines = [checks?.[0] === 'done' ? `${text} · ${checks[1]}` : text, outputOf(progress.tasks[name]!)];
+    return { name, after, state, lines, url: run.url({ task: logs }, 'logs'), isCurrent: logs === query.task };
   });
   return [heading('Tasks'), drawGraph('Graph of the tasks', nodes)];
 }
@@ -37,15 +37,15 @@ export async function renderGraph(viewer: Viewer, run: Run, query: Query): Promi
 export async function renderTasks(_: Viewer, { isOpen, url, described, overview }: Run): Promise<Content> {
   const { progress, plan, decisions = [] } = (await overview()) ?? {};
   if (!progress) return undefined;
-  const rows = Object.entries(plan?.tasks ?? {}).map(([name, { program }]) => {
-    const task = progress.tasks[name]!;
+  const rows = (plan ? shownTasks(plan, progress, isOpen) : []).map(({ name, state, checks, logs }) => {
+    const [task, { program }] = [progress.tasks[name]!, plan!.tasks[name]!];
     return [
-      link(url({ task: name }, 'logs'), name),
-      badge(...taskState(progress, name, isOpen)),
+      link(url({ task: logs }, 'logs'), name),
+      [badge(...state), ' ', checks && badge(...checks)],
       html`<code title="${shorten(program, 1_000)}">${shorten(program, 36)}</code>`,
       formatCount(task.instances),
       inputOf(task),
-      outputOf(name, task),
+      outputOf(task),
       task.startedAtMs !== undefined && timeOfTask(task, progress, described.closeTime?.getTime() ?? Date.now()),
     ];
   });

@@ -1,14 +1,11 @@
-import { GenerationCache } from '../../../services/base/generation-cache.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { DAY_MS } from '../../../services/base/units.ts';
 import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { fuxiMasterOf } from '../../connect/fuxi.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { workflowsUrl } from '../../connect/temporal.ts';
-import { type ListedJob, listJobs } from '../../operations/job-list.ts';
+import { type ListedJob, listJobs, withTrials } from '../../operations/job-list.ts';
 import { queryProgress } from '../../temporal/follow-workflow.ts';
-import { workflowInputOf } from '../../temporal/running-workflows.ts';
-import { ignoreNotFound } from '../../temporal/workflow-access.ts';
 import { formatBytes, formatCount, formatMs, formatTime } from '../../terminal/units.ts';
 import type { Page, Viewer } from '../contract.ts';
 import { type Content, type Html, html } from '../html.ts';
@@ -65,9 +62,10 @@ async function renderFailed(viewer: Viewer): Promise<Content> {
 
 async function renderJobs(viewer: Viewer): Promise<Content> {
   // Without a group, a member's list would check the rights on the jobs of all teams.
-  const filter = { limit: JOBS_MAX + 1, group: seesWholeCluster(viewer) ? undefined : viewer.team };
+  const filter = { limit: JOBS_MAX + 1, withoutDiffs: true, group: seesWholeCluster(viewer) ? undefined : viewer.team };
   const [open, newest] = await Promise.all([listJobs(viewer.client, { ...filter, running: true }), listJobs(viewer.client, filter)]);
-  const ended = newest.filter(({ status }) => status === 'completed' || status === 'cancelled').slice(0, JOBS_MAX / 2);
+  const done = newest.filter(({ status }) => status === 'completed' || status === 'cancelled');
+  const ended = await withTrials(viewer.client, done.slice(0, JOBS_MAX / 2));
   if (newest.length === 0)
     return [
       heading('Jobs'),
@@ -79,8 +77,8 @@ async function renderJobs(viewer: Viewer): Promise<Content> {
       ),
       LIVE,
     ];
-  const shown = open.slice(0, JOBS_MAX);
-  const states = await Promise.all(shown.map(async (job) => [await trialBadge(viewer, job), await openState(viewer, job)]));
+  const shown = await withTrials(viewer.client, open.slice(0, JOBS_MAX));
+  const states = await Promise.all(shown.map(async (job) => [trialBadge(job), await openState(viewer, job)]));
   return [
     heading('Running or waiting'),
     jobTable('Running or waiting', shown, states) || hint('No job is running.'),
@@ -90,23 +88,14 @@ async function renderJobs(viewer: Viewer): Promise<Content> {
       jobTable(
         'Recently done or cancelled',
         ended,
-        await Promise.all(ended.map(async (job) => [await trialBadge(viewer, job), statusBadge(job.status)])),
+        ended.map((job) => [trialBadge(job), statusBadge(job.status)]),
       ),
     ],
     LIVE,
   ];
 }
 
-/** By run id. Only a job's document tells. */
-const trials = new GenerationCache<boolean>(1_000);
-
-async function trialBadge({ client }: Viewer, { id: workflowId, runId }: ListedJob): Promise<Content> {
-  if (trials.get(runId) === undefined) {
-    const document = (await workflowInputOf(client, { workflowId, runId }).catch(ignoreNotFound)) as { trial?: unknown } | undefined;
-    trials.set(runId, document?.trial === true);
-  }
-  return trials.get(runId) && [badge('skipped', 'trial'), ' '];
-}
+const trialBadge = ({ isTrial }: ListedJob): Content => isTrial && [badge('skipped', 'trial'), ' '];
 
 async function openState(viewer: Viewer, { id, status, phase }: ListedJob): Promise<Content> {
   if (status !== 'running') return statusBadge(status);

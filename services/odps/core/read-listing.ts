@@ -3,7 +3,17 @@ import { tableName } from './table-name.ts';
 import { is, refuseIn, TokenReader } from './token-reader.ts';
 
 export interface Listing {
-  kind: 'tables' | 'all tables' | 'schemas' | 'columns' | 'partitions' | 'versions' | 'definition' | 'functions' | 'function definition';
+  kind:
+    | 'tables'
+    | 'all tables'
+    | 'schemas'
+    | 'columns'
+    | 'partitions'
+    | 'versions'
+    | 'row counts'
+    | 'definition'
+    | 'functions'
+    | 'function definition';
   /** Catalogue name of the table or function. Empty for statements that list all of them. */
   name: string;
 }
@@ -19,6 +29,7 @@ const WITH_NAME: Readonly<Record<string, Listing['kind']>> = {
   'show create function': 'function definition',
   'show partitions': 'partitions',
   'show versions': 'versions',
+  'show row counts': 'row counts',
   'show create table': 'definition',
   'show create view': 'definition',
   describe: 'columns',

@@ -35,6 +35,7 @@ const SHOW_ALL_TABLES: ListingColumns = {
   depends_on: ({ dependsOn }) => textListSql(dependsOn),
   spelling: ({ spelling }) => textSql(spelling),
   column_not_null: ({ columns }) => `[${columns.map(({ isRequired = false }) => isRequired)}]::boolean[]`,
+  changed_at: ({ changedAtMs }) => `${textSql(changedAtMs ? new Date(changedAtMs).toISOString() : null)}::timestamptz`,
 };
 
 /**

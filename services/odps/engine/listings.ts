@@ -17,7 +17,7 @@ type List = (table: StoredTable, services: Services) => string | Promise<string>
 const DEFINITION_COLUMNS = { name: 'varchar', statement: 'varchar' };
 const SCHEMA_COLUMNS = { name: 'varchar', owner: 'varchar' };
 const FUNCTION_COLUMNS = { name: 'varchar', parameters: 'varchar', returns: 'varchar', language: 'varchar', owner: 'varchar' };
-type TableListing = 'columns' | 'partitions' | 'versions' | 'definition';
+type TableListing = 'columns' | 'partitions' | 'versions' | 'row counts' | 'definition';
 
 const LISTS: Readonly<Record<TableListing, List>> = {
   columns: ({ columns, partitionedBy }) =>
@@ -42,6 +42,11 @@ const LISTS: Readonly<Record<TableListing, List>> = {
       (await store.states(id))
         .filter(({ isKept }) => isKept)
         .map(({ version, atMs, change }) => [version, new Date(atMs).toISOString(), change]),
+    ),
+  'row counts': async ({ id }, { store }) =>
+    literalRowsQuery(
+      { time: 'timestamptz', rows: 'bigint' },
+      (await store.rowCounts(id)).map(({ atMs, rows }) => [new Date(atMs).toISOString(), rows]),
     ),
   definition: (table) => literalRowsQuery(DEFINITION_COLUMNS, [[table.name, definitionOf(table)]]),
 };

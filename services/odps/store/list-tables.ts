@@ -13,13 +13,16 @@ export interface TableSummary extends Pick<TableRow, 'id' | 'dependsOn' | 'spell
   bytes: number;
   comment: string | null;
   isView: boolean;
+  /** The last change of its rows or columns. Unknown for a view, and inside a transaction. */
+  changedAtMs?: number | null;
 }
 
 /** Lists all tables and views in ODPS's catalogue, with the row and byte counts of their current files. */
 export const listTables = (db: Queryable): Promise<TableSummary[]> =>
   rows(
     db,
-    sql`select id, name, spelling, depends_on as "dependsOn", owner, columns, comment, query is not null as "isView", coalesce(sum(f.rows), 0)::bigint as rows, coalesce(sum(f.bytes), 0)::bigint as bytes
+    sql`select id, name, spelling, depends_on as "dependsOn", owner, columns, comment, query is not null as "isView", coalesce(sum(f.rows), 0)::bigint as rows, coalesce(sum(f.bytes), 0)::bigint as bytes,
+        (select extract(epoch from coalesce(max(at) filter (where change <> 'compact'), min(at))) * 1000 from odps.table_states where table_id = t.id)::bigint as "changedAtMs"
       from odps.tables t left join odps.table_files f on f."table" = t.name group by t.name order by t.name`,
   );
 

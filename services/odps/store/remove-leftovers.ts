@@ -8,6 +8,7 @@ import { inBatches } from '../../base/in-batches.ts';
 import { HOUR_MS } from '../../base/units.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { HAS_READER, noticeRemovals } from './readers.ts';
+import { recordRowCounts } from './row-counts.ts';
 import { TABLES_DIRECTORY } from './store-files.ts';
 import { declareFormat } from './table-format.ts';
 import { textRowsSql } from './text-list.ts';
@@ -26,6 +27,7 @@ type Files = Pick<PanguClient, 'glob' | 'unlink' | 'rm'>;
 
 export async function removeLeftovers(db: Database, pangu: Files, nowMs: number): Promise<void> {
   await db.execute(sql`delete from odps.readers where expires_at < ${new Date(nowMs - HOUR_MS).toISOString()}`);
+  await recordRowCounts(db, nowMs);
   await removeExpiredVersions(db, pangu, new Date(nowMs - PAST_VERSION_MS).toISOString());
   await db.execute(sql`delete from odps.pending_files where created_at < ${new Date(nowMs - UNPUBLISHED_MS).toISOString()}`);
   const found = await pangu.glob(`${TABLES_DIRECTORY}/**`);

@@ -1,4 +1,5 @@
 /** The cluster's tables and user-defined functions: their catalogue in Postgres, and their files in Pangu. */
+
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction } from '../../base/database.ts';
 import { faultPoint } from '../../base/fault-points.ts';
@@ -17,6 +18,7 @@ import { type Publication, publish } from './publish.ts';
 import { readTableAt, readVersions, type VersionInfo } from './read-table-at.ts';
 import { areCurrent, readTables } from './read-tables.ts';
 import { filesOfTrials } from './read-trial-table.ts';
+import { type RowCount, readRowCounts } from './row-counts.ts';
 import { createSchemaStore, type SchemaStore } from './schema-store.ts';
 import { storeFiles } from './store-files.ts';
 import type { StoredTable, TableFile, VersionChoice } from './stored-table.ts';
@@ -33,6 +35,8 @@ export interface Catalogue {
   readAt(name: string, choice: VersionChoice): Promise<StoredTable>;
   /** Lists a table's versions, oldest first. */
   states(id: string): Promise<VersionInfo[]>;
+  /** Of its committed versions. */
+  rowCounts(id: string): Promise<RowCount[]>;
   /** Errors: TableExists. */
   create(table: NewTable): Promise<void>;
   /** Errors: UnknownTable, Conflict. */
@@ -81,6 +85,7 @@ export function createTableStore(db: Database, pangu: PanguClient, nuwa?: NuwaCl
     areCurrent: (tables) => areCurrent(db, tables),
     readAt: (name, choice) => readTableAt(db, name, choice),
     states: (id) => readVersions(db, id),
+    rowCounts: (id) => readRowCounts(db, id),
     store: (id, files, signal, from) => storeFiles({ pangu, pending }, id, files, signal, from),
     hold: (names) => pending.hold(names),
     filesOfTrials: (name) => filesOfTrials(db, name),

@@ -19,6 +19,7 @@ export function withTemporaryTables(permanent: () => Catalogue, temporary: Trans
       permanent().areCurrent(tables.filter(({ name }) => !isTemporary(name))),
     readAt: (name, choice) => byName(name).readAt(name, choice),
     states: (id) => byId(id).states(id),
+    rowCounts: (id) => byId(id).rowCounts(id),
     create: (table) => byName(table.name).create(table),
     publish: (id, publication) => byId(id).publish(id, publication),
     createView: (view, replaces) => byName(view.name).createView(view, replaces),

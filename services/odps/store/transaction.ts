@@ -24,6 +24,7 @@ import { NEXT_VERSION, NO_CHANGES, overlay, type PendingChanges, withEdit, withP
 import { areFilesCurrent, type Publication } from './publish.ts';
 import { filesAt, readTableRowAt, readVersions } from './read-table-at.ts';
 import { readTrialTable } from './read-trial-table.ts';
+import { readRowCounts } from './row-counts.ts';
 import { checkDroppable, noSchema, type SchemaStore } from './schema-store.ts';
 import { readSnapshot, type SchemaRow, type Snapshot } from './snapshot.ts';
 import type { StoredTable, TableFile, TableRow } from './stored-table.ts';
@@ -140,6 +141,7 @@ export class Transaction {
       const { version } = this.#table(id);
       return (await readVersions(this.#db, id)).filter((state) => state.version <= version);
     },
+    rowCounts: (id) => readRowCounts(this.#db, id),
     create: async ({ files, ...table }) => {
       this.#checkNewName(table.name);
       this.#define(table.id, { ...NEW_TABLE, ...table });

@@ -147,7 +147,7 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
     expect(await running).toMatchObject({ code: 0 });
     await test.pangu.writeFile('/orders.csv', 'amount\n5\n');
     await visit.open('data', { name: 'totals' });
-    await visit.shows('section', /^Columns and first rows/);
+    await visit.shows('#content', /^Columns and first rows/);
     await visit.shows('#lineage', /^(?!.*\.pipelines).*orders.csv changed.*Lineage.*orders.csv/s);
     await visit.open('data', { name: '/orders.csv' });
     await visit.shows('#lineage', /^(?!.*\.pipelines).*Read by the pipelinesdaily/s);

@@ -153,7 +153,7 @@ it('a cursor moves with the promotion, and back with the undo', async () => {
   const bad = await run(tasks, job);
   await run(tasks, job);
   await expect(undo(bad)).rejects.toThrow('--and-later');
-  expect(await succeed('job', 'undo', bad, '--and-later')).toMatchObject({ cursors: 1, laterRuns: 1 });
+  expect(await succeed('job', 'undo', bad, '--and-later')).toMatchObject({ cursors: 1, laterRuns: 1, laterJobs: [expect.any(String)] });
   await run(tasks, job);
   expect((await sql('select n::int from pages order by n')).flat()).toEqual([1, 2, 3]);
 });

@@ -33,12 +33,21 @@ export function describeDiff({ outputs, notes }: TrialDiff): string {
   return [...(outputs.length > 0 ? lines : ['the trial has no output in the cluster']), ...notes.map((note) => `note: ${note}`)].join('\n');
 }
 
-export function describeUndo({ job, isPreview, publishedAtMs, outputs, cursors, laterRuns, notUndone }: UndoResult): string {
+export function describeUndo({
+  job,
+  isPreview,
+  publishedAtMs,
+  outputs,
+  cursors,
+  laterRuns,
+  laterJobs = [],
+  notUndone,
+}: UndoResult): string {
   return [
     `these ${isPreview ? 'would be' : 'are'} as they were before ${job} published, at ${new Date(publishedAtMs).toISOString()}:`,
     ...outputs.map(({ name, from }) => `  ${name}${from ? `, from ${from}` : ' (without what the job has written)'}`),
     ...(cursors > 0 ? [`  ${quantity(cursors, 'cursor')}`] : []),
-    ...(laterRuns > 0 ? [`that includes ${quantity(laterRuns, 'later run')}`] : []),
+    ...(laterRuns > 0 ? [`that includes ${quantity(laterRuns, 'later run')}`, ...laterJobs.map((id) => `  ${id}`)] : []),
     ...notUndone.map((effect) => `not taken back: ${effect}`),
   ].join('\n');
 }

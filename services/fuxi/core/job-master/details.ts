@@ -19,6 +19,8 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, nam
   if (progress.failure) lines.push(...codeBlock(progress.failure), '');
   const tasks = Object.entries(progress.tasks);
   const notes = plainNotes(progress);
+  const urgent = tasks.length > TASKS_ON_A_SCREEN ? urgentTasks(progress) : [];
+  if (urgent.length > 0) lines.push(`Failed or running, of ${tasks.length} tasks:`, ...fencedLines(taskTable(urgent)), '');
   if (plan?.order.length)
     lines.push(
       ...fencedLines([...dagLines(plan), '', ...taskTable(tasks), ...withBlankLines(waitLines(progress.tasks)), ...withBlankLines(notes)]),
@@ -30,6 +32,16 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, nam
   for (const [task, tables] of Object.entries(ended ? {} : (progress.mirrors ?? {})))
     lines.push('', `Mirror ${codeSpan(task)}: ${describeMirror(tables)}`);
   return lines.join('\n');
+}
+
+const TASKS_ON_A_SCREEN = 10;
+
+function urgentTasks({ tasks, failedTask }: JobProgress): [string, TaskProgress][] {
+  const rankOf = ([name, { failedAttempts, running, done, instances }]: [string, TaskProgress]): number =>
+    name === failedTask ? 3 : failedAttempts > 0 && done < instances ? 2 : running > 0 ? 1 : 0;
+  return Object.entries(tasks)
+    .filter(rankOf)
+    .sort((a, b) => rankOf(b) - rankOf(a));
 }
 
 function linkTo({ workflowId, runId }: EarlierRun, namespace: string): string {

@@ -20,6 +20,15 @@ function plannedWith(notes: Notes): JobState {
   return state;
 }
 
+test('the details of a large job begin with its failed and running tasks', () => {
+  const state = plannedWith({});
+  const progress = state.progress();
+  Object.assign(progress.tasks.m20!, { running: 1 });
+  Object.assign(progress.tasks.m25!, { failedAttempts: 1 });
+  const names = jobDetails(progress, state.plan, 'default', undefined).match(/\bm\d+/g)!;
+  expect(names.slice(0, 3)).toEqual(['m25', 'm20', 'm0']);
+});
+
 test('each cause is shown once and before the notes, however late it is found', () => {
   const state = plannedWith(joinNotes(['harmless'], asWarnings(['doubtful'])));
   state.addNotes(notesAbout('m29', asWarnings(['belated'])));

@@ -1,0 +1,76 @@
+/** The list of SQL tables. Their states come in a second request, because each needs a look at the table's inputs. */
+import { mapInParallel } from '../../../services/base/in-parallel.ts';
+import { pageUrl } from '../../../services/base/page-links.ts';
+import { lineageClient } from '../../../services/lineage/client.ts';
+import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
+import { withProgramChanges } from '../../repair/check-outputs.ts';
+import { useSources } from '../../repair/sources.ts';
+import { formatBytes, formatCount, formatTime, quantity } from '../../terminal/units.ts';
+import type { Query, Viewer } from '../contract.ts';
+import { type Content, html } from '../html.ts';
+import { badge, heading, hint, inRow, link, pending, prose, shorten, table } from '../widgets.ts';
+import { scheduleReader } from './lateness.ts';
+import { badgeOf } from './lineage.ts';
+import { dataLink } from './links.ts';
+import { type FoundTable, searchTables } from './search.ts';
+import { readCatalogue } from './tables.ts';
+
+const PAGE_TABLES = 50;
+const JOBS_AT_ONCE = 4;
+const LINEAGE_MS_MAX = 100_000;
+
+export const searchForm = (search = ''): Content =>
+  html`<form action="${pageUrl('data')}" role="search"><input type="search" name="search" value="${search}" maxlength="500" aria-label="Table, column or path" placeholder="A table, a column, a description, or a /path"><button>Search</button></form>`;
+
+export async function renderCatalogue(viewer: Viewer, { search = '', page, states }: Query): Promise<Content> {
+  const all = await readCatalogue(viewer);
+  const found = searchTables(all, search);
+  const pages = Math.ceil(found.length / PAGE_TABLES);
+  const number = Math.min(pages, Math.max(1, Math.floor(Number(page)) || 1));
+  const shown = found.slice((number - 1) * PAGE_TABLES, number * PAGE_TABLES);
+  const url = (more: Query): string => pageUrl('data', { search: search || undefined, ...more });
+  if (states) return listOf(shown, await statesOf(viewer, shown));
+  if (all.length === 0)
+    return [heading('SQL tables'), hint('There is no table yet. A task makes one with ', html`<code>output: { table: totals }</code>`)];
+  const turn = (to: number, text: string): Content => to >= 1 && to <= pages && link(url({ page: `${to}` }), text);
+  return [
+    inRow(
+      heading('SQL tables'),
+      hint(search ? `${formatCount(found.length)} of ${formatCount(all.length)}` : formatCount(all.length)),
+      pages > 1 && [turn(number - 1, 'Previous'), hint(`page ${number} of ${pages}`), turn(number + 1, 'Next')],
+      search && link(pageUrl('data'), 'Show all'),
+    ),
+    found.length === 0
+      ? hint(`None of the ${quantity(all.length, 'table')} that you may read has that in its name, columns, description or job.`)
+      : pending(url({ page: `${number}`, states: 'yes', section: 'tables' }), listOf(shown)),
+  ];
+}
+
+function listOf(tables: readonly FoundTable[], states?: ReadonlyMap<string, Content>): Content {
+  const rows = tables.map(({ name, isView, rows, bytes, changedAtMs, description, publisher, matches }) => [
+    dataLink(name),
+    isView ? hint('view') : publisher && (states ? states.get(name) : hint('checking …')),
+    changedAtMs !== undefined && formatTime(changedAtMs).slice(0, -3),
+    !isView && formatCount(rows),
+    !isView && formatBytes(bytes),
+    publisher && link(pageUrl('calendar', { job: publisher.job, group: publisher.quotaGroup }), shorten(publisher.job, 30)),
+    prose([shorten(description, 160), matches.length > 0 && hint(`columns: ${shorten(matches.join(', '), 80)}`)]),
+  ]);
+  return html`<div class="whole">${table('SQL tables', ['Table', 'State', 'Changed', 'Rows', 'Size', 'Job', 'Description'], rows)}</div>`;
+}
+
+async function statesOf(viewer: Viewer, tables: readonly FoundTable[]): Promise<Map<string, Content>> {
+  const { records } = await lineageClient(viewer.kuafu, viewer.cluster.name).tableStates(
+    { tables: tables.flatMap(({ name, publisher }) => (publisher ? name : [])) },
+    { timeoutMs: LINEAGE_MS_MAX, signal: viewer.signal },
+  );
+  const lineage = { records: [], upstream: [], downstream: records, omitted: 0, withheld: 0 };
+  const checked = (await useSources(viewer.client, viewer, (sources) => withProgramChanges(sources, lineage))).downstream;
+  const readSchedule = scheduleReader(viewer);
+  const states = await mapInParallel(checked, JOBS_AT_ONCE, async (record): Promise<[string, Content]> => {
+    const late = (await readSchedule(record))?.late;
+    const why = late ? `${record.job}: ${late.why}` : record.reasons[0] && describeReason(record.reasons[0]);
+    return [record.output.location, html`<span title="${why}">${late ? badge('failed', 'late') : badgeOf(record)}</span>`];
+  });
+  return new Map(states);
+}

@@ -1,0 +1,37 @@
+/** The program and the checks of the task that has published an output, from the document of its run. */
+import { checksOfSpec } from '../../../services/fuxi/core/document/checks.ts';
+import type { TaskSpec } from '../../../services/fuxi/core/document/document-schema.ts';
+import { withQueryFiles } from '../../../services/fuxi/core/document/query-files.ts';
+import type { LineageRecord } from '../../../services/lineage/contract.ts';
+import { workflowInputOf } from '../../temporal/running-workflows.ts';
+import type { Viewer } from '../contract.ts';
+import { type Content, html } from '../html.ts';
+import { badge, heading, hint, lines, scrolling, textBlock } from '../widgets.ts';
+
+export async function describeOrigin({ client }: Viewer, record: LineageRecord): Promise<Content> {
+  const given = await workflowInputOf(client, record).catch(() => undefined);
+  const { tasks = {} } = (withQueryFiles(given).document ?? {}) as { tasks?: Record<string, TaskSpec> };
+  const task = Object.hasOwn(tasks, record.task) ? tasks[record.task] : undefined;
+  if (!task) return hint("Its program and its checks are unknown, because the run's document has expired, or you may not read it.");
+  const { sql, ...others } = (task.run ?? { mirror: task.input }) as Record<string, unknown>;
+  const program =
+    typeof sql === 'string'
+      ? sql.trim()
+      : Object.entries(others)
+          .map(([kind, value]) => `${kind}: ${textOf(value)}`)
+          .join('\n');
+  // A job publishes nothing unless all of its checks pass.
+  const checks = Object.entries(checksOfSpec(task) ?? {}).flatMap(([kind, value]) =>
+    (kind === 'sql' ? [value].flat() : [[value].flat().join(', ')]).map(
+      (each) => html`${badge('done', 'passed')} <code>${kind}: ${`${each}`}</code>`,
+    ),
+  );
+  return [
+    heading(typeof sql === 'string' ? 'Query' : 'Program'),
+    scrolling('Program', textBlock(program)),
+    heading('Checks'),
+    checks.length > 0 ? lines(checks) : hint(`The task ${record.task} has no checks.`),
+  ];
+}
+
+const textOf = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));

@@ -1,0 +1,37 @@
+/** The tasks of a job as its page shows them: checks are a mark on the task that they check. */
+import { checksNameOf } from '../../../services/fuxi/core/document/checks.ts';
+import type { JobPlan, JobProgress } from '../../../services/fuxi/progress-contract.ts';
+import type { State } from '../widgets.ts';
+import { taskState } from './task-state.ts';
+
+export interface ShownTask {
+  name: string;
+  after: string[];
+  state: [State, string];
+  checks?: [State, string] | undefined;
+  /** The task whose logs are of interest. */
+  logs: string;
+}
+
+/** The checks of a large table have stages, such as `totals.checks.s1`. */
+const checkedBy = (name: string): string | undefined => /^([^.]+)\.checks(\.|$)/.exec(name)?.[1];
+
+const CHECKS: Partial<Record<State, string>> = {
+  done: 'checks passed',
+  skipped: 'checks passed',
+  failed: 'checks failed',
+  running: 'checking',
+};
+
+export function shownTasks({ order, tasks }: JobPlan, progress: JobProgress, isOpen: boolean): ShownTask[] {
+  const failed = checkedBy(progress.failedTask ?? '');
+  return order.flatMap((name): ShownTask | [] => {
+    if (checkedBy(name)) return [];
+    const after = tasks[name]!.after.map((each) => checkedBy(each) ?? each).filter((each) => each !== name);
+    const state = taskState(progress, name, isOpen);
+    if (!Object.hasOwn(tasks, checksNameOf(name))) return { name, after, state, logs: name };
+    const [ofChecks] = name === failed ? (['failed'] as const) : taskState(progress, checksNameOf(name), isOpen);
+    const checks: ShownTask['checks'] = [ofChecks === 'skipped' ? 'done' : ofChecks, CHECKS[ofChecks] ?? 'not checked'];
+    return { name, after, state, checks, logs: name === failed ? progress.failedTask! : name };
+  });
+}

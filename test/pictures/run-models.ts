@@ -1,0 +1,33 @@
+import type { TestCluster } from '../helpers/cluster.ts';
+import { query, shortJobs } from '../helpers/short-jobs.ts';
+
+/** Publishes a shop's tables, and then changes the input of some. */
+export async function runModels(cluster: TestCluster): Promise<void> {
+  const { run, put } = shortJobs(() => cluster);
+  const model = (table: string, description: string, sql: string) => ({ [table]: query(sql, { description, output: { table } }) });
+  await put('/shop/refunds.csv', 'id\n7\n');
+  const orders = 'select range as id, range % 900 as customer, 1 + range % 70 as amount from range(48210)';
+  await run(
+    {
+      ...model('orders', 'One row for each order, with its customer', orders),
+      ...model(
+        'customers',
+        'Each customer with the sum of their orders',
+        'select customer, sum(amount) as amount from orders group by all',
+      ),
+    },
+    { name: 'shop' },
+  );
+  await run(
+    {
+      ...model('refunds', 'The orders that were paid back', "from orders join '/shop/refunds.csv' using (id)"),
+      ...model(
+        'revenue',
+        'The sum of all orders, without refunds',
+        'select sum(amount) as amount from orders anti join refunds using (id)',
+      ),
+    },
+    { name: 'finance' },
+  );
+  await put('/shop/refunds.csv', 'id\n7\n8\n');
+}
