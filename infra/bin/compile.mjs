@@ -201,6 +201,7 @@ async function build(directory, programs) {
     writeFileSync(join(temporary, PATHS_FILE), JSON.stringify(paths));
     for (const name of Object.keys(programs)) {
       writeFileSync(join(temporary, `${name}.js`), `require(require('./${PATHS_FILE}')[0])(__dirname, '${name}');\n`);
+      rewriteAsAscii(join(temporary, `${name}.code.js`));
       await writeLineTable(join(temporary, `${name}.code.js`));
     }
     renameSync(temporary, directory);
@@ -283,6 +284,16 @@ const packages = (referTo) => ({
     });
   },
 });
+
+/** One wide character would double the memory of the source. esbuild escapes them, except in regular expressions and tagged templates. */
+function rewriteAsAscii(file) {
+  const escaped = (text) => `\\u${text.at(-1).charCodeAt(0).toString(16).padStart(4, '0')}`;
+  const source = readFileSync(file, 'utf8');
+  writeFileSync(
+    file,
+    source.replace(/\\\\|\\?[\u0080-\uffff]/g, (text) => (text === '\\\\' ? text : escaped(text))),
+  );
+}
 
 /**
  * Reading the source map of a program takes a second, during which a server that logs its first error would be blocked. So the map is converted to a

@@ -31,6 +31,11 @@ it('a compiled program restores the names of classes, leaves closures alone, and
   expect(stdout).toContain(`, at ${source}\n`);
 });
 
+it('a compiled program keeps the wide characters of its regular expressions and tagged templates', async () => {
+  const { stdout } = await run(await compiledTestProgram(new URL('throwing-program.ts', import.meta.url)));
+  expect(stdout).toContain('… \\é 合😀\n');
+});
+
 it('a frequent command gets its own code cache from its first success', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'feitian-start-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));

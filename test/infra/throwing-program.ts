@@ -16,4 +16,6 @@ function printNames(): void {
   class PanguError extends FeitianError {}
   const closure = () => {};
   console.log(`class ${new PanguError('Code', 'text').name}, closure "${closure.name}", at ${import.meta.url}`);
+  const cooked = (parts: TemplateStringsArray): string => parts[0]!;
+  console.log(cooked`… \\é`, '合计 â😀'.match(/[合😀“]/gu)!.join(''));
 }

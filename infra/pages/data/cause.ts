@@ -17,7 +17,8 @@ const REASONS_SHOWN = 3;
 
 const nameOf = ({ output }: Made): Content => dataLink(outputName(output));
 const jobLink = ({ job, quotaGroup: group }: JobName, day?: string): Content => link(pageUrl('calendar', { job, group, day }), job);
-const steps = (items: readonly Content[]): Content => html`<ol>${items.map((item) => html`<li>${item}</li>`)}</ol>`;
+const steps = (items: readonly Content[]): Content =>
+  items.length === 1 ? html`<p>${items}</p>` : html`<ol>${items.map((item) => html`<li>${item}</li>`)}</ol>`;
 
 export async function renderCause(viewer: Viewer, target: Output): Promise<Content> {
   const { lineage } = (await readLineage(viewer, target)) ?? {};

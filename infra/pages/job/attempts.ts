@@ -27,7 +27,8 @@ export async function renderAttempts({ client }: Viewer, run: Run, { task }: Que
       ? drawTimeline(run, attempts)
       : hint(`${quantity(instances, 'instance')} are too many to draw here. ${advice}`, command('job', 'trace', id)),
     decisionTable(
-      decisions.filter((each) => task === undefined || each.task === task),
+      // The graph has a mark for passed checks.
+      decisions.filter((each) => (task === undefined ? each.rule !== 'checks' : each.task === task)),
       startTime.getTime(),
     ),
   ];
