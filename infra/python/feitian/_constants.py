@@ -28,6 +28,10 @@ def constant_sql(value: object) -> str:
         return f"cast('{float(value)!r}' as double)"
     if isinstance(value, decimal.Decimal):
         return f"({value:f})" if value.is_finite() else constant_sql(float(value))
+    if isinstance(value, (datetime.datetime, datetime.timedelta)) and (getattr(value, "nanosecond", 0) or getattr(value, "nanoseconds", 0)):
+        if not isinstance(value, datetime.datetime) or value.tzinfo:
+            raise ValueError(f"SQL would cut off the nanoseconds of {value!r}; round it first")
+        return f"timestamp_ns '{value.isoformat(' ')}'"
     if isinstance(value, datetime.datetime):
         return f"{'timestamp' if value.tzinfo is None else 'timestamptz'} '{value.isoformat(' ')}'"
     if isinstance(value, datetime.date):
@@ -44,7 +48,10 @@ def constant_sql(value: object) -> str:
         return "[" + ", ".join(map(constant_sql, value)) + "]"
     # NumPy would give a time in nanoseconds as an integer.
     if getattr(getattr(value, "dtype", None), "kind", "") in ("M", "m") and hasattr(value, "astype") and not hasattr(value, "index"):
-        return constant_sql(value.astype(f"{value.dtype.kind}8[us]").tolist())  # type: ignore[attr-defined]
+        rounded = value.astype(f"{value.dtype.kind}8[us]")  # type: ignore[attr-defined]
+        if ((rounded != value) & (rounded == rounded)).any():
+            raise ValueError(f"SQL would cut off the nanoseconds of {value!r}; round it first")
+        return constant_sql(rounded.tolist())
     for method in ("to_pylist", "to_list", "tolist"):
         if hasattr(value, method):
             return constant_sql(getattr(value, method)())

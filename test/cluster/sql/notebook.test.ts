@@ -65,6 +65,9 @@ assert found.to_pylist() == given.to_pylist()
 values = {f'v{i}': make() for i, make in enumerate(list(kinds.values())[:-1])} | {f't{i}': text() for i in range(30)}
 found = cluster.sql('select ' + ', '.join(f'\${name} as {name}' for name in values), **values).to_pylist()
 assert found == [values], (found, values)
+exact = pandas.Timestamp('2026-01-01 00:00:00.123456789')
+cluster.write('exact', pandas.DataFrame({'t': [exact, exact.floor('us')]}))
+assert cluster.sql('from exact where t = $t', t=exact).to_pandas().t.tolist() == [exact]
 `));
 
   it('has no limit of rows', async () => {
@@ -77,6 +80,7 @@ print(cluster.sql('from many').to_pandas().n.sum())`;
     for (const [code, error] of Object.entries({
       "cluster.sql('select nope from orders')": /FeitianError: .*nope/s,
       "cluster.sql('from orders where city = $city')": /no value for \$city/,
+      "cluster.sql('select $t', t=exact.to_datetime64())": /ValueError: .*nanoseconds/,
       "cluster.sql('select 1; drop table orders')": /exactly one statement/,
       "cluster.write('orders', {'id': [9], 'colour': ['red']}, append=True)": /FeitianError: .*colour/s,
       "cluster.write('orders', pandas.DataFrame({'p': pandas.period_range('2026-01', periods=2, freq='M')}))": /TypeError: the column p/,
