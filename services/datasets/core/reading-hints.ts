@@ -1,18 +1,20 @@
 /** Advice on reading files, worded for a job's document and for SQL. Errors and the notes of stored plans have the first form. */
 import type { TypeSuggestion } from '../contract.ts';
 
+const OPTIONS = 'the "options" of the input (in a pipe, "table")';
+
 export const READING_HINTS = {
-  header: { job: 'set "header": true in "table"', sql: "write read_csv('…', header = true)" },
-  noHeader: { job: 'set "header": false in "table"', sql: "write read_csv('…', header = false)" },
+  header: { job: `set "header": true in ${OPTIONS}`, sql: "write read_csv('…', header = true)" },
+  noHeader: { job: `set "header": false in ${OPTIONS}`, sql: "write read_csv('…', header = false)" },
   separateInputs: {
-    job: 'Read them as inputs of their own, or set "header" in "table"',
+    job: `Read them as inputs of their own, or set "header" in ${OPTIONS}`,
     sql: "Read them as tables of their own, or write read_csv('…', header = …)",
   },
-  thousands: { job: 'set "thousands": "." in "table"', sql: "write read_csv('…', thousands = '.')" },
-  encoding: { job: 'set "encoding" in "table"', sql: "write read_csv('…', encoding = '…')" },
-  encodingExample: { job: '"table": { "encoding": "windows-1252" } beside "format"', sql: "read_csv('…', encoding = 'windows-1252')" },
-  sheet: { job: 'name one as "sheet" in the "options" of the input', sql: "write read_xlsx('…', sheet = '…')" },
-  member: { job: 'name one as "member" in the "options" of the input', sql: "write read_csv('…', member = '…'), or read_json" },
+  thousands: { job: `set "thousands": "." in ${OPTIONS}`, sql: "write read_csv('…', thousands = '.')" },
+  encoding: { job: `set "encoding" in ${OPTIONS}`, sql: "write read_csv('…', encoding = '…')" },
+  encodingExample: { job: `"encoding": "windows-1252" in ${OPTIONS}`, sql: "read_csv('…', encoding = 'windows-1252')" },
+  sheet: { job: `name one as "sheet" in ${OPTIONS}`, sql: "write read_xlsx('…', sheet = '…')" },
+  member: { job: `name one as "member" in ${OPTIONS}`, sql: "write read_csv('…', member = '…'), or read_json" },
   parquet: { job: 'with "format": "parquet"', sql: "with read_parquet('…')" },
 };
 
