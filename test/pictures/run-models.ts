@@ -6,25 +6,25 @@ export async function runModels(cluster: TestCluster): Promise<void> {
   const { run, put } = shortJobs(() => cluster);
   const model = (table: string, description: string, sql: string) => ({ [table]: query(sql, { description, output: { table } }) });
   await put('/shop/refunds.csv', 'id\n7\n');
-  const orders = 'select range as id, range % 900 as customer, 1 + range % 70 as amount from range(48210)';
+  const purchases = 'select range as id, range % 900 as customer, 1 + range % 70 as amount from range(48210)';
   await run(
     {
-      ...model('orders', 'One row for each order, with its customer', orders),
+      ...model('purchases', 'One row for each purchase, with its customer', purchases),
       ...model(
         'customers',
-        'Each customer with the sum of their orders',
-        'select customer, sum(amount) as amount from orders group by all',
+        'Each customer with the sum of their purchases',
+        'select customer, sum(amount) as amount from purchases group by all',
       ),
     },
     { name: 'shop' },
   );
   await run(
     {
-      ...model('refunds', 'The orders that were paid back', "from orders join '/shop/refunds.csv' using (id)"),
+      ...model('refunds', 'The purchases that were paid back', "from purchases join '/shop/refunds.csv' using (id)"),
       ...model(
         'revenue',
-        'The sum of all orders, without refunds',
-        'select sum(amount) as amount from orders anti join refunds using (id)',
+        'The sum of all purchases, without refunds',
+        'select sum(amount) as amount from purchases anti join refunds using (id)',
       ),
     },
     { name: 'finance' },

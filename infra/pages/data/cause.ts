@@ -1,10 +1,12 @@
 /** Says why an output is late or stale, with the button that cures the first cause. */
+import { ignoreCodes } from '../../../services/base/errors.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import type { Output } from '../../../services/lineage/contract.ts';
 import { isStale } from '../../../services/lineage/core/freshness.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
 import { button } from '../actions/button.ts';
 import { repairButton } from '../calendar/controls.ts';
+import { historyOf } from '../calendar/read-days.ts';
 import type { Viewer } from '../contract.ts';
 import { type Content, html } from '../html.ts';
 import { badge, hint, inRow, link, shorten, textBlock } from '../widgets.ts';
@@ -31,7 +33,7 @@ export async function renderCause(viewer: Viewer, target: Output): Promise<Conte
     const jobs = await lateJobs(readSchedule, chain.at(-1)!);
     if (jobs.length > 0) late ??= describeLate(chain, jobs);
   }
-  return [late, stale.length > 0 && (await describeStale(readSchedule, stale))];
+  return [late, stale.length > 0 && (await describeStale(viewer, readSchedule, stale))];
 }
 
 /** The job if it is late, then a late one that it waits for, and so on. */
@@ -64,7 +66,7 @@ function describeLate(chain: readonly Made[], jobs: readonly ScheduledJob[]): Co
   ];
 }
 
-async function describeStale(readSchedule: ReadSchedule, chain: readonly Made[]): Promise<Content> {
+async function describeStale(viewer: Viewer, readSchedule: ReadSchedule, chain: readonly Made[]): Promise<Content> {
   const first = chain.at(-1)!;
   const { job, date, workflowId: id, runId: run, parentRunId } = first;
   const reasons = first.reasons.filter(isStale).slice(0, REASONS_SHOWN);
@@ -83,6 +85,18 @@ async function describeStale(readSchedule: ReadSchedule, chain: readonly Made[])
       ...chain.slice(1).map((input, i) => [nameOf(chain[i]!), ' is made from ', nameOf(input), ', which is stale.']),
       html`<strong>Since ${jobLink(first, day)} published ${nameOf(first)}: ${reasons.map((reason, i) => [i > 0 && '; ', linkedReason(reason)])}.</strong>`,
     ]),
+    await describeLaterFailure(viewer, first),
     isInherited ? hint('The first cause is further upstream than this page can see.') : inRow(cure),
+  ];
+}
+
+/** Another run may fail in the same way. */
+async function describeLaterFailure(viewer: Viewer, { job, quotaGroup: group, publishedAtMs }: Made): Promise<Content> {
+  const { runs = [] } = (await historyOf(viewer, { job, group }).catch(ignoreCodes('PermissionDenied'))) ?? {};
+  const last = runs.toSorted((a, b) => a.atMs - b.atMs).at(-1);
+  if (last?.outcome !== 'failed' || last.atMs < publishedAtMs) return undefined;
+  return [
+    html`<p>The ${link(pageUrl('job', { id: last.workflowId, run: last.runId }), 'last run')} of ${job} has failed since:</p>`,
+    last.reason && textBlock(shorten(last.reason, 600), 'failed'),
   ];
 }

@@ -58,7 +58,7 @@ export async function renderSummary({ client, cluster, kuafu }: Viewer, { descri
   const undoneMs = isUndoable && (await undoneAtMs(client, described));
   const later = latest?.runId !== runId && latest;
   const isPromoted = isTrial && later && later.status.name === 'COMPLETED' && (await jobDocumentOf(client, later)).promotes === runId;
-  const tense = isPromoted ? 'Promoted to' : document.trial || isPromotable ? 'A promotion would' : isOpen ? 'Will' : 'Did not';
+  const tense = isPromoted ? 'Promoted to' : (isTrial && isOpen) || isPromotable ? 'A promotion would' : isOpen ? 'Will' : 'Did not';
   const [exports, revision] = [progress?.exports ?? [], revisionIn(described.memo)];
   return [
     inRow(

@@ -65,12 +65,15 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
   });
 
   it('a stale table leads to the first cause, whose button cures it', async () => {
+    await put('/orders.csv', 'id,city,amount\n1,Ulm,7\n1,Ulm,7\n');
+    await failureOf(await start(LOAD, { name: 'load' }));
     await put('/orders.csv', 'id,city,amount\n1,Ulm,7\n');
     await visit.open('data', { name: 'revenue' });
     await visit.shows(
       '#cause',
       /revenue is made from shop_orders, which is stale\.Since load published shop_orders: .*orders.csv changed/s,
     );
+    await visit.shows('#cause', /last run of load has failed since:.*unique/s);
     await visit.press('Run load again…');
     await visit.confirm('Start the job');
     await visit.shows('#summary', '✓ done');
