@@ -51,6 +51,15 @@ export class Page {
     return output;
   }
 
+  /** Types the commands of these sections, and expects each block of output among what its section prints. */
+  async follow(titles: Iterable<string> = this.#sections.keys()): Promise<void> {
+    for (const title of titles) {
+      if (!this.#sections.get(title)?.includes('```sh')) continue;
+      const output = await this.section(title);
+      for (const block of this.blocks(title, '')) expect.soft(output, title).toContain(block.trimEnd());
+    }
+  }
+
   type(commands: string): Promise<{ code: number | null; output: string }> {
     return new Promise((resolve) => {
       const PATH = `${join(this.#place, 'bin')}:${process.env.PATH}`;

@@ -18,6 +18,10 @@ const TEST_COMMANDS = {
 };
 type Language = keyof typeof TEST_COMMANDS;
 
+/** Complete projects, each with a README.md. */
+const EXAMPLES = ['shop', 'embeddings', 'approval'] as const;
+type Example = (typeof EXAMPLES)[number];
+
 /** The templates have this name for the job and its output directory. */
 const TEMPLATE_NAME = 'my-job';
 
@@ -25,7 +29,8 @@ const KEPT_FILES = ['.gitignore', 'pyproject.toml', 'tests/__init__.py'];
 
 interface Project {
   name: string;
-  language: Language;
+  language?: Language;
+  example?: Example;
   directory: string;
   files: string[];
   /** For a member: the team's directory, below which the output goes. */
@@ -39,20 +44,29 @@ export function registerInit(job: Command): void {
     'write a small project that runs at once: a document, its functions, a query and a unit test',
     'feitian job init sales',
     'feitian job init sales --language typescript',
+    'feitian job init shop --example shop',
   )
     .addOption(new Option('--language <language>', 'of its functions').choices(Object.keys(TEST_COMMANDS)).default('python'))
+    .addOption(
+      new Option(
+        '--example <name>',
+        'a complete project instead: analytics of a database, embeddings of documents, or a pipeline with an approval',
+      )
+        .choices(EXAMPLES)
+        .conflicts('language'),
+    )
     .answer(
-      async (directory: string | undefined, { language, dir }: VerbOptions & { language: Language }) =>
-        writeProject(directory ?? '.', language, (await callerIn(dir)).team),
+      async (directory: string | undefined, { language, example, dir }: VerbOptions & { language: Language; example?: Example }) =>
+        writeProject(directory ?? '.', example ?? language, (await callerIn(dir)).team),
       describeNextSteps,
     );
 }
 
 /** Writes nothing if one of the project's files exists. */
-export async function writeProject(directory: string, language: Language, team?: string): Promise<Project> {
+export async function writeProject(directory: string, template: Language | Example, team?: string): Promise<Project> {
   const name = jobNameOf(directory);
   const home = team ? teamDirectory(team) : '';
-  const texts = await projectTexts(name, language, home);
+  const texts = await projectTexts(name, template, home);
   const exists = (file: string): boolean => tryOr(() => lstatSync(join(directory, file)) !== undefined, false);
   // A repository has these already.
   for (const file of KEPT_FILES.filter(exists)) texts.delete(file);
@@ -64,8 +78,11 @@ export async function writeProject(directory: string, language: Language, team?:
     await mkdir(dirname(join(directory, file)), { recursive: true });
     await writeFile(join(directory, file), text, { flag: 'wx' });
   }
-  return { name, language, directory, files, ...(home && { home }) };
+  const kind = isExample(template) ? { example: template } : { language: template };
+  return { name, ...kind, directory, files, ...(home && { home }) };
 }
+
+const isExample = (template: string): template is Example => EXAMPLES.some((each) => each === template);
 
 /** The name of the directory, without the characters that a job's name can't have. */
 function jobNameOf(directory: string): string {
@@ -73,8 +90,8 @@ function jobNameOf(directory: string): string {
   return words?.join('-').slice(0, 100) ?? TEMPLATE_NAME;
 }
 
-async function projectTexts(name: string, language: Language, home: string): Promise<Map<string, string>> {
-  const template = fileURLToPath(new URL(`job-templates/${language}/`, import.meta.url));
+async function projectTexts(name: string, folder: Language | Example, home: string): Promise<Map<string, string>> {
+  const template = fileURLToPath(new URL(`job-templates/${folder}/`, import.meta.url));
   const { jobJsonSchema } = await import('./job-schema.ts');
   const texts = new Map([['job.schema.json', `${JSON.stringify(jobJsonSchema(), null, 2)}\n`]]);
   for (const entry of await readdir(template, { recursive: true, withFileTypes: true })) {
@@ -88,6 +105,11 @@ async function projectTexts(name: string, language: Language, home: string): Pro
 }
 
 function describeNextSteps({ name, language, directory, files, home = '' }: Project): string {
+  const written = `wrote ${files.join(', ')} in ${resolve(directory)}`;
+  if (!language) {
+    const forMember = home && ` Its tables and paths are those of a local cluster, so move them to your team's schema and to ${home}.`;
+    return `${written}\n\nTo run it, follow ${join(directory, 'README.md')}.${forMember}`;
+  }
   const commands = [
     // A local cluster would take the place of a member's.
     ...(home ? [] : ['feitian up']),
@@ -96,7 +118,7 @@ function describeNextSteps({ name, language, directory, files, home = '' }: Proj
   ];
   const enter = directory === '.' ? '' : `cd ${shellWords([directory])} && `;
   return [
-    `wrote ${files.join(', ')} in ${resolve(directory)}`,
+    written,
     '',
     `${home ? 'Run' : 'Start a cluster if you have none, run'} the job, and read its output:`,
     ...commands.map((command) => `  ${withNpxPrefix(command)}`),

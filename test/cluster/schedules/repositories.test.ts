@@ -32,10 +32,7 @@ const matching = (...patterns: RegExp[]) => patterns.map((pattern) => expect.str
 
 it('docs/repositories.md gives what it shows', { timeout: 600_000 }, async () => {
   const page = await Page.open('repositories.md', local('.'), (commands) => commands.replaceAll('0 2 * * *', DAILY.cron));
-  for (const title of ['Two jobs', 'Find a mistake', 'Try a change', 'Apply it']) {
-    const output = await page.section(title);
-    for (const block of page.blocks(title, '')) expect.soft(output).toContain(block);
-  }
+  await page.follow(['Two jobs', 'Find a mistake', 'Try a change', 'Apply it']);
 });
 
 it('a plan names all mistakes at once, with their lines, and an apply then changes nothing', async () => {

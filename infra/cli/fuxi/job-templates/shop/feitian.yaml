@@ -1,0 +1,2 @@
+name: shop
+jobs: [job.yaml]

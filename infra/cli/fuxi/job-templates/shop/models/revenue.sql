@@ -1,0 +1,1 @@
+select city, sum(amount) as total from sales group by city
