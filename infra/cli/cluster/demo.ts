@@ -8,8 +8,8 @@ const DIRECTORY_DEFAULT = '.feitian-demo';
 export function register(program: Command): void {
   program
     .command('demo')
-    .description('start a cluster, count words in a job while nodes fail, check the result, run the job again and stop everything')
-    .argument('[files...]', 'files whose words are counted (default: the manual, while one node is killed and one is slow)')
+    .description('start a cluster, count words while nodes fail, mirror a database, try a change, undo a run, and stop everything')
+    .argument('[files...]', 'only count the words of these files (default: the manual, while one node is killed and one is slow)')
     .option('--keep', 'leave the cluster running', false)
     .option('--kill-node', 'also kill a node while your own files are counted', false)
     .option('--tour', 'after the word count, also deploy a service, update it under load, and roll back a bad version', false)

@@ -20,6 +20,7 @@ import { loseNodeInMidJob } from './lose-node.ts';
 import type { DemoOptions } from './options.ts';
 import { putTexts, type StoredTexts } from './put-texts.ts';
 import type { Screen } from './screen.ts';
+import { tellShopStory } from './shop-story.ts';
 import { slowDownNode } from './slow-node.ts';
 import type { Texts } from './texts.ts';
 import { readCounts, type WordCounts } from './top-words.ts';
@@ -58,6 +59,7 @@ export async function runDemo(context: DemoContext): Promise<void> {
     const { counted, web } = await countWithFaults(context, client, connection.kuafu);
     await showAnswer(context, pangu, stored, counted, web);
     await countAgain(context, client, pangu, stored);
+    if (options.files.length === 0) await tellShopStory(context);
     if (!options.tour) return;
     const links = await runTour({ info, screen, client, pangu, signal, nuwa: connection.nuwa, kuafu: connection.kuafu });
     showLinks(context, { ...(web ? { 'word count': web } : {}), ...links });
