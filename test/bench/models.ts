@@ -33,7 +33,7 @@ export async function run({
     const rows: Row[] = [];
     for (const part of only.split(',')) {
       say(`${part} …`);
-      rows.push(...(await (part === 'readme' ? readmeJob(test, rounds) : compareModels(test, Number(part), rounds, peers))));
+      rows.push(...(await (part === 'readme' ? changedOrders(test, rounds) : compareModels(test, Number(part), rounds, peers))));
     }
     return rows;
   } finally {
@@ -74,9 +74,8 @@ async function compareModels(test: TestCluster, models: number, rounds: number, 
   }
 }
 
-async function readmeJob(test: TestCluster, rounds: number): Promise<Row[]> {
-  const readme = await readFile(new URL('../../README.md', import.meta.url), 'utf8');
-  const { schedule: _, ...document } = parse(/```yaml\n(.*?)```/s.exec(readme)![1]!);
+async function changedOrders(test: TestCluster, rounds: number): Promise<Row[]> {
+  const document = parse(await readFile(new URL('../../infra/examples/changed-orders.yaml', import.meta.url), 'utf8'));
   const source = await startOutsideDatabase('postgres');
   try {
     await source.query('create table orders (id serial primary key, city text, amount numeric(9, 2), updated_at timestamptz)');
@@ -90,7 +89,7 @@ async function readmeJob(test: TestCluster, rounds: number): Promise<Row[]> {
       await insert(50, 'now()');
       all.push(await measure(test, async (id) => resultOf(await test.submit(document, id))));
     }
-    return [rowOf("the README's job with 50 new rows", all)];
+    return [rowOf('changed-orders.yaml with 50 new rows', all)];
   } finally {
     await source.stop();
   }

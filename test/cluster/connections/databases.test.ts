@@ -266,10 +266,10 @@ for (const kind of ['postgres', 'mysql'] as const)
       expect(await source.query('select v::text from tried')).toEqual([{ v: '3' }]);
     });
 
-    it("runs the README's first job", async () => {
+    it('runs the example changed-orders.yaml', async () => {
       await source.query("create table orders as select 1 as id, 'Lyon' as city, 9.5::numeric(8, 2) as amount, now() as updated_at");
       setConnection(source.url, 'shop', '--no-check');
-      await resultOf(await test.submit(parse(/```yaml\n(.*?)```/s.exec(await readFile('README.md', 'utf8'))![1]!)));
+      await resultOf(await test.submit(parse(await readFile('infra/examples/changed-orders.yaml', 'utf8'))));
       expect(await sql('select city, amount from orders')).toEqual([['Lyon', '9.50']]);
     });
   });

@@ -72,7 +72,7 @@ export function useProject() {
     },
     versionOf: async (name: string): Promise<string> =>
       JSON.parse(await readFile(path('node_modules', name, 'package.json'), 'utf8')).version,
-    /** Follows the README, and leaves the cluster running. */
+    /** Follows docs/first-job.md, and leaves the cluster running. */
     async expectFirstJobRuns(language: string): Promise<void> {
       await feitian('up');
       await feitian('job', 'init', 'sales', '--language', language);

@@ -32,7 +32,7 @@ test('the SDK, its bundler and the engines have only the versions that were test
   expect(await versionsIn(ROOT)).toEqual(expect.arrayContaining(installed));
 });
 
-test("the README's first job runs", { timeout: INSTALL_MS_MAX }, () => expectFirstJobRuns(LANGUAGE));
+test('the first job runs', { timeout: INSTALL_MS_MAX }, () => expectFirstJobRuns(LANGUAGE));
 
 test("a pipeline runs in feitian's worker and in the project's own", expectPipelineRuns);
 

@@ -6,7 +6,7 @@ import { type ClusterHandle, startCluster } from '../../../infra/cluster/launch.
 import { clearTestDirectories, newTestDirectory } from '../../helpers/cluster-directories.ts';
 import { Page } from '../../helpers/page.ts';
 
-/** Every command of docs/first-job.md, word-count.md, services.md and the first job of README.md, typed as it stands there, and what the pages say one sees. */
+/** Every command of docs/first-job.md, word-count.md and services.md, typed as it stands there, and what the pages say one sees. */
 let place: string;
 let cluster: ClusterHandle;
 beforeAll(async () => {
@@ -69,12 +69,5 @@ describe('docs/services.md', () => {
 
   it('a document rolls it out', async () => {
     expect(await page.section('Rollouts')).toContain('unchanged: 2 nodes');
-  });
-});
-
-describe('README.md', () => {
-  it('the first job runs', async () => {
-    const page = await Page.open('../README.md', place, (commands) => commands.replace('npm ci', 'true'));
-    expect(await page.section('Run a job')).toMatch(/phase +done.*\nLyon,15,0.75\n/s);
   });
 });
