@@ -22,4 +22,5 @@ try:
         client.execute_interactive(json.loads(line), output_hook=show)
         print(json.dumps(shown), flush=True)
 finally:
+    client.stop_channels()
     manager.shutdown_kernel(now=True)

@@ -1,4 +1,4 @@
-/** The README's story, with its commands: mirror a database, build tables, try a change, apply it, and undo a bad run. */
+/** The README's story, through the command: mirror a database, build tables, try a change, publish it, and undo a bad run. */
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -68,7 +68,7 @@ async function runSteps({ options, screen, signal }: DemoContext, project: strin
   await runSql(url, IN_CENTS);
   await show('job submit job.yaml --id cents --wait', /^phase .*/m);
   await checkRevenue('Lyon 900.00, Turin 4800.00');
-  await show('job undo cents', /^.*/);
+  await show('job undo cents', /^.*/s);
   await checkRevenue('Lyon 9.00, Turin 48.00');
   screen.fact('time', formatMs(performance.now() - startedMs));
 }

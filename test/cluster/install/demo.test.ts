@@ -57,6 +57,12 @@ test('counts the words of the files that were named, checks the count, goes on w
   expect(existsSync(dirOf())).toBe(false);
 });
 
+test('without files, it goes on to a mirror, a trial and an undo', { timeout: 900_000 }, async () => {
+  const { code, stdout, stderr } = await demo([]);
+  expect(code, stderr).toBe(0);
+  expect(stdout).toMatch(/was killed.*shop\.orders +4 .*total = 39\.00 → 9\.00.*Lyon 900\.00.*not taken back.*Lyon 9\.00/s);
+});
+
 test('a file that cannot be read is refused before anything starts', async () => {
   const { code, stdout, stderr } = await demo([join(here, 'no-such.txt')]);
   expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
