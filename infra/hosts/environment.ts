@@ -19,7 +19,7 @@ export const HOST_VARIABLES: readonly HostVariables[] = [
   {
     names: ['https_proxy', 'no_proxy', 'SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS', 'PIP_…', 'UV_…'],
     patterns: INSTALLER_VARIABLES,
-    about: 'proxies, authorities, and all other [settings of package indexes](libraries.md#private-indexes-and-proxies)',
+    about: 'proxies, authorities, and all other [settings of package indexes](reference/libraries.md#private-indexes-and-proxies)',
   },
   { names: ['AWS_…'], about: 'the [store of backups](reference/backup.md#object-storage-settings)' },
   { names: OIDC_VARIABLES, about: '[logins with OpenID Connect](web-login.md)' },

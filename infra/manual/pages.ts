@@ -33,7 +33,7 @@ const PAGES_BY_GROUP: PagesByGroup = {
   events: '[Operations](operations.md#monitoring)',
   fs: '[Files](files.md), [storage](storage.md)',
   fuxi: '[Operations](operations.md#share-the-cluster-between-teams)',
-  job: '[Job document](job-document.md), [running jobs](running-jobs.md), [schedules](schedules.md)',
+  job: '[Job document](job-document.md), [retries](running-jobs.md), [schedules](schedules.md)',
   connection: '[Connections](connections.md)',
   secret: '[Secrets](secrets.md)',
   key: '[Security](security.md), [object storage](object-storage.md#access-keys)',

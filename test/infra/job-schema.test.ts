@@ -9,9 +9,12 @@ const schema = jobJsonSchema() as z.core.JSONSchema.JSONSchema;
 const problemsOf = (document: unknown) => z.fromJSONSchema(schema).safeParse(document).error?.issues ?? [];
 const withTask = (task: object, more = {}) => ({ name: 'x', tasks: { t: { run: { sql: 'from input' }, ...task } }, ...more });
 
-test.each(['job-document.md', 'functions.md', 'libraries.md', 'secrets.md'])('editors and jobs accept the YAML examples of %s', (page) => {
+test.each(['job-document.md', 'functions.md', 'libraries.md', 'secrets.md'])('editors and jobs accept the documents of %s', (page) => {
   const text = readFileSync(new URL(`../../docs/${page}`, import.meta.url), 'utf8');
-  const documents = [...text.matchAll(/^```yaml\n((?:name|tasks):.*?)^```/gms)].map(([, yaml]) => ({ name: 'x', ...parse(yaml!) }));
+  const documents = [...text.matchAll(/(?:^```yaml|<<'END')\n((?:name|tasks):.*?)^(?:```|END)/gms)].map(([, yaml]) => ({
+    name: 'x',
+    ...parse(yaml!),
+  }));
   expect(documents).not.toEqual([]);
   for (const document of documents) {
     expect(problemsOf(document)).toEqual([]);

@@ -1,11 +1,12 @@
 /** The commands of these guides print what the guides show. */
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, it } from 'vitest';
 import { deleteClusterData } from '../../../infra/cluster/launch.ts';
 import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
 import { Page } from '../../helpers/page.ts';
+import { pipelineExample } from '../../helpers/pipelines.ts';
 
 let place: string;
 let test: TestCluster;
@@ -19,11 +20,33 @@ afterAll(async () => {
   await rm(place, { recursive: true, force: true });
 });
 
-// The second and the third use the database of the first.
-it.each(['connections', 'cursors', 'exports', 'rate-limits', 'loading', 'trials', 'debugging'])(
-  'docs/%s.md',
-  { timeout: 900_000 },
-  async (name) => {
-    await (await Page.open(`${name}.md`, place)).follow();
-  },
-);
+const follow = async (name: string) => (await Page.open(`${name}.md`, place)).follow();
+
+// The later ones use the database of the first.
+it.each(['connections', 'cursors', 'exports', 'mirrors'])('docs/%s.md', { timeout: 600_000 }, follow);
+
+it.each([
+  'buckets',
+  'debugging',
+  'fixed-paths',
+  'functions',
+  'libraries',
+  'lineage',
+  'loading',
+  'long-tasks',
+  'projects',
+  'rate-limits',
+  'running-jobs',
+  'secrets',
+  'skipping',
+  'trials',
+  'workbooks',
+])('docs/%s.md', { timeout: 600_000 }, follow);
+
+it('docs/schedules.md', async () => (await Page.open('schedules.md', place)).follow(['Dates and parameters']));
+
+it('docs/pipelines.md', { timeout: 600_000 }, async () => {
+  await writeFile(join(place, 'daily.ts'), await pipelineExample('ts'));
+  await writeFile(join(place, 'score.py'), await pipelineExample('python'));
+  await (await Page.open('pipelines.md', place)).follow(['Write and run one', 'A value in quotes']);
+});

@@ -64,7 +64,9 @@ it('the nightly report of the manual waits for its files, and is counted', async
   expect(output).toMatch(/nobody is told if sales fails.*sales runs next at \S+ 02:15.*it starts after pangu:/s);
   expect(output).toContain(page.blocks('A nightly report', '').at(-1));
   const user = process.env.USER || userInfo().username;
-  expect(await page.section('Usage and health')).toMatch(new RegExp(`^${user} +sales +1 +0 .*^trial +completed .* ${user} +default`, 'ms'));
+  expect(await page.section('Usage and health')).toMatch(
+    new RegExp(`^${user} +sales +1 +0 .*^by-hand +completed .* ${user} +default`, 'ms'),
+  );
   const [used] = JSON.parse(await ran('usage', '--by', 'job', '--json'));
   expect(used.cpuSeconds).toBeGreaterThan(0);
   expect(await ran('job', 'list', '--user', "no'body\\", '--json')).toBe('[]\n');

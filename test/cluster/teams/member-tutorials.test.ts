@@ -90,7 +90,7 @@ describe('a member', { timeout: 600_000 }, () => {
     ]) {
       const { code, stdout, stderr } = await cluster.bob.feitian('job', ...args);
       expect(code, stderr).toBe(0);
-      expect(stdout).not.toContain('trial');
+      expect(stdout).not.toContain('by-hand');
     }
   });
 
@@ -99,9 +99,8 @@ describe('a member', { timeout: 600_000 }, () => {
     await mkdir(join(place, 'daily'));
     await writeFile(join(place, 'daily/daily.ts'), inTeam(page.blocks(title, 'ts')[0]!));
     await writeFile(join(place, 'daily/score.py'), page.blocks(title, 'python')[0]!);
-    await typed(page, "printf 'city,amount\\nUlm,10\\n' | npx feitian fs put - /orders/2026-01-31/a.csv");
     await typed(page, `cd daily\n${page.blocks(title, 'sh')[0]}${page.blocks('Deploy', 'sh')[0]!.replace('start daily', '$& --wait')}`);
-    expect(await typed(page, "npx feitian sql --csv -e 'select city, total from city_totals'")).toContain('Ulm,10');
+    expect(await typed(page, "npx feitian sql --csv -e 'select city, total from city_totals'")).toContain('Ulm,15');
   });
 
   it('queries files and tables with SQL', async () => {
