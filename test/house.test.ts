@@ -88,7 +88,7 @@ const path =
 
 /** The layers of `infra`, from the top. A folder imports only those after it, also for types and lazily. Other files at its root come last. */
 const INFRA_LAYERS = [
-  ['manual', 'cli', 'with-cluster.ts', 'worker', 'gate', 'pages'],
+  ['manual', 'cli', 'with-cluster.ts', 'python', 'worker', 'gate', 'pages'],
   ['repository', 'operations', 'repair', 'kept', 'pipelines', 'images'],
   ['hosts', 'backup', 'cluster', 'systemd'],
   ['roles', 'prometheus', 'postgres', 'temporal-server'],
@@ -324,10 +324,8 @@ test('the source uses the standard terms', () => {
 test('names are kebab-case', () => {
   const kebab = /^[a-z0-9]+(-[a-z0-9]+)*(\.[a-z0-9]+)*$/;
   const asTheirToolsWantThem = /\/(README\.md|Dockerfile(\.dockerignore)?)$|\.snap$/;
-  // A template follows the conventions of its language.
-  const named = files.filter(
-    (path) => !path.includes('/job-templates/') && !path.startsWith('infra/migrations/') && !asTheirToolsWantThem.test(path),
-  );
+  // Templates and the Python package follow the conventions of their language.
+  const named = files.filter((path) => !/\/job-templates\/|^infra\/(migrations|python)\//.test(path) && !asTheirToolsWantThem.test(path));
   const odd = named.filter((path) => !path.split('/').every((part) => kebab.test(part)));
   expect(odd).toEqual([]);
 });

@@ -1,7 +1,7 @@
 /** The API for finding files and reading them as tables. Fuxi's runner imports single files instead, so that it starts fast. */
 
 export { quoted, quotedName } from '../base/sql-quote.ts';
-export { COMPRESSION_HEADER_BYTES, detectCompression, isPackedName } from './core/compression.ts';
+export { COMPRESSION_HEADER_BYTES, detectCompression, isArchiveName, isPackedName } from './core/compression.ts';
 export { rowProblem } from './core/csv-row-problem.ts';
 export { CsvRows } from './core/csv-rows.ts';
 export { CSV_START_BYTES, sniffCsv } from './core/csv-start.ts';
@@ -16,6 +16,7 @@ export { FILE_PATH_FIELD_ID, positionDeletes, positionDeletesBytes } from './cor
 export { withSqlHints } from './core/reading-hints.ts';
 export { isSharedDirectoryPath, pathOnNode } from './core/shared-path.ts';
 export { type SuggestedTypes, suggestionOf, withSuggestedTypes } from './core/type-mismatch.ts';
+export { webAdvice } from './core/web-path.ts';
 export { analyzeQuery, analyzeWithViews, type QueryAnalysis } from './duckdb/analyze-query.ts';
 export { bindQuery, createViews } from './duckdb/bind-query.ts';
 export { type Database, duckDbMessage, FIXED_LOCALE_SQL, openDatabase, withFewCandidates, withoutSql } from './duckdb/database.ts';

@@ -125,7 +125,7 @@ export const tableStates = odps.table(
   (row) => [primaryKey({ columns: [row.tableId, row.version] })],
 );
 
-/** store/row-counts.ts */
+/** store/record-row-counts.ts */
 export const rowCounts = odps.table(
   'row_counts',
   {

@@ -48,6 +48,7 @@ beforeEach(async () => {
   }
   await mkdir(join(dir, 'programs', 'conf'));
   await writeFile(join(dir, 'programs', 'conf', 'defaults.ini'), '');
+  await mkdir(join(dir, 'programs', 'public/app/plugins/datasource/prometheus'), { recursive: true });
   await mkdir(join(dir, 'logs'));
 });
 afterEach(stop);

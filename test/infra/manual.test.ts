@@ -43,6 +43,7 @@ function problemOf(program: Command, line: string): string | undefined {
   let at = 0;
   for (let next: Command | undefined; (next = command.commands.find((each) => each.name() === words[at])); at++) command = next;
   if (/^[a-z][a-z-]*$/.test(words[at] ?? '') && command.registeredArguments.length === 0) return `there is no command ${words[at]}`;
+  if (Reflect.get(command, '_allowUnknownOption')) return undefined;
   const known = [...command.options.flatMap(({ short, long }) => [short, long]), '--help', '--dir', '--json'];
   const options = words.slice(at).filter((word) => /^--[a-z]/.test(word));
   const unknown = options.find((option) => !known.includes(option.replace(/[^a-z0-9-].*$/, '')));

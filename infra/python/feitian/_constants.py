@@ -15,6 +15,11 @@ def table_sql(name: str) -> str:
     return ".".join(name_sql(part) for part in name.split("."))
 
 
+def _has_nanoseconds(value: object) -> bool:
+    """Whether this is a time of pandas that has them."""
+    return any(getattr(value, name, None) for name in ("nanosecond", "nanoseconds"))
+
+
 def constant_sql(value: object) -> str:
     if value is None or type(value).__name__ in ("NAType", "NaTType"):
         return "null"
@@ -28,7 +33,7 @@ def constant_sql(value: object) -> str:
         return f"cast('{float(value)!r}' as double)"
     if isinstance(value, decimal.Decimal):
         return f"({value:f})" if value.is_finite() else constant_sql(float(value))
-    if isinstance(value, (datetime.datetime, datetime.timedelta)) and (getattr(value, "nanosecond", 0) or getattr(value, "nanoseconds", 0)):
+    if isinstance(value, (datetime.datetime, datetime.timedelta)) and _has_nanoseconds(value):
         if not isinstance(value, datetime.datetime) or value.tzinfo:
             raise ValueError(f"SQL would cut off the nanoseconds of {value!r}; round it first")
         return f"timestamp_ns '{value.isoformat(' ')}'"

@@ -1,6 +1,6 @@
 /** Streams the rows of a worksheet that have a value. */
 import { DatasetError } from '../contract.ts';
-import { type NumberStyle, numberText, serialOf } from '../core/cell-text.ts';
+import { type NumberStyle, numberText, serialOf } from './cell-text.ts';
 import { parseBlocks, RichText, unescaped } from './xml.ts';
 import type { ZipEntry } from './zip.ts';
 

@@ -1,8 +1,8 @@
 /** Reads one sheet of an Excel workbook (ECMA-376) as CSV, so that the rules for titles, headers and types are those of any table. */
 import { posix } from 'node:path';
 import { DatasetError } from '../contract.ts';
-import { type NumberStyle, numberStyleOf } from '../core/cell-text.ts';
 import { READING_HINTS } from '../core/reading-hints.ts';
+import { type NumberStyle, numberStyleOf } from './cell-text.ts';
 import { sheetAsCsv } from './sheet-csv.ts';
 import { type SheetContext, sheetRows } from './sheet-rows.ts';
 import { parseXml, RichText } from './xml.ts';

@@ -4,9 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import type { Node } from '../../datasets/client.ts';
-import { isArchiveName } from '../../datasets/core/compression.ts';
-import { webAdvice } from '../../datasets/core/web-path.ts';
+import { isArchiveName, type Node, webAdvice } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import { isOtsName, type OtsName, otsName } from '../core/ots-name.ts';
@@ -167,6 +165,7 @@ const isFirstWithName = ({ name }: NamedFiles, i: number, all: readonly NamedFil
 function unknownFileError(path: string, position: number): SqlError {
   const hint = "Files of the cluster are named 'pangu://<cluster>/<path>', 'oss://<bucket>/<key>' or 'file:///<shared directory>/<path>'.";
   const archive = isArchiveName(path) && `${path} is not in the cluster; copy it there with feitian fs put, and name its path`;
-  const problem = webAdvice(path, 'pangu://<cluster>/') ?? (archive || `there is no table ${path}`);
+  const bucket = /^s3:\/\//i.test(path) && `a query can't name ${path}; a job reads a bucket with "input": { connection, path }`;
+  const problem = webAdvice(path, 'pangu://<cluster>/') ?? (archive || bucket || `there is no table ${path}`);
   return new SqlError('UnknownTable', problem, { details: { position, hint } });
 }

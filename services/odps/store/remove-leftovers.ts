@@ -8,7 +8,7 @@ import { inBatches } from '../../base/in-batches.ts';
 import { HOUR_MS } from '../../base/units.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { HAS_READER, noticeRemovals } from './readers.ts';
-import { recordRowCounts } from './row-counts.ts';
+import { recordRowCounts } from './record-row-counts.ts';
 import { TABLES_DIRECTORY } from './store-files.ts';
 import { declareFormat } from './table-format.ts';
 import { textRowsSql } from './text-list.ts';

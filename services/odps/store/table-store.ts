@@ -35,7 +35,7 @@ export interface Catalogue {
   readAt(name: string, choice: VersionChoice): Promise<StoredTable>;
   /** Lists a table's versions, oldest first. */
   states(id: string): Promise<VersionInfo[]>;
-  /** Of its committed versions. */
+  /** Counts the rows of a table's committed versions. */
   rowCounts(id: string): Promise<RowCount[]>;
   /** Errors: TableExists. */
   create(table: NewTable): Promise<void>;

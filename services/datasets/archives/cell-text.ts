@@ -1,7 +1,7 @@
 /** Turns the number in a workbook's cell into text from which the reader of CSV infers the right type. Its format says what the number means. */
 import { format, getFormatInfo } from 'numfmt';
 import { tryOr } from '../../base/errors.ts';
-import { formatDouble } from './value-kinds.ts';
+import { formatDouble } from '../core/value-kinds.ts';
 
 export type NumberStyle = { kind: 'number' | 'date' | 'datetime' | 'time' | 'duration' } | { kind: 'padded'; pattern: string };
 
