@@ -1,9 +1,11 @@
 /** The runner itself, in a copy of the tree whose only tests are the given ones. */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { processStartTime } from '../../services/base/process.ts';
 import { ROOT } from './paths.ts';
 
 const IMPORTS = Object.entries({
@@ -18,7 +20,7 @@ const IMPORTS = Object.entries({
 function newTree() {
   const root = mkdtempSync(join(tmpdir(), 'feitian-test-runner-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  for (const path of ['package.json', 'test/runner', 'test/helpers'])
+  for (const path of ['package.json', 'services/base', 'test/runner', 'test/helpers'])
     cpSync(join(ROOT, path), join(root, path), { recursive: true, filter: (file) => !file.endsWith('.test.ts') });
   symlinkSync(join(ROOT, 'node_modules'), join(root, 'node_modules'));
   return {
@@ -92,6 +94,38 @@ test('named suites run, and the summary names the others', () => {
   expect(stdout).toMatch(/^Not run.*\n {2}backup, install\n/m);
   expect({ status, last }).toEqual({ status: 0, last: '2 passed, 0 failed' });
   expect(runner(['suite', 'guests', 'gests'])).toMatchObject({ status: 2, stderr: expect.stringContaining('no suite "gests"') });
+});
+
+test('an interrupt ends detached processes and their children, and the run can be continued', async () => {
+  const { root, write, runner } = newTree();
+  const orphan = 'env -i sleep 999 & echo $$ $! > pids; wait';
+  write(
+    'test/a.test.ts',
+    `${IMPORTS} test('a', () => { for (const end = Date.now() + 300; Date.now() < end; ); writeFileSync('a', 'a', { flag: 'a' }); });`,
+  );
+  write('test/b.test.ts', `${IMPORTS} test('b', () => expect(existsSync('pids')).toBe(true));`);
+  write(
+    'test/cluster/scale/c.test.ts',
+    `import { execSync } from 'node:child_process'; import { existsSync } from 'node:fs'; import { test } from 'vitest';
+    test('c', () => existsSync('pids') || new Promise(() => execSync(${JSON.stringify(`sh -c '${orphan}' &`)}, { stdio: 'ignore' })));`,
+  );
+  const child = spawn(process.execPath, ['--import', 'tsx', 'test/runner/main.ts', 'all'], { cwd: root, env: { PATH: process.env.PATH } });
+  const pids = () => readFileSync(join(root, 'pids'), 'utf8').trim().split(' ').map(Number);
+  await expect.poll(pids).toHaveLength(2);
+  child.kill('SIGINT');
+  expect(await once(child, 'exit')).toEqual([130, null]);
+  await expect.poll(() => Promise.all(pids().map((pid) => processStartTime(pid)))).toEqual([undefined, undefined]);
+
+  const results = readFileSync(join(root, 'test-results.jsonl'), 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  expect(results.map(({ file, failed }) => `${file} ${failed}`).sort()).toEqual(['test/a.test.ts 0', 'test/b.test.ts 1']);
+  expect(results.find(({ failed }) => failed === 0).cpuSeconds).toBeGreaterThan(0);
+  expect(runner(['all', '--continue'])).toMatchObject({ status: 0, last: '3 passed, 0 failed' });
+  expect(readFileSync(join(root, 'a'), 'utf8')).toBe('a');
+  runner(['all']);
+  expect(readFileSync(join(root, 'a'), 'utf8')).toBe('aa');
 });
 
 test('the changes since a commit include untracked files, and both names of a moved one', () => {

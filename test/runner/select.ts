@@ -12,7 +12,8 @@ export const USAGE: string = `usage: npm test -- [PATH…]                     t
        npm run test:suite -- NAME…             suites
        npm run test:changed -- BASE            the suites that the changes since a commit concern
        npm run test:all -- [PATH…]             all suites
-  --list only names the suites. Vitest's options apply too.
+  --list only names the suites. --continue leaves out the files that have passed since the last whole test:all began.
+  Vitest's options apply too.
   suites: ${SUITES.join(', ')}`;
 
 export interface Selection {

@@ -8,6 +8,8 @@ import { SUITES, suiteOf } from './suites.ts';
 export interface FileResult {
   file: string;
   seconds: number;
+  /** Its share of the computer's CPU time. */
+  cpuSeconds: number;
   passed: number;
   failed: number;
   skipped: number;
@@ -43,7 +45,9 @@ export function summarize({ command, all, seed, first, retried, isCi, isFiltered
   const lines = [
     ...section(
       'Slowest files:',
-      slowest.map(({ file, seconds }) => `${seconds.toFixed(0).padStart(4)} s  ${file}`),
+      slowest.map(
+        ({ file, seconds, cpuSeconds }) => `${seconds.toFixed(0).padStart(4)} s ${cpuSeconds.toFixed(0).padStart(4)} s CPU  ${file}`,
+      ),
     ),
     ...section(
       'Not tested, for lack of:',

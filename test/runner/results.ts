@@ -1,0 +1,28 @@
+/** The record of test files that have run, with one line of JSON for each. `--continue` reads it. */
+import { appendFileSync, readFileSync, rmSync } from 'node:fs';
+import { tryOr } from '../../services/base/errors.ts';
+import { RESULTS_FILE } from './paths.ts';
+import type { FileResult } from './summary.ts';
+
+export interface RecordedResult extends FileResult {
+  endedAt: string;
+  seed: string;
+  /** Only some of its tests have run, or only some rounds. */
+  isPartial: boolean;
+}
+
+export const clearResults = (): void => rmSync(RESULTS_FILE, { force: true });
+
+/** Each line begins with the line break, so one that a crash has cut off spoils no other. */
+export const recordResult = (result: RecordedResult): void => appendFileSync(RESULTS_FILE, `\n${JSON.stringify(result)}`);
+
+/** The latest result of each of these files that has passed whole, and has not failed since. */
+export function passedOf(files: readonly string[]): RecordedResult[] {
+  const passed = new Map<string, RecordedResult>();
+  for (const line of tryOr(() => readFileSync(RESULTS_FILE, 'utf8'), '').split('\n')) {
+    const result: RecordedResult | undefined = tryOr(() => JSON.parse(line), undefined);
+    if (result?.failed) passed.delete(result.file);
+    else if (result && !result.isPartial) passed.set(result.file, result);
+  }
+  return files.flatMap((file) => passed.get(file) ?? []);
+}
