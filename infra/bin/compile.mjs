@@ -15,7 +15,7 @@ import { createHash } from 'node:crypto';
 import { accessSync, constants, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { homedir } from 'node:os';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -43,6 +43,8 @@ const NOT_COMPILED = [
 ];
 /** Lists the installed files that a build refers to, start.cjs first. The code has no absolute paths, so a copy of the installation can run it. */
 const PATHS_FILE = 'paths.json';
+/** The directory in which a host's copy of Feitian brings what is compiled. */
+const PREBUILT = '.prebuilt';
 /** Keep old builds this long, because a running process starts containers and snapshots from its own build. */
 const KEEP_MS = 7 * 24 * 3600 * 1000;
 /** V8's code cache is the largest part of a build and is recreated when missing, so it is deleted sooner. */
@@ -65,17 +67,24 @@ export async function compiledTestProgram(source) {
 }
 
 /**
- * Gives an identical copy of this installation at `root` this installation's build, which takes a tenth of the time of compiling. `moves` maps each
- * directory to its copy, inner directories first.
+ * Stores this installation's build in an identical copy at `root`. Wherever that copy is moved or sent, it starts from this build, which takes a tenth
+ * of the time of compiling. `moves` maps each directory to its copy, inner directories first.
  */
-export async function copyBuild(root, moves) {
-  const target = join(root, 'node_modules', '.cache', 'feitian', fingerprint(SOURCES, PROGRAMS, join(root, '/')));
-  if (isReadable(target)) return;
-  const build = await buildDirectory(SOURCES, PROGRAMS);
-  const move = (path) => {
+export async function exportBuild(root, moves) {
+  copyBuild(await buildDirectory(SOURCES, PROGRAMS), prebuiltOf(SOURCES, PROGRAMS, root), (path) => {
     const from = [...moves.keys()].find((directory) => path.startsWith(`${directory}/`));
-    return from ? moves.get(from) + path.slice(from.length) : path;
-  };
+    return from ? relative(root, moves.get(from) + path.slice(from.length)) : path;
+  });
+}
+
+/** Named by the contents of the sources, which unlike their times are the same on all hosts. */
+function prebuiltOf(sources, programs, root) {
+  const hash = createHash('sha256').update(JSON.stringify(programs));
+  for (const path of sourceFiles(sources, root)) hash.update(`${relative(root, path)}\0`).update(readFileSync(path));
+  return join(root, PREBUILT, `programs-${hash.digest('hex').slice(0, 20)}`);
+}
+
+function copyBuild(build, target, move) {
   const temporary = `${target}.${process.pid}`;
   mkdirSync(temporary, { recursive: true });
   for (const name of readdirSync(build).filter((name) => !name.includes('.v8'))) {
@@ -83,7 +92,17 @@ export async function copyBuild(root, moves) {
     const listsPaths = name === PATHS_FILE || name.endsWith('.sources');
     writeFileSync(join(temporary, name), listsPaths ? JSON.stringify(JSON.parse(bytes).map(move)) : bytes, { flush: true });
   }
-  renameSync(temporary, target);
+  try {
+    renameSync(temporary, target);
+  } catch (error) {
+    discard(temporary, error);
+  }
+}
+
+/** Throws `error`, unless it means that another process has finished the same build first. */
+function discard(temporary, error) {
+  rmSync(temporary, { recursive: true, force: true });
+  if (!['EEXIST', 'ENOTEMPTY'].includes(error.code)) throw error;
 }
 
 /** Cache of build directories, by set of programs. A process checks the sources only once, so later changes apply to the next process. */
@@ -104,7 +123,9 @@ async function findOrBuild(sources, programs) {
   try {
     const cache = CACHES.find(isWritable);
     if (!cache) throw new Error(`no directory for compiled programs is writable: ${CACHES.join(', ')}`);
-    await build(join(cache, name), programs);
+    const prebuilt = isReadable(join(ROOT, PREBUILT)) && prebuiltOf(sources, programs, ROOT);
+    if (prebuilt && isReadable(prebuilt)) copyBuild(prebuilt, join(cache, name), (path) => resolve(ROOT, path));
+    else await build(join(cache, name), programs);
     removeOldBuilds(cache);
     return join(cache, name);
   } finally {
@@ -141,26 +162,32 @@ function isWritable(directory) {
 }
 
 /** Hash of the names, sizes and times of all sources and of npm's list of installed packages. */
-function fingerprint(sources, programs, root = ROOT) {
-  const hash = createHash('sha256').update(root).update(process.version).update(JSON.stringify(programs));
-  const walk = (folder) => {
-    for (const entry of readdirSync(folder, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1))) {
-      const path = `${folder}/${entry.name}`; // `join` would take as long as `stat`
-      if (entry.isDirectory()) walk(path);
-      else if (/\.(m?ts|mjs)$/.test(entry.name)) {
-        const { size, mtimeMs } = statSync(path);
-        hash.update(`${path} ${size} ${mtimeMs}\n`);
-      }
-    }
-  };
-  for (const folder of sources) if (statSync(join(root, folder), { throwIfNoEntry: false })) walk(join(root, folder));
+function fingerprint(sources, programs) {
+  const hash = createHash('sha256').update(ROOT).update(process.version).update(JSON.stringify(programs));
+  for (const path of sourceFiles(sources, ROOT)) {
+    const { size, mtimeMs } = statSync(path);
+    hash.update(`${path} ${size} ${mtimeMs}\n`);
+  }
   // npm's list of installed packages: below node_modules in a clone, or one directory above an installed package.
   for (const directory of ['node_modules', '..']) {
-    const packages = statSync(join(root, directory, '.package-lock.json'), { throwIfNoEntry: false });
+    const packages = statSync(join(ROOT, directory, '.package-lock.json'), { throwIfNoEntry: false });
     hash.update(`${packages?.size} ${packages?.mtimeMs}\n`);
   }
   hash.update(readFileSync(fileURLToPath(import.meta.url)));
   return hash.digest('hex').slice(0, 20);
+}
+
+function sourceFiles(sources, root) {
+  const files = [];
+  const walk = (folder) => {
+    for (const entry of readdirSync(folder, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1))) {
+      const path = `${folder}/${entry.name}`; // `join` would take as long as `stat`
+      if (entry.isDirectory()) walk(path);
+      else if (/\.(m?ts|mjs)$/.test(entry.name)) files.push(path);
+    }
+  };
+  for (const folder of sources) if (statSync(join(root, folder), { throwIfNoEntry: false })) walk(join(root, folder));
+  return files;
 }
 
 function ownCaches() {
@@ -206,9 +233,7 @@ async function build(directory, programs) {
     }
     renameSync(temporary, directory);
   } catch (error) {
-    rmSync(temporary, { recursive: true, force: true });
-    // These codes mean that another process has finished the same build first.
-    if (!['EEXIST', 'ENOTEMPTY'].includes(error.code)) throw error;
+    discard(temporary, error);
   }
 }
 

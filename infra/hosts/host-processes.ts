@@ -29,7 +29,8 @@ export class HostProcesses {
       for (const each of this.supervisor.started()) raisePriority(each);
       onChange();
     });
-    this.#settings = JSON.stringify(variables);
+    // The version of Temporal concerns only its own process, and is in that one's revision.
+    this.#settings = JSON.stringify({ ...variables, FEITIAN_TEMPORAL_VERSION: undefined });
     this.#log = log;
     this.#onChange = onChange;
   }
@@ -101,15 +102,15 @@ export class HostProcesses {
       this.#failedReplacements.delete(spec.role);
     } catch (error) {
       this.#failedReplacements.set(spec.role, (this.#failedReplacements.get(spec.role) ?? 0) + 1);
-      throw error;
+      throw new Error(`the replacement of ${spec.role} has failed (${messageOf(error)}); see ${spec.log}`, { cause: error });
     } finally {
       this.#onChange();
     }
   }
 
-  #revisionOf({ args, build }: ProcessSpec): string {
+  #revisionOf({ args, build, revision }: ProcessSpec): string {
     return createHash('sha256')
-      .update(JSON.stringify([args, build, this.#settings]))
+      .update(JSON.stringify([revision ?? args, build, this.#settings]))
       .digest('hex');
   }
 }

@@ -9,6 +9,7 @@ import { anyRoleNeeds, certificatesEnv, commonSpec, SQL_THREADS, usesDatabase } 
 import type { ProcessSpec } from '../supervisor/process-run.ts';
 import { STOP_TIERS } from '../supervisor/process-run.ts';
 import { temporalClientEnv, temporalEnv } from '../temporal-server/on-host.ts';
+import { engineRevision } from './engine-revision.ts';
 import { assignVariables } from './environment.ts';
 import { CLOSED_TO_PROGRAMS } from './firewall.ts';
 import { securityOf } from './keys/host-keys.ts';
@@ -49,6 +50,7 @@ export function specOf(host: Host, planned: HostProcess, env: Environment): Proc
     stopTier: STOP_TIERS.work + PROCESSES.length - PROCESSES.indexOf(planned),
     // A new standby is ready when it has copied the whole database.
     ...(name === 'postgres' && { readyMsMax: 86_400_000 }),
+    revision: engineRevision(name, host),
     log: layout.logOf(name),
     env: {
       ...assignVariables({ ...env }, host.variables),

@@ -21,6 +21,7 @@ import { sendSignal } from '../../services/base/process.ts';
 import { syncDirectory } from '../../services/base/replace-file.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import type { ClusterLayout } from '../directory/layout.ts';
+import { exportWorkflows } from '../temporal/workflow-bundle.ts';
 import { filesBelow, type Installation, pathInCopy, readInstallation } from './upgrade/installation.ts';
 
 type Layout = Pick<ClusterLayout, 'dir'>;
@@ -33,8 +34,11 @@ export const copyOf = (layout: Layout, id: string): string => join(versionsOf(la
 export const programOf = (layout: Layout, id: string): string => join(copyOf(layout, id), 'feitian/infra/bin/feitian.mjs');
 export const idOfProgram = (program: string): string => basename(resolve(program, '../../../..'));
 
-/** Copies the running Feitian, unless the host has it already. @returns the entry point of the copy */
-export async function installProgram(layout: Layout, root = ROOT): Promise<string> {
+/**
+ * Copies the running Feitian, unless the host has it already. The copy has its compiled programs, so a host that gets it compiles nothing.
+ * `withWorkflows` adds their bundle, which only control hosts need. @returns the entry point of the copy
+ */
+export async function installProgram(layout: Layout, { root = ROOT, withWorkflows = false } = {}): Promise<string> {
   const installation = readInstallation(root);
   const copy = copyOf(layout, installation.id);
   await removeInterruptedCopies(layout);
@@ -43,11 +47,12 @@ export async function installProgram(layout: Layout, root = ROOT): Promise<strin
     try {
       await rm(staging, { recursive: true, force: true });
       copyFiles(installation, staging);
+      await exportBuild(root, installation, staging);
+      if (withWorkflows) await exportWorkflows(join(staging, 'feitian'));
       await publishCopy(staging, copy);
     } finally {
       await rm(staging, { recursive: true, force: true });
     }
-    await copyBuild(root, installation, copy);
   }
   return programOf(layout, installation.id);
 }
@@ -98,10 +103,10 @@ function tryLink(file: string, { uid, mode }: Stats, target: string): boolean {
 }
 
 /** Runs in a process of its own, because compile.mjs cannot be part of a build. If it fails, the copy compiles itself at its first start. */
-async function copyBuild(root: string, { moves }: Installation, copy: string): Promise<void> {
+async function exportBuild(root: string, { moves }: Installation, copy: string): Promise<void> {
   const script = `process.umask(0o022);
     const [compiler, root, moves] = process.argv.slice(1);
-    import(compiler).then(({ copyBuild }) => copyBuild(root, new Map(JSON.parse(moves))));`;
+    import(compiler).then(({ exportBuild }) => exportBuild(root, new Map(JSON.parse(moves))));`;
   const absolute = JSON.stringify([...moves].map(([from, to]) => [from, join(copy, to)]));
   const args = ['-e', script, join(root, 'infra/bin/compile.mjs'), join(copy, 'feitian'), absolute];
   await runProgram(process.execPath, args, { timeoutMs: STEP_MS_MAX }).catch(() => {});

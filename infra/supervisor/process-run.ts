@@ -32,6 +32,8 @@ export interface ProcessSpec {
   startsBeside?: boolean;
   /** The Feitian build that the process runs, or that generated its configuration. Absent for Postgres and Temporal. */
   build?: string;
+  /** On a host: the process is replaced when this changes, and not when its arguments do. */
+  revision?: string | undefined;
 }
 
 /** The name of a process within its cluster: its role, plus its node or instance if the role has several. */

@@ -37,6 +37,8 @@ export class SupervisedProcess {
   #next: Promise<ProcessRun> | undefined;
   /** The run that was last told to stop. */
   #stoppingRun: ProcessRun | undefined;
+  /** The run that `replace` or `restart` last told to stop. Its end is no failure. */
+  #replacedRun: ProcessRun | undefined;
   #wakeUp = new AbortController();
   #supervision: Promise<void> | undefined;
 
@@ -74,6 +76,7 @@ export class SupervisedProcess {
     // Don't signal a run that is already stopping: a second signal would make it exit at once.
     if (run !== this.#stoppingRun) run?.signal(before.restartSignal ?? before.stopSignal);
     this.#stoppingRun = run;
+    this.#replacedRun = run;
     const killTimer = setTimeout(() => run?.signal('SIGKILL'), graceMs + (before.programsMsMax ?? 0));
     await this.until(() => this.run !== run || this.state === 'stopped');
     clearTimeout(killTimer);
@@ -94,6 +97,7 @@ export class SupervisedProcess {
   /** Stops the process cleanly and restarts it. Resolves when it is ready. */
   async restart(): Promise<void> {
     const run = this.run;
+    this.#replacedRun = run;
     run?.signal(this.spec.restartSignal ?? this.spec.stopSignal);
     await this.until(() => (this.state === 'ready' && this.run !== run) || this.state === 'stopped');
   }
@@ -154,7 +158,8 @@ export class SupervisedProcess {
       if (this.#wants('down')) return;
       const upMs = this.readyAtMs === undefined ? 0 : performance.now() - this.readyAtMs;
       this.readyAtMs = undefined;
-      this.#log.warn({ pid: run.pid, how, upMs }, 'process.ended');
+      if (run === this.#replacedRun) this.#log.info({ pid: run.pid, upMs }, 'process.replaced');
+      else this.#log.warn({ pid: run.pid, how, upMs }, 'process.ended');
 
       if (this.#wants('up') && !this.#next) {
         const next = restartBackoff(failures, upMs, systemRandom);

@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { WorkflowBundleOption } from '@temporalio/worker';
 import type { Configuration } from 'webpack';
 import { assertInvariant } from '../../services/base/assert.ts';
-import type { Logger } from '../../services/base/log.ts';
+import { type Logger, silentLogger } from '../../services/base/log.ts';
 import { cacheDirectory } from '../setup/cache-directory.ts';
 import { withWorkerSdk } from './worker-sdk.ts';
 
@@ -62,6 +62,14 @@ function adaptWebpackConfig(config: Configuration): Configuration {
   return withWorkerSdk(config);
 }
 
+/** Stores the bundle in an identical copy of Feitian at `root`, which then needs no webpack on any host. */
+export async function exportWorkflows(root: string): Promise<void> {
+  const path = prebuiltPath(root, sourcesHash());
+  await mkdir(dirname(path), { recursive: true });
+  await writeFile(path, (await workflowBundle(silentLogger)).code);
+  await Promise.all([chmod(dirname(path), 0o755), chmod(path, 0o644)]);
+}
+
 export async function areWorkflowsCompiled(): Promise<boolean> {
   return existsSync(await cachePath());
 }
@@ -72,8 +80,11 @@ export const withPagesUrl = ({ code }: { code: string }, url: string | undefined
 });
 
 async function cachePath(): Promise<string> {
-  return join(await cacheDirectory(), 'workflows', `${sourcesHash()}.js`);
+  const hash = sourcesHash();
+  return existsSync(prebuiltPath(ROOT, hash)) ? prebuiltPath(ROOT, hash) : join(await cacheDirectory(), 'workflows', `${hash}.js`);
 }
+
+const prebuiltPath = (root: string, hash: string): string => join(root, '.prebuilt', `workflows-${hash}.js`);
 
 /** Reads a thousand small files synchronously, which takes a fifth of the CPU time of asynchronous reads. Each start of a cluster does it twice. */
 function sourcesHash(): string {

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
-import { compiledTestProgram, copyBuild } from '../../infra/bin/compile.mjs';
+import { compiledTestProgram, exportBuild } from '../../infra/bin/compile.mjs';
 
 /** @returns what it printed and said at its end. */
 const run = (...args: string[]) =>
@@ -51,15 +51,21 @@ it('a frequent command gets its own code cache from its first success', async ()
   }
 });
 
-it('a copy of the build reads the files of the copied installation', async () => {
+it('a copy with an exported build compiles nothing wherever it is moved, and reads its own files', async () => {
   const root = resolve(fileURLToPath(new URL('../..', import.meta.url)));
-  const copy = mkdtempSync(join(tmpdir(), 'feitian copy #é-'));
-  onTestFinished(() => rmSync(copy, { recursive: true }));
-  cpSync(join(root, 'infra/bin'), join(copy, 'infra/bin'), { recursive: true });
-  writeFileSync(join(copy, 'package.json'), '{ "version": "7.8.9" }');
-  await copyBuild(copy, new Map([[root, copy]]));
+  const place = mkdtempSync(join(tmpdir(), 'feitian copy #é-'));
+  onTestFinished(() => rmSync(place, { recursive: true }));
+  const [staging, copy] = [join(place, 'staging'), join(place, 'copy')];
+  cpSync(join(root, 'infra/bin'), join(staging, 'infra/bin'), { recursive: true });
+  writeFileSync(join(staging, 'package.json'), '{ "version": "7.8.9" }');
+  await exportBuild(staging, new Map([[root, staging]]));
+  renameSync(staging, copy);
+  // The copy has neither the sources nor a compiler.
+  expect((await run(join(copy, 'infra/bin/feitian.mjs'), '--version')).stdout).toContain('7.8.9');
   const cache = join(copy, 'node_modules/.cache/feitian');
   const build = join(cache, readdirSync(cache)[0]!);
   expect(readdirSync(build).filter((name) => readFileSync(join(build, name)).includes(`${root}/infra/`))).toEqual([]);
-  expect((await run(join(build, 'main.js'), '--version')).stdout).toContain('7.8.9');
+
+  writeFileSync(join(copy, 'infra/edited.ts'), '');
+  expect((await run(join(copy, 'infra/bin/feitian.mjs'), '--version')).stderr).toContain('the packages are not installed');
 });

@@ -1,13 +1,13 @@
 /** Copies a release from one host to another. Every file is checked against its SHA-256, and those that the host already has are linked. */
 
 import { createHash } from 'node:crypto';
-import { createReadStream, existsSync, linkSync, lstatSync, readFileSync } from 'node:fs';
+import { createReadStream, existsSync, linkSync } from 'node:fs';
 import { chmod, mkdir, open, readlink, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
 import { inParallelUntilFailure } from '../../../services/base/in-parallel.ts';
 import { publishCopy } from '../programs.ts';
+import { FileHashes } from './file-hashes.ts';
 import { filesBelow } from './installation.ts';
 
 const PIECE_BYTES = 1_048_576;
@@ -26,12 +26,14 @@ export type ReadPiece = (at: { file?: number | undefined; offset: number }) => P
 
 export async function openCopy(copy: string): Promise<ReadPiece> {
   const manifest: Manifest = { files: [], links: [] };
+  const hashes = new FileHashes(copy);
   await inParallelUntilFailure(filesBelow(copy), FILES_AT_ONCE, async (file) => {
     const path = file.slice(copy.length + 1);
-    const contents = await contentsOf(file);
+    const contents = await hashes.of(path);
     if (contents) manifest.files.push({ path, ...contents });
     else manifest.links.push({ path, target: await readlink(file) });
   });
+  await hashes.save();
   // The indexes must stay the same if the agent restarts during a transfer.
   for (const list of [manifest.files, manifest.links]) list.sort((a, b) => (a.path < b.path ? -1 : 1));
   const text = Buffer.from(JSON.stringify(manifest));
@@ -53,15 +55,18 @@ export async function fetchCopy(read: ReadPiece, copy: string, similar: string):
   const { files, links } = manifestSchema.parse(JSON.parse(Buffer.concat(pieces).toString()));
   const staging = `${copy}.partial`;
   await rm(staging, { recursive: true, force: true });
+  const [present, arrived] = [new FileHashes(similar), new FileHashes(staging)];
   try {
     for (const directory of new Set([...files, ...links].map(({ path }) => dirname(join(staging, path)))))
       await makePublicDirectory(directory);
     await inParallelUntilFailure([...files.entries()], FILES_AT_ONCE, async ([index, entry]) => {
       const [own, target] = [join(similar, entry.path), join(staging, entry.path)];
-      const contents = await contentsOf(own).catch(() => undefined);
+      const contents = await present.of(entry.path).catch(() => undefined);
       if (contents?.sha256 === entry.sha256 && contents.isProgram === entry.isProgram) linkSync(own, target);
       else await download(piecesOf(read, index), entry, target);
+      arrived.add(entry.path, entry.sha256);
     });
+    await Promise.all([present.save(), arrived.save()]);
     // Links come last, so that no file is written through one.
     for (const { path, target } of links) await symlink(target, join(staging, path));
     await publishCopy(staging, copy);
@@ -92,16 +97,6 @@ async function* piecesOf(read: ReadPiece, file?: number): AsyncGenerator<Buffer>
     if (body.isLast) return;
     offset += attachment.length;
   }
-}
-
-/** Undefined for a symbolic link. Small files are read synchronously, which takes a fraction of the CPU time. */
-async function contentsOf(file: string): Promise<Omit<Entry, 'path'> | undefined> {
-  await nextTurn();
-  const stats = lstatSync(file);
-  if (!stats.isFile()) return undefined;
-  const hash = createHash('sha256');
-  for await (const piece of stats.size > PIECE_BYTES ? createReadStream(file) : [readFileSync(file)]) hash.update(piece);
-  return { sha256: hash.digest('hex'), isProgram: (stats.mode & 0o100) !== 0 };
 }
 
 /** Sandboxed programs must be able to enter it, whatever the agent's umask. */

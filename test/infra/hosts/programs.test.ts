@@ -23,7 +23,7 @@ describe.skipIf(lacksLinux())("a host's copies of Feitian", () => {
   });
 
   const run = (...command: string[]): string => execFileSync(command[0]!, command.slice(1), { encoding: 'utf8' }).trim();
-  const closedFiles = (): string => run('find', versionsOf({ dir }), '!', '-perm', '-o=r');
+  const closedFiles = (): string => run('find', versionsOf({ dir }), '!', '-perm', '-o=r', '!', '-path', '*/.cache*');
 
   /** Replaces the installed package as npm does, and copies it. One dependency lies inside the package, and one beside it. */
   async function install(version: string): Promise<string> {
@@ -44,7 +44,7 @@ describe.skipIf(lacksLinux())("a host's copies of Feitian", () => {
       await writeFile(join(modules, path), contents);
     }
     await symlink('index.js', join(modules, 'outer/link'));
-    return await installProgram({ dir }, join(modules, 'feitian'));
+    return await installProgram({ dir }, { root: join(modules, 'feitian') });
   }
   const copyOfProgram = (program: string): string => copyOf({ dir }, idOfProgram(program));
 
@@ -53,7 +53,7 @@ describe.skipIf(lacksLinux())("a host's copies of Feitian", () => {
     expect(programs.map((program) => run(process.execPath, program))).toEqual(['1.0.0', '2.0.0', '3.0.0']);
     expect(closedFiles()).toBe('');
     expect(await readdir(join(copyOfProgram(programs[0]!), 'node_modules'))).toEqual(['outer']);
-    expect(await installProgram({ dir }, join(copyOfProgram(programs[0]!), 'feitian'))).toBe(programs[0]);
+    expect(await installProgram({ dir }, { root: join(copyOfProgram(programs[0]!), 'feitian') })).toBe(programs[0]);
 
     const user = spawn(process.execPath, [programs[0]!]);
     onTestFinished(() => void user.kill());
@@ -76,8 +76,21 @@ describe.skipIf(lacksLinux())("a host's copies of Feitian", () => {
     expect(await readdir(versionsOf({ dir }))).toHaveLength(2);
 
     await fetchCopy(read, copy, old);
-    expect(run('diff', '-r', '--no-dereference', source, copy)).toBe('');
+    expect(run('diff', '-r', '--no-dereference', '--exclude=.cache', source, copy)).toBe('');
     expect(closedFiles()).toBe('');
     expect((await stat(join(copy, 'feitian/infra/bin/feitian.mjs'))).nlink).toBe(2);
+  });
+
+  it('are hashed once, and again where a file has changed', async () => {
+    const [old, source] = [copyOfProgram(await install('1.0.0')), copyOfProgram(await install('2.0.0'))];
+    const [read, fetched, next] = [await openCopy(source), copyOf({ dir }, 'fetched'), copyOf({ dir }, 'next')];
+    const [large, entry] = ['feitian/infra/large', 'feitian/infra/bin/feitian.mjs'];
+    await fetchCopy(read, fetched, old);
+    // Only a host that reads this file again can tell.
+    const overwrite = 'touch -r "$1" "$1.time"; printf xxxx | dd of="$1" conv=notrunc status=none; touch -r "$1.time" "$1"';
+    run('sh', '-ec', overwrite, 'sh', join(fetched, large));
+    await writeFile(join(fetched, entry), 'edited');
+    await fetchCopy(read, next, fetched);
+    expect([(await stat(join(next, large))).nlink, (await stat(join(next, entry))).nlink]).toEqual([2, 1]);
   });
 });
