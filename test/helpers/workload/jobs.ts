@@ -22,6 +22,7 @@ const sumOf = (id: number): number => ITEMS.map((item) => item * 1000 + id).redu
 export async function jobsLoad(clients: Clients): Promise<Load> {
   const jobs: Promise<void>[] = [];
   let probes = 0;
+  let verified = 0;
   await clients.s3(clients.present[0]!).createBucket({ Bucket });
 
   async function run(id: number): Promise<void> {
@@ -48,13 +49,14 @@ export async function jobsLoad(clients: Clients): Promise<Load> {
       const result = await clients.execute('fuxiJob', `probe-${++probes}`, PROBE);
       if (result instanceof Error) assert.fail(`a new job has failed: ${result.cause}`);
     },
-    async verify(host) {
+    async verify(host, scope) {
       const { length } = await Promise.all(jobs);
       const s3 = clients.s3(host);
-      for (let id = 0; id < length; id++) {
+      for (let id = scope === 'all' ? 0 : verified; id < length; id++) {
         const output = String(await readObject(s3, Bucket, `${id}/part-00000`));
         assert.deepEqual({ id, output }, { id, output: `${sumOf(id)}\n` });
       }
+      verified = length;
       return length;
     },
   };

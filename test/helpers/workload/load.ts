@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import type { TestHost } from '../test-host.ts';
 
+/** With `new`, an object is not read again once it has been verified. */
+export type Scope = 'all' | 'new';
+
 /** One kind of work that users do while hosts fail. */
 export interface Load {
   name: string;
@@ -15,7 +18,7 @@ export interface Load {
   /** What counts as an answer after a fault, if a step takes long even without one. @default step */
   probe?(): Promise<void>;
   /** Compares what the cluster has with all that it has acknowledged. Rejects like `step`. @returns the number of items */
-  verify(host: TestHost): Promise<number>;
+  verify(host: TestHost, scope: Scope): Promise<number>;
 }
 
 /** The model of a store of numbers. A write without an answer may or may not have happened. */

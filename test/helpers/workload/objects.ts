@@ -22,6 +22,7 @@ async function list(client: S3): Promise<number[]> {
 
 export async function objectsLoad(clients: Clients): Promise<Load> {
   const ledger = new Ledger();
+  const verified = new Set<number>();
   await clients.s3(clients.present[0]!).createBucket({ Bucket });
   return {
     name: 'S3',
@@ -31,10 +32,13 @@ export async function objectsLoad(clients: Clients): Promise<Load> {
       const s3 = clients.s3(host);
       await compare(s3, await ledger.write((id) => s3.putObject({ Bucket, Key: `${id}`, Body: bytesOf(id) })));
     },
-    async verify(host) {
+    async verify(host, scope) {
       const s3 = clients.s3(host);
       const ids = await ledger.check(() => list(s3));
-      for (const id of ids) await compare(s3, id);
+      for (const id of ids.filter((id) => scope === 'all' || !verified.has(id))) {
+        await compare(s3, id);
+        verified.add(id);
+      }
       return ids.length;
     },
   };

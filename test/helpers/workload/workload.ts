@@ -5,7 +5,7 @@ import type { TestHost } from '../test-host.ts';
 import { appLoads } from './app.ts';
 import { Clients, RETRY_MS } from './clients.ts';
 import { jobsLoad } from './jobs.ts';
-import type { Load } from './load.ts';
+import type { Load, Scope } from './load.ts';
 import { objectsLoad } from './objects.ts';
 import { scheduleLoad } from './schedule.ts';
 import { sqlLoad } from './sql.ts';
@@ -30,7 +30,7 @@ export class Workload {
   static async start(hosts: readonly TestHost[]): Promise<Workload> {
     const clients = await Clients.create(hosts);
     const loads = [await objectsLoad(clients), await sqlLoad(clients), await jobsLoad(clients), ...(await appLoads(clients))];
-    return new Workload(clients, [...loads, await scheduleLoad(clients)]);
+    return new Workload(clients, [...loads, scheduleLoad(clients)]);
   }
 
   /** Names the hosts that are up. */
@@ -52,11 +52,11 @@ export class Workload {
   }
 
   /** @returns how many items of each load were found as they were acknowledged */
-  verify(): Promise<Figures> {
+  verify(scope: Scope = 'all'): Promise<Figures> {
     const host = this.#clients.present[0]!;
     // The longer the loads have run, the more there is to read.
     const limitMs = GIVE_UP_MS + (performance.now() - this.#startedMs) / 4;
-    return this.#forEachLoad(limitMs, (load) => this.#insist(load, host, () => load.verify(host)));
+    return this.#forEachLoad(limitMs, (load) => this.#insist(load, host, () => load.verify(host, scope)));
   }
 
   stop(): Promise<void> {
