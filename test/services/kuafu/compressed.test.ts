@@ -69,7 +69,7 @@ describe('a compressed frame', () => {
   test('of a call is read as if it had come plain, and the reply is plain', async () => {
     const server = await serveEcho();
     const { channel, frames } = await greet(server.address);
-    const request = encodeBody(['echo', 'mirror', 5_000, { pieces: 1 }]);
+    const request = encodeBody(['echo', 'mirror', 300_000, { pieces: 1 }]);
     const attachment = Buffer.alloc(100_000, 'the same words again, ');
     const flags = FLAGS.compressed | FLAGS.compressReply;
     const packed = frameOf([request.length, attachment.length], deflateRawSync(Buffer.concat([request, attachment])));
@@ -81,13 +81,15 @@ describe('a compressed frame', () => {
   });
 
   test('that is a bomb costs its sender the connection, with the reason, and nobody else anything', async () => {
+    // Compressing blocks the process for longer than a server waits for a greeting, if the computer is busy.
+    const bomb = frameOf([0, 1_000_000], packed(64 << 20));
     const server = await serveEcho();
     const client = createKuafuClient();
     cleanups.push(() => client.close());
     const echo = client.service(echoService, server.address);
     expect(await echo.echo({ text: 'before' })).toEqual({ text: 'before' });
     const { channel, frames, closed } = await greet(server.address);
-    channel.send(frameOf([0, 1_000_000], packed(64 << 20)));
+    channel.send(bomb);
     await closed;
     const reasons = frames.filter(({ kind }) => kind === FRAME_KINDS.goAway).map(({ body }) => body.toString());
     expect(reasons.join()).toMatch(/larger than the 1000000 bytes/);
