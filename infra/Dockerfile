@@ -1,8 +1,8 @@
 # One image for all roles. The command chooses them: `run <role> [<role>…]`. Settings come from the environment (see infra/cli/cluster/role-configs.ts).
-FROM node:20-slim
+FROM node:24-slim
 
-# CA certificates, needed for a Temporal server with TLS.
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
+# CA certificates are needed for a Temporal server with TLS, and Python for the functions of jobs.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates python3 python3-pip && rm -rf /var/lib/apt/lists/*
 
 WORKDIR /feitian
 COPY package.json package-lock.json ./

@@ -33,17 +33,14 @@ console.log(await worker.runUntil(new Client({ connection }).workflow.execute('a
 await connection.close();
 `;
 
-/** An empty project outside the checkout, for the tests of one file. */
-export function useProject() {
+/** An empty project outside the checkout, for the tests of one file. The programs in `bin` come first on its PATH. */
+export function useProject(bin: readonly string[] = []) {
   let directory: string;
   const path = (...names: string[]): string => join(directory, ...names);
 
   /** Nothing of the checkout reaches the program. Errors have all that it said. @returns its standard output */
   async function run(command: string, ...args: string[]): Promise<string> {
-    const PATH = process.env
-      .PATH!.split(delimiter)
-      .filter((each) => !each.startsWith(ROOT))
-      .join(delimiter);
+    const PATH = [...bin, ...process.env.PATH!.split(delimiter).filter((each) => !each.startsWith(ROOT))].join(delimiter);
     const env = { ...process.env, PATH, NODE_PATH: undefined, FEITIAN_BUILD: undefined, NO_COLOR: '1', npm_config_audit: 'false' };
     try {
       return (await promisify(execFile)(command, args, { cwd: directory, env, maxBuffer: 64 * 1024 * 1024 })).stdout;

@@ -1,4 +1,5 @@
 /** Feitian as somebody has it who never saw its sources: packed, then installed into an empty project. The tests follow each other. */
+import { existsSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
@@ -10,14 +11,24 @@ import { INSTALL_MS_MAX, useProject } from './project.ts';
 const TSC = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
 const OLD_TYPESCRIPT = '5.9';
 const LANGUAGE = lacks('python3') ? 'typescript' : 'python';
+/** `.ci/install` puts it there. */
+const RECOMMENDED_NODE = '/opt/feitian-versions/recommended/bin';
 
-const { path, run, feitian, pack, expectFirstJobRuns, expectPipelineRuns } = useProject();
+const { path, run, feitian, pack, expectFirstJobRuns, expectPipelineRuns } = useProject([RECOMMENDED_NODE]);
 
 beforeAll(async () => {
   const { filename, files } = await pack();
   expect(files.filter(({ path }) => /^(test|\.ci|node_modules)\/|\.test\.ts$/.test(path) && !path.includes('job-templates/'))).toEqual([]);
   await run('npm', 'install', path(filename), `typescript@${OLD_TYPESCRIPT}`);
 }, INSTALL_MS_MAX);
+
+test.skipIf(lacks('the recommended Node', existsSync(RECOMMENDED_NODE)))(
+  'the project has the Node that the manual recommends',
+  async () => {
+    const [, major] = /^v(\d+)/.exec(await run('node', '--version'))!;
+    expect(await readFile(join(ROOT, 'docs/operations.md'), 'utf8')).toContain(`| Node | ${major} is recommended`);
+  },
+);
 
 test('the SDK, its bundler and the engines have only the versions that were tested', async () => {
   const critical =
