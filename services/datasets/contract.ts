@@ -126,6 +126,7 @@ export const tableOptionsSchema = z
       .optional()
       .describe('The field separator of `csv`.'),
     header: z.boolean().optional().describe('Whether the first row of `csv` names the columns.'),
+    titleRows: z.int().min(0).max(100).optional().describe('How many rows of `csv` stand above the header, not counting blank ones.'),
     encoding: z
       .string()
       .refine(isEncoding, 'must be an encoding such as "windows-1252" or "gb18030"')

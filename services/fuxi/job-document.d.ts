@@ -285,6 +285,8 @@ export interface JobTableOptions {
   delimiter?: string;
   /** Whether the first row of `csv` names the columns. */
   header?: boolean;
+  /** How many rows of `csv` stand above the header, not counting blank ones. */
+  titleRows?: number;
   /** Such as `windows-1252`. @default UTF-8 */
   encoding?: string;
   /** DuckDB types by column, such as `text` or `decimal(18,2)`. */

@@ -8,6 +8,7 @@ import { csvColumns, type FoundColumn } from './csv-columns.ts';
 import type { CsvStart } from './csv-start.ts';
 import { isHeaderWithoutRows } from './header.ts';
 import { partialColumnNotes } from './partial-columns.ts';
+import { possibleHeader } from './preamble.ts';
 import { READING_HINTS } from './reading-hints.ts';
 import { renamedNotes, uniqueNames } from './unique-names.ts';
 
@@ -33,7 +34,8 @@ export type CsvResult = { ok: true; reading: TableReading } | { ok: false; probl
 
 /** `inspections` has one entry for each file with rows; `files` is the number of all files. */
 export function csvReading(inspections: readonly CsvInspection[], files: number, options: TableOptions): CsvResult {
-  const headed = options.header === undefined ? filesWithHeader(inspections) : new Set(options.header ? inspections : []);
+  const hasHeader = options.header ?? (options.titleRows ? true : undefined);
+  const headed = hasHeader === undefined ? filesWithHeader(inspections) : new Set(hasHeader ? inspections : []);
   const withData = inspections.filter((each) => !(each.hasOneRow && headed.has(each)));
   // A file with only a header decides nothing, unless all files are like that.
   const deciding = new Set(withData.length > 0 ? withData : inspections);
@@ -47,6 +49,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
   const formOf = Array.from({ length: files }, () => 0);
   const headerless: string[] = [];
   const maybeHeaded: string[] = [];
+  let maybeTitled: { path: string; rows: number } | undefined;
   const renamed = new Set<string>();
   const withPreamble = inspections.filter(({ start }) => start.titles > 0).map(({ path }) => path);
 
@@ -64,10 +67,13 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
       }
       headerless.push(inspection.path);
     }
-    if (
+    const mayHaveTitle = hasHeader !== false && options.titleRows === undefined && !inspection.start.header;
+    const headerAt = mayHaveTitle ? possibleHeader(rows) : undefined;
+    if (headerAt !== undefined) maybeTitled ??= { path: inspection.path, rows: headerAt };
+    else if (
       !hasOwnHeader &&
       !header &&
-      options.header === undefined &&
+      hasHeader === undefined &&
       inspection.firstKinds.every(({ isText, values }) => isText || values === 0)
     )
       maybeHeaded.push(inspection.path);
@@ -89,7 +95,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
   const second = inspections.find(({ secondHeader }) => secondHeader !== undefined);
   const notUtf8 = inspections.filter(({ encoding }) => encoding).map(({ path }) => path);
   // Unless its cells name the table's columns, a row that was taken for a header may be data.
-  const leftOut = (options.header ? [] : inspections)
+  const leftOut = (hasHeader ? [] : inspections)
     .filter((each) => !deciding.has(each) && !namesIn(each.start.rows[0]!, each.start.width).every((name) => table.has(name)))
     .map(({ path }) => path);
   const preamble =
@@ -125,6 +131,13 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
       maybeHeaded.length > 0
         ? [
             `nothing shows that the first row of ${listOf(maybeHeaded)} is a header, so it is data; if it is one, ${READING_HINTS.header.job}`,
+          ]
+        : [],
+    ),
+    asWarnings(
+      maybeTitled
+        ? [
+            `${maybeTitled.path} may have ${quantity(maybeTitled.rows, 'row')} of a title above its header, which is then read as data; if so, ${READING_HINTS.titleRows.job}`,
           ]
         : [],
     ),

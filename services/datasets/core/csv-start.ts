@@ -10,7 +10,7 @@ import { type FirstRow, PREAMBLE_ROWS_MAX, preambleRows } from './preamble.ts';
 export interface CsvStart {
   syntax: CsvSyntax;
   skip: number;
-  /** Number of non-blank lines before the table (its preamble). */
+  /** Number of non-blank lines that were detected before the table (its preamble). */
   titles: number;
   /** The first rows of the table. */
   rows: string[][];
@@ -25,8 +25,8 @@ export const CSV_START_BYTES = 64 << 10;
 
 interface SniffOptions {
   named: ReadonlySet<string>;
-  /** Whether a preamble is possible, which it is only above a header. */
-  hasPreamble: boolean;
+  /** The rows of the preamble, if they are known. There is none without a header. */
+  titleRows: number | undefined;
 }
 
 interface Row extends FirstRow {
@@ -42,9 +42,9 @@ export function sniffCsv(
   bytes: Uint8Array,
   isWhole: boolean,
   named: ReadonlySet<string>,
-  { delimiter: given, header }: Pick<TableOptions, 'delimiter' | 'header'>,
+  { delimiter: given, header, titleRows }: Pick<TableOptions, 'delimiter' | 'header' | 'titleRows'>,
 ): CsvStart {
-  const sniffOptions = { named, hasPreamble: header !== false };
+  const sniffOptions = { named, titleRows: titleRows ?? (header === false ? 0 : undefined) };
   const separatorLine = SEPARATOR_LINE.exec(Buffer.from(bytes.subarray(0, 12)).toString('latin1'));
   const skip = separatorLine ? separatorLine[0].length : 0;
   const table = bytes.subarray(skip);
@@ -86,8 +86,9 @@ interface Candidate {
 const compareCandidates = (a: Candidate, b: Candidate): number =>
   a.problems - b.problems || b.share - a.share || Number(b.decimalCommas) - Number(a.decimalCommas) || b.width - a.width;
 
-function tryDialect(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { named, hasPreamble }: SniffOptions): Candidate {
-  const { rows, problems } = firstRows(bytes, isWhole, syntax);
+function tryDialect(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { named, titleRows }: SniffOptions): Candidate {
+  const { rows, problems } = firstRows(bytes, isWhole, syntax, titleRows ?? 0);
+  const hasPreamble = titleRows === undefined;
   const counts = new Map<number, number>();
   for (const { cells } of rows) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1);
   let [width] = [...counts].sort((a, b) => b[1] - a[1] || b[0] - a[0])[0] ?? [0];
@@ -122,15 +123,15 @@ function oneColumn(bytes: Uint8Array, isWhole: boolean, hasBackslash: boolean, s
   return other.problems < candidate.problems ? other : candidate;
 }
 
-function firstRows(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax): { rows: Row[]; problems: number } {
+function firstRows(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, skipped: number): { rows: Row[]; problems: number } {
   const rows: Row[] = [];
   let problems = 0;
   const cells = new CsvCells(syntax);
-  for (let at = 0; at < bytes.length && rows.length < ROWS_COMPARED + PREAMBLE_ROWS_MAX; ) {
+  for (let [at, seen] = [0, 0]; at < bytes.length && rows.length < ROWS_COMPARED + PREAMBLE_ROWS_MAX; ) {
     const next = cells.next(bytes, at, bytes.length, isWhole);
     if (next < 0) break;
-    if (cells.count > 0) rows.push({ cells: cells.texts(bytes), start: at, isBelowBlank: cells.isBelowBlank });
-    if (cells.problem) problems++;
+    if (cells.count > 0 && ++seen > skipped) rows.push({ cells: cells.texts(bytes), start: at, isBelowBlank: cells.isBelowBlank });
+    if (cells.problem && seen > skipped) problems++;
     at = next;
   }
   return { rows, problems };

@@ -68,7 +68,7 @@ export const isColumnName = (cell: string): boolean => HEADER_WORDS.has(cell.toL
 /** Whether a cell is a number, date or boolean, including locale formats. */
 export const isTypedValue = (cell: string): boolean => hasSqlFormat(cell) || isLocaleNumber(cell) || looksLikeDate(cell.trim());
 
-const isText = (cell: string): boolean => cell !== '' && !isTypedValue(cell) && !MISSING.test(cell);
+export const isText = (cell: string): boolean => cell !== '' && !isTypedValue(cell) && !MISSING.test(cell);
 
 /** Short booleans such as `t` and `no` count as text. */
 function hasSqlFormat(cell: string): boolean {

@@ -2,7 +2,7 @@
  * Detects a preamble above a CSV table, such as a title or a bank's account details. A preamble is skipped, so anything beyond a plain title needs
  * strong evidence. Without that evidence, the file is read from its first line, and refused if its rows don't fit.
  */
-import { isColumnName, isHeader, isTextAboveValues, isTypedValue } from './header.ts';
+import { isColumnName, isHeader, isText, isTextAboveValues, isTypedValue } from './header.ts';
 import { isLocaleNumber } from './number-spellings.ts';
 
 export const PREAMBLE_ROWS_MAX = 20;
@@ -29,6 +29,16 @@ export function preambleRows(rows: readonly FirstRow[], width: number, queryColu
   // Lines with a single non-empty cell count as a title above any header.
   const first = rows.findIndex((row) => filledCells(row).length > 1);
   return rows[first]!.cells.length === width && canBeHeader(first) ? first : 0;
+}
+
+/** The index of a later row that may be the header, although the evidence is too weak to skip the rows above it. */
+export function possibleHeader(rows: readonly string[][]): number | undefined {
+  const hasOnlyNames = (cells: readonly string[]): boolean => new Set(cells).size === cells.length && cells.every(isText);
+  const isBelowTitle = (at: number): boolean => at === 1 && rows[0]!.length > 1 && filledCells({ cells: rows[0]! }).length === 1;
+  const at = rows
+    .slice(0, PREAMBLE_ROWS_MAX + 1)
+    .findIndex((cells, i) => i > 0 && hasOnlyNames(cells) && (isBelowTitle(i) || isTextAboveValues(cells, rows.slice(i + 1))));
+  return at > 0 ? at : undefined;
 }
 
 /** Whether the lines with several cells are prose or label-value pairs, rather than part of a table. */

@@ -5,6 +5,7 @@ import type { TokenReader } from './token-reader.ts';
 /** The same options as `table` in a job document. Their values are validated later, during schema inference. */
 export interface FileOptions {
   header?: boolean;
+  titleRows?: number;
   delimiter?: string;
   encoding?: string;
   types?: Record<string, string>;
@@ -36,6 +37,7 @@ export const READERS: Readonly<Record<string, FileFormat>> = {
 
 const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = {
   header: (reader) => ({ header: readFlag(reader) }),
+  title_rows: (reader) => ({ titleRows: Number(reader.take().value) }),
   delim: readDelimiter,
   delimiter: readDelimiter,
   sep: readDelimiter,
@@ -49,7 +51,7 @@ const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = 
   union_by_name: alwaysOn,
   hive_partitioning: alwaysOn,
 };
-const KNOWN = 'header, delim, encoding, types, dateformat, decimal_separator, thousands, sheet and member';
+const KNOWN = 'header, title_rows, delim, encoding, types, dateformat, decimal_separator, thousands, sheet and member';
 
 /** Parses a call of one of READERS, from its name to its closing parenthesis. */
 export function readFileCall(reader: TokenReader): FileReading {

@@ -61,6 +61,20 @@ describe('the table', () => {
       expect((await readingOf([title + table])).columns.map(({ name }) => name)).toEqual(['id', 'city', 'n']);
   });
 
+  test.each([
+    ['above only text', 'Observers,\ngauge,keeper\nnorth,Ann\nsouth,Bob\n', 1, 'gauge keeper'],
+    ['as wide as the table', 'Survey,printed,2026-01-05\ngauge,seen,level\nA,2026-01-01,3\nB,2026-01-02,4\n', 1, 'gauge seen level'],
+    ['of two such rows', 'Survey,2026\n\nPrinted,2026-01-05\n,\ngauge,level\nA,3\nB,4\n', 2, 'gauge level'],
+  ])('may begin below a title %s, which is a warning until an option says so', async (_, text, titleRows, names) => {
+    for (const options of [{}, { header: true }])
+      expect((await readingOf([text], options)).notes).toContainEqual(
+        expect.stringMatching(`may have ${titleRows} rows? of a title.*"titleRows"`),
+      );
+    const { columns, notes, forms } = await readingOf([text], { titleRows });
+    expect([columns.map(({ name }) => name).join(' '), notes]).toEqual([names, undefined]);
+    expect(text.slice(forms![0]!.skip)).toMatch(/^gauge/);
+  });
+
   const BOOKINGS = 'Buchungstag;Gegenkonto;Zweck;Umsatz\n01.02.2026;Stadtwerke;Strom;-1.234,50\n02.02.2026;Verlag;Honorar;80,00\n';
   test.each([
     ['a title with a comma', 'Sales, March 2026\nid,city,n\n1,Ulm,2\n2,Bonn,3\n', 'id city n'],
