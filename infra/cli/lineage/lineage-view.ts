@@ -41,8 +41,8 @@ function details(record: Lineage['records'][number]): string {
 
 function describeInput({ source, files }: RecordedInput): string {
   if (source === undefined) return 'one that you may not read';
-  // A view or a function has no partitions.
-  if (files === 0 && !isPath(source)) return source;
+  // A view, a function and a database have no files.
+  if (files === 0 && (!isPath(source) || source.startsWith('database://'))) return source;
   return `${source}: ${quantity(files, isPath(source) ? 'file' : 'partition')}`;
 }
 

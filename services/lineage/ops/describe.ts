@@ -9,6 +9,7 @@ import { checkedRecord, type LineageContext } from '../context.ts';
 import { type CheckedRecord, LISTED_MAX, type Lineage, LineageError, type Output, type RecordedInput } from '../contract.ts';
 import { isPath, sourceName } from '../core/locations.ts';
 import { parseTarget } from '../parse-target.ts';
+import { presentRecords } from '../present-records.ts';
 import { isAnyOf, overlaps, readRecords, type StoredInput, type StoredRecord } from '../read-records.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { inputs, records } from '../tables.ts';
@@ -37,8 +38,8 @@ export async function describe(context: LineageContext, request: Output): Promis
     counts.omitted += Math.max(0, visible.length - LISTED_MAX);
     return visible.slice(0, LISTED_MAX);
   };
-  const own = listed(found.own.toReversed()).reverse();
-  const upstream = listed(await findUpstream(context, own));
+  const own = listed((await presentRecords(snapshot, found.own)).reverse()).reverse();
+  const upstream = listed(await presentRecords(snapshot, await findUpstream(context, own)));
   const downstream = listed(
     (await readRecords(snapshot.db, isAnyOf(records.id, [...found.readers, ...(await readersInJobs(snapshot, found.own))]))).reverse(),
   ).reverse();

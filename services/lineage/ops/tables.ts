@@ -6,6 +6,7 @@ import { checkRecords } from '../check-records.ts';
 import { checkedRecord, type LineageContext } from '../context.ts';
 import { type CheckedRecord, FRESHNESS, type TablePublisher } from '../contract.ts';
 import { isPath } from '../core/locations.ts';
+import { presentRecords } from '../present-records.ts';
 import { isAnyOf, readRecords } from '../read-records.ts';
 import { records } from '../tables.ts';
 
@@ -22,7 +23,8 @@ export async function tablePublishers(
 }
 
 export async function tableStates(context: LineageContext, { tables }: { tables: string[] }): Promise<{ records: CheckedRecord[] }> {
-  const found = await readRecords(context.snapshot.db, isAnyOf(records.location, tables.filter(context.mayRead)));
+  const all = await readRecords(context.snapshot.db, isAnyOf(records.location, tables.filter(context.mayRead)));
+  const found = await presentRecords(context.snapshot, all);
   const checked = await checkRecords(context.snapshot, found);
   const worst = new Map<string, CheckedRecord>();
   for (const { id, location } of found) {
