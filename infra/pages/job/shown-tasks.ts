@@ -1,5 +1,6 @@
 /** The tasks of a job as its page shows them: checks are a mark on the task that they check. */
 import { checksNameOf } from '../../../services/fuxi/core/document/checks.ts';
+import { stageNameOf } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { JobPlan, JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import type { State } from '../widgets.ts';
 import { taskState } from './task-state.ts';
@@ -23,11 +24,19 @@ const CHECKS: Partial<Record<State, string>> = {
   running: 'checking',
 };
 
+/** The stages of a function with `cache.by` read its inputs, which the plan lists for the task itself. */
+function predecessorsOf(tasks: JobPlan['tasks'], name: string): string[] {
+  const [owner = ''] = name.split('.');
+  return name === stageNameOf(owner, 'keys') ? tasks[owner]!.after.filter((each) => !each.startsWith(`${owner}.`)) : tasks[name]!.after;
+}
+
 export function shownTasks({ order, tasks }: JobPlan, progress: JobProgress, isOpen: boolean): ShownTask[] {
   const failed = checkedBy(progress.failedTask ?? '');
   return order.flatMap((name): ShownTask | [] => {
     if (checkedBy(name)) return [];
-    const after = tasks[name]!.after.map((each) => checkedBy(each) ?? each).filter((each) => each !== name);
+    const after = predecessorsOf(tasks, name)
+      .map((each) => checkedBy(each) ?? each)
+      .filter((each) => each !== name);
     const state = taskState(progress, name, isOpen);
     if (!Object.hasOwn(tasks, checksNameOf(name))) return { name, after, state, logs: name };
     const [ofChecks] = name === failed ? (['failed'] as const) : taskState(progress, checksNameOf(name), isOpen);
