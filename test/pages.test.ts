@@ -54,7 +54,7 @@ describe('pages', () => {
       [...text.matchAll(/```\w*\n(.*?)```/gs)].flatMap(([, block]) => block!.split('\n').map((line) => line.replace(/\s+#.*$/, '')));
     const [english, chinese] = [read('README.md'), read('README.zh-CN.md')];
     expect(commands(chinese)).toEqual(commands(english));
-    const links = (text: string): string[] => linksOf(text).filter((target) => !target.startsWith('README'));
+    const links = (text: string): string[] => linksOf(text).filter((target) => !/^(README|#)/.test(target));
     expect(links(chinese)).toEqual(links(english));
   });
 });

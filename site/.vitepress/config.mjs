@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readContents } from './contents.mjs';
@@ -42,7 +42,12 @@ const vueOfSite = {
 function writeForAgents({ outDir, pages }) {
   for (const file of pages) {
     mkdirSync(dirname(join(outDir, file)), { recursive: true });
-    copyFileSync(join(ROOT, file), join(outDir, file));
+    const isOnSite = (href) => /^(https?:|#)/.test(href) || isPage(posix.join(posix.dirname(file), href.split('#')[0]));
+    const source = readFileSync(join(ROOT, file), 'utf8');
+    writeFileSync(
+      join(outDir, file),
+      source.replace(/!?\[([^\]]*)\]\(([^)\s]+)\)/g, (link, text, href) => (isOnSite(href) ? link : text)),
+    );
   }
   const lists = contents.map(({ title, pages }) => `## ${title}\n\n${pages.map(({ title, file }) => `- [${title}](${file})\n`).join('')}`);
   writeFileSync(join(outDir, 'llms.txt'), ['# Feitian\n', `> ${summary}\n`, ...lists].join('\n'));

@@ -61,7 +61,7 @@ export const describeSchedule = ({ name, paused, next, timezone, onChange }: Sch
       : `${name} runs next at ${next.map(readableDate).join(', ')} (${timezone})`;
 
 export function scheduleTable(schedules: readonly ScheduleView[]): string {
-  if (schedules.length === 0) return 'there are no schedules; make one with: feitian job schedule FILE "15 2 * * *"';
+  if (schedules.length === 0) return 'there are no schedules; give a job a "schedule", and run: feitian job apply FILE';
   const rows = schedules.map(({ name, cron, onChange, timezone, paused, next: [next = ''], last }) => [
     ...[name, onChange ? 'on change' : cron, timezone, paused ? 'paused' : readableDate(next)],
     ...[last?.id ?? '', last?.status ?? ''],

@@ -98,11 +98,12 @@ export async function readRepository(path: string | undefined, cluster: ClusterI
 }
 
 function findRepositoryFile(path: string | undefined): string {
-  if (path !== undefined) return resolve(path, isDirectory(path) ? REPOSITORY_FILE : '');
-  const found = [resolve(), ...ancestorsOf(resolve())].map((each) => join(each, REPOSITORY_FILE)).find(existsSync);
+  if (path !== undefined && !isDirectory(path)) return resolve(path);
+  const directories = path === undefined ? [resolve(), ...ancestorsOf(resolve())] : [resolve(path)];
+  const found = directories.map((each) => join(each, REPOSITORY_FILE)).find(existsSync);
   if (!found)
     throw new UsageError(
-      `there is no ${REPOSITORY_FILE} here or above; it needs two lines, such as "name: shop" and "jobs: [jobs/*.yaml]"`,
+      `there is no ${REPOSITORY_FILE} ${path === undefined ? 'here or above' : `in ${path}`}; it needs two lines, such as "name: shop" and "jobs: [jobs/*.yaml]"`,
     );
   return found;
 }
