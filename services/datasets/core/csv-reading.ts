@@ -67,8 +67,8 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
       }
       headerless.push(inspection.path);
     }
-    const mayHaveTitle = hasHeader !== false && options.titleRows === undefined && !inspection.start.header;
-    const headerAt = mayHaveTitle ? possibleHeader(rows) : undefined;
+    const mayHaveTitle = hasHeader !== false && options.titleRows === undefined;
+    const headerAt = mayHaveTitle ? possibleHeader(rows, inspection.start.header) : undefined;
     if (headerAt !== undefined) maybeTitled ??= { path: inspection.path, rows: headerAt };
     else if (
       !hasOwnHeader &&
@@ -137,7 +137,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
     asWarnings(
       maybeTitled
         ? [
-            `${maybeTitled.path} may have ${quantity(maybeTitled.rows, 'row')} of a title above its header, which is then read as data; if so, ${READING_HINTS.titleRows.job}`,
+            `${maybeTitled.path} may have ${quantity(maybeTitled.rows, 'row')} of a title above its header, which is then read as data; ${READING_HINTS.titleRows.job} with ${maybeTitled.rows} if so, and with 0 if not`,
           ]
         : [],
     ),

@@ -19,7 +19,7 @@ const HEADER_WORDS = new Set(
 const MISSING = /^(#?n\/?a|#\w+!?|\\n|nan|null|none|nil|unknown|-+|\?+|\.+)$/i;
 /** Identifiers such as customer_id, shipTo and SHIP_TO. */
 const IDENTIFIER = /^[a-z][a-z0-9]*(_[a-z0-9]+)+$|^[A-Z][A-Z0-9]*(_[A-Z0-9]+)+$|^[a-z]+[0-9]*([A-Z][a-z0-9]+)+$/;
-const YEAR = /^(19|20)\d\d$/;
+export const YEAR = /^(19|20)\d\d$/;
 
 /** Number of rows compared with the first one. */
 export const ROWS_COMPARED = 100;

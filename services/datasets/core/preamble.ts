@@ -2,7 +2,7 @@
  * Detects a preamble above a CSV table, such as a title or a bank's account details. A preamble is skipped, so anything beyond a plain title needs
  * strong evidence. Without that evidence, the file is read from its first line, and refused if its rows don't fit.
  */
-import { isColumnName, isHeader, isText, isTextAboveValues, isTypedValue } from './header.ts';
+import { isColumnName, isHeader, isText, isTextAboveValues, isTypedValue, YEAR } from './header.ts';
 import { isLocaleNumber } from './number-spellings.ts';
 
 export const PREAMBLE_ROWS_MAX = 20;
@@ -32,12 +32,16 @@ export function preambleRows(rows: readonly FirstRow[], width: number, queryColu
 }
 
 /** The index of a later row that may be the header, although the evidence is too weak to skip the rows above it. */
-export function possibleHeader(rows: readonly string[][]): number | undefined {
-  const hasOnlyNames = (cells: readonly string[]): boolean => new Set(cells).size === cells.length && cells.every(isText);
-  const isBelowTitle = (at: number): boolean => at === 1 && rows[0]!.length > 1 && filledCells({ cells: rows[0]! }).length === 1;
-  const at = rows
-    .slice(0, PREAMBLE_ROWS_MAX + 1)
-    .findIndex((cells, i) => i > 0 && hasOnlyNames(cells) && (isBelowTitle(i) || isTextAboveValues(cells, rows.slice(i + 1))));
+export function possibleHeader(rows: readonly string[][], hasEvidentHeader: boolean): number | undefined {
+  const hasOnlyNames = (cells: readonly string[]): boolean =>
+    new Set(cells).size === cells.length && isText(cells[0]!) && cells.every((cell) => isText(cell) || YEAR.test(cell));
+  // pandas leaves the first cell of a header empty, which a title does not.
+  const firstOfTable = rows.findIndex((cells) => cells.length < 2 || cells.slice(1).some((cell) => cell.trim() !== ''));
+  const at = rows.slice(0, PREAMBLE_ROWS_MAX + 1).findIndex((cells, i) => {
+    if (i === 0 || !hasOnlyNames(cells)) return false;
+    const below = rows.slice(i + 1);
+    return hasEvidentHeader ? below.length > 1 && isTextAboveValues(cells, below) : i === firstOfTable || isTextAboveValues(cells, below);
+  });
   return at > 0 ? at : undefined;
 }
 

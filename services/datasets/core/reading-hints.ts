@@ -6,7 +6,7 @@ const OPTIONS = 'the "options" of the input (in a pipe, "table")';
 export const READING_HINTS = {
   header: { job: `set "header": true in ${OPTIONS}`, sql: "write read_csv('…', header = true)" },
   noHeader: { job: `set "header": false in ${OPTIONS}`, sql: "write read_csv('…', header = false)" },
-  titleRows: { job: `set "titleRows" in ${OPTIONS}`, sql: "write read_csv('…', title_rows = …)" },
+  titleRows: { job: `add "titleRows" to ${OPTIONS}`, sql: "write read_csv('…', title_rows = …)" },
   separateInputs: {
     job: `Read them as inputs of their own, or set "header" in ${OPTIONS}`,
     sql: "Read them as tables of their own, or write read_csv('…', header = …)",

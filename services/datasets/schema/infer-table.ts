@@ -1,5 +1,6 @@
 import { asWarnings, joinNotes } from '../../base/notes.ts';
 import type { TableColumn, TableOptions, TableReading, TextFormat } from '../contract.ts';
+import { DatasetError } from '../contract.ts';
 import { withPathColumns } from '../core/path-columns.ts';
 import { inferCsv } from './infer-csv.ts';
 import { inferJson } from './infer-json.ts';
@@ -14,6 +15,8 @@ export async function inferTable(
   { encoding, ...others }: TableOptions = {},
 ): Promise<TableReading> {
   // Drop an explicit UTF-8, because a decoder would silently replace invalid bytes.
+  if (format === 'json' && others.titleRows !== undefined)
+    throw new DatasetError('InvalidJob', '"titleRows" is for CSV and workbooks, but this input is JSON');
   const options: TableOptions = encoding === undefined || /^utf-?8$/i.test(encoding) ? others : { ...others, encoding };
   const infer = (all: readonly TableFile[]): Promise<TableReading> =>
     format === 'csv' ? inferCsv(all, named, options) : inferJson(all, options);

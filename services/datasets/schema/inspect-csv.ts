@@ -1,10 +1,12 @@
 import { isAscii } from 'node:buffer';
+import { quantity } from '../../base/units.ts';
 import { DatasetError, type TableOptions } from '../contract.ts';
 import { ColumnKinds } from '../core/column-kinds.ts';
 import type { CsvInspection } from '../core/csv-reading.ts';
 import { rowProblem } from '../core/csv-row-problem.ts';
 import { CsvRows } from '../core/csv-rows.ts';
 import { CSV_START_BYTES, type CsvStart, sniffCsv } from '../core/csv-start.ts';
+import { READING_HINTS } from '../core/reading-hints.ts';
 import { isSecondHeader } from '../core/second-header.ts';
 import { integerKinds, kindsOf } from '../core/value-kinds.ts';
 import { isUtf8Fragment, looksWestern, notUtf8, toUtf8, WESTERN } from './encodings.ts';
@@ -51,6 +53,8 @@ export async function inspectCsv(
   const isWhole = bytes < sample.bytes;
   if (!scan) {
     const start = sniffCsv(head, isWhole, queriedColumns, options);
+    if (start.rows.length === 0 && options.titleRows && head.length > 0)
+      throw new DatasetError('InputCorrupt', `${file.path} has no header below its ${quantity(options.titleRows, 'title row')}`);
     if (start.rows.length === 0) return undefined;
     (scan = new CsvScan(file.path, start)).push(head.subarray(start.skip));
   }
@@ -77,7 +81,10 @@ class CsvScan {
     this.#rows = new CsvRows(start.syntax, (bytes) => {
       const { cells, row } = this.#rows;
       const problem = rowProblem(cells, start.width);
-      if (problem) throw new DatasetError('InputCorrupt', `${path}, row ${row}: ${problem}`);
+      if (problem) {
+        const advice = row === 1 && cells.count < start.width ? `; if it is a title, ${READING_HINTS.titleRows.job}` : '';
+        throw new DatasetError('InputCorrupt', `${path}, row ${row}: ${problem}${advice}`);
+      }
       if (row > 1 && this.secondHeader === undefined && isSecondHeader(cells, bytes, start, this.kinds)) this.secondHeader = row;
       this.rows++;
       addKinds(this.#rows, bytes, row === 1 ? this.firstKinds : this.kinds, `${path}, row ${row}`);

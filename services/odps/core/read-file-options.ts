@@ -37,7 +37,7 @@ export const READERS: Readonly<Record<string, FileFormat>> = {
 
 const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = {
   header: (reader) => ({ header: readFlag(reader) }),
-  title_rows: (reader) => ({ titleRows: Number(reader.take().value) }),
+  title_rows: readTitleRows,
   delim: readDelimiter,
   delimiter: readDelimiter,
   sep: readDelimiter,
@@ -85,6 +85,11 @@ function readOption(reader: TokenReader, options: FileOptions): undefined {
 
 function readDelimiter(reader: TokenReader): FileOptions {
   return { delimiter: readText(reader).replace('\\t', '\t') };
+}
+
+function readTitleRows(reader: TokenReader): FileOptions {
+  if (!/^(\d\d?|100)$/.test(reader.next?.value ?? '')) reader.refuse('title_rows must be a number from 0 to 100');
+  return { titleRows: Number(reader.take().value) };
 }
 
 /** UTF-16 is detected per file, so that option is dropped. */

@@ -63,8 +63,10 @@ describe('the table', () => {
 
   test.each([
     ['above only text', 'Observers,\ngauge,keeper\nnorth,Ann\nsouth,Bob\n', 1, 'gauge keeper'],
+    ['of two lines', 'Observers,\nNorth,\ngauge,keeper\nnorth,Ann\nsouth,Bob\n', 2, 'gauge keeper'],
+    ['that has the name of a column', 'Year,2026\ngauge,level\n7,1.5\n12,2.5\n', 1, 'gauge level'],
     ['as wide as the table', 'Survey,printed,2026-01-05\ngauge,seen,level\nA,2026-01-01,3\nB,2026-01-02,4\n', 1, 'gauge seen level'],
-    ['of two such rows', 'Survey,2026\n\nPrinted,2026-01-05\n,\ngauge,level\nA,3\nB,4\n', 2, 'gauge level'],
+    ['of two such rows', 'Survey,2026\n\nPrinted,2026-01-05\ngauge,level\nA,3\nB,4\n', 2, 'gauge level'],
   ])('may begin below a title %s, which is a warning until an option says so', async (_, text, titleRows, names) => {
     for (const options of [{}, { header: true }])
       expect((await readingOf([text], options)).notes).toContainEqual(
@@ -73,6 +75,11 @@ describe('the table', () => {
     const { columns, notes, forms } = await readingOf([text], { titleRows });
     expect([columns.map(({ name }) => name).join(' '), notes]).toEqual([names, undefined]);
     expect(text.slice(forms![0]!.skip)).toMatch(/^gauge/);
+  });
+
+  test('has no title in a header with an empty first cell, and none that is the whole file', async () => {
+    expect((await readingOf([',keeper\nnorth,Ann\nsouth,Bob\n'], { header: true })).notes).toBeUndefined();
+    await expect(readingOf(['id,n\n1,2\n'], { titleRows: 2 })).rejects.toThrow('/in/0 has no header below its 2 title rows');
   });
 
   const BOOKINGS = 'Buchungstag;Gegenkonto;Zweck;Umsatz\n01.02.2026;Stadtwerke;Strom;-1.234,50\n02.02.2026;Verlag;Honorar;80,00\n';
