@@ -16,12 +16,14 @@ import { fileSelector } from '../../services/fuxi/core/plan/table-partitions.ts'
 import type { FileVersion, PatternSource } from '../../services/fuxi/inputs-contract.ts';
 import { resourceOf } from '../../services/kuafu/resource-contract.ts';
 import { isDatabasePath, isOfConnection, isPath } from '../../services/lineage/core/locations.ts';
+import { isAnyOf } from '../../services/lineage/read-records.ts';
 import type { Storage } from '../../services/lineage/storage-contract.ts';
 import { functionAt, jobTableName } from '../../services/odps/core/table-name.ts';
 import { lockTable, readDefinitionText, readPreviousVersion, readTableMetadata, storedRows } from '../../services/odps/loads/table-rows.ts';
 import { readVersions } from '../../services/odps/store/read-table-at.ts';
 import { readDefinition, readTables } from '../../services/odps/store/read-tables.ts';
 import { functionResource, tableResources } from '../../services/odps/table-resources.ts';
+import { sqlTables } from '../../services/odps/tables.ts';
 import { objectLister } from '../../services/oss/files/object-lister.ts';
 import { lockBucket } from '../../services/oss/files/participant.ts';
 import { keyResource, objectContentVersion } from '../../services/oss/files-contract.ts';
@@ -54,6 +56,10 @@ export const lineageStorage: Storage = {
     return files?.filter(([path]) => !isHidden(path));
   },
   readTableMetadata,
+  async readCreationTimes(db, names) {
+    const found = await db.select({ name: sqlTables.name, at: sqlTables.createdAt }).from(sqlTables).where(isAnyOf(sqlTables.name, names));
+    return new Map(found.map(({ name, at }) => [name, at]));
+  },
   readDefinitionText,
   readPreviousVersion,
   lockTable,

@@ -1,19 +1,29 @@
-import { isDeepStrictEqual } from 'node:util';
+import { and, eq, gte } from 'drizzle-orm';
+import { isPath } from './core/locations.ts';
 import type { StoredRecord } from './read-records.ts';
 import type { Snapshot } from './snapshot.ts';
-
-const layoutOf = ({ partition }: StoredRecord): string[] => Object.keys(partition ?? {}).sort();
+import { records } from './tables.ts';
 
 /**
- * Leaves out the partitions that a table has lost, if it was published since with other partition columns or none, as after `drop table`. Their
- * records stay for their job's calendar, but say nothing about the table.
+ * Leaves out what a job has published to a table that was dropped, once other jobs fill a new table of that name. Such a record stays for its job's
+ * calendar, but says nothing about the new table.
  */
-export async function presentRecords(snapshot: Snapshot, records: readonly StoredRecord[]): Promise<StoredRecord[]> {
-  const latest = new Map(records.toSorted((a, b) => +a.publishedAt - +b.publishedAt).map((record) => [record.location, record]));
-  const present: StoredRecord[] = [];
-  for (const record of records) {
-    const hasOldLayout = record.partition !== null && !isDeepStrictEqual(layoutOf(record), layoutOf(latest.get(record.location)!));
-    if (!hasOldLayout || (await snapshot.outputVersion(record.output)) === record.version) present.push(record);
+export async function presentRecords({ db, storage }: Snapshot, found: readonly StoredRecord[]): Promise<StoredRecord[]> {
+  const created = await storage.readCreationTimes(
+    db,
+    [...new Set(found.map(({ location }) => location))].filter((each) => !isPath(each)),
+  );
+  const isOlder = ({ location, publishedAt }: StoredRecord): boolean => publishedAt < (created.get(location) ?? publishedAt);
+  const publishers = new Map<string, string[]>();
+  for (const location of new Set(found.filter(isOlder).map(({ location }) => location))) {
+    const isSince = and(eq(records.location, location), gte(records.publishedAt, created.get(location)!));
+    publishers.set(
+      location,
+      (await db.select({ job: records.job }).from(records).where(isSince).groupBy(records.job)).map(({ job }) => job),
+    );
   }
-  return present;
+  return found.filter((record) => {
+    const jobs = isOlder(record) ? publishers.get(record.location)! : [];
+    return jobs.length === 0 || jobs.includes(record.job);
+  });
 }

@@ -17,6 +17,8 @@ export interface Storage {
   listFiles(db: Queryable, location: string): Promise<FileVersion[] | undefined>;
   /** Reads a table's columns and file list. With `values`, files of partitions that lack these values may be left out. */
   readTableMetadata(db: Queryable, name: string, options?: { values?: string[] }): Promise<PartitionedRows | undefined>;
+  /** When each of these tables was created, if it exists. */
+  readCreationTimes(db: Queryable, names: string[]): Promise<Map<string, Date>>;
   /** A table as it was before this transaction changed it. */
   readPreviousVersion(tx: Queryable, name: string): Promise<PartitionedRows>;
   /** Keeps a table from changing until the transaction ends. @returns its columns, if it exists */

@@ -40,9 +40,8 @@ export async function describe(context: LineageContext, request: Output): Promis
   };
   const own = listed((await presentRecords(snapshot, found.own)).reverse()).reverse();
   const upstream = listed(await presentRecords(snapshot, await findUpstream(context, own)));
-  const downstream = listed(
-    (await readRecords(snapshot.db, isAnyOf(records.id, [...found.readers, ...(await readersInJobs(snapshot, found.own))]))).reverse(),
-  ).reverse();
+  const readers = await readRecords(snapshot.db, isAnyOf(records.id, [...found.readers, ...(await readersInJobs(snapshot, found.own))]));
+  const downstream = listed((await presentRecords(snapshot, readers)).reverse()).reverse();
   const checked = await checkRecords(snapshot, [...own, ...upstream, ...downstream]);
   const check = ({ id }: StoredRecord): CheckedRecord => checkedRecord(context, checked.get(id)!);
   const shown = new Set([...own, ...upstream].map(({ id }) => id));

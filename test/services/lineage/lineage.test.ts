@@ -184,15 +184,21 @@ test('a partition without rows makes its readers stale', async () => {
   expect(await jobs.states('reads-empty')).toEqual(['stale: empty (day = 2026-03-14) is stale']);
 });
 
-test('a table that was dropped and made anew has none of its former partitions, which stay stale for their job', async () => {
-  await jobs.write('/in/anew');
-  await jobs.run('by-day', ['/in/anew'], [{ location: 'anew', partition: { day: '2026-03-14' } }], 1);
-  await jobs.ask('drop table anew');
-  await jobs.run('whole', ['/in/anew'], [{ location: 'anew' }], 1);
-  const fresh = [{ job: 'whole', freshness: 'fresh' }];
-  expect((await jobs.service.describe({ location: 'anew' })).records).toMatchObject(fresh);
-  expect((await jobs.service.tableStates({ tables: ['anew'] })).records).toMatchObject(fresh);
-  expect(await jobs.states('by-day')).toEqual([expect.stringMatching(/^stale/)]);
+test.each([
+  ['flat', { day: '2026-03-14' }, undefined],
+  ['divided', undefined, { day: '2026-03-14' }],
+  ['alike', { day: '2026-03-14' }, { day: '2026-03-15' }],
+])("a table that another job has made anew, %s, has none of the dropped one's records", async (location, before, after) => {
+  const [input, former] = [`/in/${location}`, `former-${location}`];
+  await jobs.write(input);
+  await jobs.run(former, [input], [{ location, ...(before && { partition: before }) }], 1);
+  await jobs.ask(`drop table ${location}`);
+  await jobs.run(location, [input], [{ location, ...(after && { partition: after }) }], 1);
+  const fresh = [{ job: location, freshness: 'fresh' }];
+  expect((await jobs.service.describe({ location })).records).toMatchObject(fresh);
+  expect((await jobs.service.describe({ location: input })).downstream).toMatchObject(fresh);
+  expect((await jobs.service.tableStates({ tables: [location] })).records).toMatchObject(fresh);
+  expect(await jobs.states(former)).toEqual([expect.stringMatching(/^stale/)]);
 });
 
 test.each(['/out/own', 'own'])('a job that replaces its input %s is stale only for other changes', async (location) => {
