@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -18,6 +18,8 @@ export interface RunningProcess {
   readonly handlesTerm?: boolean;
   /** CPU time of the process and of its exited children. */
   readonly processorSeconds: number;
+  /** Counts shared pages in full, so it is an upper bound of `memoryKiB`. */
+  readonly residentKiB: number;
   /** Read on demand, because it is slower to get than all other fields. */
   memoryKiB(): Promise<number>;
 }
@@ -45,6 +47,14 @@ async function fromProc(): Promise<RunningProcess[]> {
   return found;
 }
 
+let knownPageKiB: number | undefined;
+
+/** Pages have up to 64 KiB on Arm, and Node has no call for their size. */
+function pageKiB(): number {
+  knownPageKiB ??= tryOr(() => Number(/^KernelPageSize:\s+(\d+)/m.exec(readFileSync('/proc/self/smaps', 'latin1'))![1]), 64);
+  return knownPageKiB;
+}
+
 function readProcess(pid: number): RunningProcess {
   const { uid } = statSync(`/proc/${pid}`);
   const file = openSync(`/proc/${pid}/stat`, 'r');
@@ -61,6 +71,7 @@ function readProcess(pid: number): RunningProcess {
       parent: Number(fields[1]),
       handlesTerm,
       processorSeconds: ticks / TICKS_PER_SECOND,
+      residentKiB: Number(fields[21]) * pageKiB(),
       memoryKiB: () => memoryOfProcess(pid),
     };
   } finally {
@@ -83,6 +94,7 @@ export function parsePsLine(line: string): RunningProcess {
     group: Number(group),
     uid: Number(uid),
     processorSeconds: Number(days) * 86_400 + seconds,
+    residentKiB: Number(kib),
     memoryKiB: async () => Number(kib),
   };
 }

@@ -51,6 +51,8 @@ export function enforceLimits(containers: () => Iterable<MonitoredContainer>, lo
 }
 
 async function memoryProblem(processes: readonly RunningProcess[], memoryMiB: number): Promise<string | undefined> {
+  // The exact figure walks all page tables, which for a hundred idle containers takes half a core.
+  if (processes.reduce((kib, { residentKiB }) => kib + residentKiB, 0) / 1_024 <= memoryMiB + RUNNER_MIB) return undefined;
   const used = await memoryOf(processes);
   if (used <= memoryMiB + RUNNER_MIB) return undefined;
   return `it used ${Math.round(used - RUNNER_MIB)} MiB, but "resources.memoryMiB" of its task is ${memoryMiB}; give the task more`;

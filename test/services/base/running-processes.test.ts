@@ -6,6 +6,7 @@ test('the running processes include this one, with what it uses', async () => {
   expect(own).toMatchObject({ group: expect.any(Number), uid: process.getuid!() });
   expect(own.processorSeconds).toBeGreaterThan(0);
   expect(await own.memoryKiB()).toBeGreaterThan(10_000);
+  expect(Math.abs(Math.log2((own.residentKiB * 1_024) / process.memoryUsage.rss()))).toBeLessThan(1);
 });
 
 test('what ps prints is understood, also for processes that have used days', async () => {
