@@ -62,6 +62,9 @@ describe.skipIf(isSkipped)('a host whose disk fills up', { timeout: 600_000 }, (
       problems: [{ problem: expect.stringContaining('its disk has only') }],
     });
 
+    // The master learns of the disk with the node's next report.
+    const reportedFree = async () => JSON.parse(await host.feitian('fs', 'df', '--json')).nodes[0].freeBytes;
+    await expect.poll(reportedFree).toBeLessThan(reserveOf(disk) / 4);
     expect(await asMember('fs', 'rm', '/teams/sales/part-*')).toMatchObject({ code: 0, stderr: expect.stringContaining('fs trash empty') });
     expect(await asMember('fs', 'trash', 'empty')).toMatchObject({ code: 0, stdout: expect.stringContaining('of the trash removed') });
     await eventually(async () => expect(spaceForFiles(await measure())).toBeGreaterThan(170 * MIB), PATIENT_MS, 1_000);
