@@ -100,7 +100,7 @@ describe.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowse
     await ann.confirm('Run 1 job');
     await ann.shows('#day', '✓ done');
     await ann.open('data', { name: 'sales.orders' });
-    await ann.shows('section', `177${DAY}`);
+    await ann.shows('#content', `177${DAY}`);
   });
 
   it("can't reach another team's files through a parameter", async () => {
