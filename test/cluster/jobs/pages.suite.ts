@@ -113,7 +113,7 @@ export const pagesSuite = (cluster: () => TestCluster) =>
       await click('/page-shop/2026-01-01/web.csv');
       await shows('content', /amount\w+77/);
       await click('page_orders (day = 2026-01-01)');
-      await shows('lineage', /stale.*passed notNull: amount.*\/page-total/s);
+      await shows('lineage', /stale.*\/page-total.*passed notNull: amount/s);
       await shows('content', '102026-01-01');
       await shows('versions', 'Versions');
       await click('page-2026-01-01');
