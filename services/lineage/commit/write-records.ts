@@ -6,7 +6,7 @@ import { isStepTable } from '../../fuxi/inputs-contract.ts';
 import { LineageError, type Output } from '../contract.ts';
 import { areOverlapping, isPath, outputName, rootOf } from '../core/locations.ts';
 import type { LineageChange } from '../publish-contract.ts';
-import { overlaps, readRecords } from '../read-records.ts';
+import { isAnyOf, overlaps, readRecords } from '../read-records.ts';
 import type { Storage } from '../storage-contract.ts';
 import { inputs, records } from '../tables.ts';
 import { hashFileList, recordId, tableVersions, withoutBatch } from '../versions.ts';
@@ -48,12 +48,22 @@ export async function followNewColumns(storage: Storage, tx: Queryable, location
   ];
   const found = await readRecords(tx, eq(records.location, location));
   if (found.some(({ output, version }) => !output.partition && version === newVersion(output))) return;
-  for (const { id, output, version } of found)
-    if (output.partition && version === oldVersion(output))
-      await tx
-        .update(records)
-        .set({ version: newVersion(output) })
-        .where(eq(records.id, id));
+  const moved = found.filter(({ output, version }) => output.partition && version === oldVersion(output));
+  if (moved.length === 0) return;
+  for (const { id, output } of moved)
+    await tx
+      .update(records)
+      .set({ version: newVersion(output) })
+      .where(eq(records.id, id));
+  // The outputs that their jobs have made from the same rows name these versions too.
+  const renewed = JSON.stringify(Object.fromEntries(moved.map(({ id, output, version }) => [`${id} ${version}`, newVersion(output)])));
+  const [entries, next] = [sql`jsonb_each_text(${records.madeFrom})`, sql`${renewed}::jsonb ->> (key || ' ' || value)`];
+  await tx
+    .update(records)
+    .set({ madeFrom: sql`(select jsonb_object_agg(key, coalesce(${next}, value)) from ${entries})` })
+    .where(
+      and(isAnyOf(records.job, [...new Set(moved.map(({ job }) => job))]), sql`exists (select from ${entries} where ${next} is not null)`),
+    );
 }
 
 /** Returns the output's version in this transaction. */
