@@ -1,7 +1,7 @@
 /** Formats the result of `feitian lineage` as text. */
 import type { CheckedRecord, Lineage, RecordedInput } from '../../../services/lineage/contract.ts';
 import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
-import { isPath, outputName } from '../../../services/lineage/core/locations.ts';
+import { isDatabasePath, isPath, outputName } from '../../../services/lineage/core/locations.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatTime, quantity } from '../../terminal/units.ts';
@@ -42,7 +42,7 @@ function details(record: Lineage['records'][number]): string {
 function describeInput({ source, files }: RecordedInput): string {
   if (source === undefined) return 'one that you may not read';
   // A view, a function and a database have no files.
-  if (files === 0 && (!isPath(source) || source.startsWith('database://'))) return source;
+  if (files === 0 && (!isPath(source) || isDatabasePath(source))) return source;
   return `${source}: ${quantity(files, isPath(source) ? 'file' : 'partition')}`;
 }
 
