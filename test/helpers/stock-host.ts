@@ -9,6 +9,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { cacheDirectory } from '../../infra/setup/cache-directory.ts';
 import { eventually } from './eventually.ts';
+import { HIERARCHIES } from './host-bridge.ts';
 import { lacks, lacksRoot } from './requirements.ts';
 import { ip } from './test-host.ts';
 
@@ -22,9 +23,6 @@ export const COMPUTER_ADDRESS = '10.0.2.2';
 
 const AUTHORITIES = '/etc/ssl/certs/ca-certificates.crt';
 const TRUST = { NODE_EXTRA_CA_CERTS: '/opt/authorities.crt', SSL_CERT_FILE: '/opt/authorities.crt', PIP_CERT: '/opt/authorities.crt' };
-export const HIERARCHIES = ['/sys/fs/cgroup', '/sys/fs/cgroup/unified', '/sys/fs/cgroup/systemd'].filter((path) =>
-  existsSync(`${path}/cgroup.procs`),
-);
 
 async function run(command: string, ...args: string[]): Promise<string> {
   try {

@@ -1,5 +1,5 @@
 /** Stock hosts on one network, on which Feitian is installed as docs/deployment.md says. */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { chmod, mkdir, mkdtemp, readFile, symlink } from 'node:fs/promises';
@@ -8,30 +8,14 @@ import type { AddressInfo } from 'node:net';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { create } from 'tar';
-import { afterAll, beforeAll, expect } from 'vitest';
+import { afterAll, beforeAll } from 'vitest';
 import { ensureServerPrograms, ensureUiServer } from '../../infra/setup/temporal-server.ts';
 import { TEMPORAL_VERSION, UI_VERSION } from '../../infra/setup/temporal-versions.ts';
 import { ROOT } from '../runner/paths.ts';
-import { COMPUTER_ADDRESS, type Debian, HIERARCHIES, StockHost, stockRoot } from './stock-host.ts';
-import { ip } from './test-host.ts';
+import { createHostBridge, type HostBridge } from './host-bridge.ts';
+import { COMPUTER_ADDRESS, type Debian, StockHost, stockRoot } from './stock-host.ts';
 
 export const STOCK_MS_MAX = 1_800_000;
-
-/**
- * Waits until its input closes, as it also does when the test dies. Then it kills the hosts that still run, and removes their control groups, the
- * bridge, and the directory with its disks. The arguments are the bridge, the directory, and the hierarchies of control groups.
- */
-const CLEAN_UP = `bridge=$1 dir=$2; shift 2
-read -r _
-for id in $(ls /run/netns | grep "^$bridge-"); do
-  ip netns pids "$id" | xargs -r kill -KILL
-  for path; do
-    for _ in $(seq 60); do [ -e "$path/$id" ] || break; find "$path/$id" -depth -type d -delete || sleep 1; done
-  done
-  ip link del "$id"; ip netns del "$id"
-done
-findmnt --raw --noheadings --output TARGET | grep "^$dir/" | xargs -r umount
-ip link del "$bridge" && rm -rf --one-file-system "$dir"`;
 
 /** The first block of commands below a heading of the manual. */
 export async function commandsOf(page: string, heading: string): Promise<string> {
@@ -40,17 +24,15 @@ export async function commandsOf(page: string, heading: string): Promise<string>
 }
 
 export function useStockHosts(debian: Debian) {
-  const bridge = `fts${process.pid}`;
   const all: StockHost[] = [];
   const mirror = createServer();
   let dir: string;
-  let cleaner: ChildProcess;
+  let bridge: HostBridge;
 
   beforeAll(async () => {
     dir = await mkdtemp('/var/tmp/feitian-stock-');
     await chmod(dir, 0o755);
-    ip('link', 'add', bridge, 'up', 'type', 'bridge');
-    cleaner = spawn('sh', ['-c', CLEAN_UP, 'sh', bridge, dir, ...HIERARCHIES], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
+    bridge = createHostBridge(dir);
     const files = await temporalReleases(join(dir, 'releases'));
     mirror.on('request', (request, response) => response.end(files.get(basename(request.url!))));
     await once(mirror.listen(0, '127.0.0.1'), 'listening');
@@ -58,14 +40,12 @@ export function useStockHosts(debian: Debian) {
   afterAll(async () => {
     for (const host of all) await host.powerOff('SIGKILL');
     mirror.close();
-    cleaner.stdin!.end();
-    const [exitCode] = await once(cleaner, 'exit');
-    expect(exitCode, `the removal of ${bridge} and ${dir}`).toBe(0);
+    await bridge.remove();
   }, STOCK_MS_MAX);
 
   /** @returns a host that is off. It is a copy of `image`, which must be off too. */
   async function add(image?: StockHost): Promise<StockHost> {
-    const host = new StockHost(all.length + 1, dir, bridge);
+    const host = new StockHost(all.length + 1, dir, bridge.name);
     all.push(host);
     host.env.FEITIAN_TEMPORAL_RELEASES = `http://${COMPUTER_ADDRESS}:${(mirror.address() as AddressInfo).port}`;
     await host.installFrom(image?.root ?? (await stockRoot(debian)));

@@ -1,13 +1,14 @@
 /** Follows docs/deployment.md on hosts with systemd: interrupted commands, a crash of the agent, a reboot, `leave`, and uninstalling. */
 import assert from 'node:assert/strict';
-import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { chmod, mkdtemp, readFile } from 'node:fs/promises';
 import { test } from 'vitest';
 import { HOST_DIR_DEFAULT } from '../../../infra/directory/host-file.ts';
 import { eventually } from '../../helpers/eventually.ts';
+import { createHostBridge } from '../../helpers/host-bridge.ts';
 import { fetchPrograms } from '../../helpers/host-faults.ts';
 import { canCreateHosts } from '../../helpers/hosts.ts';
 import { lacks, lacksRoot } from '../../helpers/requirements.ts';
-import { ip, SystemdHost } from './systemd-host.ts';
+import { SystemdHost } from './systemd-host.ts';
 
 type Hosts = [SystemdHost, SystemdHost, SystemdHost, SystemdHost];
 
@@ -64,18 +65,18 @@ test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))(
   { timeout: 3_600_000 },
   async () => {
     await fetchPrograms();
-    const [dir, bridge] = [await mkdtemp('/var/tmp/feitian-deployment-'), `ftb${process.pid}`];
+    const dir = await mkdtemp('/var/tmp/feitian-deployment-');
     await chmod(dir, 0o755);
-    ip('link', 'add', bridge, 'up', 'type', 'bridge');
-    const hosts = [1, 2, 3, 4].map((number) => new SystemdHost(number, dir, bridge));
+    const bridge = createHostBridge(dir);
+    const hosts = [1, 2, 3, 4].map((number) => new SystemdHost(number, dir, bridge.name));
     console.log(`the files of the hosts are in ${dir}, and stay after a failure`);
+    let keepsFiles = true;
     try {
       for (const host of hosts) await host.boot();
       await follow(hosts as Hosts);
+      keepsFiles = false;
     } finally {
-      for (const host of hosts) await host.remove();
-      ip('link', 'del', bridge);
+      await bridge.remove({ keepsFiles });
     }
-    await rm(dir, { recursive: true });
   },
 );

@@ -1,7 +1,7 @@
 /** Follows docs/roles-by-hand.md on five hosts with systemd. Then each one is restarted, switched off and lost, and at the end everything is removed. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { chmod, cp, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { chmod, cp, mkdtemp, readFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,14 +10,16 @@ import { freePort } from '../../../infra/setup/ports.ts';
 import { ensureTemporalCli } from '../../../infra/setup/temporal.ts';
 import { temporalCommand } from '../../../infra/temporal-server/dev-server.ts';
 import { joinSockets } from '../../../services/base/join-sockets.ts';
+import { createHostBridge } from '../../helpers/host-bridge.ts';
 import { canCreateHosts } from '../../helpers/hosts.ts';
 import { withPostgres } from '../../helpers/postgres.ts';
 import { lacks, lacksRoot } from '../../helpers/requirements.ts';
 import { writeSmallApp } from '../../helpers/small-app.ts';
 import { SteadyRequests } from '../../helpers/steady-requests.ts';
+import { ip } from '../../helpers/test-host.ts';
 import { until } from '../../services/rds/hosts.ts';
 import { ask } from '../../services/router/ask.ts';
-import { ip, SystemdHost } from './systemd-host.ts';
+import { SystemdHost } from './systemd-host.ts';
 
 const SERVERS = '10.77.0.100';
 /** Short enough that the run ends only if the processes renew their tokens. */
@@ -31,7 +33,6 @@ async function blocksOf(title: string): Promise<string[]> {
 
 /** Temporal at the address of the page, and Postgres at a socket that all hosts see. */
 async function startServers(place: string, bridge: string) {
-  ip('link', 'add', bridge, 'up', 'type', 'bridge');
   ip('address', 'add', `${SERVERS}/24`, 'dev', bridge);
   const [grpc, ui, http, metrics] = await Promise.all(Array.from({ length: 4 }, freePort));
   const ports = { grpc: grpc!, ui: ui!, http: http!, metrics: metrics! };
@@ -42,7 +43,6 @@ async function startServers(place: string, bridge: string) {
   const stop = async (): Promise<void> => {
     temporal.kill('SIGKILL');
     await postgres.stop();
-    ip('link', 'del', bridge);
   };
   return { databaseUrl: postgres.url, stop };
 }
@@ -51,9 +51,10 @@ test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))(
   'five hosts follow docs/roles-by-hand.md',
   { timeout: 3_600_000 },
   async () => {
-    const [place, bridge] = [await mkdtemp(join(tmpdir(), 'feitian-five-')), `ftb${process.pid}`];
-    const servers = await startServers(place, bridge);
-    const machines = [1, 2, 3, 4, 5].map((number) => new SystemdHost(number, place, bridge));
+    const place = await mkdtemp(join(tmpdir(), 'feitian-five-'));
+    const bridge = createHostBridge(place);
+    const servers = await startServers(place, bridge.name);
+    const machines = [1, 2, 3, 4, 5].map((number) => new SystemdHost(number, place, bridge.name));
     try {
       await Promise.all(machines.map((machine) => machine.boot()));
       await play(machines, place, servers.databaseUrl);
@@ -62,9 +63,8 @@ test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))(
       console.log(`the logs are in ${join(tmpdir(), 'feitian-test-m*.log')}`);
       throw error;
     } finally {
-      await Promise.all(machines.map((machine) => machine.remove()));
       await servers.stop();
-      await rm(place, { recursive: true, force: true });
+      await bridge.remove();
     }
   },
 );

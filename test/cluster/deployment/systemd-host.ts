@@ -2,20 +2,16 @@
  * A host with its own network, host name, `/etc`, `/var/lib` and `/run`, and a real systemd. That is one for a user, so that it boots nothing of the real
  * host. Needs root on Linux.
  */
-import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { sendSignal } from '../../../services/base/process.ts';
+import { HIERARCHIES } from '../../helpers/host-bridge.ts';
+import { ip } from '../../helpers/test-host.ts';
 import { COMMAND } from '../../infra/feitian.ts';
 import { until } from '../../services/rds/hosts.ts';
-
-export const ip = (...args: string[]): string => execFileSync('ip', args, { encoding: 'utf8', stdio: 'pipe' });
-
-const HIERARCHIES = ['/sys/fs/cgroup', '/sys/fs/cgroup/unified', '/sys/fs/cgroup/systemd'].filter((path) =>
-  existsSync(`${path}/cgroup.procs`),
-);
 
 /** `$1`: the directory of the host. `$2`: its name. */
 const BOOT = `set -e
@@ -37,7 +33,7 @@ export class SystemdHost {
   constructor(number: number, place: string, bridge: string) {
     this.number = number;
     this.dir = join(place, `m${number}`);
-    this.#name = `ftm${process.pid}-${number}`;
+    this.#name = `${bridge}-${number}`;
     for (const path of ['etc/feitian', 'var/lib', 'work/etc', 'work/var/lib', 'units/service.d', 'bin'])
       mkdirSync(join(this.dir, path), { recursive: true });
     const write = (path: string, text: string): void =>
@@ -97,20 +93,7 @@ export class SystemdHost {
     while (this.#pids().filter((pid) => sendSignal(pid, 'SIGKILL')).length > 0);
   }
 
-  async remove(): Promise<void> {
-    this.losePower();
-    ip('netns', 'del', this.#name);
-    for (const path of HIERARCHIES) await until('an empty cgroup', async () => removeGroup(join(path, this.#name)));
-  }
-
   #pids(): number[] {
     return ip('netns', 'pids', this.#name).split('\n').filter(Boolean).map(Number);
   }
-}
-
-function removeGroup(path: string): true {
-  if (!existsSync(path)) return true;
-  for (const entry of readdirSync(path, { withFileTypes: true })) if (entry.isDirectory()) removeGroup(join(path, entry.name));
-  rmdirSync(path);
-  return true;
 }
