@@ -209,7 +209,7 @@ const PROBLEMS = { missing: 'missing', bad: 'bad', out: 'bad', unknown: 'unverif
 
 /**
  * Drops false alarms: chunks may be removed, moved or shortened after the page was read. A replica's row is deleted before its file, so a problem is
- * real only if the row is unchanged after the server was asked.
+ * real only if the row is unchanged after the server was asked. Such a chunk gets its current nodes, since a bad replica may be gone and not yet replaced.
  */
 async function dropStaleProblems(
   { db }: MasterContext,
@@ -224,8 +224,10 @@ async function dropStaleProblems(
     sql`select c.id, c.length, ${REPLICA_NODES} as nodes from pangu.chunks c where c.id in (select jsonb_array_elements_text(${ids}::jsonb))`,
   );
   const rowsNow = new Map(currentRows.map((row) => [row.id, row]));
-  for (const { id, length, random } of suspects) {
+  for (const chunk of suspects) {
+    const { id, length, random } = chunk;
     const row = rowsNow.get(id);
+    if (row) chunk.nodes = row.nodes;
     for (const report of reports.get(id)!) {
       const isCurrent = row?.nodes.includes(report.node) && (random || row.length >= length);
       if (!isCurrent) Object.assign(report, { problem: undefined, readable: true });

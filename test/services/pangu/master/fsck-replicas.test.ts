@@ -24,17 +24,29 @@ function emptyServers(onAsked: (node: string) => Promise<unknown> = async () => 
   return { ...metadata.context, chunkServerAt: () => ({ inspect }) as never };
 }
 
-const kinds = async (context: MasterContext): Promise<string[]> =>
-  (await fsckChunks(context, { path: '/file', limit: 10, verify: false })).problems.map(({ kind }) => kind).sort();
+const kinds = async (context: MasterContext, path = '/file'): Promise<string[]> =>
+  (await fsckChunks(context, { path, limit: 10, verify: false })).problems.map(({ kind }) => kind).sort();
 
 it('a replica that is not found is a problem only if the tables still name it afterwards', async () => {
   const file = await metadata.file('/file', { length: 100 });
   expect(await kinds(emptyServers())).toEqual(['missing', 'missing', 'missing', 'unavailable']);
-  const moveAway = (node: string) =>
+  const removeChunks = () =>
     metadata.context.db.execute(
-      sql`delete from pangu.replicas where node = ${node} and chunk in (select id from pangu.chunks where file = ${file})`,
+      sql`with gone as (delete from pangu.chunks where file = ${file} returning id) delete from pangu.replicas where chunk in (select id from gone)`,
     );
-  expect(await kinds(emptyServers(moveAway))).toEqual([]);
+  expect(await kinds(emptyServers(removeChunks))).toEqual([]);
+});
+
+it('a chunk is under-replicated if a lost replica is dropped during the check', async () => {
+  const file = await metadata.file('/dropped', { length: 100 });
+  const ofFile = sql`chunk in (select id from pangu.chunks where file = ${file})`;
+  let lost: string | undefined;
+  const inspect = async ({ node, chunks }: Asked) => {
+    if (node !== (lost ??= node)) return { problems: [] };
+    await metadata.context.db.execute(sql`delete from pangu.replicas where node = ${node} and ${ofFile}`);
+    return { problems: chunks.map(({ chunk }) => ({ chunk, code: 'NoChunk', reason: 'it is gone' })) };
+  };
+  expect(await kinds({ ...metadata.context, chunkServerAt: () => ({ inspect }) as never }, '/dropped')).toContain('under');
 });
 
 it('a server that did not answer is named, and not asked for the next page', async () => {
