@@ -14,8 +14,8 @@ const service = defineService('demo', {
   methods: { ask: method({ request: z.object({}), response: z.object({}), idempotent: true }) },
 });
 const DENIED = { code: 'PermissionDenied' };
-/** What would be waited for an outage is thirty times as long. */
-const AT_ONCE_MS = 1_000;
+/** A call that waited, as it does through an outage, would outlast its test. */
+const PATIENT = { timeoutMs: 3_600_000 };
 
 let group: MemoryGroup;
 let nuwa: NuwaClient;
@@ -35,9 +35,7 @@ describe('who may not read', () => {
     deny(true);
     const resolver = nuwaResolver(nuwa);
     const kuafu = createKuafuClient({ resolver });
-    const startedAtMs = performance.now();
-    await expect(kuafu.service(service, 'nuwa://test/demo/').ask({})).rejects.toMatchObject(DENIED);
-    expect(performance.now() - startedAtMs).toBeLessThan(AT_ONCE_MS);
+    await expect(kuafu.service(service, 'nuwa://test/demo/').ask({}, PATIENT)).rejects.toMatchObject(DENIED);
     deny(false);
     expect(await resolver.resolve('nuwa://test/demo/')).toEqual(['tcp://127.0.0.1:1']);
     await kuafu.close();
