@@ -19,7 +19,7 @@ export function createPlanQuery({ odps, submitters }: OdpsServices) {
         'SubmitterUnknown',
         'this cluster must know who asks: use "feitian sql" or a Postgres client, which run large queries in the same way',
       );
-    const capabilities = activityCaller.getStore()?.capabilities;
+    const capabilities = activityCaller()?.capabilities;
     try {
       return await withHeartbeats(() => odps.plan({ ...request, capabilities }, { timeoutMs: PLAN_MS_MAX }));
     } catch (error) {

@@ -57,7 +57,7 @@ export function createRepositories(wiring: () => Wiring): ApplyServices['reposit
 function contextOf({ services, client, shennong, db, storage, keys }: Wiring, request: ApplyRequest, isPlan: boolean): RepositoryContext {
   if (services.submitters) throw refuse('SubmitterUnknown', 'this cluster requires signed jobs, and a schedule has no key to sign them');
   if (!db) throw refuse('InvalidJob', 'the worker needs the database to plan and apply; start it with FEITIAN_DATABASE_URL');
-  const proved = activityCaller.getStore() as Author | undefined;
+  const proved = activityCaller() as Author | undefined;
   const named = proved ?? namedAuthor(keys, request);
   const caller = named && isPlan ? asPlanner(keys, named) : named;
   const sent = unpackJobs(request.packed);

@@ -130,8 +130,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const lineage = lineageDatabase
     ? localLineage(lineageDatabase.db, storageWithBuckets(outsideObjects), cluster)
     : lineageClient(clusterConnection.kuafu, cluster);
-  const sourcesOfCaller = (): PlannerSources =>
-    plannerSources(services, { client, shennong, lineage }, activityCaller.getStore() as Author | undefined);
+  const sourcesOf = (author?: Author): PlannerSources => plannerSources(services, { client, shennong, lineage }, author);
   const services: Parameters<typeof createActivities>[0] = {
     pangu,
     sharedFiles: new SharedFiles(sharedDirectories),
@@ -160,8 +159,8 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       fieldsOf: (scheduleId, timezone) => readScheduleFields(client, scheduleId, timezone),
       hasStarted: async (workflowId) => (await runStatus(client, workflowId)) !== undefined,
     },
-    planBackfill: (request, runId) => planBackfill(sourcesOfCaller(), request, runId),
-    findStepRisk: (step) => findStepRisk(sourcesOfCaller(), step),
+    planBackfill: (request, runId) => planBackfill(sourcesOf(activityCaller() as Author | undefined), request, runId),
+    findStepRisk: (step) => findStepRisk(sourcesOf(), step),
     repositories: createRepositories(() => ({
       services,
       client,

@@ -1,32 +1,7 @@
 /** Interceptors that pass a workflow's stamp on. They add no commands to the history, so histories replay with and without them. */
 import { defaultPayloadConverter, type Headers, type WorkflowInterceptors, workflowInfo } from '@temporalio/workflow';
-import type { Activities } from '../../activities/index.ts';
-import { versionedName } from '../../services/fuxi/activities-contract.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../fuxi/search-attributes.ts';
-import { STAMP_HEADER, type Stamp } from './stamp.ts';
-
-/** Other activities don't get the stamp, because it would be stored in the history for each. */
-const CHECKING_ACTIVITIES: readonly string[] = [
-  'planJob',
-  'planTableJob',
-  'planConnectedJob',
-  'planImageJob',
-  'planDeferredTask',
-  'planConnectedTask',
-  'planFailureTasks',
-  'forecastJob',
-  'admitPromotion',
-  'planBackfill',
-  'planDiff',
-  'planUndo',
-  'checkAfter',
-  'planQuery',
-  'planPurge',
-  'planApply',
-  'beginApply',
-  'writeSchedules',
-  'planApplyRepair',
-] satisfies (keyof Activities)[];
+import { getsStamp, STAMP_HEADER, type Stamp } from './stamp.ts';
 
 /** These types write the documents of the jobs that they start. */
 const COMPOSING_TYPES = ['acePush', 'aceCron', 'fuxiDiff', 'odpsQuery'];
@@ -36,7 +11,7 @@ export function passStamp(): Required<Pick<WorkflowInterceptors, 'inbound' | 'ou
   const stamped = <Input extends { headers: Headers }>(input: Input, more?: Partial<Stamp>): Input =>
     stamp ? { ...input, headers: { ...input.headers, [STAMP_HEADER]: defaultPayloadConverter.toPayload({ ...stamp, ...more }) } } : input;
   const forActivity = <Input extends { headers: Headers; activityType: string }>(input: Input): Input =>
-    CHECKING_ACTIVITIES.some((name) => [name, versionedName(name)].includes(input.activityType)) ? stamped(input) : input;
+    getsStamp(input.activityType) ? stamped(input) : input;
   return {
     inbound: [
       {

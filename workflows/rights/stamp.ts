@@ -1,4 +1,6 @@
 /** The gate writes the proved caller into a header of each workflow that it lets start. A workflow without one was started by the cluster. */
+import type { Activities } from '../../activities/index.ts';
+import { versionedName } from '../../services/fuxi/activities-contract.ts';
 import type { Capability } from '../../services/zhongkui/contract.ts';
 
 export const STAMP_HEADER = 'feitian-caller';
@@ -16,3 +18,29 @@ export interface Stamp {
   /** The cluster has written the input, as for the build of an app, so it may name the cluster's own files. */
   isComposed?: true;
 }
+
+/** Other activities don't get the stamp, because it would be stored in the history for each. They fail if they ask for the caller. */
+const CHECKING_ACTIVITIES: readonly string[] = [
+  'planJob',
+  'planTableJob',
+  'planConnectedJob',
+  'planImageJob',
+  'planDeferredTask',
+  'planConnectedTask',
+  'planFailureTasks',
+  'forecastJob',
+  'admitPromotion',
+  'planBackfill',
+  'planDiff',
+  'planUndo',
+  'checkAfter',
+  'planQuery',
+  'planPurge',
+  'planApply',
+  'beginApply',
+  'writeSchedules',
+  'planApplyRepair',
+] satisfies (keyof Activities)[];
+
+export const getsStamp = (activityType: string): boolean =>
+  CHECKING_ACTIVITIES.some((name) => [name, versionedName(name)].includes(activityType));

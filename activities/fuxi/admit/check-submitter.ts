@@ -63,7 +63,7 @@ export async function checkSubmitter(
 /** Checks a linked job against the rights of whoever started it through the gate. Failure: PermissionDenied. */
 export function checkCaller(linked: Job): void {
   assertOwnConnections(linked);
-  const caller = activityCaller.getStore();
+  const caller = activityCaller();
   const missing = caller && missingRight(caller, linked);
   if (missing) throw refuse('PermissionDenied', `${caller.name} may not run this job: ${missing}`);
 }
@@ -78,7 +78,7 @@ export function assertOwnConnections(job: Job): void {
 
 /** A view may have changed since the job was admitted. Failure: PermissionDenied. */
 export function checkResolvedTask(resolved: ResolvedTask): void {
-  const caller = activityCaller.getStore();
+  const caller = activityCaller();
   if (!caller || Object.keys(resolved.definitions).length === 0) return;
   const refusal = refusalBy(caller.may);
   const task = withViews(resolved);

@@ -8,6 +8,7 @@ import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import type { InputVersions } from '../../../services/fuxi/inputs-contract.ts';
 import { withoutCluster } from '../../../services/lineage/core/locations.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
+import { runAs } from '../../caller.ts';
 import { admitJob } from '../admit/admit-job.ts';
 import { inputVersionsOf } from '../inputs/input-versions.ts';
 import { findTaskInputs } from '../inputs/task-inputs.ts';
@@ -25,7 +26,10 @@ export interface EndedStep {
 /** Idempotent. */
 export async function recordStep(services: FuxiServices, { lineage, failedWith, job }: EndedStep): Promise<void> {
   const { workflowId, runId } = lineage.run;
-  const tasks = { ...(job && (await presentInputs(services, decodeJob(job), Object.keys(lineage.tasks)))), ...lineage.tasks };
+  // A cleanup has the cluster's rights, because it must work after a key is revoked. So it leaves the inputs of a refused job alone.
+  const isAllowed = job && failedWith !== 'PermissionDenied';
+  const present = isAllowed ? await runAs('cluster', () => presentInputs(services, decodeJob(job), Object.keys(lineage.tasks))) : {};
+  const tasks = { ...present, ...lineage.tasks };
   // Only a check is sure to fail again on the same rows.
   const isRepeatable = failedWith === 'CheckFailed' && Object.values(tasks).every(({ untracked }) => untracked === undefined);
   const failure =

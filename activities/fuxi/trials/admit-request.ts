@@ -40,7 +40,7 @@ interface AdmittedRequest {
 type Check = (wanted: (who: Pick<Caller, 'refusal'>, cluster: string) => RequiredPermission[]) => void;
 
 const checkCallerRights: Check = (wanted) => {
-  const caller = activityCaller.getStore();
+  const caller = activityCaller();
   if (!caller) return;
   const refusal = refusalBy(caller.may);
   const missing = wanted({ refusal }, caller.cluster)
