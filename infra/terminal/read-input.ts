@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { decodeText } from '../../services/base/decode-text.ts';
 
-export const inputName = (source: string): string => (source === '-' ? 'standard input' : source);
+const inputName = (source: string): string => (source === '-' ? 'standard input' : source);
 
 /** Reads a file, or standard input for `-`. */
 export async function readInput(source: string): Promise<Buffer> {

@@ -135,7 +135,8 @@ export function taskTable(progress: JobProgress, nowMs: number): string {
     String(task.backups),
     formatBytes(task.bytesIn),
     formatBytes(task.bytesOut),
-    formatCount(task.recordsIn),
+    // A query does not count the rows of all formats.
+    task.recordsIn === 0 && task.bytesIn > 0 ? '-' : formatCount(task.recordsIn),
     formatCount(task.recordsOut),
     timeOfTask(task, progress, nowMs),
   ]);

@@ -54,9 +54,11 @@ def constant_sql(value: object) -> str:
     # NumPy would give a time in nanoseconds as an integer.
     if getattr(getattr(value, "dtype", None), "kind", "") in ("M", "m") and hasattr(value, "astype") and not hasattr(value, "index"):
         rounded = value.astype(f"{value.dtype.kind}8[us]")  # type: ignore[attr-defined]
-        if ((rounded != value) & (rounded == rounded)).any():
+        if not ((rounded != value) & (rounded == rounded)).any():
+            return constant_sql(rounded.tolist())
+        if value.dtype.str[1:] != "M8[ns]":  # type: ignore[attr-defined]
             raise ValueError(f"SQL would cut off the nanoseconds of {value!r}; round it first")
-        return constant_sql(rounded.tolist())
+        return constant_sql(list(value)) if value.ndim else f"timestamp_ns '{value}'"  # type: ignore[attr-defined,call-overload]
     for method in ("to_pylist", "to_list", "tolist"):
         if hasattr(value, method):
             return constant_sql(getattr(value, method)())

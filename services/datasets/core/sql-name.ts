@@ -13,3 +13,13 @@ const KEYWORDS = new Set(
 /** A column name for use in hints, quoted only if SQL requires it. */
 export const sqlName = (name: string): string =>
   /^[a-z_][a-z0-9_]*$/i.test(name) && !KEYWORDS.has(name.toLowerCase()) ? name : quotedName(name);
+
+/** Syntax errors are often found at these keywords, and hardly anyone takes them for names. */
+const STRUCTURAL = new Set('and as else from having in not on or select then union when where with'.split(' '));
+
+/** The hint for a syntax error at a keyword that may be meant as a name, such as a column `at`. `offset` counts bytes. */
+export function keywordHint(sql: string, offset: number): string | undefined {
+  const [word = ''] = /^\w+/.exec(Buffer.from(sql).subarray(offset).toString()) ?? [];
+  const isLikelyName = KEYWORDS.has(word.toLowerCase()) && !STRUCTURAL.has(word.toLowerCase());
+  return isLikelyName ? `${word} is a keyword, so as a name it is written ${quotedName(word)}` : undefined;
+}

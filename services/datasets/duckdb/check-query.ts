@@ -3,6 +3,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf, succeeds } from '../../base/errors.ts';
 import { quantity } from '../../base/units.ts';
+import { keywordHint } from '../core/sql-name.ts';
 import { duckDbMessage } from './database.ts';
 import { parseSql } from './syntax-tree.ts';
 
@@ -10,8 +11,9 @@ import { parseSql } from './syntax-tree.ts';
 export async function syntaxProblem(connection: DuckDBConnection, sql: string): Promise<string | undefined> {
   const parsed = await parseSql(connection, sql);
   if (parsed.error_type === 'parser') {
-    const before = Buffer.from(sql).subarray(0, Number(parsed.position ?? 0));
-    return `${parsed.error_message} in line ${String(before).split('\n').length}`;
+    const offset = Number(parsed.position ?? 0);
+    const [line, hint] = [String(Buffer.from(sql).subarray(0, offset)).split('\n').length, keywordHint(sql, offset)];
+    return `${parsed.error_message} in line ${line}${hint ? `; ${hint}` : ''}`;
   }
   // DuckDB can run a pivot with data-dependent columns, but `parseSql` fails for it, because it can't be serialised.
   const isOne = parsed.error ? await isQuery(connection, sql) : parsed.statements?.length === 1;

@@ -2,6 +2,7 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { FeitianError, hasCode } from '../../base/errors.ts';
 import {
   duckDbMessage,
+  keywordHint,
   type ParsedSql,
   parseRounded,
   type QueryMismatch,
@@ -20,12 +21,13 @@ export const characterPosition = (sql: string, bytesBefore: number): number =>
 const TABLES_HINT = `"show tables" lists the tables. A file has its path in quotes, such as 'pangu://local/sales.csv'.`;
 
 /** Converts DuckDB's error. Its first line becomes the message, and the rest the hint. */
-export function convertDuckDbError(sql: string, { error_message: text = '', position }: ParsedSql): SqlError {
+export function convertDuckDbError(sql: string, { error_type, error_message: text = '', position }: ParsedSql): SqlError {
   const [first = '', ...more] = withFewCandidates(text).split('\n');
   const [, file] = /^Cannot access file "(.*)"/.exec(first) ?? [];
   const isTable = file !== undefined || /^Table with name .* does not exist/.test(first);
+  const ofKeyword = error_type === 'parser' && position !== undefined ? keywordHint(sql, Number(position)) : undefined;
   // For a missing table, DuckDB's hint would suggest tables from DuckDB's own catalogue.
-  const hint = isTable ? TABLES_HINT : more.join(' ').trim();
+  const hint = isTable ? TABLES_HINT : (ofKeyword ?? more.join(' ').trim());
   const details = {
     ...(position === undefined ? {} : { position: characterPosition(sql, Number(position)) }),
     ...(hint === '' ? {} : { hint }),

@@ -67,7 +67,9 @@ found = cluster.sql('select ' + ', '.join(f'\${name} as {name}' for name in valu
 assert found == [values], (found, values)
 exact = pandas.Timestamp('2026-01-01 00:00:00.123456789')
 cluster.write('exact', pandas.DataFrame({'t': [exact, exact.floor('us')]}))
-assert cluster.sql('from exact where t = $t', t=exact).to_pandas().t.tolist() == [exact]
+for t in exact, exact.to_datetime64():
+    assert cluster.sql('from exact where t = $t', t=t).to_pandas().t.tolist() == [exact]
+assert cluster.sql('from exact where t in $t', t=pandas.Series([exact, pandas.NaT]).to_numpy()).to_pandas().t.tolist() == [exact]
 `));
 
   it('has no limit of rows', async () => {
@@ -80,7 +82,7 @@ print(cluster.sql('from many').to_pandas().n.sum())`;
     for (const [code, error] of Object.entries({
       "cluster.sql('select nope from orders')": /FeitianError: .*nope/s,
       "cluster.sql('from orders where city = $city')": /no value for \$city/,
-      "cluster.sql('select $t', t=exact.to_datetime64())": /ValueError: .*nanoseconds/,
+      "cluster.sql('select $t', t=pandas.Timedelta(1).to_timedelta64())": /ValueError: .*nanoseconds/,
       "cluster.sql('select 1; drop table orders')": /exactly one statement/,
       "cluster.write('orders', {'id': [9], 'colour': ['red']}, append=True)": /FeitianError: .*colour/s,
       "cluster.write('orders', pandas.DataFrame({'p': pandas.period_range('2026-01', periods=2, freq='M')}))": /TypeError: the column p/,
