@@ -15,11 +15,19 @@ export const sqlName = (name: string): string =>
   /^[a-z_][a-z0-9_]*$/i.test(name) && !KEYWORDS.has(name.toLowerCase()) ? name : quotedName(name);
 
 /** Syntax errors are often found at these keywords, and hardly anyone takes them for names. */
-const STRUCTURAL = new Set('and as else from having in not on or select then union when where with'.split(' '));
+const STRUCTURAL = new Set(
+  'and as asc by cast distinct else false from having in is join like not null on or select then true union when where with'.split(' '),
+);
 
-/** The hint for a syntax error at a keyword that may be meant as a name, such as a column `at`. `offset` counts bytes. */
+/**
+ * The hint for a syntax error at a keyword that may be meant as a name. Some, such as `at`, are noticed only at the next token.
+ * `offset` counts bytes.
+ */
 export function keywordHint(sql: string, offset: number): string | undefined {
-  const [word = ''] = /^\w+/.exec(Buffer.from(sql).subarray(offset).toString()) ?? [];
-  const isLikelyName = KEYWORDS.has(word.toLowerCase()) && !STRUCTURAL.has(word.toLowerCase());
-  return isLikelyName ? `${word} is a keyword, so as a name it is written ${quotedName(word)}` : undefined;
+  const bytes = Buffer.from(sql);
+  const [before, after] = [String(bytes.subarray(Math.max(0, offset - 80), offset)), String(bytes.subarray(offset))];
+  const word = [/^\w*/.exec(after)![0], /\w*$/.exec(before.trimEnd())![0]].find(
+    (each) => KEYWORDS.has(each.toLowerCase()) && !STRUCTURAL.has(each.toLowerCase()),
+  );
+  return word && `if ${word} is a name here, write ${quotedName(word)}, because it is a keyword`;
 }

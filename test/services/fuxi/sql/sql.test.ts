@@ -259,7 +259,8 @@ describe('a column of text', () => {
 describe('a mistake', () => {
   test.each<[string, RegExp]>([
     ['select line,\nfrom input\nwere x', /InvalidJob: the SQL has a mistake: syntax error at or near "x" in line 3/],
-    ["select 'é', at from input", /near "at" in line 1; at is a keyword, so as a name it is written "at"/],
+    ["select 'é', at from input", /near "from" in line 1; if at is a name here, write "at"/],
+    ['select line, order from input', /near "from" in line 1; if order is a name here, write "order"/],
     ['select 1; select 2', /it must be one query/],
     ["copy input to 'x'", /it must be one query/],
     ['-- nothing', /it must be one query/],
