@@ -4,10 +4,9 @@ import type { Decision, JobResult } from '../../services/fuxi/progress-contract.
 import { odpsService } from '../../services/odps/contract.ts';
 import { failureOf, progressOf, resultOf, type TestCluster } from './cluster.ts';
 
-/** Shorthands for tests that run jobs in the short form. `more` are further fields of the document. */
-export function shortJobs(cluster: () => TestCluster) {
-  const start = (tasks: object, more: object = {}): Promise<WorkflowHandle> =>
-    cluster().submit({ name: 'short', tasks, ...more }, newId('short'));
+/** Shorthands for tests that run jobs in the short form. `more` are further fields of the document. Jobs of one `name` share their history. */
+export function shortJobs(cluster: () => TestCluster, name = 'short') {
+  const start = (tasks: object, more: object = {}): Promise<WorkflowHandle> => cluster().submit({ name, tasks, ...more }, newId('short'));
   return {
     start,
     run: async (tasks: object, more?: object): Promise<JobResult> => {

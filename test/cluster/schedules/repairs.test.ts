@@ -3,6 +3,7 @@ import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
 import { backfillsSuite } from './backfills.suite.ts';
 import { nightlyModelSuite } from './nightly-model.suite.ts';
 import { repairModelSuite } from './repair-model.suite.ts';
+import { skippingSuite } from './skipping.suite.ts';
 
 let test: TestCluster;
 beforeAll(async () => {
@@ -13,3 +14,4 @@ afterAll(() => test?.stop());
 repairModelSuite(() => test);
 nightlyModelSuite(() => test);
 backfillsSuite(() => test);
+skippingSuite(() => test);
