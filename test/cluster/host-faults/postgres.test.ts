@@ -68,10 +68,12 @@ describeGroup('a growing group', 3, false, () => {
   it("closes Patroni's nodes to other ZooKeeper clients", async () => {
     const [host] = await group.settled(0);
     const connect = `from kazoo.client import KazooClient; c = KazooClient('${host.address}:${PORTS.zookeeper}'); c.start(); p = '/dayu/guests/feitian'`;
-    for (const call of ["set(p + '/config', b'{}')", "create(p + '/members/other')", "create(p + '/failover')", "create(p + '2')"]) {
-      const { ended } = host.spawn([programs.patroni.python, '-Bc', `${connect}; c.${call}`], { PYTHONPATH: programs.patroni.packages });
-      expect((await ended).stderr).toContain('NoAuthError');
-    }
+    const errorOf = async (call: string): Promise<string> =>
+      (await host.spawn([programs.patroni.python, '-Bc', `${connect}; c.${call}`], { PYTHONPATH: programs.patroni.packages }).ended).stderr;
+    // Patroni creates this node one cycle after its promotion.
+    await expect.poll(() => errorOf("set(p + '/config', b'{}')")).toContain('NoAuthError');
+    for (const call of ["create(p + '/members/other')", "create(p + '/failover')", "create(p + '2')"])
+      expect(await errorOf(call)).toContain('NoAuthError');
   });
 
   it('loads a renewed certificate', async () => {
