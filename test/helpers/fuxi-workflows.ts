@@ -104,6 +104,7 @@ export async function play<T>(
 
   stage.steps = { ...activities, ...more };
   const { nativeConnection: connection } = environment;
+  const ending = new AbortController();
   const workers = await Promise.all([
     Worker.create({ connection, taskQueue: FEITIAN_QUEUE, activities: withVersionedNames(stage.steps) }),
     ...nodes.map((node) =>
@@ -113,10 +114,13 @@ export async function play<T>(
         maxHeartbeatThrottleInterval: 500,
         activities: {
           runBatch: async (request: BatchRequest): Promise<BatchResult> => {
+            // On a busy computer, a batch can begin after its cancellation or the shutdown. A stub that waits for the signal would never end.
+            const signal = AbortSignal.any([Context.current().cancellationSignal, ending.signal]);
+            signal.throwIfAborted();
             trace.batches.push(request);
             const beat = setInterval(() => Context.current().heartbeat({}), 500);
             try {
-              const result = await runBatch(request, Context.current().cancellationSignal);
+              const result = await runBatch(request, signal);
               const failed = result.results.find((attempt) => !attempt.ok);
               if (!failed || failed.ok) return result;
               throw ApplicationFailure.create({ nonRetryable: true, type: 'AttemptFailed', message: failed.message, details: [result] });
@@ -133,6 +137,7 @@ export async function play<T>(
     return { result: await act(trace), trace };
   } finally {
     for (const worker of workers) worker.shutdown();
+    ending.abort();
     await Promise.all(running);
   }
 }
