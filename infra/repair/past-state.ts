@@ -27,12 +27,15 @@ export function pastStateRisk(period: Period, reads: readonly PresentRead[], rec
   return read && historyRisk(read);
 }
 
-/** The same for a table that is still as the period has read it, but that these runs are about to change. */
-export function plannedStateRisk({ presentReads = [] }: PeriodNode, runs: readonly PeriodNode[]): string | undefined {
-  const read = presentReads.find(({ name, isSnapshot }) =>
-    runs.some(({ outputs }) => outputs.some((key) => key === name || (isSnapshot && key.startsWith(`${name}\0`)))),
-  );
-  return read && historyRisk(read);
+/** The same for a table that is still as the period has read it, but that these runs are about to change, or may. */
+export function plannedStateRisk({ job, presentReads = [] }: PeriodNode, runs: readonly PeriodNode[]): string | undefined {
+  const keys = runs.flatMap(({ outputs, stepOutputs = [] }) => [...outputs, ...stepOutputs]);
+  const read = presentReads.find(({ name, isSnapshot }) => keys.some((key) => key === name || (isSnapshot && key.startsWith(`${name}\0`))));
+  if (read) return historyRisk(read);
+  const [table] = presentReads;
+  const unknown = runs.find((run) => run.isPipeline && !run.stepOutputs && run.job !== job);
+  if (!table || !unknown) return undefined;
+  return `it was made from ${describe(table)} as it was then, and only a run of the present ${unknown.job} shows whether that changes it; repeat this command afterwards`;
 }
 
 /** For the first run of a past period, which has no history to lose. */

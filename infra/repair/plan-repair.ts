@@ -28,6 +28,8 @@ export interface PeriodNode extends Period, Rerun {
   merged: string[];
   /** A pipeline declares no outputs, so it may publish more than `outputs` lists. */
   isPipeline: boolean;
+  /** The keys of what a pipeline's latest run has published, for whichever period. Absent unless that had the present version and parameters. */
+  stepOutputs?: string[] | undefined;
   upstream: Map<PeriodNode, Dependency>;
 }
 
@@ -91,6 +93,8 @@ function planRuns(
   const warnings: string[] = [];
   /** Periods that stay stale to keep their data, and those that are stale only because of them. */
   const spared = new Set<PeriodNode>();
+  /** One planned period of each pipeline. Its readers may be unknown, and so not depend on it. */
+  const pipelines = new Map<string, PeriodNode>();
   for (const node of sortTopologically(candidates, (each) => predecessorsOf(each, candidates))) {
     const needed = neededBy(node).filter((other) => planned.has(other));
     const overwriter = hasData(node) ? overwriters.get(node)?.find((other) => planned.has(other)) : undefined;
@@ -104,7 +108,7 @@ function planRuns(
       covered.has(node) && isAskedFor(node) ? state : (overwrite ?? (downstream && needed[0] && `depends on ${nameOf(needed[0])}`));
     if (!why) continue;
 
-    const ownRisk = node.risk ?? plannedStateRisk(node, needed);
+    const ownRisk = node.risk ?? plannedStateRisk(node, [...needed, ...pipelines.values()]);
     const merge = ownRisk || overwrite ? undefined : harmful.get(node);
     const risk = isNamed(node) && !node.riskKind ? undefined : merge ? `it ${mergeRisk(merge)}` : ownRisk;
     const isForced = dates && isRoot(node);
@@ -115,6 +119,7 @@ function planRuns(
         ...(node.checksSteps && !isForced && !node.risk && { checksSteps: true }),
       };
       planned.add(node, { why, ...guards }, needed, predecessorsOf(node, planned));
+      if (node.isPipeline) pipelines.set(node.job, node);
       warnings.push(...warningsOn(node, nodes));
       for (const caveat of [node.caveat, isForced && unknownStepsCaveat(node)])
         if (caveat && !node.risk && !warnings.includes(caveat)) warnings.push(caveat);

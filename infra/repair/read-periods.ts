@@ -60,6 +60,7 @@ export async function readPeriods(
   const latest = isPipeline ? await linkSteps(sources, history, options.begun ?? (await latestSteps(sources, history))) : undefined;
   const recorded = recordedData(history, options.records, latest);
   const mergedBySteps = new Set(latest && mergedOutputs(document, latest.steps).map(({ location }) => location));
+  const stepOutputs = latest?.isCurrent ? writtenOutputs(latest.steps).map(outputKey) : undefined;
   const presentReads = latest
     ? await findPresentReads(document, latest.linked, withOtherDates(latest.linked), sources.readTable)
     : await findPresentReads(document, farFutureJob, await resolvedAt(OTHER_DATE), sources.readTable);
@@ -98,6 +99,7 @@ export async function readPeriods(
       outputs: outputs.map(outputKey),
       ownInputs: ownInputs.map(outputKey),
       merged: merged.map(outputKey),
+      stepOutputs,
     };
     periods.push({
       node: { ...((await options.check?.(period)) ?? period), ...keys, job: name, isChosen, isPipeline, ...rerun, upstream: new Map() },
@@ -123,6 +125,8 @@ interface RunSteps {
   date: string;
   steps: Job | undefined;
   isOfOtherVersion?: boolean;
+  /** The run had the present version and parameters. */
+  isCurrent?: boolean;
 }
 
 interface PeriodSteps extends RunSteps, Pick<Period, 'period'> {
@@ -138,7 +142,8 @@ async function latestSteps({ client }: PlannerSources, { runs, parameters, docum
   const steps = run && (await readSteps(client, run));
   if (!steps) return undefined;
   const ran = (await workflowInputOf(client, run)) as JsonObject;
-  return { date: run.date, steps, isOfOtherVersion: !isDeepStrictEqual(pipelineVersionOf(ran), pipelineVersionOf(document!)) };
+  const isOfOtherVersion = !isDeepStrictEqual(pipelineVersionOf(ran), pipelineVersionOf(document!));
+  return { date: run.date, steps, isOfOtherVersion, isCurrent: !isOfOtherVersion && areSameParameters(run.parameters, parameters) };
 }
 
 async function linkSteps(sources: PlannerSources, { timetable }: JobHistory, run: RunSteps | undefined): Promise<PeriodSteps | undefined> {

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TABLES_DIRECTORY } from '../../../services/base/deletion-vectors.ts';
 import { checkScenario } from '../../helpers/month/check.ts';
-import { type Action, generateScenario, type JobShape } from '../../helpers/month/scenario.ts';
+import { type Action, generateScenario, type JobShape, type MonthEvent } from '../../helpers/month/scenario.ts';
 import { type Servers, startServers } from '../../helpers/month/servers.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 
@@ -122,6 +122,21 @@ it('a repair that needs an undone day of another job is refused, and succeeds af
     { jobs, events: days.flatMap((events, day) => events.map(([job, action]) => ({ day, job, ...action }))) },
     0,
   );
+});
+
+it('a repair keeps the history that was made from the table of a pipeline whose parameter has changed', { timeout }, () => {
+  const jobs: JobShape[] = [
+    { reads: 'changes', mode: 'key', sides: ['inside'], pipeline: 'oneJob' },
+    { reads: 0, mode: 'partition', sides: ['inside'], hasAfter: true },
+  ];
+  const events: MonthEvent[] = [
+    { day: 0, job: 0, ...run },
+    { day: 0, job: 1, ...run },
+    { day: 1, job: 0, kind: 'edit', edit: 'parameter' },
+    { day: 1, job: 0, kind: 'repair', downstream: true },
+    { day: 1, job: 0, kind: 'repair', downstream: true },
+  ];
+  return checkScenario(servers, { jobs, events }, 0);
 });
 
 it('a table with marked rows is right after a promotion, an undo and a restore', { timeout }, async () => {

@@ -189,3 +189,16 @@ test('merges run in the order of their dates, and put older rows back only with 
   });
   fc.assert(property, { numRuns: 500 });
 });
+
+test.for<[string[] | undefined, RegExp | undefined]>([
+  [['orders'], undefined],
+  [['stock\0day=2026-01-01'], /replaces that history/],
+  [undefined, /only a run of the present a shows whether that changes it; repeat this command/],
+])('history is spared after a pipeline whose latest run has published %j, if that may change it', ([stepOutputs, note]) => {
+  const [pipeline, reader] = [period('a', 0, 'stale'), period('b', 0, 'done', { after: [{ name: 'a', date: dayOf(0) }] })];
+  Object.assign(pipeline.node, { isPipeline: true, stepOutputs });
+  reader.node.presentReads = [{ kind: 'table', name: 'stock', isSnapshot: true }];
+  const { runs, notes } = planOf([pipeline, reader]);
+  expect(runs.map(({ job }) => job)).toEqual(note ? ['a'] : ['a', 'b']);
+  expect(notes).toEqual(note ? [expect.stringMatching(note)] : []);
+});
