@@ -91,6 +91,6 @@ function outcomeOf(error: unknown, host: string, state: 'waiting' | 'silent'): S
   if (!hasCode(error, 'Unavailable', 'DeadlineExceeded')) return { state, reason: `on ${host}: ${messageOf(error)}` };
   return {
     state,
-    reason: `waiting for ${host} to answer. Only if it is lost for good, run "feitian work cancel ${UPGRADE_ID}" and replace it`,
+    reason: `waiting for ${host} to answer${state === 'silent' ? ', which is usual while its agent restarts' : ''}. Only if it is lost for good, run "feitian work cancel ${UPGRADE_ID}" and replace it`,
   };
 }

@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { pause } from '../../services/base/pause.ts';
 import { type Host, readHost, writeHost } from '../directory/host-file.ts';
 import { REMOVED_EXIT_CODE, readAgentRecord } from './agent-record.ts';
-import { failedTrial, openTrialOf } from './upgrade/failed-trial.ts';
+import { describeCrashLoop, failedTrial, openTrialOf } from './upgrade/failed-trial.ts';
 
 export const HEARTBEAT_MS = 5_000;
 /** Counted, and not timed, so that an agent is not killed for the time that its whole host was frozen. */
@@ -46,7 +46,7 @@ async function endTrial(host: Host, isOverdue: boolean): Promise<void> {
     readAgentRecord(layout.dir)?.problems[0] ?? 'its processes ran, but its services or the rest of the cluster did not recover';
   const failure = isOverdue
     ? `it was not healthy within ${trial.timeoutMs / 1_000} s: ${problem}`
-    : `its agent keeps exiting; see ${layout.logOf('agent')}`;
+    : await describeCrashLoop('its agent', layout.logOf('agent'));
   await writeHost({ ...host, ...failedTrial(trial, failure) });
 }
 

@@ -80,6 +80,7 @@ async function installHere(dir: string): Promise<string> {
   const host = readHost(dir);
   if (!host || !controlOf(host))
     throw new UsageError('install the new version on a control host, and run this command there; "feitian status" lists them');
+  say('copying and compiling this version');
   return idOfProgram(await installProgram(host.layout, { withWorkflows: true }));
 }
 

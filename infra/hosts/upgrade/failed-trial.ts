@@ -1,5 +1,10 @@
+import { readFile } from 'node:fs/promises';
+import { lastLines } from '../../../services/base/run-program.ts';
 import type { Trial } from '../../../services/hosts/upgrade-contract.ts';
 import type { HostFile } from '../../directory/host-file.ts';
+
+const LOG_LINES = 8;
+const LOG_CHARACTERS_MAX = 4_000;
 
 /** The change of `host.json` that ends a trial, and takes the host back if it can go back. */
 export const failedTrial = (trial: Trial, failure: string): Partial<HostFile> => ({
@@ -8,3 +13,9 @@ export const failedTrial = (trial: Trial, failure: string): Partial<HostFile> =>
 });
 
 export const openTrialOf = ({ trial }: HostFile): Trial | undefined => (trial?.state === 'open' ? trial : undefined);
+
+/** Quotes the log, because it ends with a healthy start once the host has gone back. */
+export async function describeCrashLoop(name: string, log: string): Promise<string> {
+  const tail = lastLines((await readFile(log, 'utf8').catch(() => '')).slice(-LOG_CHARACTERS_MAX), LOG_LINES);
+  return `${name} keeps exiting. The end of ${log}:\n${tail.replaceAll(/^/gm, '  ')}`;
+}

@@ -11,7 +11,7 @@ import { type Release, type StepId, UpgradeError } from '../../../services/hosts
 import { assertRunning, changeUpgradeRecord } from '../../../services/hosts/upgrade-record.ts';
 import type { AgentContext } from '../agent-context.ts';
 import { programOf } from '../programs.ts';
-import { failedTrial, openTrialOf } from './failed-trial.ts';
+import { describeCrashLoop, failedTrial, openTrialOf } from './failed-trial.ts';
 
 const CHECK_MS = 1_000;
 /** A process that crashes soon after it is ready shows within this time. */
@@ -96,7 +96,8 @@ export class Trials {
       for (const { role, state, restarts, log } of processes.filter((each) => each.restarts > 0)) {
         if (!firstRestartMs.has(role)) firstRestartMs.set(role, nowMs);
         if (state !== 'backing-off' || restarts < CRASH_LOOP.restarts || nowMs - firstRestartMs.get(role)! < CRASH_LOOP.ms) continue;
-        await this.#inTurn(async () => isOpen() && (await agent.update(failedTrial(trial!, `${role} keeps exiting; see ${log}`))));
+        const failure = await describeCrashLoop(role, log);
+        await this.#inTurn(async () => isOpen() && (await agent.update(failedTrial(trial!, failure))));
       }
     }
     this.#healthy = undefined;

@@ -22,7 +22,7 @@ testOnHosts('three hosts go back by themselves and by command, lose nothing, and
       const start = '  const start = await loadRole(name);';
       const fault = `if (name === 'balancer' && process.env.FEITIAN_NODE === '${second.name}') throw new Error('a fault');`;
       const ended = await upgrade(first, ['97.0.0', { 'infra/cli/cluster/load-role.ts': [start, fault + start] }]);
-      assertEnded(ended, 1, /balancer keeps exiting.*\nAll hosts run what they ran before/);
+      assertEnded(ended, 1, /balancer keeps exiting.*a fault.*\nAll hosts run what they ran before/s);
       assertAllRun(hosts.all, VERSION);
     }),
 

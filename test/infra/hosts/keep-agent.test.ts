@@ -10,7 +10,7 @@ import { REMOVED_EXIT_CODE } from '../../../infra/hosts/agent-record.ts';
 import { COMMAND } from '../feitian.ts';
 
 test.concurrent.for([
-  { what: 'cannot start', code: 'not a program', failure: 'its agent keeps exiting', timeoutMs: 600_000 },
+  { what: 'cannot start', code: 'not a program', failure: 'its agent keeps exiting. The end of', timeoutMs: 600_000 },
   { what: 'is never confirmed', code: 'setInterval(() => {}, 1000)', failure: 'not healthy within 1 s', timeoutMs: 1_000 },
 ])('a host whose new agent $what goes back by itself', async ({ code, failure, timeoutMs }, { expect, onTestFinished }) => {
   const dir = await mkdtemp(join(tmpdir(), 'feitian-trial-'));
