@@ -13,13 +13,18 @@ export interface RecordedResult extends FileResult {
 
 export const clearResults = (): void => rmSync(RESULTS_FILE, { force: true });
 
-/** Each line begins with the line break, so one that a crash has cut off spoils no other. */
-export const recordResult = (result: RecordedResult): void => appendFileSync(RESULTS_FILE, `\n${JSON.stringify(result)}`);
+const readResults = (): string => tryOr(() => readFileSync(RESULTS_FILE, 'utf8'), '');
+
+/** A line that a crash has cut off spoils no other. */
+export function recordResult(result: RecordedResult): void {
+  const isCutOff = /[^\n]/.test(readResults().slice(-1));
+  appendFileSync(RESULTS_FILE, `${isCutOff ? '\n' : ''}${JSON.stringify(result)}\n`);
+}
 
 /** The latest result of each of these files that has passed whole, and has not failed since. */
 export function passedOf(files: readonly string[]): RecordedResult[] {
   const passed = new Map<string, RecordedResult>();
-  for (const line of tryOr(() => readFileSync(RESULTS_FILE, 'utf8'), '').split('\n')) {
+  for (const line of readResults().split('\n')) {
     const result: RecordedResult | undefined = tryOr(() => JSON.parse(line), undefined);
     if (result?.failed) passed.delete(result.file);
     else if (result && !result.isPartial) passed.set(result.file, result);

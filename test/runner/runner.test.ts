@@ -117,8 +117,8 @@ test('an interrupt ends detached processes and their children, and the run can b
   await expect.poll(() => Promise.all(pids().map((pid) => processStartTime(pid)))).toEqual([undefined, undefined]);
 
   const results = readFileSync(join(root, 'test-results.jsonl'), 'utf8')
-    .trim()
     .split('\n')
+    .slice(0, -1)
     .map((line) => JSON.parse(line));
   expect(results.map(({ file, failed }) => `${file} ${failed}`).sort()).toEqual(['test/a.test.ts 0', 'test/b.test.ts 1']);
   expect(results.find(({ failed }) => failed === 0).cpuSeconds).toBeGreaterThan(0);
