@@ -51,3 +51,7 @@ test("the source imports only packages that users get, and the peer dependency o
 test("the source imports none of a package's internal files", () => {
   expect(imported.filter(({ specifier }) => /\/(lib|dist|src|build|internal)(\/|$)/.test(specifier))).toEqual([]);
 });
+
+test('the Python package has the version of Feitian', () => {
+  expect(readSource(ROOT, 'infra/python/pyproject.toml')).toContain(`\nversion = "${manifest.version}"\n`);
+});
