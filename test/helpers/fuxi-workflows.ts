@@ -104,7 +104,10 @@ export async function play<T>(
 
   stage.steps = { ...activities, ...more };
   const { nativeConnection: connection } = environment;
-  const ending = new AbortController();
+  // A worker stops only after its activities, and a stub may wait for a step that its failed test never takes.
+  let end = (): void => {};
+  const ended = new Promise<never>((_, reject) => (end = () => reject(new Error('the play has ended'))));
+  ended.catch(() => {});
   const workers = await Promise.all([
     Worker.create({ connection, taskQueue: FEITIAN_QUEUE, activities: withVersionedNames(stage.steps) }),
     ...nodes.map((node) =>
@@ -114,13 +117,13 @@ export async function play<T>(
         maxHeartbeatThrottleInterval: 500,
         activities: {
           runBatch: async (request: BatchRequest): Promise<BatchResult> => {
-            // On a busy computer, a batch can begin after its cancellation or the shutdown. A stub that waits for the signal would never end.
-            const signal = AbortSignal.any([Context.current().cancellationSignal, ending.signal]);
+            // On a busy computer, a batch can begin after its cancellation. A stub that waits for the signal would then never end.
+            const signal = Context.current().cancellationSignal;
             signal.throwIfAborted();
             trace.batches.push(request);
             const beat = setInterval(() => Context.current().heartbeat({}), 500);
             try {
-              const result = await runBatch(request, signal);
+              const result = await Promise.race([runBatch(request, signal), ended]);
               const failed = result.results.find((attempt) => !attempt.ok);
               if (!failed || failed.ok) return result;
               throw ApplicationFailure.create({ nonRetryable: true, type: 'AttemptFailed', message: failed.message, details: [result] });
@@ -137,7 +140,7 @@ export async function play<T>(
     return { result: await act(trace), trace };
   } finally {
     for (const worker of workers) worker.shutdown();
-    ending.abort();
+    end();
     await Promise.all(running);
   }
 }

@@ -1,3 +1,4 @@
+import { EventEmitter, once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowFailedError } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -391,13 +392,19 @@ describe('fuxiJob', () => {
     };
     const none = { bytes: [], preferred: [], nodes: [], inputBytes: 0, inputFiles: 0 };
     const many = { ...none, instances: 100_000, facts: '/.fuxi/x/many/facts.json' };
-    const { trace } = await play(stage, { plan: { tasks: { many } }, runBatch, containers: 10, containersEach: 1 }, async (trace) => {
-      const handle = await start({ name: 'many', tasks: { many: { run: { command: ['true'] }, backup } } });
-      const shard = (number: number) => expect.objectContaining({ taskWorkflowId: `job-${ids}/many.${number}` });
-      await expect.poll(() => trace.exchanges, { timeout: 60_000 }).toContainEqual(shard(20));
-      await handle.cancel();
-      await failureOf(handle.result());
-    });
+    const asking = new EventEmitter();
+    const onExchange = ({ taskWorkflowId }: { taskWorkflowId: string }) => void asking.emit(taskWorkflowId.split('/').at(-1)!);
+    const hasNextBegun = once(asking, 'many.20');
+    const { trace } = await play(
+      stage,
+      { plan: { tasks: { many } }, runBatch, onExchange, containers: 10, containersEach: 1 },
+      async () => {
+        const handle = await start({ name: 'many', tasks: { many: { run: { command: ['true'] }, backup } } });
+        await hasNextBegun;
+        await handle.cancel();
+        await failureOf(handle.result());
+      },
+    );
     expect(new Set(trace.exchanges.map(({ taskWorkflowId }) => taskWorkflowId)).size).toBe(21);
     // The TaskMasters know where their input is.
     expect(Object.values(trace.exchanges[0]!.prefer).sort()).toEqual([333, 333, 334]);
