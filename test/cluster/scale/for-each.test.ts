@@ -48,7 +48,8 @@ describe('forEach over many values', { timeout: 3_600_000 }, () => {
     expect(await runEach('many', VALUES)).toBeLessThan(15 * fewMs);
   });
 
+  // Both limits span two TaskMasters here. test/workflows/fuxi/for-each.test.ts has `atOnce` over ten.
   it('works with failing instances, two at a time', async () => {
-    await runEach('limited', VALUES, { failsEvery: 100, mayFail: VALUES / 100, atOnce: 2 });
+    await runEach('limited', 2_000, { failsEvery: 100, mayFail: 20, atOnce: 2 });
   });
 });
