@@ -2,9 +2,9 @@
 import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { lockHolder } from '../../../services/base/file-lock.ts';
-import { lastLines } from '../../../services/base/run-program.ts';
 import type { Host } from '../../directory/host-file.ts';
 import { type AgentRecord, agentLockOf, type EndedProcess, readAgentRecord } from '../../hosts/agent-record.ts';
+import { quoteLog } from '../../hosts/quote-log.ts';
 import { say } from '../../terminal/action.ts';
 
 const POLL_MS = 250;
@@ -58,6 +58,5 @@ function watchRestarts(): (record: AgentRecord) => EndedProcess | undefined {
 }
 
 async function describeCrashLoop({ role, log }: Omit<EndedProcess, 'restarts'>): Promise<string> {
-  const tail = lastLines(await readFile(log, 'utf8').catch(() => ''), LOG_LINES).replaceAll(/^/gm, '  ');
-  return `${role} keeps ending. The end of ${log}:\n${tail}\nRemove the cause, and ${REPEAT}.`;
+  return `${role} keeps ending. ${await quoteLog(log, LOG_LINES)}\nRemove the cause, and ${REPEAT}.`;
 }

@@ -1,7 +1,6 @@
-import { readFile } from 'node:fs/promises';
-import { lastLines } from '../../../services/base/run-program.ts';
 import type { Trial } from '../../../services/hosts/upgrade-contract.ts';
 import type { HostFile } from '../../directory/host-file.ts';
+import { quoteLog } from '../quote-log.ts';
 
 const LOG_LINES = 8;
 const LOG_CHARACTERS_MAX = 4_000;
@@ -16,6 +15,5 @@ export const openTrialOf = ({ trial }: HostFile): Trial | undefined => (trial?.s
 
 /** Quotes the log, because it ends with a healthy start once the host has gone back. */
 export async function describeCrashLoop(name: string, log: string): Promise<string> {
-  const tail = lastLines((await readFile(log, 'utf8').catch(() => '')).slice(-LOG_CHARACTERS_MAX), LOG_LINES);
-  return `${name} keeps exiting. The end of ${log}:\n${tail.replaceAll(/^/gm, '  ')}`;
+  return `${name} keeps exiting. ${await quoteLog(log, LOG_LINES, LOG_CHARACTERS_MAX)}`;
 }
