@@ -62,6 +62,7 @@ export const CORE_FILES: readonly string[] = [
   'test/cluster/install/released-521353ed.test.ts',
   'test/cluster/install/released-5c4ebee8.test.ts',
   'test/cluster/install/released-450234e2.test.ts',
+  'test/cluster/install/released-6560bebd.test.ts',
   'test/cluster/connections/month.test.ts',
   'test/cluster/jobs/kill.test.ts',
   'test/cluster/operations/other-services.test.ts',

@@ -7,7 +7,7 @@ import { eventually } from '../../helpers/eventually.ts';
 import { COMMAND } from '../../infra/feitian.ts';
 import { assertAllRun, assertEnded, installRelease, shown, testOnHosts, underWorkload, versionOf } from './upgrades.ts';
 
-const RELEASED = '0.3.0';
+const RELEASED = '0.4.0';
 const STEP_MS_MAX = 900_000;
 const POLL_MS = 10_000;
 

@@ -41,9 +41,9 @@ testOnHosts('a new format and a new Temporal close the way back', 1, async ({ al
   expect(await sql(host, 'select count(text) from t')).toBe('100000');
 });
 
-testOnHosts('the way back to the last release is open until the first deletion vector is written', 1, async (hosts) => {
+testOnHosts('the way back to 0.3.0 is open until the first deletion vector is written', 1, async (hosts) => {
   const host = hosts.all[0]!;
-  await installRelease(hosts);
+  await installRelease(hosts, '450234e2');
   await host.init(...HOST_FLAGS);
   await sql(host, CREATE);
   host.program = COMMAND;

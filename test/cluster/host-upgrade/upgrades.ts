@@ -17,7 +17,7 @@ import { ROOT } from '../../runner/paths.ts';
 
 export type Version = Parameters<typeof anotherVersion>;
 
-const RELEASE = '450234e2';
+const RELEASE = '6560bebd';
 
 export function testOnHosts(name: string, count: number, use: (hosts: TestHosts) => Promise<void>): void {
   test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))(name, { timeout: 3_600_000 }, async () => {
@@ -26,9 +26,9 @@ export function testOnHosts(name: string, count: number, use: (hosts: TestHosts)
   });
 }
 
-/** Installs the last release on all hosts. */
-export async function installRelease({ dir, all }: TestHosts): Promise<void> {
-  const script = `umask 022; mkdir "$1"; git archive ${RELEASE} | tar -xC "$1"; cd "$1"; npm ci --omit=dev --ignore-scripts`;
+/** Installs a release on all hosts, by default the last. */
+export async function installRelease({ dir, all }: TestHosts, commit = RELEASE): Promise<void> {
+  const script = `umask 022; mkdir "$1"; git archive ${commit} | tar -xC "$1"; cd "$1"; npm ci --omit=dev --ignore-scripts`;
   await promisify(execFile)('sh', ['-ec', script, 'sh', join(dir, 'release')], { cwd: ROOT });
   for (const host of all) host.program = join(dir, 'release/infra/bin/feitian.mjs');
 }
