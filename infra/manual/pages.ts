@@ -40,7 +40,7 @@ const PAGES_BY_GROUP: PagesByGroup = {
   migrate: '[Roles by hand](roles-by-hand.md#3-connect-postgres-and-temporal)',
   nuwa: '[Coordination](coordination.md)',
   oss: '[Object storage](object-storage.md)',
-  ots: '[Tables](tables.md)',
+  ots: '[Key-value tables](key-value-tables.md)',
   rds: '[Databases](databases.md)',
   restore: '[Backup](backup.md)',
   sql: '[SQL](sql.md)',

@@ -11,7 +11,7 @@ const front = await withFrontend();
 afterAll(front.close);
 await front.client.createTable(tableOf('carts'));
 
-const page = await readFile(new URL('../../../docs/tables.md', import.meta.url), 'utf8');
+const page = await readFile(new URL('../../../docs/key-value-tables.md', import.meta.url), 'utf8');
 const programIn = (language: string): string => new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, 'ms').exec(page)![1]!;
 const env = {
   PATH: process.env.PATH,
