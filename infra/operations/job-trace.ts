@@ -2,6 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@temporalio/client';
 import type { AttemptResult, BatchRequest, BatchResult, PartialSignal } from '../../services/fuxi/batch-contract.ts';
+import { SIGNALS } from '../../services/fuxi/contract.ts';
+import type { ContainersLostSignal } from '../../services/fuxi/master-contract.ts';
 
 export interface TracedAttempt {
   task: string;
@@ -45,6 +47,8 @@ interface TracedBatch {
   endMs: number | undefined;
   results: AttemptResult[];
   released: Set<number>;
+  /** Set if the workflow has lost the batch's container. The activity of a dead node ends much later, or never. */
+  lost?: { atMs: number; reason: string };
 }
 
 /** Collects the attempts from the job's workflow and from the child workflows of its large tasks. */
@@ -101,6 +105,7 @@ export function attemptsIn(events: readonly HistoryEvent[]): TracedAttempt[] {
     if (cancelled) end(cancelled.scheduledEventId, atMs, firstPayload(cancelled.details));
     if (event.activityTaskTimedOutEventAttributes) end(event.activityTaskTimedOutEventAttributes.scheduledEventId, atMs);
     if (signaled?.signalName === 'partial') applyPartialResults(batches, firstPayload<PartialSignal>(signaled.input)!);
+    if (signaled?.signalName === SIGNALS.containersLost) markLost(batches, firstPayload<ContainersLostSignal>(signaled.input)!, atMs);
   }
   return [...new Set(batches.values())].flatMap(attemptsOf);
 }
@@ -112,8 +117,15 @@ function applyPartialResults(batches: ReadonlyMap<string, TracedBatch>, { contai
   for (const instance of released) tracedBatch?.released.add(instance);
 }
 
+function markLost(batches: ReadonlyMap<string, TracedBatch>, { containers, reason }: ContainersLostSignal, atMs: number): void {
+  for (const batch of batches.values()) {
+    const isOpen = batch.endMs === undefined;
+    if (isOpen && containers.includes(batch.request.container.id)) batch.lost ??= { atMs, reason };
+  }
+}
+
 /** A batch runs its attempts in sequence. The first attempt without a result is still running or was interrupted; the rest never started. */
-function attemptsOf({ request, startMs, endMs, results, released }: TracedBatch): TracedAttempt[] {
+function attemptsOf({ request, startMs, endMs, results, released, lost }: TracedBatch): TracedAttempt[] {
   if (startMs === undefined) return [];
   const traced: TracedAttempt[] = [];
   let atMs = startMs;
@@ -129,6 +141,9 @@ function attemptsOf({ request, startMs, endMs, results, released }: TracedBatch)
         ? { read: { bytes: result.bytesIn, records: result.recordsIn } }
         : { message: `${result.code}: ${result.message}` };
       traced.push({ ...common, endMs: atMs, outcome, ...more });
+    } else if (lost) {
+      traced.push({ ...common, endMs: Math.max(atMs, lost.atMs), outcome: 'failed', message: lost.reason });
+      break;
     } else {
       traced.push({ ...common, ...(endMs === undefined ? {} : { endMs }), outcome: endMs === undefined ? 'running' : 'killed' });
       break;

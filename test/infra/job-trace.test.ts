@@ -35,6 +35,21 @@ test('the attempts of a job are in its history, with their nodes, times and fail
   for (const { startMs, endMs } of attempts) expect(endMs).toBeGreaterThanOrEqual(startMs);
 });
 
+test('an attempt on a dead node has failed when the workflow loses its container', async () => {
+  const stored = JSON.parse(await readFile(new URL('../histories/fuxi-job-dead-and-slow-node.json', import.meta.url), 'utf8'));
+  const events = historyFromJSON(stored).events as HistoryEvent[];
+  // The activity has never ended, so its start is known only as that of a pending activity.
+  const scheduled = events.find(({ activityTaskScheduledEventAttributes: activity }) =>
+    `${activity?.input?.payloads?.[0]?.data}`.includes('"node":"node-1"'),
+  )!;
+  const started = { eventTime: scheduled.eventTime, activityTaskStartedEventAttributes: { scheduledEventId: scheduled.eventId } };
+  const attempts = attemptsIn([...events, started as HistoryEvent]);
+  const lost = attempts.find(({ node }) => node === 'node-1')!;
+  expect(lost).toMatchObject({ outcome: 'failed', message: expect.stringContaining('node-1 failed') });
+  const retry = attempts.find(({ task, instance, attempt }) => task === lost.task && instance === lost.instance && attempt === 2)!;
+  expect(lost.endMs).toBeLessThanOrEqual(retry.startMs);
+});
+
 test('a job that published its output has an activity without a result', async () => {
   const stored = JSON.parse(await readFile(new URL('../histories/fuxi-job-outputs.json', import.meta.url), 'utf8'));
   expect(JSON.stringify(stored)).toContain('publishJob');
