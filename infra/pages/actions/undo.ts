@@ -29,7 +29,8 @@ export const undo: Action = async (actor, { id = '', run: runId, later }) => ({
     return {
       content: [
         lines([
-          `These outputs${cursors > 0 ? ` and ${quantity(cursors, 'cursor')}` : ''} will be as they were before ${formatTime(publishedAtMs)}. What was made from them since turns stale.`,
+          `These outputs will be as they were before ${formatTime(publishedAtMs)}. What was made from them since turns stale.`,
+          ...(cursors > 0 ? ['The next run reads the undone changes from its source again.'] : []),
         ]),
         table(
           'Outputs',

@@ -33,6 +33,9 @@ export function describeDiff({ outputs, notes }: TrialDiff): string {
   return [...(outputs.length > 0 ? lines : ['the trial has no output in the cluster']), ...notes.map((note) => `note: ${note}`)].join('\n');
 }
 
+/** What it means for users that an undo restores a cursor or the state of a mirror. */
+const READS_AGAIN = 'the next run reads the undone changes from its source again';
+
 export function describeUndo({
   job,
   isPreview,
@@ -46,8 +49,8 @@ export function describeUndo({
   return [
     `these ${isPreview ? 'would be' : 'are'} as they were before ${job} published, at ${new Date(publishedAtMs).toISOString()}:`,
     ...outputs.map(({ name, from }) => `  ${name}${from ? `, from ${from}` : ' (without what the job has written)'}`),
-    ...(cursors > 0 ? [`  ${quantity(cursors, 'cursor')}`] : []),
     ...(laterRuns > 0 ? [`that includes ${quantity(laterRuns, 'later run')}`, ...laterJobs.map((id) => `  ${id}`)] : []),
+    ...(cursors > 0 ? [READS_AGAIN] : []),
     ...notUndone.map((effect) => `not taken back: ${effect}`),
   ].join('\n');
 }
