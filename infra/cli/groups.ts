@@ -18,7 +18,7 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
     connection: { summary: 'outside databases and buckets that jobs read and write', load: () => import('./secrets/connection.ts') },
     secret: { summary: 'passwords and tokens for jobs and apps', load: () => import('./secrets/secret.ts') },
     usage: { summary: 'resources that jobs have used', load: () => import('./shennong/usage.ts') },
-    demo: { summary: 'show jobs, faults and an undo on a temporary cluster', load: () => import('./cluster/demo.ts') },
+    demo: { summary: 'show jobs, faults and rollouts on a temporary cluster', load: () => import('./cluster/demo.ts') },
   },
   Data: {
     fs: { summary: 'files in the distributed file system', load: () => import('./pangu/fs.ts') },

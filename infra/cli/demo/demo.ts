@@ -1,4 +1,4 @@
-/** The demo: starts a cluster, stores text, runs a job and checks its result. Each step reports what it did and how long it took. */
+/** The demo on a running cluster: a job with faults, the shop's story, and rollouts. Each step reports what it did and how long it took. */
 
 import type { Client } from '@temporalio/client';
 import { pageUrl } from '../../../services/base/page-links.ts';
@@ -19,15 +19,17 @@ import { type CountedWords, countWords } from './count-words.ts';
 import { loseNodeInMidJob } from './lose-node.ts';
 import type { DemoOptions } from './options.ts';
 import { putTexts, type StoredTexts } from './put-texts.ts';
+import { showRollouts, type WorkflowLinks } from './roll-out.ts';
 import type { Screen } from './screen.ts';
 import { tellShopStory } from './shop-story.ts';
 import { slowDownNode } from './slow-node.ts';
+import { showSubsystems } from './subsystems.ts';
 import type { Texts } from './texts.ts';
 import { readCounts, type WordCounts } from './top-words.ts';
-import { runTour, type TourLinks } from './tour.ts';
 
 const BOOKS = '/books';
 const TOP_WORDS = 10;
+const SERVICE_NODES = 3;
 
 export interface DemoContext {
   options: DemoOptions;
@@ -56,13 +58,22 @@ export async function runDemo(context: DemoContext): Promise<void> {
     );
 
     screen.title('Counting words');
-    const { counted, web } = await countWithFaults(context, client, connection.kuafu);
+    const { counted, web, killedNode } = await countWithFaults(context, client, connection.kuafu);
     await showAnswer(context, pangu, stored, counted, web);
     await countAgain(context, client, pangu, stored);
-    if (options.files.length === 0) await tellShopStory(context);
-    if (!options.tour) return;
-    const links = await runTour({ info, screen, client, pangu, signal, nuwa: connection.nuwa, kuafu: connection.kuafu });
-    showLinks(context, { ...(web ? { 'word count': web } : {}), ...links });
+
+    const isWholeDemo = options.files.length === 0;
+    const hasShop = isWholeDemo && (await tellShopStory(context));
+    const hasRollouts = isWholeDemo || options.tour;
+    const links: WorkflowLinks = web ? { 'word count': web } : {};
+    if (hasRollouts) {
+      const liveNodes = info.nodes.map(({ id }) => id).filter((id) => id !== killedNode);
+      const nodes = liveNodes.slice(0, SERVICE_NODES);
+      const { nuwa, kuafu } = connection;
+      Object.assign(links, await showRollouts({ info, screen, client, pangu, signal, nuwa, kuafu, nodes }));
+    }
+    if (options.keep || options.tour) showLinks(context, links);
+    showSubsystems(screen, { hasKilledNode: killedNode !== undefined, hasShop, hasRollouts });
   } finally {
     await pangu.close();
     await connection.leave();
@@ -74,7 +85,7 @@ async function countWithFaults(
   { options, screen, cluster, signal }: DemoContext,
   client: Client,
   kuafu: KuafuClient,
-): Promise<{ counted: CountedWords; web: string | undefined }> {
+): Promise<{ counted: CountedWords; web: string | undefined; killedNode: string | undefined }> {
   const { info } = cluster;
   const hasFaults = options.files.length === 0;
   const slowNode = info.nodes.at(-1)!.id;
@@ -102,8 +113,9 @@ async function countWithFaults(
     onProgress: hasFaults || options.killNode ? nodeKiller.onProgress : () => {},
   });
   const [counted] = await Promise.all([counting.finally(() => ended.abort()), slowing]);
-  if (!(await nodeKiller.lost()) && options.killNode) throw new Error('the job ended before a node could be killed');
-  return { counted, web };
+  const killedNode = await nodeKiller.lost();
+  if (!killedNode && options.killNode) throw new Error('the job ended before a node could be killed');
+  return { counted, web, killedNode };
 }
 
 async function countAgain({ screen, signal }: DemoContext, client: Client, pangu: PanguClient, stored: StoredTexts): Promise<void> {
@@ -142,7 +154,7 @@ async function showAnswer(
   screen.title('Done');
   const total = (count: 'failedAttempts' | 'backups' | 'rerun'): number => (map?.[count] ?? 0) + (reduce?.[count] ?? 0);
   if (total('failedAttempts') > 0) screen.fact('retried', `${quantity(total('failedAttempts'), 'failed attempt')}, on other nodes`);
-  if (total('backups') > 0) screen.fact('backed up', `${quantity(total('backups'), 'slow attempt')}, on other nodes`);
+  if (total('backups') > 0) screen.fact('backups', `${quantity(total('backups'), 'backup attempt')} for slow ones, on other nodes`);
   if (total('rerun') > 0) screen.fact('recovered', `${quantity(total('rerun'), 'lost output')}, computed again`);
   screen.fact('output', `${output.directory} (${counts.files} files, ${formatBytes(counts.bytes)})`);
   if (web) screen.fact('web UI', web);
@@ -163,8 +175,8 @@ function check(screen: Screen, stored: StoredTexts, counts: WordCounts): void {
   screen.fact('checked', `${formatCount(stored.words)} words, equal`);
 }
 
-function showLinks({ screen, options, cluster: { info } }: DemoContext, workflows: TourLinks): void {
-  screen.title(options.keep ? 'Where to look' : 'Where to look, with `npm run demo -- --tour --keep`');
+function showLinks({ screen, options, cluster: { info } }: DemoContext, workflows: WorkflowLinks): void {
+  screen.title(options.keep ? 'Where to look' : 'Where to look, with `npm run demo -- --keep`');
   for (const [what, address] of Object.entries(workflows)) screen.line(`  ${what.padEnd(18)} ${address}`);
   screen.line(`  ${'Prometheus'.padEnd(18)} ${info.prometheus ?? 'not found on PATH; see docs/operations.md'}`);
   const grafana = info.grafana ?? `not found on PATH; \`npx feitian dashboards --push URL\` loads the dashboards into one that runs`;

@@ -79,11 +79,9 @@ async function takeDown({ dir }: DemoOptions, screen: Screen, cluster: ClusterHa
 
 function showNextSteps({ dir }: DemoOptions, screen: Screen, cluster: ClusterHandle): void {
   screen.title('The cluster is still running');
-  const { temporal, pages, grafana, prometheus } = cluster.info;
+  const { temporal, pages } = cluster.info;
   if (pages) screen.fact('pages', pages);
   if (temporal.ui) screen.fact('web UI', temporal.ui);
-  if (grafana) screen.fact('Grafana', grafana);
-  if (prometheus) screen.fact('Prometheus', prometheus);
   const feitian = 'npx feitian';
   const at = `--dir ${shellWord(shortPath(dir))}`;
   screen.fact('jobs', `${feitian} job list ${at}`);

@@ -4,7 +4,7 @@ export interface DemoOptions {
   files: string[];
   keep: boolean;
   killNode: boolean;
-  /** Also deploy a service, once successfully and once with an error. */
+  /** Also show the rollouts after counting `files`, and list the workflows' addresses. */
   tour: boolean;
   color: boolean;
   dir: string;

@@ -33,7 +33,7 @@ export class Screen {
   }
 
   fact(name: string, text: string): void {
-    this.line(`  ${name.padEnd(10)}${text}`);
+    this.line(`  ${name.padEnd(9)} ${text}`);
   }
 
   warning(text: string): string {

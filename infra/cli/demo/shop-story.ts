@@ -16,14 +16,18 @@ const COMMAND = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url))
 const PAID_ONLY = "select city, sum(amount) as total from sales where status = 'paid' group by city";
 const IN_CENTS = 'update products set price = 100 * price';
 
-export async function tellShopStory(context: DemoContext): Promise<void> {
+/** @returns false if the story was left out */
+export async function tellShopStory(context: DemoContext): Promise<boolean> {
   // The shop gets a database on the cluster's Postgres, which must not happen on a server of the user's.
-  if (!context.cluster.info.processes.some(({ role }) => role === 'postgres'))
-    return context.screen.leftOut('a shop', 'it needs the embedded Postgres, but FEITIAN_DATABASE_URL is set');
+  if (!context.cluster.info.processes.some(({ role }) => role === 'postgres')) {
+    context.screen.leftOut('a shop', 'it needs the embedded Postgres, but FEITIAN_DATABASE_URL is set');
+    return false;
+  }
   const project = await mkdtemp(join(tmpdir(), 'feitian-demo-shop-'));
   try {
     await writeProject(project, 'shop');
     await runSteps(context, project, await createDatabase(context.cluster.info.postgres.url));
+    return true;
   } finally {
     await rm(project, { recursive: true, force: true });
   }
@@ -36,10 +40,11 @@ async function runSteps({ options, screen, signal }: DemoContext, project: strin
     running.child.stdin!.on('error', () => {}).end(input);
     return (await running).stdout;
   }
-  /** Shows the command, and the part of its output that matches. */
-  async function show(command: string, part: RegExp): Promise<void> {
+  /** Shows the command, and the part of its output that matches, if one is given. */
+  async function show(command: string, part?: RegExp): Promise<void> {
     screen.line(screen.colors.dim(`  $ feitian ${shellWords(command.split(' '))}`));
     const output = await feitian(command.split(' '));
+    if (!part) return;
     const [found] = part.exec(output) ?? [];
     if (found === undefined) throw new Error(`feitian ${command} has printed something unexpected:\n${output}`);
     for (const line of found.trimEnd().split('\n')) screen.line(`  ${line}`);
@@ -60,15 +65,16 @@ async function runSteps({ options, screen, signal }: DemoContext, project: strin
 
   screen.title('A change leaves the refunds out: try it, then publish it');
   await writeFile(join(project, 'models/revenue.sql'), PAID_ONLY);
-  await show('job submit job.yaml --trial --id paid --wait', /^phase .*/m);
+  await show('job submit job.yaml --trial --id paid --wait');
   await show('job diff paid', /^revenue: .*\n.*/m);
-  await show('job promote paid', /^phase .*/m);
+  await show('job promote paid');
+  await checkRevenue('Lyon 9.00, Turin 48.00');
 
   screen.title('The shop stores its prices in cents by mistake: undo that run');
   await runSql(url, IN_CENTS);
-  await show('job submit job.yaml --id cents --wait', /^phase .*/m);
+  await show('job submit job.yaml --id cents --wait');
   await checkRevenue('Lyon 900.00, Turin 4800.00');
-  await show('job undo cents', /^.*/s);
+  await show('job undo cents', /^not taken back: .*/m);
   await checkRevenue('Lyon 9.00, Turin 48.00');
   screen.fact('time', formatMs(performance.now() - startedMs));
 }

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -10,6 +10,11 @@ import { clusterLayoutOf } from '../../../infra/directory/layout.ts';
 import { lockHolder } from '../../../services/base/file-lock.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const NPM_RUN = ['npm', 'run', '--silent', 'demo', '--'];
+/** npm would end by the signal, and hide the demo's exit code. */
+const WITHOUT_NPM = [process.execPath, 'infra/bootstrap.mjs', 'demo'];
+const LONG = { timeout: 900_000 };
+const LINKS = /Where to look.*\n +word count +http.*\n( +rollout of \d\.0\.0 +http.*\n){3} +Prometheus .*\n +Grafana /;
 
 let here: string;
 beforeEach(async () => {
@@ -20,11 +25,8 @@ afterEach(() => rm(here, { recursive: true, force: true }));
 const dirOf = (): string => join(here, 'cluster');
 
 /** `npm run demo` as anybody runs it. `onOutput` sees all that it has printed so far. */
-async function demo(args: string[], onOutput: (text: string, kill: () => void) => void = () => {}) {
-  const child = spawn(process.execPath, ['infra/bootstrap.mjs', 'demo', '--dir', dirOf(), '--no-color', ...args], {
-    cwd: ROOT,
-    env: process.env,
-  });
+async function demo(args: string[], onOutput: (text: string, kill: () => void) => void = () => {}, [program, ...before] = NPM_RUN) {
+  const child = spawn(program!, [...before, '--dir', dirOf(), '--no-color', ...args], { cwd: ROOT });
   let stdout = '';
   let stderr = '';
   child.stdout.on('data', (piece) => {
@@ -38,7 +40,15 @@ async function demo(args: string[], onOutput: (text: string, kill: () => void) =
   return { code, stdout, stderr };
 }
 
-test('counts the words of the files that were named, checks the count, goes on with rollouts when asked to (a good one, one under load, a bad one that takes itself back), and leaves nothing behind', async () => {
+function expectRollouts(stdout: string): void {
+  expect(stdout).toMatch(/load +[\d,]+ requests, 0 failed \([\d,]+ by 1\.0\.0, [\d,]+ by 2\.0\.0\)/);
+  expect(stdout).toMatch(
+    /stopped +hello 3\.0\.0 was rolled back: canary node-\d: StartFailed: .*exit code 3\n +load +[\d,]+ requests, 0 failed/,
+  );
+  expect(stdout).toMatch(/runs +hello 2\.0\.0 on node-\d, node-\d, node-\d/);
+}
+
+test('counts the words of the files that were named, goes on with rollouts when asked to, and leaves nothing behind', async () => {
   const files = [join(here, 'one.txt'), join(here, 'two.txt')];
   await writeFile(files[0]!, 'to be or not\nto be');
   await writeFile(files[1]!, 'that is the question: to be\n');
@@ -50,17 +60,28 @@ test('counts the words of the files that were named, checks the count, goes on w
   expect(stdout).toMatch(/time +(install .* · )?start .* · put .* · plan .* · map .* · reduce .* · publish .*/);
   expect(stdout).toContain('checked   12 words, equal');
   expect(stdout).toMatch(/The same job again\n.*map: skipped.*reduce: skipped.*12 words, equal/s);
-  expect(stdout).toMatch(/load +[\d,]+ requests through Nuwa, 0 failed \([\d,]+ by 1\.0\.0, [\d,]+ by 2\.0\.0\)/);
-  expect(stdout).toMatch(/stopped +hello 3\.0\.0 was rolled back: canary node-1: StartFailed: .*exit code 3/);
-  expect(stdout).toMatch(/runs +hello 2\.0\.0 on node-1, node-2, node-3/);
-  expect(stdout).toMatch(/Where to look.*\n +word count +http.*\n( +rollout of \d\.0\.0 +http.*\n){3} +Prometheus .*\n +Grafana /);
+  expectRollouts(stdout);
+  expect(stdout).not.toContain('ODPS');
   expect(existsSync(dirOf())).toBe(false);
 });
 
-test('without files, it goes on to a mirror, a trial and an undo', { timeout: 900_000 }, async () => {
-  const { code, stdout, stderr } = await demo([]);
+test.each([[[]], [['--tour']]])('with the flags %j, it shows faults, the shop, rollouts and subsystems', LONG, async (flags) => {
+  const { code, stdout, stderr } = await demo(flags);
   expect(code, stderr).toBe(0);
   expect(stdout).toMatch(/was killed.*shop\.orders +4 .*total = 39\.00 → 9\.00.*Lyon 900\.00.*not taken back.*Lyon 9\.00/s);
+  expectRollouts(stdout);
+  expect(/runs +hello.*/.exec(stdout)![0]).not.toContain(/(node-\d) was killed/.exec(stdout)![1]);
+  expect(stdout).toMatch(/Who did what\n +Fuxi .*\n +Pangu .*\n +ODPS .*\n +Dayu .*\n +Nuwa .*\n +Kuafu .*\n +Zhongkui .*\n +Shennong /);
+  expect(LINKS.test(stdout)).toBe(flags.length > 0);
+});
+
+test('--keep leaves the cluster running, and the commands of its last lines work', LONG, async () => {
+  await writeFile(join(here, 'one.txt'), 'to be');
+  const { code, stdout, stderr } = await demo(['--keep', join(here, 'one.txt')]);
+  expect(code, stderr).toBe(0);
+  const commands = [...stdout.matchAll(/^ +(?:jobs|files|stop) +(npx feitian .*)$/gm)].map(([, command]) => command!);
+  const outputs = commands.map((command) => execSync(command, { cwd: ROOT, encoding: 'utf8' }));
+  expect(outputs).toEqual([expect.stringContaining('wordcount'), expect.stringContaining('part-'), expect.stringContaining('stopped')]);
 });
 
 test('a file that cannot be read is refused before anything starts', async () => {
@@ -70,9 +91,7 @@ test('a file that cannot be read is refused before anything starts', async () =>
 });
 
 test('Ctrl-C in the middle of the start stops what was started', async () => {
-  const { code, stdout, stderr } = await demo([], (text, kill) => {
-    if (text.includes('nuwa')) kill();
-  });
+  const { code, stdout, stderr } = await demo([], (text, kill) => text.includes('nuwa') && kill(), WITHOUT_NPM);
   expect({ code, stderr: stderr.trim() }).toEqual({ code: 130, stderr: '✗ interrupted; everything was stopped and removed' });
   expect(stdout).toContain('Stopping what was started');
   expect(existsSync(dirOf())).toBe(false);
