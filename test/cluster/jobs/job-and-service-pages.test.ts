@@ -5,8 +5,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ClusterHandle, startCluster } from '../../../infra/cluster/launch.ts';
 import { clearTestDirectories, newTestDirectory } from '../../helpers/cluster-directories.ts';
 import { Page } from '../../helpers/page.ts';
+import { lacks } from '../../helpers/requirements.ts';
+import { hasBrowser, WebUi } from '../../helpers/web-ui.ts';
 
-/** Every command of docs/first-job.md, word-count.md and services.md, typed as it stands there, and what the pages say one sees. */
+/** Every command of docs/first-job.md, attempts.md, word-count.md and services.md, typed as it stands there, and what the pages say one sees. */
 let place: string;
 let cluster: ClusterHandle;
 beforeAll(async () => {
@@ -35,6 +37,31 @@ describe('docs/first-job.md', () => {
     const page = await Page.open('first-job.md', place);
     for (const [file, language] of Object.entries({ 'job.yaml': 'yaml', 'src/shop/sales.py': 'python' }))
       expect(page.blocks('What is in it', language)).toEqual([await readFile(join(place, 'first-job', file), 'utf8')]);
+  });
+});
+
+describe('docs/attempts.md', () => {
+  const withoutNumbers = (text: string): string => text.replaceAll(/(?<!instance |attempt )\d+(\.\d)?/g, 'N');
+
+  it('retries the failing instance, backs up the slow one, and says why', { timeout: 300_000 }, async () => {
+    const page = await Page.open('attempts.md', place);
+    await page.follow(['One instance fails, and one is slow']);
+    const reasons = withoutNumbers(await page.section('See why'));
+    for (const line of page.blocks('See why', 'text')[0]!.trimEnd().split('\n')) expect(reasons).toContain(withoutNumbers(line));
+  });
+
+  it.skipIf(lacks('Chromium (/usr/bin/chromium, or set CHROMIUM)', hasBrowser))('is shown so in the Web UI', async () => {
+    const ui = await WebUi.open(cluster.info.temporal.ui!);
+    try {
+      await ui.shows('fetch1', 'User Metadata', /failed +backups/, /fetch +6\/6 +0 +1 +[1-9]/, 'Graph, attempts and logs');
+      await ui.shows('fetch1', 'Timeline', /fetch #3\b.* on node-\d/);
+    } finally {
+      await ui.close();
+    }
+  });
+
+  it('starts no backup attempt where that is switched off', { timeout: 300_000 }, async () => {
+    await (await Page.open('attempts.md', place)).follow(['When to switch backups off']);
   });
 });
 
