@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { readContents } from './contents.mjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const contents = readContents(join(ROOT, 'README.md'));
+const contents = readContents(join(ROOT, 'docs/README.md'));
 const summary = readFileSync(join(ROOT, 'README.md'), 'utf8')
   .split('\n\n')[1]
   .replace(/ \[中文.*/, '')

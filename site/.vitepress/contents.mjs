@@ -1,9 +1,10 @@
-/** The README's table "Manual" is the site's navigation too. */
+/** The table of docs/README.md is the site's navigation too. */
 import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
 
 /** @returns {{ title: string, pages: { title: string, file: string }[] }[]} */
-export function readContents(readme) {
-  const rows = readFileSync(readme, 'utf8').split('## Manual')[1].split('\n');
+export function readContents(index) {
+  const rows = readFileSync(index, 'utf8').split('\n');
   let part = '';
   return rows
     .filter((row) => row.startsWith('|') && row.includes(']('))
@@ -12,7 +13,7 @@ export function readContents(readme) {
       part = name.replaceAll('*', '') || part;
       const pages = [...links.matchAll(/\[([^\]]+)\]\(([^)]+)\)/g)].map(([, title, file]) => ({
         title: title[0].toUpperCase() + title.slice(1),
-        file,
+        file: posix.join('docs', file),
       }));
       return { title: topic ? `${part}: ${topic}` : part, pages };
     });

@@ -1,11 +1,12 @@
-/** The README's story, and the projects of `job init --example`, print what their pages show. */
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+/** The README's commands, and the projects of `job init --example`, print what their pages show. */
+import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { Page } from '../../helpers/page.ts';
 import { feitian } from '../../infra/feitian.ts';
+import { ROOT } from '../../runner/paths.ts';
 
 const LONG = { timeout: 1_200_000 };
 let place: string;
@@ -25,9 +26,10 @@ async function openExample(name: string): Promise<Page> {
 }
 
 it('README.md', LONG, async () => {
+  // As in a checkout.
+  for (const name of ['infra', 'node_modules']) await symlink(join(ROOT, name), join(place, name));
   const page = await Page.open('../README.md', place);
-  await page.follow(['Mirror a database', 'Build checked tables', 'See what a change would do', 'Apply it', 'Undo a bad run']);
-  expect(parse(await readFile(join(place, 'shop/job.yaml'), 'utf8'))).toMatchObject(parse(page.blocks('Mirror a database', 'yaml')[0]!));
+  await page.follow(['Use it', 'Mirror, try, apply, undo', 'A rollout that takes itself back']);
 });
 
 it('shop', LONG, async () => (await openExample('shop')).follow());
