@@ -7,6 +7,8 @@ export { isNumberAsText } from './core/incoming-columns.ts';
 export { patternProblem } from './core/name-patterns.ts';
 
 export const MIRRORED_TABLES_MAX = 1_000;
+/** How long an attempt waits for a table that another session has locked. Most migrations end sooner. */
+export const LOCK_WAIT_MS = 60_000;
 
 /** Patterns such as `public.*`. Those of `except` may also name a column, as in `users.password_hash`. */
 export interface TableChoice {
@@ -45,7 +47,7 @@ export interface MirrorSnapshot {
   problems: string[];
   notes: string[];
   warnings: string[];
-  /** A hash that changes whenever the server may have lost or reused a transaction id. */
+  /** A hash that changes whenever the server may have lost or reused a transaction id, or the database was replaced. */
   server: string;
   /** Only the session that has begun it may read rows. */
   hasOneReader?: boolean;
@@ -74,7 +76,8 @@ export interface TableReader {
 }
 
 export interface MirrorSession {
-  begin(choice: TableChoice): Promise<MirrorSnapshot>;
+  /** @param lockWaitMs the limit for each lock in this snapshot, by default `LOCK_WAIT_MS` */
+  begin(choice: TableChoice, lockWaitMs?: number): Promise<MirrorSnapshot>;
   /** Enters the snapshot of another session, which may end once this has resolved. */
   join(snapshot: MirrorSnapshot): Promise<void>;
   /** The server's id of this session. */

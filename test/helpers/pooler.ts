@@ -13,7 +13,7 @@ export interface Pooler {
 }
 
 /** PgBouncer in front of a Postgres of `withPostgres`. With the mode `transaction`, it lends a connection of the server to one transaction at a time. */
-export async function withPooler(databaseUrl: string, mode: 'session' | 'transaction'): Promise<Pooler> {
+export async function withPooler(databaseUrl: string, mode: 'session' | 'transaction', moreSettings = ''): Promise<Pooler> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-pooler-'));
   await chmod(directory, 0o755);
   const port = await freePort();
@@ -31,6 +31,7 @@ auth_type = trust
 auth_file = ${join(directory, 'users')}
 pool_mode = ${mode}
 default_pool_size = 90
+${moreSettings}
 `,
   );
   // It refuses to run as root.

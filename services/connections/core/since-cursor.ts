@@ -27,7 +27,10 @@ const CHANGES = {
   definitions: 'a view or function of the source has changed',
   tables: 'a table of the source was replaced, truncated, altered or rewritten',
   labels: 'the labels of an enum have changed',
+  database: 'the database was restored, or replaced by another one',
 };
+/** The cursors of release 0.4 have the hashes of this many aspects. They go on, and get the later ones with their next run. */
+const ASPECTS_MIN = 8;
 export type Aspect = keyof typeof CHANGES;
 export const ASPECTS = Object.keys(CHANGES) as Aspect[];
 
@@ -97,8 +100,11 @@ export function stepCursor(
   const previousMs = Date.parse(time);
   const clock = previousMs > nowMs ? "the server's clock is before the cursor" : undefined;
   const before = previousHashes?.split('.') ?? hashes;
-  const release = before.length === hashes.length ? undefined : 'the cursor is from another release, which checks the source differently';
-  const change = release ? undefined : Object.values(CHANGES).find((_, i) => before[i] !== hashes[i]);
+  const release =
+    before.length >= ASPECTS_MIN && before.length <= hashes.length
+      ? undefined
+      : 'the cursor is from another release, which checks the source differently';
+  const change = release ? undefined : Object.values(CHANGES).find((_, i) => i < before.length && before[i] !== hashes[i]);
   const reason = blindSpot ?? release ?? clock;
   const warnings = change ? [changedSourceWarning(change)] : [];
   const notes = [...warnings, ...(reason ? [fullReadNote(reason)] : [])];

@@ -165,5 +165,7 @@ function failureOf(url: DatabaseUrl, error: unknown): ConnectionError {
       'the user must authenticate with mysql_native_password, caching_sha2_password or sha256_password',
     );
   if (errno <= 0) return networkFailure(url, error);
-  return new ConnectionError(TRANSIENT_ERRORS.includes(errno) ? 'Unavailable' : 'Refused', `the database says: ${message}`);
+  return new ConnectionError(TRANSIENT_ERRORS.includes(errno) ? 'Unavailable' : 'Refused', `the database says: ${message}`, {
+    details: { errno },
+  });
 }

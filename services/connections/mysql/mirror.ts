@@ -2,17 +2,26 @@
  * Reads the tables of a mirror whole, in one snapshot. A snapshot does not cover definitions, so all tables are locked first, and the snapshot
  * begins with the first row that is read.
  */
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import { ConnectionError } from '../contract.ts';
 import { applyExcept, type ListedTable, matchTables, nameOf } from '../core/choose-tables.ts';
 import { backquoted, tableSql } from '../core/database-names.ts';
 import { decimalRangesSql, fitDecimals } from '../core/fit-decimal.ts';
 import type { TextRow } from '../database-socket.ts';
-import type { MirrorSession, MirrorSnapshot, SourceTable, TableChoice, TableReader } from '../mirror-contract.ts';
+import {
+  LOCK_WAIT_MS,
+  type MirrorSession,
+  type MirrorSnapshot,
+  type SourceTable,
+  type TableChoice,
+  type TableReader,
+} from '../mirror-contract.ts';
 import { streamRows } from '../stream-rows.ts';
 import { describeList } from './columns.ts';
+import { findDependencies } from './dependencies.ts';
 import type { MysqlLink } from './link.ts';
+import { isLockTimeout, lockWaitError } from './lock-holders.ts';
 import { sendRows } from './read.ts';
 
 const TABLES_IN_PROBE_MAX = 50;
@@ -27,7 +36,7 @@ interface Listed extends ListedTable, Pick<MysqlTable, 'isView' | 'comment' | 'b
 }
 
 export const mirrorSession = (link: MysqlLink): MirrorSession => ({
-  begin: (choice) => begin(link, choice),
+  begin: (choice, lockWaitMs = LOCK_WAIT_MS) => begin(link, choice, lockWaitMs),
   join: () => Promise.reject(new ConnectionError('Refused', "sessions of MySQL can't share a snapshot")),
   id: async () => (await link.query('select connection_id() as id'))[0]!.id!,
   withTable: (_, table, use) => use(readerOf(link, table as MysqlTable)),
@@ -38,7 +47,8 @@ const relationOf = (table: { schema: string; name: string }): string => tableSql
 /** It takes the table's metadata lock, and reads no row. */
 const lockSql = (table: { schema: string; name: string }): string => `select 1 from ${relationOf(table)} limit 0`;
 
-async function begin(link: MysqlLink, choice: TableChoice): Promise<MirrorSnapshot> {
+async function begin(link: MysqlLink, choice: TableChoice, lockWaitMs: number): Promise<MirrorSnapshot> {
+  await link.query(`set lock_wait_timeout = ${Math.ceil(lockWaitMs / 1_000)}`);
   const before = await readCatalogue(link, choice);
   await link.query('set session transaction isolation level repeatable read');
   await link.query('start transaction read only');
@@ -51,6 +61,7 @@ async function begin(link: MysqlLink, choice: TableChoice): Promise<MirrorSnapsh
       const whyWhole = "the server can't tell which rows have changed";
       tables.push({ schema, name, comment, bytes, isView, key, columns, excepted, isDivisible: false, identity: '', whyWhole });
     } catch (error) {
+      if (isLockTimeout(error)) throw await lockWaitError(link, table, lockWaitMs);
       if (!hasCode(error, 'Refused')) throw error;
       if (table.columns.length > 0) problems.push(`${nameOf(table)} can't be read, so correct it or add it to "except": ${error.reason}`);
     }
@@ -62,14 +73,13 @@ async function begin(link: MysqlLink, choice: TableChoice): Promise<MirrorSnapsh
   const shapeOf = ({ chosen }: typeof before): string => JSON.stringify(chosen.map((table) => ({ ...table, bytes: 0 })));
   if (shapeOf(after) !== shapeOf(before))
     throw new ConnectionError('Unavailable', 'a migration has changed the tables while they were locked');
-  const warnings = before.chosen
-    .filter(({ hasSnapshots }) => !hasSnapshots)
-    .map((table) => `${nameOf(table)}: its engine ${table.engine} has no snapshots, so its rows may be from a later instant`);
+  const warnings = problems.length === 0 ? await findWarnings(link, before.chosen, before.listed) : [];
   return { tables, unmatched: before.unmatched, problems: [...before.problems, ...problems], notes: [], warnings, server: '' };
 }
 
 async function readCatalogue(link: MysqlLink, choice: TableChoice) {
-  const { matched, unmatched } = matchTables(await listTables(link), choice);
+  const listed = await listTables(link);
+  const { matched, unmatched } = matchTables(listed, choice);
   const schemas = [...new Set(matched.map(({ schema }) => hexSql(schema)))].concat(quoted(''));
   const ofTables = async (view: string, list: string, order: string): Promise<(table: ListedTable) => TextRow[]> => {
     const groups = new Map<string, TextRow[]>();
@@ -87,7 +97,30 @@ async function readCatalogue(link: MysqlLink, choice: TableChoice) {
     const columns = columnsOf(table).map(({ name, comment }) => ({ name: name!, comment: comment || undefined }));
     return { ...table, columns, key: key.length > 0 ? key : undefined };
   });
-  return { ...applyExcept(described, choice), unmatched };
+  return { ...applyExcept(described, choice), unmatched, listed };
+}
+
+async function findWarnings(link: MysqlLink, chosen: readonly Listed[], listed: readonly Listed[]): Promise<string[]> {
+  const withoutSnapshots = listed.filter(({ hasSnapshots }) => !hasSnapshots);
+  const warnings: string[] = [];
+  for (const table of chosen) {
+    const warn = (text: string): number => warnings.push(`${nameOf(table)}: ${text}`);
+    if (!table.hasSnapshots) warn(`its engine ${table.engine} has no snapshots, so its rows may be from a later instant`);
+    const below = table.isView && withoutSnapshots.length > 0 ? await tablesBelow(link, table, withoutSnapshots) : [];
+    if (below.length > 0) warn(`it may read ${below.map(nameOf).join(', ')} without a snapshot, so its rows may be from a later instant`);
+    // The catalogue lists only the columns that the user has a privilege on.
+    const seesAllColumns = await link.query(`select * from ${relationOf(table)} limit 0`).catch(ignoreCodes('Refused'));
+    if (!seesAllColumns) warn('the user may select only some of its columns, so its copy lacks the others');
+  }
+  return warnings;
+}
+
+/** Those of the candidates that a view may read. That is all of its database if the user can't see a definition. */
+async function tablesBelow(link: MysqlLink, view: Listed, candidates: readonly Listed[]): Promise<Listed[]> {
+  const used = await findDependencies(link, relationOf(view));
+  const isHidden = used.some(({ kind, definition }) => kind !== 'table' && !definition);
+  const names = new Set(used.map(nameOf));
+  return candidates.filter((table) => names.has(nameOf(table)) || (isHidden && table.schema === view.schema));
 }
 
 /** Whether a backslash escapes depends on the server's mode. */

@@ -4,7 +4,7 @@ import { quoted } from '../../base/sql-quote.ts';
 import type { TextRow } from '../database-socket.ts';
 import { type SourceFacts, shortHash } from '../source-identity.ts';
 import type { PostgresLink } from './link.ts';
-import { FIRST_USER_OID } from './source-tables.ts';
+import { DATABASE_ID_SQL, FIRST_USER_OID } from './source-tables.ts';
 
 export interface Partition {
   /** Changes when it is truncated, rewritten or attached again. */
@@ -43,12 +43,14 @@ export async function findDependencies(link: PostgresLink, ids: string, query: s
     `select current_user, current_setting('timezone') as zone, array(
        select setting from pg_db_role_setting, unnest(setconfig) as setting
        where setrole in (0, quote_ident(session_user)::regrole::oid) and split_part(setting, '=', 1) like '%.%'
-         and setdatabase in (0, (select oid from pg_database where datname = current_database())) order by setrole, setdatabase, 1)`,
+         and setdatabase in (0, ${DATABASE_ID_SQL}) order by setrole, setdatabase, 1)`,
   );
   const definitions = await findDefinitions(link, locked, query, isFiltered);
   const labels = await findLabels(link, locked);
+  // A copy of a database has the same oids and files in it.
+  const database = await link.query(`select ${DATABASE_ID_SQL}`);
   return {
-    facts: { tables, settings, definitions, labels, policies: isFiltered && (await findPolicies(link, locked)) },
+    facts: { database, tables, settings, definitions, labels, policies: isFiltered && (await findPolicies(link, locked)) },
     partitions: await findPartitions(link, locked),
     views: views.map(({ text }) => text!),
     functions: definitions.flatMap(({ mutable_function }) => mutable_function ?? []),

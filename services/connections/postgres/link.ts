@@ -32,6 +32,7 @@ const SETTINGS = [
 const OPTIONAL_SETTINGS = ['transaction_timeout = 0', 'client_connection_check_interval = 200'];
 /** The SQLSTATEs of broken connections, conflicts, lack of resources, shutdowns and timeouts. */
 const TRANSIENT_STATES = /^(08(?!P01)|40|53|57|58|55P03|25P0[34]|72)/;
+const PROTOCOL_VIOLATION = '08P01';
 
 export interface PostgresLink {
   url: DatabaseUrl;
@@ -171,7 +172,10 @@ function failureOf(url: DatabaseUrl, error: unknown): ConnectionError {
   if (error instanceof postgres.PostgresError) {
     const column = /^COPY \w+, line \d+, (column .*?): /.exec(error.where ?? '')?.[1];
     const text = [message, column, error.detail?.slice(0, 300)].filter(Boolean).join('; ');
-    return new ConnectionError(TRANSIENT_STATES.test(code) ? 'Unavailable' : 'Refused', `Postgres says: ${text}`);
+    // PgBouncer gives this state to its own errors, such as a full pool. Postgres gives it to mistakes, and names the routine that has found them.
+    const isFromPooler = code === PROTOCOL_VIOLATION && !error.routine;
+    const isTransient = isFromPooler || TRANSIENT_STATES.test(code);
+    return new ConnectionError(isTransient ? 'Unavailable' : 'Refused', `Postgres says: ${text}`, { details: { state: code } });
   }
   if (/^(AUTH|SASL|CHANNEL_BINDING)_/.test(code)) return new ConnectionError('Refused', message);
   return networkFailure(url, code.startsWith('CONNECTION_') ? 'it was closed before the work was done' : error);

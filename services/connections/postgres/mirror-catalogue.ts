@@ -14,6 +14,8 @@ export interface PostgresTable extends SourceTable {
   /** A view or a foreign table can give other rows each time. */
   isStored: boolean;
   isPopulated: boolean;
+  /** Row security applies to the role. */
+  isFiltered: boolean;
   /** Those of its largest partition. */
   blocks: number;
   /** The ids of the enums and composite types within its columns. */
@@ -38,10 +40,10 @@ interface Facts {
   mayUseSchema: boolean;
   maySelect: boolean;
   files: string[];
-  bytes: number | null;
-  blocks: number | null;
   isHeap: boolean;
   isForeign: boolean;
+  /** It is unlogged, or has such a partition, and the server is a standby. */
+  isUnreplicated: boolean;
   columns: Field[] | null;
   /** The unique indexes on columns without nulls, the primary key first. */
   keys: string[][] | null;
@@ -55,25 +57,31 @@ const LIST_SQL = `select c.oid, nspname as schema, relname as name, pg_table_is_
   from pg_class c join pg_namespace n on n.oid = relnamespace
   where relkind in ('r', 'p', 'v', 'm', 'f') and nspname !~ '^(pg_|information_schema$)' order by 2, 3`;
 
-const TREE_SQL = `with recursive tree (id) as (select c.oid union select inhrelid from pg_inherits join tree on inhparent = id)
-  select array_agg(id || ' ' || relfilenode order by id) as files, sum(pg_relation_size(id)) as bytes,
-    max(pg_relation_size(id)) / current_setting('block_size')::int as blocks, bool_or(member.relkind = 'f') as "isForeign",
+const WITH_TREE = 'with recursive tree (id) as (select c.oid union select inhrelid from pg_inherits join tree on inhparent = id)';
+
+const TREE_SQL = `${WITH_TREE}
+  select array_agg(id || ' ' || relfilenode order by id) as files, bool_or(member.relkind = 'f') as "isForeign",
+    pg_is_in_recovery() and bool_or(member.relpersistence = 'u' and member.relkind = 'r') as "isUnreplicated",
     bool_and(member.relkind = 'p' or coalesce(amname = 'heap', false)) as "isHeap"
   from tree join pg_class member on member.oid = id left join pg_am on pg_am.oid = member.relam`;
 
-/** A domain counts as its base type. */
+/** Gives the `id` and `modifier` of the type of a row of pg_attribute. A domain counts as its base type. */
+export const BASE_TYPE_SQL = `with recursive base (id, modifier) as (
+    select atttypid, atttypmod union all select typbasetype, typtypmod from base join pg_type t on t.oid = id and typtype = 'd')
+  select * from base where (select typtype from pg_type where oid = id) <> 'd'`;
+
 const COLUMNS_SQL = `select json_agg(field order by attnum) as columns from pg_attribute, lateral (
-    with recursive base (id, modifier) as (
-      select atttypid, atttypmod union all select typbasetype, typtypmod from base join pg_type t on t.oid = id and typtype = 'd')
     select attname as name, id::bigint as "typeId", modifier, col_description(attrelid, attnum) as comment,
       has_column_privilege(attrelid, attnum, 'select') as "isReadable",
       concat(attnum, (select adbin from pg_attrdef where (adrelid, adnum) = (attrelid, attnum) and attgenerated = 'v')) as origin
-    from base where (select typtype from pg_type where oid = id) <> 'd') as field
+    from (${BASE_TYPE_SQL}) as base) as field
   where attrelid = c.oid and attnum > 0 and not attisdropped`;
 
+/** Since Postgres 18, a constraint that is NOT VALID also sets `attnotnull`, although the column may have nulls. */
 const KEYS_SQL = `select json_agg(names order by indisprimary desc, indexrelid) as keys from pg_index, lateral (
     select json_agg(attname order by n) as names from unnest(indkey) with ordinality as part (number, n)
-      join pg_attribute on (attrelid, attnum) = (indrelid, number) where n <= indnkeyatts having bool_and(attnotnull)) as key
+      join pg_attribute on (attrelid, attnum) = (indrelid, number) where n <= indnkeyatts having bool_and(attnotnull and not exists (
+        select from pg_constraint where conrelid = attrelid and contype = 'n' and not convalidated and attnum = any (conkey)))) as key
   where indrelid = c.oid and indisunique and indisvalid and indpred is null and indexprs is null`;
 
 /** Enums and composite types also count within arrays, domains, ranges and each other. */
@@ -99,6 +107,19 @@ const factsSql = (ids: readonly number[]): string =>
      from pg_class c, lateral (${TREE_SQL}) as tree, lateral (${COLUMNS_SQL}) as fields, lateral (${KEYS_SQL}) as keys, lateral (${TYPES_SQL}) as types
      where c.oid = any ('{${ids}}'::oid[])) as facts`;
 
+/** Unlike the queries above, this one waits for the tables' locks. */
+const sizesSql = (ids: readonly number[]): string =>
+  `select c.oid as id, sizes.* from pg_class c, lateral (${WITH_TREE}
+     select sum(pg_relation_size(id)) as bytes, max(pg_relation_size(id)) / current_setting('block_size')::int as blocks from tree) as sizes
+   where c.oid = any ('{${ids}}'::oid[])`;
+
+/** The `xmin` and `ctid` of the rows of these tables are those of Citus's workers, which don't share the snapshot. */
+async function findDistributed(link: PostgresLink): Promise<Set<number>> {
+  const [citus] = await link.query("select to_regclass('pg_catalog.pg_dist_partition') as catalogue");
+  const rows = citus!.catalogue ? await link.query('select logicalrelid::oid as id from pg_catalog.pg_dist_partition') : [];
+  return new Set(rows.map(({ id }) => Number(id)));
+}
+
 type Catalogue = Pick<MirrorSnapshot, 'unmatched' | 'problems' | 'notes' | 'warnings'> & { tables: PostgresTable[] };
 
 export async function readCatalogue(link: PostgresLink, choice: TableChoice, version: number): Promise<Catalogue> {
@@ -109,26 +130,30 @@ export async function readCatalogue(link: PostgresLink, choice: TableChoice, ver
   const { matched, unmatched } = matchTables(listed, choice);
   const found = await link.query(factsSql(matched.map(({ oid }) => oid)));
   const factsById = new Map(found.map(({ id, facts }): [number, Facts] => [Number(id), JSON.parse(facts!)]));
+  const distributed = await findDistributed(link);
   const described = matched.map(({ oid, schema, name }) => {
     const facts = factsById.get(oid)!;
-    return { ...facts, oid, schema, name, columns: facts.columns ?? [] };
+    const isRemote = facts.isForeign || distributed.has(oid);
+    return { ...facts, oid, schema, name, isRemote, columns: facts.columns ?? [] };
   });
   const { chosen, problems } = applyExcept(described, choice);
+  const measured = await link.query(sizesSql(chosen.map(({ oid }) => oid)));
+  const sizes = new Map(measured.map(({ id, bytes, blocks }) => [Number(id), { bytes: Number(bytes), blocks: Number(blocks) }]));
   const fields = chosen.flatMap(({ columns }) => columns);
   const incoming = (await columnsOfFields(link, fields)).values();
 
   const tables = chosen.map((table): PostgresTable => {
-    const { oid, schema, name, comment, excepted, kind, files, isPopulated, isHeap, maySelect, isFiltered } = table;
+    const { oid, schema, name, comment, excepted, kind, files, isPopulated, isHeap, maySelect, isFiltered, isRemote } = table;
     const columns = table.columns.map((field) => ({ ...incoming.next().value!, comment: field.comment ?? undefined }));
     // A key does not hold across the children of a table.
     const keys = kind === 'r' && files.length > 1 ? [] : (table.keys ?? []);
     const key = keys.find((names) => names.every((each) => columns.some((column) => column.name === each)));
     const why = whyWhole(table, key !== undefined);
     return {
-      ...{ oid, schema, name, comment, columns, excepted, key, isPopulated, types: table.types ?? [] },
-      ...{ bytes: table.bytes ?? 0, blocks: table.blocks ?? 0, isPlain: kind === 'r' && files.length === 1 },
-      isStored: kind !== 'v' && !table.isForeign && !isFiltered,
-      isDivisible: isHeap && maySelect && !isFiltered && version >= TID_RANGE_VERSION,
+      ...{ oid, schema, name, comment, columns, excepted, key, isPopulated, isFiltered, types: table.types ?? [] },
+      ...{ ...sizes.get(oid)!, isPlain: kind === 'r' && files.length === 1 },
+      isStored: kind !== 'v' && !isRemote && !isFiltered,
+      isDivisible: isHeap && !isRemote && maySelect && !isFiltered && version >= TID_RANGE_VERSION,
       // Changes can't build on a read that needed to be whole, such as one that row security has filtered.
       identity: shortHash([
         why,
@@ -140,24 +165,33 @@ export async function readCatalogue(link: PostgresLink, choice: TableChoice, ver
       whyWhole: why,
     };
   });
-  const about = (isMeant: (facts: Facts) => boolean, text: string): string[] =>
+  const about = (isMeant: (table: (typeof chosen)[number]) => boolean, text: string): string[] =>
     chosen.filter(isMeant).map((table) => `${nameOf(table)}: ${text}`);
   return {
     tables,
     unmatched,
-    problems: [...problems, ...chosen.flatMap(privilegeProblems)],
+    problems: [
+      ...problems,
+      ...chosen.flatMap(privilegeProblems),
+      ...about(
+        ({ isUnreplicated }) => isUnreplicated,
+        'a standby has no rows of an unlogged table; add it to "except", or read the primary',
+      ),
+    ],
     notes: about(({ isPopulated }) => !isPopulated, 'the materialized view has never been refreshed, so its copy has no rows'),
     warnings: [
       ...about(({ isFiltered }) => isFiltered, ROW_SECURITY_WARNING),
-      ...about(({ isForeign }) => isForeign, 'its rows come from another server or file, so they may be from a later instant'),
+      ...about(({ isRemote }) => isRemote, 'its rows come from another server or file, so they may be from a later instant'),
     ],
   };
 }
 
-function whyWhole({ kind, isFiltered, isHeap, maySelect, namesObjects }: Facts, hasKey: boolean): string | undefined {
+function whyWhole(facts: Facts & { isRemote: boolean }, hasKey: boolean): string | undefined {
+  const { kind, isFiltered, isHeap, isRemote, maySelect, namesObjects } = facts;
   if (kind === 'v' || kind === 'm') return 'it is a view';
   if (isFiltered) return 'it has row security';
   if (!isHeap) return 'its storage has no xmin';
+  if (isRemote) return 'its rows are on other servers';
   if (!hasKey) return 'it has no key';
   if (!maySelect) return 'the role may select only some of its columns';
   return namesObjects ? 'a column shows the names of other objects' : undefined;

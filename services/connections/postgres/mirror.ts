@@ -4,27 +4,28 @@
  * Each row has the id of the transaction that wrote it, `xmin`. A row that an earlier snapshot lacked was written by that snapshot's oldest open
  * transaction, or by a later one. Asking instead whether that snapshot saw `xmin` would miss rows: a snapshot does not list the ids of savepoints.
  *
- * A table is locked only while it is read, so a migration may come between the snapshot and the lock. Its entries in the catalogue then show that.
+ * A table is locked only while it is read, so a migration may come between the snapshot and the lock. migrations.ts notices that.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode } from '../../base/errors.ts';
-import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { quotedName } from '../../base/sql-quote.ts';
 import { ConnectionError } from '../contract.ts';
 import { nameOf } from '../core/choose-tables.ts';
 import { tableSql } from '../core/database-names.ts';
 import { decimalRangesSql, fitDecimals } from '../core/fit-decimal.ts';
 import { selectListSql } from '../core/incoming-columns.ts';
-import type { MirrorSession, MirrorSnapshot, TableChoice, TableReader } from '../mirror-contract.ts';
+import { LOCK_WAIT_MS, type MirrorSession, type MirrorSnapshot, type TableChoice, type TableReader } from '../mirror-contract.ts';
 import { shortHash } from '../source-identity.ts';
 import { streamRows } from '../stream-rows.ts';
 import type { PostgresLink } from './link.ts';
+import { isLockTimeout, lockWaitError } from './lock-holders.ts';
+import { ageSql, isMigrated } from './migrations.ts';
 import { type PostgresTable, readCatalogue } from './mirror-catalogue.ts';
 import { joinSnapshot, partSql, READ_ONLY } from './read.ts';
-import { FIRST_USER_OID, MAY_SHARE_SQL } from './source-tables.ts';
+import { DATABASE_ID_SQL, MAY_SHARE_SQL } from './source-tables.ts';
 
 /** Shorter than `deadlock_timeout`, so that Postgres never ends a migration for the sake of a mirror. */
 const LOCK_MS = 300;
-const LOCK_TRIES = 200;
 /** Most tables are read sooner than this, so a migration that has just begun to wait is no reason to start again. */
 const PATIENCE_MS = 1_000;
 const VERSION_MIN = 120_000;
@@ -33,16 +34,20 @@ const MIN_SCALE_VERSION = 130_000;
 interface PostgresMirror extends MirrorSnapshot {
   id: string;
   version: number;
+  lockWaitMs: number;
   transactions: NonNullable<MirrorSnapshot['transactions']>;
 }
 
-/** A crash resets the statistics, also if the postmaster survives it. The settings decide how ranges and money are written. */
-const SERVER_SQL = `select pg_postmaster_start_time(), (select stats_reset from pg_stat_bgwriter), current_database(),
+/**
+ * A crash resets the statistics, also if the postmaster survives it. A database that was restored from a template has its old tables and rows, but
+ * another oid. The settings decide how ranges and money are written.
+ */
+const SERVER_SQL = `select pg_postmaster_start_time(), (select stats_reset from pg_stat_bgwriter), current_database(), ${DATABASE_ID_SQL} as database,
   current_setting('timezone') as zone, current_setting('lc_monetary') as money`;
 const TIMELINE_SQL = 'select system_identifier, timeline_id from pg_control_system(), pg_control_checkpoint()';
 
 export const mirrorSession = (link: PostgresLink): MirrorSession => ({
-  begin: (choice) => begin(link, choice),
+  begin: (choice, lockWaitMs = LOCK_WAIT_MS) => begin(link, choice, lockWaitMs),
   async join(snapshot) {
     await joinSnapshot(link, (snapshot as PostgresMirror).id);
     await prepareLocks(link);
@@ -60,7 +65,7 @@ export const mirrorSession = (link: PostgresLink): MirrorSession => ({
   },
 });
 
-async function begin(link: PostgresLink, choice: TableChoice): Promise<PostgresMirror> {
+async function begin(link: PostgresLink, choice: TableChoice, lockWaitMs: number): Promise<PostgresMirror> {
   await link.begin(READ_ONLY);
   // Compiling the queries of the catalogue would take longer than running them.
   await link.query('set local jit = off');
@@ -71,12 +76,17 @@ async function begin(link: PostgresLink, choice: TableChoice): Promise<PostgresM
   const version = Number(taken!.version);
   if (version < VERSION_MIN) throw new ConnectionError('Refused', 'a mirror needs Postgres 12 or later');
   const facts = [await link.query(SERVER_SQL), (await link.accepts(TIMELINE_SQL)) && (await link.query(TIMELINE_SQL))];
-  const catalogue = await readCatalogue(link, choice, version);
+  // Measuring a table waits for its lock, but keeps none. So no migration can wait for this session.
+  await link.query(`set local lock_timeout = ${lockWaitMs}`);
+  const catalogue = await readCatalogue(link, choice, version).catch(async (error) => {
+    throw isLockTimeout(error) ? await lockWaitError(link, lockWaitMs) : error;
+  });
   await prepareLocks(link);
   return {
     ...catalogue,
     id: taken!.id!,
     version,
+    lockWaitMs,
     hasOneReader: taken!.may_share !== 't',
     server: shortHash(facts),
     transactions: { oldest: taken!.oldest!, next: taken!.next! },
@@ -97,7 +107,7 @@ async function withTable<T>(
   const relation = `${table.isPlain ? 'only ' : ''}${tableSql(table, quotedName)}`;
   const unlock = (): Promise<unknown> => link.query('rollback to unlocked');
   const assertUnchanged = async (): Promise<void> => {
-    if (await isMigrated(link, snapshot, table))
+    if (await isMigrated(link, snapshot.transactions.oldest, table))
       throw new ConnectionError('Unavailable', `a migration has changed ${nameOf(table)} since the snapshot was taken`);
   };
   for (let tries = 1; table.isPopulated; tries++) {
@@ -108,7 +118,8 @@ async function withTable<T>(
     if (!failure) break;
     await unlock().catch(() => Promise.reject(failure));
     await assertUnchanged();
-    if (hasCode(failure, 'Refused') || tries === LOCK_TRIES) throw failure;
+    if (hasCode(failure, 'Refused')) throw failure;
+    if (tries * LOCK_MS >= snapshot.lockWaitMs) throw isLockTimeout(failure) ? await lockWaitError(link, snapshot.lockWaitMs) : failure;
   }
   await assertUnchanged();
   const result = await use(readerOf(link, snapshot, table, relation));
@@ -117,29 +128,6 @@ async function withTable<T>(
   await unlock();
   return result;
 }
-
-/** The snapshot still shows the old entries of the catalogue. Their `xmax` names the transaction that has replaced them. */
-async function isMigrated(link: PostgresLink, { transactions }: PostgresMirror, table: PostgresTable): Promise<boolean> {
-  const oldestAge = ageSql(transactions.oldest);
-  const [row] = await link.query(
-    `with used as (select array(select oid from pg_class where relkind not in ('i', 'I', 't') and oid = any (array(
-       select relation from pg_locks where pid = pg_backend_pid() and locktype = 'relation' and relation >= ${FIRST_USER_OID}
-     ) || '{${[table.oid, ...table.types]}}'::oid[])) as ids)
-     select to_regclass(${quoted(tableSql(table, quotedName))})::oid is distinct from ${table.oid} or exists (select from used, lateral (
-       select xmax from pg_class where oid = any (ids)
-       union all select xmax from pg_attribute where attrelid = any (ids)
-       union all select xmax from pg_rewrite where ev_class = any (ids)
-       union all select xmax from pg_inherits where inhparent = any (ids)
-       union all select xmax from pg_policy where polrelid = any (ids)
-       union all select xmax from pg_enum where enumtypid = any ('{${table.types}}')) as entry
-     where case when age(entry.xmax) <= ${oldestAge}
-       then txid_status(${transactions.oldest}::bigint + ${oldestAge} - age(entry.xmax)) = 'committed' end) as is_migrated`,
-  );
-  return row!.is_migrated === 't';
-}
-
-/** `age` counts back from one id for the whole transaction, modulo 2^32. */
-const ageSql = (transaction: string): string => `(select age('${BigInt.asUintN(32, BigInt(transaction))}'::xid))`;
 
 /** Both ends matter: after a wraparound, the `xmin` of a frozen row can seem to lie in the future. */
 const changedSql = (since: string): string => `age(xmin) between 0 and ${ageSql(since)}`;

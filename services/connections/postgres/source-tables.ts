@@ -12,6 +12,8 @@ export const TID_RANGE_VERSION = 140_000;
  */
 export const MAY_SHARE_SQL = 'not pg_is_in_recovery()';
 
+export const DATABASE_ID_SQL = '(select oid from pg_database where datname = current_database())';
+
 /** Defines `tree`, the ids of a table and of all its partitions and children. */
 export const tableTreeSql = (table: string): string =>
   `with recursive tree (id) as (select ${quoted(table)}::regclass::oid union select inhrelid from pg_inherits join tree on inhparent = id)`;

@@ -61,8 +61,11 @@ export async function prepareConnection(
         return await work({ assignment, services, workspace: { connection, directory }, connect, input, output, counts });
       } catch (error) {
         if (!(error instanceof ConnectionError)) throw error;
+        const reason = createMask([url]).text(error.reason);
         // A failed job would notify the team of each mistake in `connection set`.
-        if (program.kind === 'probe' && !program.source) return { report: { notes: [createMask([url]).text(error.reason)] } };
+        if (program.kind === 'probe' && !program.source) return { report: { notes: [reason] } };
+        // The job goes on with another attempt, so until it ends, the log is where people find the cause.
+        if (error.code === 'Unavailable') console.error(reason);
         throw new FuxiError(
           error.code === 'Refused' ? 'ConnectionRefused' : 'ConnectionFailed',
           `connection ${program.connection}: ${error.reason}`,

@@ -59,7 +59,8 @@ const SETUP = `create type mood as enum ('calm', 'm0'); create sequence ids star
   insert into a select id, 100, 'm0', md5(id::text) || md5(id || 'a') || md5(id || 'b') from generate_series(1, ${ROWS}) id;
   insert into b table a;
   create view full_read as select name, (row ->> 'id')::int as id, (row ->> 'balance')::numeric as balance, row ->> 'mood' as mood, row::text from (
-    select 'a' as name, to_jsonb(a) as row from a union all select 'b', to_jsonb(b) from b) as rows`;
+    select 'a' as name, to_jsonb(a) as row from a union all select 'b', to_jsonb(b) from b) as rows;
+  create materialized view totals as select 1 as id, sum(balance) as total from a; create unique index on totals (id)`;
 
 /** Each statement keeps the total, also if its rows are gone. */
 function transferSql(ids: () => number): string {
@@ -132,6 +133,21 @@ const EVENTS = {
   },
   run: () => whileWriting(() => mirror(tasks)),
   migrate: () => whileWriting(() => Promise.all([mirror(tasks), untilReading().then(() => primary().query(pick(MIGRATIONS)()))])),
+  /** Neither statement changes a definition, so the run needs no second attempt. */
+  refresh: () =>
+    whileWriting(async () => {
+      const statement = pick(['refresh materialized view concurrently totals', 'grant select on a, b, full_read to reader']);
+      const [{ progress }] = await Promise.all([mirror(tasks), untilReading().then(() => primary().query(statement))]);
+      expect(progress.tasks.copy!.failedAttempts).toBe(0);
+    }),
+  async lock() {
+    const holder = await primary().connect();
+    await holder.query(`begin; lock ${pick(['a', 'b'])}`);
+    const running = mirror(tasks);
+    await eventually(async () => expect(await primary().query('select from pg_locks where not granted')).not.toEqual([]), 60_000);
+    await holder.query(`${transferSql(quietId)}; commit`).finally(holder.end);
+    await running;
+  },
   kill: () =>
     whileWriting(async () => {
       const running = mirror(tasks);

@@ -7,6 +7,7 @@ import { odpsService } from '../../../services/odps/contract.ts';
 import { secretsClient } from '../../../services/secrets/client.ts';
 import { failureOf, leftovers, openCluster, progressOf, type TestCluster } from '../../helpers/cluster.ts';
 import { eventually } from '../../helpers/eventually.ts';
+import { jobCommand } from '../../helpers/job-command.ts';
 import { mirrorJobs, mirrorOf } from '../../helpers/mirrors.ts';
 import { OUTSIDE_PASSWORD, type OutsideDatabase, startOutsideDatabase } from '../../helpers/outside-databases.ts';
 import { query } from '../../helpers/short-jobs.ts';
@@ -287,6 +288,7 @@ it('starts again if a migration comes between its snapshot and a table', async (
   await inSchema('raced', "select nextval('opened')");
   await handle.result();
   expect(await sql('from raced.z union all from raced.empty')).toEqual([[2]]);
+  expect((await jobCommand(() => test).job('logs', handle.workflowId)).stdout).toContain('a migration has changed raced.z');
 });
 
 it('reads a large table in parts, and writes only its differences', { timeout: 600_000 }, async () => {

@@ -65,7 +65,8 @@ function whyOutdated(
   if (isEdited) return 'its copy was edited';
   if (!hasSameSource) return 'it has another source';
   const passed = transactions && state.oldest !== undefined ? BigInt(transactions.next) - BigInt(state.oldest) : -1n;
-  if (state.server !== server || passed < 0n) return 'the server has restarted, failed over or changed its settings, or is another one';
+  if (state.server !== server || passed < 0n)
+    return 'the server has restarted, failed over or changed its settings, or it or the database is another one';
   if (passed >= TRANSACTIONS_MAX) return 'two billion transactions have passed';
   return state.identity === identity ? undefined : 'its definition, privileges or files have changed';
 }

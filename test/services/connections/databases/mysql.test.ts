@@ -3,6 +3,7 @@ import { ORACLE_MYSQLD } from '../../../helpers/outside-databases.ts';
 import { lacks } from '../../../helpers/requirements.ts';
 import { exportTests } from './exports.suite.ts';
 import { Harness } from './harness.ts';
+import { mirrorTests } from './mirror.suite.ts';
 import { mysqlTests } from './mysql.suite.ts';
 import { sessionTests } from './sessions.suite.ts';
 import { sinceTests } from './since.suite.ts';
@@ -17,5 +18,6 @@ describe.skipIf(lacks(ORACLE_MYSQLD))('MySQL', () => {
   describe('sources', () => sourceTests(h));
   describe('since', () => sinceTests(h));
   describe('exports', () => exportTests(h));
+  describe('mirrors', () => mirrorTests(h));
   describe('not in Postgres', () => mysqlTests(h));
 });

@@ -1,7 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../../helpers/eventually.ts';
+import { withPooler } from '../../../helpers/pooler.ts';
+import { withPostgres } from '../../../helpers/postgres.ts';
+import { lacks } from '../../../helpers/requirements.ts';
 import { exportTests } from './exports.suite.ts';
 import { Harness } from './harness.ts';
+import { mirrorTests } from './mirror.suite.ts';
 import { sessionTests } from './sessions.suite.ts';
 import { sinceTests } from './since.suite.ts';
 import { sourceTests } from './sources.suite.ts';
@@ -14,6 +18,7 @@ describe('sessions', () => sessionTests(h));
 describe('sources', () => sourceTests(h));
 describe('since', () => sinceTests(h));
 describe('exports', () => exportTests(h));
+describe('mirrors', () => mirrorTests(h));
 
 describe('only in Postgres', () => {
   const waiting = (): Promise<void> =>
@@ -111,6 +116,15 @@ describe('only in Postgres', () => {
     await h.write({ table: 'a' }, "(select 'é€' as v)", url);
     await expect(h.write({ table: 'a' }, "(select '飞' as v)", url)).rejects.toThrow(/^Refused: .*no equivalent/);
     expect(await h.duck(`from ${(await h.read({ query: 'select v, length(v) from a' }, undefined, url)).rows}`)).toEqual([['é€', 2]]);
+  });
+
+  test.skipIf(lacks('pgbouncer'))("PgBouncer's errors pass, while a protocol error of Postgres is final", async () => {
+    const postgres = await withPostgres();
+    const pooler = await withPooler(postgres.url, 'session', 'max_client_conn = 1');
+    h.defer(() => pooler.stop().then(() => postgres.stop()));
+    await h.session(pooler.urlOf(postgres.url));
+    await expect(h.session(pooler.urlOf(postgres.url))).rejects.toThrow(/^Unavailable: .*max_client_conn/);
+    await expect(h.read({ query: 'select $1::int as n' })).rejects.toThrow(/^Refused: /);
   });
 
   test('markers end with their table, also if the new one has rows', async () => {

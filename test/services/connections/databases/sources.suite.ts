@@ -99,6 +99,13 @@ export function sourceTests(h: Harness): void {
     expect(await h.duck(`select v::text from ${rows}`)).toEqual([[expect.stringContaining('HELD')]]);
   });
 
+  test('a cursor of release 0.4, which lacks the hash of the database, goes on', async () => {
+    const source = { table: await h.table(`at ${zoned}`), since: 'at' };
+    const [time, certainty, hashes] = (await h.read(source)).cursor!.split(' ');
+    const released = `${time} ${certainty} ${hashes!.split('.').slice(0, 8).join('.')}`;
+    expect(await h.read(source, released)).toMatchObject({ isIncremental: true, warnings: [] });
+  });
+
   test('a cursor of an earlier release reads all rows', async () => {
     const read = await h.read({ table: await h.table(`at ${zoned}`), since: 'at' }, '2024-01-01T00:00:00.000Z exact 0123456789abcdef');
     expect(read).toMatchObject({ isIncremental: false, notes: [expect.stringContaining('another release')], warnings: [] });
