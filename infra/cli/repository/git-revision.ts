@@ -1,4 +1,4 @@
-/** Asks Git for the commit of a repository, and whether it is older than another. */
+/** Asks Git for the commit of a repository, whether its checkout is complete, and whether it is older than another. */
 
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,9 +9,20 @@ import { askGit, TrackedFiles } from '../fuxi/project/tracked-files.ts';
 
 type Commit = Pick<Revision, 'commit' | 'committedAtMs' | 'isDirty'>;
 
+const isInGit = (directory: string): boolean => [directory, ...ancestorsOf(directory)].some((each) => existsSync(join(each, '.git')));
+
+/** The submodules below a directory that are not checked out, also within other submodules. */
+export function missingSubmodules(directory: string): string[] {
+  if (!isInGit(directory)) return [];
+  // Unlike `git submodule status`, this also works if .gitmodules lacks an entry.
+  const entries = askGit(directory, 'ls-files', '--stage', '-z').answer.split('\0');
+  const submodules = entries.flatMap((entry) => /^160000 [^\t]+\t(.*)$/s.exec(entry)?.[1] ?? []).map((path) => join(directory, path));
+  return submodules.flatMap((path) => (existsSync(join(path, '.git')) ? missingSubmodules(path) : [path]));
+}
+
 /** Empty outside Git. @param files those that count as a change if they are untracked. Errors: UsageError. */
 export function readCommit(directory: string, files: readonly string[]): Commit {
-  if (![directory, ...ancestorsOf(directory)].some((each) => existsSync(join(each, '.git')))) return {};
+  if (!isInGit(directory)) return {};
   const { answer: edits, problem } = askGit(directory, '--no-optional-locks', 'status', '--porcelain', '--untracked-files=no', '.');
   if (problem) throw new UsageError(`the commit of ${directory} can't be read: ${problem}`);
   const [commit, seconds] = askGit(directory, 'log', '-1', '--no-show-signature', '--format=%H %ct').answer.trim().split(' ');

@@ -72,6 +72,8 @@ export async function planRepository(
     const messages = [
       ...(document.schedule || pipeline ? [] : ['it has no "schedule", so it is only checked']),
       ...(pipeline ? [] : programs.missing.map((name) => `${name} is not beside the document`)),
+      ...programs.warnings,
+      ...(programs.notes ?? []),
     ];
     for (const message of messages) problems.push(await locate({ level: 'warning', job: document.name, message }, file));
   }

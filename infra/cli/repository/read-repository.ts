@@ -24,7 +24,7 @@ import { sourceOfFile } from '../fuxi/send-job.ts';
 import { readPipeline } from '../pipelines/read-pipeline.ts';
 import { readDocument } from '../shared/read-document.ts';
 import { documentsIn, isDirectory, matchFiles } from './find-files.ts';
-import { readCommit } from './git-revision.ts';
+import { missingSubmodules, readCommit } from './git-revision.ts';
 import type { LocatedProblem } from './locate.ts';
 import { describeLocated, locate, queryFilesOf } from './locate.ts';
 import type { LocalJob } from './requests.ts';
@@ -57,6 +57,7 @@ export async function readRepository(path: string | undefined, cluster: ClusterI
   const { data: fields, error } = repositorySchema.safeParse((await readDocument(file)).document);
   const problems = await mapInParallel(error ? schemaProblems(error) : [], 1, (problem) => locate({ level: 'error', ...problem }, file));
   if (!fields) throw new UsageError(problems.map(describeLocated).join('\n'));
+  problems.push(...missingSubmodules(directory).map(notCheckedOut));
   const { team: own, identity } = await callerOf(cluster);
   const team = own ?? plannedTeamOf(identity?.grant.capabilities ?? []);
   const quotaGroup = fields.quotaGroup ?? team;
@@ -107,6 +108,13 @@ function findRepositoryFile(path: string | undefined): string {
     );
   return found;
 }
+
+/** An apply would remove the jobs that the submodule has, and send projects without its files. */
+const notCheckedOut = (submodule: string): LocatedProblem => ({
+  level: 'error',
+  file: relative('', submodule),
+  message: 'this submodule is not checked out; run: git submodule update --init --recursive',
+});
 
 const unreadable = (file: string, cause: unknown): LocatedProblem => ({
   level: 'error',

@@ -8,6 +8,7 @@ import { entriesOf } from '../../../services/pangu/client/entries-of.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { openCluster, resultOf } from '../../helpers/cluster.ts';
 import { newTestDirectory } from '../../helpers/cluster-directories.ts';
+import { git } from '../../helpers/git.ts';
 import { jobCommand } from '../../helpers/job-command.ts';
 import { Page } from '../../helpers/page.ts';
 import { DAILY, daysAgo, type Files, newRepository } from '../../helpers/repositories.ts';
@@ -91,6 +92,32 @@ it('a plan refuses a text that is not one query, and a job that would remove the
       /^warning people2.sql .*removes the rows that the job merger merges/,
     ),
   );
+});
+
+it('a clone without its submodules is refused, and removes no job', async () => {
+  const shared = await repositoryOf(job('shared', load('shared', 'select 1 as n')));
+  const repository = await repositoryOf({
+    'feitian.yaml': { name: 'modules', jobs: ['jobs/**/jobs/*.yaml', 'jobs/*.yaml'] },
+    ...job('own', load('own', 'select 1 as n')),
+  });
+  git(repository.directory, 'submodule', 'add', shared.directory, 'jobs/größe 1');
+  await repository.commit({});
+  await repository.apply();
+  const refused = await repository.answer('apply', await repository.clone(), '--yes');
+  expect(refused).toMatchObject({ code: 1, isApplied: false });
+  expect(refused.problems).toContainEqual(
+    expect.objectContaining({ level: 'error', message: expect.stringContaining('submodule update') }),
+  );
+  expect(await scheduleOf('shared')).toBeDefined();
+  expect((await repository.answer('apply', await repository.clone('--recurse-submodules'), '--yes')).code).toBe(0);
+});
+
+it('a plan warns of a file that would be sent as a pointer of Git LFS', async () => {
+  const repository = await repositoryOf({
+    ...job('weights', { t: { run: { command: ['cat', 'model.bin'] } } }, { project: '..' }),
+    'model.bin': `version https://git-lfs.github.com/spec/v1\noid sha256:${'0'.repeat(64)}\nsize 12345\n`,
+  });
+  expect(await repository.problems('warning')).toEqual(matching(/pointer of Git LFS.*model.bin/));
 });
 
 it('a new file of the project changes no job of queries, and only --repair lists its stale days', async () => {

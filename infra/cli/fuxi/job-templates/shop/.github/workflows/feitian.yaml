@@ -9,11 +9,12 @@ permissions:
 jobs:
   deploy:
     runs-on: self-hosted
-    # The environment `production` has the login that may apply, and only the main branch may use it.
+    # The environment `production` has the login that may apply. A pull request can edit this file, so limit that environment to the branch
+    # `main`, under "Deployment branches and tags" in its settings.
     environment: ${{ github.event_name == 'push' && 'production' || 'review' }}
     steps:
       - uses: actions/checkout@v4
-        with: { fetch-depth: 0 }
+        with: { fetch-depth: 0, submodules: recursive, lfs: true }
       - name: Log in
         env:
           FEITIAN_LOGIN: ${{ secrets.FEITIAN_LOGIN }}
