@@ -153,8 +153,8 @@ async function showAnswer(
 
   screen.title('Done');
   const total = (count: 'failedAttempts' | 'backups' | 'rerun'): number => (map?.[count] ?? 0) + (reduce?.[count] ?? 0);
-  if (total('failedAttempts') > 0) screen.fact('retried', `${quantity(total('failedAttempts'), 'failed attempt')}, on other nodes`);
-  if (total('backups') > 0) screen.fact('backups', `${quantity(total('backups'), 'backup attempt')} for slow ones, on other nodes`);
+  if (total('failedAttempts') > 0) screen.fact('retried', quantity(total('failedAttempts'), 'failed attempt'));
+  if (total('backups') > 0) screen.fact('started', quantity(total('backups'), 'backup attempt'));
   if (total('rerun') > 0) screen.fact('recovered', `${quantity(total('rerun'), 'lost output')}, computed again`);
   screen.fact('output', `${output.directory} (${counts.files} files, ${formatBytes(counts.bytes)})`);
   if (web) screen.fact('web UI', web);
@@ -172,7 +172,7 @@ function check(screen: Screen, stored: StoredTexts, counts: WordCounts): void {
     throw new Error(
       `the answer is wrong: the text has ${formatCount(stored.words)} words, but the job counted ${formatCount(counts.words)}`,
     );
-  screen.fact('checked', `${formatCount(stored.words)} words, equal`);
+  screen.fact('checked', `${formatCount(stored.words)} words, equal to a direct count`);
 }
 
 function showLinks({ screen, options, cluster: { info } }: DemoContext, workflows: WorkflowLinks): void {

@@ -110,7 +110,8 @@ async function rollOut({ client, info, nodes, signal }: RolloutContext, version:
 /** Leaves out the messages that `dayu deploy` shows. The demo prints the load's own counts and the reason for a rollback. */
 function statesLine(progress: RolloutProgress): string {
   const touched = Object.entries(progress.nodes).filter(([, { state }]) => state !== 'pending');
-  return [`${rolloutPhase(progress)}:`, ...touched.map(([node, { state }]) => `${node} ${state}`)].join('  ');
+  const states = touched.map(([node, { state }]) => `${node} ${state}`);
+  return [rolloutPhase(progress), ...states].join('  ').replaceAll('Back', ' back');
 }
 
 function assertOutcome({ version, failure }: RolloutOutcome, type: string | undefined): void {

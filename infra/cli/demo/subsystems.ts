@@ -17,5 +17,5 @@ export function showSubsystems(screen: Screen, { hasKilledNode, hasShop, hasRoll
   screen.fact('Nuwa', 'elected the masters, and knew which nodes and services were up');
   screen.fact('Kuafu', 'carried the calls between the processes');
   screen.fact('Zhongkui', 'checked the rights of those calls');
-  screen.fact('Shennong', 'recorded the runs, and served the metrics that Grafana shows');
+  screen.fact('Shennong', 'recorded the runs, and offered the metrics for Prometheus and Grafana');
 }

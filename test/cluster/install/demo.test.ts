@@ -58,7 +58,7 @@ test('counts the words of the files that were named, goes on with rollouts when 
   expect(stdout).toMatch(/ {2}3 {2}be\n {2}3 {2}to\n/);
   expect(stdout).toContain('pangu://local/out/wordcount');
   expect(stdout).toMatch(/time +(install .* · )?start .* · put .* · plan .* · map .* · reduce .* · publish .*/);
-  expect(stdout).toContain('checked   12 words, equal');
+  expect(stdout).toContain('checked   12 words, equal to a direct count');
   expect(stdout).toMatch(/The same job again\n.*map: skipped.*reduce: skipped.*12 words, equal/s);
   expectRollouts(stdout);
   expect(stdout).not.toContain('ODPS');
