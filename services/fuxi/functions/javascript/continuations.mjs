@@ -10,7 +10,7 @@ import { callersOf, isInProject } from './observe.mjs';
 const TRACES_PER_TURN = 2_000;
 const RECENT_MAX = 10_000;
 
-/** `{ call, isOfProject, isUnknown, position }` by child promise. Most settle soon, and so never need a weak reference. */
+/** `{ call, isOfProject, isUnknown }` by child promise. Most settle soon, and so never need a weak reference. */
 const recent = new Map();
 /** The same by weak reference, because a promise that nothing can settle is garbage. */
 const older = new Map();
@@ -62,7 +62,7 @@ function init(promise, parent) {
   if (site && !site.getFileName() && ['race', 'any'].includes(site.getFunctionName())) return forget(parent);
   const isOfProject = isInProject(site);
   if (isOfProject) call.waiting++;
-  recent.set(promise, { call, isOfProject, isUnknown: traces > TRACES_PER_TURN, position: site?.getPosition() });
+  recent.set(promise, { call, isOfProject, isUnknown: traces > TRACES_PER_TURN });
 }
 
 function forget(promise) {

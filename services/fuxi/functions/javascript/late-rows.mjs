@@ -1,13 +1,14 @@
 /**
  * Fails a function whose pending work changes its result after it has returned. The server waits while there is such work, and the garbage collector
  * can't free the result. The second condition spares a function that only keeps a pool, or the timeout of a `Promise.race`.
+ *
+ * A copy such as `[...rows]` lacks the rows that come later, which may be intended. So it only gets a warning.
  */
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Refusal } from './failures.mjs';
-import { hasLostRows } from './lost-rows.mjs';
 import { collectGarbage } from './observe.mjs';
-import { awaitWork, expectedCallbacks, giveUpWork, hasWork, isProjectWaiting, waitingPositions, workOnRows } from './pending-work.mjs';
+import { awaitWork, expectedCallbacks, giveUpWork, hasWork, isProjectWaiting, mayProjectBeWaiting, workOnRows } from './pending-work.mjs';
 import { reportGivenUp } from './shutdown.mjs';
 
 const ADVICE = 'await all of it, for example with Promise.all(items.map(…)) instead of items.forEach(async …)';
@@ -20,6 +21,8 @@ const changedRows = () =>
 export class LateRows {
   /** The array or row that the function has given last. */
   last;
+  /** The function has returned one row, and no collection of them. */
+  isOneRow = false;
   /** Weak references to the arrays that were given while work was pending, and their lengths then. */
   #arrays = new Set();
   #lengths = new WeakMap();
@@ -39,13 +42,9 @@ export class LateRows {
     if (this.#hasGrown()) throw changedRows();
     if (!hasWork(workOnRows)) return [];
     // The result may be a copy of the rows that this work changes.
-    const isDoubtful = waitingPositions().length > 0 || expectedCallbacks().length > 0;
-    const startMs = performance.now();
-    const rowCount = Array.isArray(this.last) ? this.last.length : undefined;
+    const isDoubtful = mayProjectBeWaiting() || expectedCallbacks().length > 0;
     const watch = this.#watch();
-    if (rowCount !== undefined && (await hasLostRows(rowCount, waitMsMax))) throw changedRows();
-    const { left, isCertain } = await awaitWork(workOnRows, {
-      startMs,
+    const { left, isCertain } = await awaitWork((wait) => workOnRows({ ...wait, isCopy: watch.isCopy() }), {
       waitMsMax,
       collect: () => watch.assertUnchanged() || !watch.isReachable(),
     });
@@ -71,7 +70,8 @@ export class LateRows {
   #watch() {
     const results = [this.last, ...this.#earlier()].filter(Boolean);
     this.last = undefined;
-    return new Watch(results);
+    const isContainer = (result) => this.isOneRow || Array.isArray(result) || result instanceof Set;
+    return new Watch(results, results.filter(isContainer));
   }
 }
 
@@ -80,8 +80,11 @@ class Watch {
   #parts;
   #references;
   #hashes;
+  /** Weak references to the parts through which a row can be added or removed. */
+  #containers;
 
-  constructor(results) {
+  constructor(results, containers) {
+    this.#containers = containers.map((container) => new WeakRef(container));
     const parts = new Set(results);
     for (const part of parts) for (const value of valuesOf(part)) if (isWatched(value)) parts.add(value);
     this.#parts = [...parts];
@@ -91,6 +94,11 @@ class Watch {
 
   assertUnchanged() {
     if (this.#parts.some((part, i) => part && hashOf(part) !== this.#hashes[i])) throw changedRows();
+  }
+
+  /** Whether the last collection has freed all containers. */
+  isCopy() {
+    return this.#containers.every((reference) => !reference.deref());
   }
 
   /** The parts are held between the collections, so that no change is lost with them. */

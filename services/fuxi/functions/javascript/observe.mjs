@@ -42,21 +42,3 @@ export function collectGarbage() {
   }
   gc();
 }
-
-/** Walks the heap, since nothing else shows the variables of a pending callback. A session in the same thread answers at once. */
-export function allArrays() {
-  if (!process.features.inspector) return [];
-  const session = new (process.getBuiltinModule('node:inspector').Session)();
-  const ask = (method, parameters) => {
-    let answer;
-    session.post(`Runtime.${method}`, parameters, (_, result) => (answer = result));
-    return answer;
-  };
-  session.connect();
-  const { objects } = ask('queryObjects', { prototypeObjectId: ask('evaluate', { expression: 'Array.prototype' }).result.objectId });
-  ask('callFunctionOn', { objectId: objects.objectId, functionDeclaration: 'function () { globalThis.feitianArrays = this; }' });
-  session.disconnect();
-  const arrays = globalThis.feitianArrays.splice(0);
-  delete globalThis.feitianArrays;
-  return arrays.filter(Array.isArray);
-}

@@ -58,11 +58,9 @@ export async function trackCall(call) {
 
 /** Whether the project's code of the last call waits for a promise. */
 export const isProjectWaiting = () => lastCall.waiting > 0;
-/** The positions in the source at which it may wait. */
-export const waitingPositions = () =>
-  continuations().flatMap(({ call, isOfProject, isUnknown, position }) =>
-    call === lastCall && (isOfProject || isUnknown) ? [position] : [],
-  );
+/** The same, but also if the owner of a continuation is unknown. */
+export const mayProjectBeWaiting = () =>
+  continuations().some(({ call, isOfProject, isUnknown }) => call === lastCall && (isOfProject || isUnknown));
 
 /** What may still call back the last call, each with its grace period. */
 export function expectedCallbacks() {
@@ -101,26 +99,26 @@ export function unfinishedWork({ startMs, progressAtMs, timersMsMax }) {
   return work;
 }
 
-/** The work that may change the rows of the last call. It is awaited more patiently. */
+/**
+ * The work that may change the rows of the last call. It is awaited more patiently.
+ * @param wait with `isCopy` if that work can reach some rows, but not the result that has them. It may then be abandoned on purpose, as at a deadline
+ */
 export function workOnRows(wait) {
-  const { startMs, waitMsMax } = wait;
+  const { startMs, waitMsMax, isCopy } = wait;
   const work = unfinishedWork({ ...wait, timersMsMax: waitMsMax });
-  if (continuations().some(({ call, isOfProject }) => call === lastCall && isOfProject))
-    work.push({ what: 'a promise', isCertain: true, untilMs: Infinity });
   // The time limit may be that of the whole attempt.
   const endOf = (graceMs) => startMs + Math.min(graceMs, waitMsMax / 2);
-  for (const { what, graceMs } of expectedCallbacks()) work.push({ what, untilMs: silentPeers.has(what) ? 0 : endOf(graceMs) });
+  const withGrace = ({ what, graceMs }) => ({ what, untilMs: silentPeers.has(what) ? 0 : endOf(graceMs) });
+  if (continuations().some(({ call, isOfProject }) => call === lastCall && isOfProject)) {
+    const what = 'a promise';
+    work.push(isCopy ? withGrace({ what, graceMs: REPLY_GRACE_MS }) : { what, isCertain: true, untilMs: Infinity });
+  }
+  work.push(...expectedCallbacks().map(withGrace));
   const isOfCall = ({ createdAtMs }) => createdAtMs > lastCall.startMs && createdAtMs <= startMs;
   const soon = resourcesOf('timer').filter((timer) => isOfCall(timer) && timer.delayMs <= SHORT_GRACE_MS && !timer.hasFired);
   if (countActive(soon) > 0 || resourcesOf('handle').some(({ type }) => type === 'Immediate'))
     work.push({ what: 'a timer', untilMs: endOf(REPLY_GRACE_MS) });
   return work;
-}
-
-/** The work that may add to an array of which the result is a copy. It may be an endless loop, so it is never certain. */
-export function workOnSources({ startMs }) {
-  if (waitingPositions().length === 0) return [];
-  return [{ what: 'a promise', untilMs: startMs + (resourcesOf('handle').length > 0 ? REPLY_GRACE_MS : GRACE_MS) }];
 }
 
 /** Whether `workOf` lists any work now. */
@@ -144,7 +142,8 @@ export async function hasUnfinishedWork() {
  * @param collect collects garbage, which may look like work. It returns true to end the wait
  * @returns the work that was given up, and whether any of it is certain
  */
-export async function awaitWork(workOf, { collect = collectGarbage, startMs = performance.now(), ...limits }) {
+export async function awaitWork(workOf, { collect = collectGarbage, ...limits }) {
+  const startMs = performance.now();
   await nextTurn();
   let [progressAtMs, unsettled] = [startMs, newContinuations().length];
   for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs)) {

@@ -201,8 +201,9 @@ class Attempt {
         watchReturn(tracked, pending);
         const result = await pending;
         const rows = this.#cursor ? result?.rows : result;
+        late.isOneRow = isRow(rows);
         // A generator or a list of promises has yet to do its work.
-        if (isRow(rows) || (Array.isArray(rows) && rows.every(isRow))) {
+        if (late.isOneRow || (Array.isArray(rows) && rows.every(isRow))) {
           if (tracked.waitingAtReturn > 0) warn();
           watchCallbacks(tracked.startMs, warn);
         }

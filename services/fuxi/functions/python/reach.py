@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import collections
 import contextlib
-import dis
 import functools
 import gc
 from types import BuiltinMethodType, CellType, CodeType, CoroutineType, FrameType, FunctionType, MethodType
@@ -17,7 +16,6 @@ from .failures import is_user_file
 COLLECTIONS = (list, dict, set, collections.deque)
 TRANSPARENT = (*COLLECTIONS, tuple, CellType, MethodType, functools.partial, staticmethod, classmethod)
 SCALARS = {str, bytes, int, float, bool, type(None)}
-ADDING_METHODS = ('append', 'extend')
 # The queues of threads and of asyncio keep their items in these.
 QUEUE_ATTRIBUTES = ('queue', '_queue')
 
@@ -27,7 +25,6 @@ class Reach:
         self._directory = directory
         self._names = set(QUEUE_ATTRIBUTES)
         self._namespaces: dict[int, Any] = {}
-        self._shared: list[object] = []
         self._given: list[object] = []
         self.objects: dict[int, object] = {}
         # The project's code that it has met, and the names of callbacks such as `rows.append`.
@@ -46,10 +43,6 @@ class Reach:
     def has_project_code(self) -> bool:
         return bool(self.codes)
 
-    def lists_to_fill(self) -> list[list[object]]:
-        """The lists that the code only adds to, and has not made itself: its arguments, and the variables of enclosing functions."""
-        return [each for each in self._shared if type(each) is list]
-
     def may_be_collecting(self) -> bool:
         """Whether the code was given a collection, or has a queue with unfinished items. A heartbeat has neither."""
         has_items = any(each.get(name) for each in self._namespaces.values() for name in ('unfinished_tasks', '_unfinished_tasks'))
@@ -63,19 +56,14 @@ class Reach:
             if self._add_code(code, value.f_globals):
                 given = code.co_varnames[:code.co_argcount + code.co_kwonlyargcount] + code.co_freevars
                 self._given.extend(map(variables.get, given))
-                self._shared.extend(variables.get(name) for name in given if name in _only_added_to(code))
             return list(variables.values())
         if kind is FunctionType:
-            if self._add_code(value.__code__, value.__globals__):
-                names, added = value.__code__.co_freevars, _only_added_to(value.__code__)
-                self._shared.extend(gc.get_referents(*(value.__closure__[i] for i, name in enumerate(names) if name in added)))
+            self._add_code(value.__code__, value.__globals__)
             return [value.__closure__, value.__defaults__, value.__kwdefaults__]
         if kind is CoroutineType:
             return [value.cr_frame]
         if kind is BuiltinMethodType and issubclass(type(value.__self__), COLLECTIONS):
             self.codes.add(value.__name__)
-            if value.__name__ in ADDING_METHODS:
-                self._shared.append(value.__self__)
             return [value.__self__]
         if issubclass(kind, TRANSPARENT):
             return gc.get_referents(value)
@@ -94,18 +82,3 @@ class Reach:
             if isinstance(inner, CodeType):
                 self._add_code(inner, variables)
         return True
-
-
-@functools.lru_cache(maxsize=None)
-def _only_added_to(code: CodeType) -> set[str]:
-    """The variables that the code uses for nothing but `append` and `extend`."""
-    added: set[str] = set()
-    read: set[str] = set()
-    instructions = list(dis.get_instructions(code))
-    for i, each in enumerate(instructions):
-        if any(name in each.opname for name in ('LOAD_FAST', 'LOAD_DEREF', 'LOAD_CLOSURE')):
-            # Since Python 3.13, one instruction may name two variables.
-            *others, last = each.argval if isinstance(each.argval, tuple) else [each.argval]
-            read.update(others)
-            (added if instructions[i + 1].argval in ADDING_METHODS else read).add(last)
-    return added - read

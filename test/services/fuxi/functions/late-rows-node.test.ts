@@ -96,28 +96,37 @@ describe.concurrent('a call', () => {
     expect(await call(body)).toEqual({ ...CLEAN, result: 3 });
   });
 
-  test.each(['[...rows]', 'rows.map(({ n }) => ({ twice: 2 * n }))', 'rows.filter(({ n }) => n > 1)'])(
-    'fails if it has returned the copy %s, and a row comes later',
-    async (copy) => {
-      const body = `[1, 2].forEach(async (n) => rows.push({ n: await (await fetch(API + 500 * n)).json() })); return ${copy}`;
-      expect((await call(body)).result).toMatch(CHANGED);
-    },
-  );
+  describe.each([
+    ['comes later', 1_500],
+    ['never comes', 600_000],
+  ])('that stops at a deadline, while a row %s,', (_, slowMs) => {
+    const race = `const all = Promise.all([${slowMs}].map(async (ms) => rows.push({ n: await (await fetch(API + ms)).json() })));
+      await Promise.race([all, sleep(100)])`;
 
-  test.each([
-    [
-      'the second message of a socket',
-      "const socket = connect(); for (const ms of ['2500', '1']) { socket.write(ms); await sleep(300); } socket.on('data', () => rows.push({ n: 2 }))",
-    ],
-    [
-      'a slow reply, after a copy',
-      'fetch(API + 12_000).then((response) => response.json()).then((n) => rows.push({ n })); return [...rows]',
-    ],
-    [
-      'other work than in the first call, after a copy',
-      'if (peer) sleep(500).then(() => rows.push({ n: 2 })); else peer = sleep(500).then(() => {}); return [...rows]',
-    ],
-  ])('fails if a row comes with %s', async (_, body) => {
+    test.each([
+      '[...rows]',
+      'rows.map(({ n }) => ({ twice: 2 * n }))',
+      'rows.filter(({ n }) => n > 0)',
+      '{ rows: [...rows] }',
+      '[...rows].values()',
+    ])('gives the copy %s, with a warning', async (copy) => {
+      expect(await call(`${race}; return ${copy}`, { waitMsMax: 6_000 })).toMatchObject(WARNED);
+    });
+  });
+
+  test('fails if a row of its copy changes later', async () => {
+    const body = 'rows.forEach(async (row) => (row.n = await (await fetch(API + 1_500)).json())); return [...rows]';
+    expect((await call(body)).result).toMatch(CHANGED);
+  });
+
+  test('fails at the time limit if it has returned the one row that a promise is to fill', async () => {
+    const body = 'const sums = { n: 0 }; sleep(600_000).then(() => sums.n++); return sums';
+    expect((await call(body, { waitMsMax: 500 })).result).toMatch(/0.5 s later .*a promise is pending/);
+  });
+
+  test('fails if a row comes with the second message of a socket', async () => {
+    const body =
+      "const socket = connect(); for (const ms of ['2500', '1']) { socket.write(ms); await sleep(300); } socket.on('data', () => rows.push({ n: 2 }))";
     expect((await call(body, { attempts: 2 })).result).toMatch(CHANGED);
   });
 
@@ -133,16 +142,7 @@ describe.concurrent('a call', () => {
   });
 
   test.each([
-    [
-      'sends a buffer of events',
-      'const events = [{}]; sleep(500).then(() => { events.push({}); JSON.stringify({ events }); }); return [...rows]',
-    ],
-    ['adds to a log that it keeps', 'const log = (peer = [{}, {}]); sleep(500).then(() => log.push({})); return [...rows]'],
-    ['fills a new buffer', 'sleep(500).then(() => { const sent = []; sent.push({}); sent.push({}); }); return [...rows]'],
-    [
-      'has awaited much before such a copy',
-      'for (let i = 0; i < 5_000; i++) await i; sleep(500).then(() => rows.pop()); return [{ n: 1 }]',
-    ],
+    ['has awaited much before a copy', 'for (let i = 0; i < 5_000; i++) await i; sleep(500).then(() => rows.pop()); return [{ n: 1 }]'],
     ['keeps its rows, and has a peer that never answers', "connect().write('600000'); globalThis.kept = rows"],
     ['keeps its rows, and the timeout of a race', 'await Promise.race([1, sleep(600_000).then(() => rows.pop())])'],
     ['keeps its rows, and a library reads a socket for ever', 'library.listen(connect()); globalThis.kept = rows'],

@@ -54,6 +54,12 @@ describe.skipIf(lacksPythonTables())('a Python call', () => {
   test.each([
     ['fills in a row', '1, lambda: rows[0].update(n=2)', 'return list(rows)', CHANGED],
     ['adds to a list that was yielded', "1, rows.append, [{'n': 2}]", "yield rows; yield [{'n': 3}]", CHANGED],
+    [
+      'may still add to the dictionary whose values were returned',
+      '600, (found := {1: rows[0]}).clear',
+      'return found.values()',
+      /3 s later/,
+    ],
     ['outlasts the time limit', '600, rows.clear', 'return rows', /3 s later the thread .* is pending/],
   ])('fails if a thread %s', async (_, timer, end, message) => {
     const source = `def fit(): rows = [{'n': 1}]; threading.Timer(${timer}).start(); ${end}`;
@@ -62,33 +68,24 @@ describe.skipIf(lacksPythonTables())('a Python call', () => {
 
   describe.each([
     ['a closure in a thread', "threading.Timer(1, lambda: rows.append({'n': 2})).start()"],
-    ['the argument of a task', 'fit.task = asyncio.create_task(add(rows))'],
     ['a call in a pool', "ThreadPoolExecutor(1).submit(slowly, 1, lambda: rows.append({'n': 2}))"],
-  ])('that returns a frame of a list that is still %s', (_, start) => {
-    const source = (names: string): string => `import pandas
-async def add(rows): await asyncio.sleep(1); rows.append({'n': 2})
-async def fit(): ${names} = [{'n': 1}]; frame = pandas.DataFrame(rows); ${start}; return frame`;
-
-    test('fails', async () => {
-      expect((await call(source('rows'))).result).toMatch(CHANGED);
-    });
-
-    test('gets a warning if it keeps the list', async () => {
-      expect(await call(source('fit.kept = rows'))).toMatchObject({
+    ['a task that has missed its deadline', 'await asyncio.wait([asyncio.create_task(add(rows, 1))], timeout=0.05)'],
+    ['a task that hangs', 'await asyncio.wait([asyncio.create_task(add(rows, 600))], timeout=0.05)'],
+  ])('whose list is still filled by %s', (_, start) => {
+    test.each(['list(rows)', 'pandas.DataFrame(rows)', "{'rows': list(rows)}"])('gives the copy %s, with a warning', async (copy) => {
+      const source = `${copy.includes('pandas') ? 'import pandas' : ''}
+async def add(rows, seconds): await asyncio.sleep(seconds); rows.append({'n': 2})
+async def fit(): rows = [{'n': 1}]; copy = ${copy}; ${start}; return copy`;
+      expect(await call(source, { waitMsMax: 3_000 })).toMatchObject({
         result: 1,
-        warnings: [expect.stringContaining('if rows are missing')],
+        warnings: expect.arrayContaining([expect.stringContaining('if rows are missing')]),
       });
     });
   });
 
-  test.each([
-    ['sends a buffer of events', 'threading.Timer(1, lambda: (rows.append({}), print(rows))).start()'],
-    [
-      'has not joined a queue',
-      'items = queue.Queue(); items.put((600, int)); threading.Thread(target=consume, args=[items], daemon=True).start()',
-    ],
-  ])('gets a warning if it %s', async (_, start) => {
-    expect(await call(`def fit(): rows = [{}]; ${start}; return [{'n': 1}]`)).toMatchObject({
+  test('gets a warning if it has not joined a queue', async () => {
+    const start = 'items = queue.Queue(); items.put((600, int)); threading.Thread(target=consume, args=[items], daemon=True).start()';
+    expect(await call(`def fit(): ${start}; return [{'n': 1}]`)).toMatchObject({
       result: 1,
       warnings: [expect.stringContaining('if rows are missing')],
     });
