@@ -45,7 +45,7 @@ class Snapshots:
         if isinstance(value, (bytearray, memoryview)):
             return self.copy(bytes(value))
         if isinstance(value, pa.Scalar):
-            copy = self.copy(value.as_py())
+            copy = self.copy(_as_python(value))
             return Typed(copy, value.type) if value.is_valid and pa.types.is_primitive(value.type) else copy
         numpy, pandas = sys.modules.get('numpy'), sys.modules.get('pandas')
         if pandas and (value is pandas.NA or value is pandas.NaT):
@@ -65,6 +65,13 @@ class Snapshots:
         if (fields := fields_of(value)) is not None:
             return self.copy(fields)
         raise Unsupported(f'a value of the type {type(value).__name__}; convert it to a str, a number, a list or a dict')
+
+
+def _as_python(scalar_value):
+    value = scalar_value.as_py()
+    if 'time64[ns]' in str(scalar_value.type) and pa.scalar(value, scalar_value.type) != scalar_value:
+        raise Unsupported('a time with nanoseconds as a scalar of Arrow; put it into a table of Arrow, or round it to microseconds')
+    return value
 
 
 def without_missing(values, hint):
@@ -156,6 +163,8 @@ def _from_datetimes(values, hint):
 
 
 def _from_times(values, hint):
+    if any(value.tzinfo is not None and value.utcoffset() is None for value in _present(values)):
+        raise Unsupported('a time of day in a zone whose offset depends on the date; give it a date or a fixed offset')
     if _have_zones(values):
         return pa.array([None if value is None else value.isoformat() for value in values]), scalar('TIME WITH TIME ZONE')
     return from_array(pa.array(values, pa.time64('us')), hint)
