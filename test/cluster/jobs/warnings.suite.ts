@@ -27,6 +27,21 @@ export const warningsSuite = (cluster: () => TestCluster) =>
       expect((await run({ a: sum({ input: '/orders/a.csv', output: { table: 'healthy' } }) })).warnings).toBeUndefined();
     });
 
+    it('a function that stops at a deadline gives its copy of the rows, and the job warns', async () => {
+      const source = `import { setTimeout as sleep } from 'node:timers/promises';
+        export async function race() {
+          const rows = [];
+          const all = Promise.all([0, 1_500].map(async (ms) => rows.push({ ms: ms && (await sleep(ms, ms)) })));
+          await Promise.race([all, sleep(10)]);
+          return [...rows];
+        }`;
+      const task = { run: { typescript: 'race.mjs#race' }, result: true };
+      const tasks = { whole: task, batched: { ...task, input: '/orders/a.csv', batches: true } };
+      const { values, warnings } = await resultOf(await cluster().submit({ name: 'race', files: { 'race.mjs': source }, tasks }));
+      expect(values).toEqual({ whole: [{ ms: 0 }], batched: [{ ms: 0 }] });
+      expect(warnings?.toSorted()).toEqual(['batched', 'whole'].map((name) => expect.stringMatching(`^${name}: .*if rows are missing`)));
+    });
+
     it('the commands show a cause first and once, also when its tasks are skipped', async () => {
       const file = await write(
         'sums.json',
