@@ -229,6 +229,8 @@ export interface JobOutput {
   append?: boolean;
   /** What happens if the rows have a column that `table` lacks. @default 'fail' */
   newColumns?: 'add' | 'fail';
+  /** Unless `table` has partitions, it takes the columns of the rows in every run, also if it was created in SQL. @default false */
+  replaceColumns?: boolean;
   partition?: Record<string, string | number>;
 }
 

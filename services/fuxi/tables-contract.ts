@@ -26,6 +26,8 @@ export interface TableDestination {
   /** Set if the rows come from a cursor: the tag of their files. */
   writer?: string;
   addsColumns?: true;
+  /** A table without partitions takes the columns of the rows, even if no job has created it. */
+  replacesColumns?: true;
   /** The rows must have each column of the table that has no default. */
   needsAllColumns?: true;
 }

@@ -48,7 +48,8 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
   if ((key || changes) && !(await isMergeCurrent(tx, loads[0]!, table)))
     throw new SqlError('TransactionConflict', `the table ${name} has changed during the merge`);
   const hasProgram = table !== undefined && (await readPrograms(tx, name)) !== undefined;
-  const fits = (load: StagedLoad): boolean => !table || (load.follows ? hasProgram && canFollow(load, table) : fitsTable(load, table));
+  const mayFollow = hasProgram || loads[0]!.replacesColumns === true;
+  const fits = (load: StagedLoad): boolean => !table || (load.follows ? mayFollow && canFollow(load, table) : fitsTable(load, table));
   if (!loads.every((load) => isSameLayout(load.layout, layout) && fits(load)))
     throw new SqlError('Conflict', `the columns of the table ${name} have changed while it was loaded`);
   refuseOverlap(name, loads);

@@ -2,7 +2,8 @@
  * A table that a job has created *follows its program*: a load that replaces all rows gives it the columns of a new table. Otherwise a column that
  * was removed from a query would turn into nulls, and later queries would compute with them.
  *
- * Columns that are inferred from data differ by chance from day to day. They are taken only in the first load of a changed program.
+ * Columns that are inferred from data differ by chance from day to day. They are taken only in the first load of a changed program. With
+ * `replacesColumns`, any table without partitions takes them.
  */
 
 import { replacesAll, type TableDestination, type TableRows } from '../../fuxi/tables-contract.ts';
@@ -15,13 +16,16 @@ import { findColumn, type TableColumn } from '../core/table-columns.ts';
 export const showsColumns = ({ columns, isEmpty }: TableRows): boolean =>
   columns.some(({ name }) => !isEmpty || name !== UNKNOWN_COLUMN.name);
 
-export const mayFollow = ({ programs }: ExistingLayout, destination: TableDestination): boolean =>
-  programs !== undefined && replacesAll(destination);
+export function mayFollow({ programs, partitionedBy }: ExistingLayout, destination: TableDestination): boolean {
+  if (!replacesAll(destination)) return false;
+  return destination.replacesColumns ? partitionedBy.length === 0 : programs !== undefined;
+}
 
 /** Whether the table takes the columns of these rows. If its earlier program is unknown, that counts as unchanged. */
 export function followsLoad(existing: ExistingLayout, destination: TableDestination, rows: TableRows): boolean {
   const [{ program }, { programs = [] }] = [rows, existing];
   if (!program || !mayFollow(existing, destination) || !showsColumns(rows)) return false;
+  if (destination.replacesColumns) return true;
   return program.isTyped || (programs.length > 0 && !programs.includes(program.hash));
 }
 

@@ -7,7 +7,8 @@ import type { TableLayout } from '../core/load-target.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 
 /** The files of a load, ready to become part of a table. */
-export interface StagedLoad extends Pick<TableDestination, 'key' | 'append' | 'batch' | 'supersedes' | 'clearedAtMs' | 'writer'> {
+export interface StagedLoad
+  extends Pick<TableDestination, 'key' | 'append' | 'batch' | 'supersedes' | 'clearedAtMs' | 'writer' | 'replacesColumns'> {
   /** The name in the catalogue. */
   table: string;
   owner: string;

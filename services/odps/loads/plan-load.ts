@@ -48,6 +48,7 @@ export type LoadPlan = Pick<
   | 'replaces'
   | 'program'
   | 'follows'
+  | 'replacesColumns'
   | 'withoutValues'
   | 'partition'
   | 'key'
@@ -159,8 +160,11 @@ export async function planLoads(
   existing: ExistingLayout | undefined,
 ): Promise<LoadPlan[]> {
   const only = loads.length === 1 ? loads[0] : undefined;
-  if (only && existing && followsLoad(existing, only.destination, only.rows))
-    return [asFollowing(await planLoad(workspace, only.destination, only.rows, undefined), existing)];
+  if (only && existing && followsLoad(existing, only.destination, only.rows)) {
+    const { replacesColumns } = only.destination;
+    const plan = asFollowing(await planLoad(workspace, only.destination, only.rows, undefined), existing);
+    return [{ ...plan, ...(replacesColumns && { replacesColumns }) }];
+  }
   let state = existing;
   for (const { destination, rows } of loads.toSorted((a, b) => Number(a.rows.isEmpty ?? false) - Number(b.rows.isEmpty ?? false))) {
     const { layout, withoutValues = [] } = await planLoad(workspace, destination, rows, state);

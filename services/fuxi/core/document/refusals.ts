@@ -124,6 +124,7 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
     [outputFields('parts'), TASK.load, 'is for a "path"; a table is always written in parts'],
     [outputFields('partition'), field('output.path'), PARTITION_OF_PATH],
     [fields('output.key', 'output.append', 'output.newColumns'), field('output.path'), 'is for a "table"'],
+    [fields('output.path', 'output.files', 'output.schema', 'output.connection', 'output.key', 'output.append', 'output.partition'), field('output.replaceColumns'), 'can\'t be combined with "replaceColumns", which is for a whole SQL table'],
     [fields('output.append'), field('output.key'), 'can\'t be combined with "key", which adds the rows with new keys anyway'],
     [fields('output.append'), TASK.inOlderPipeline, 'needs a newer feitian/pipeline, which appends only once in a run; upgrade it, and deploy again'],
     [fields('output.append'), both(TASK.inPipeline, TASK.export), 'is not for the exports of a pipeline, which a repair could repeat; use "key"'],

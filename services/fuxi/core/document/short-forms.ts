@@ -114,10 +114,10 @@ function addDestination(task: Task, given: OutputSpec, at: string, refuse: Repor
     return refuse(at, `must be a path such as /out/${task.name}. For a SQL table, write { "table": "${given}" }`);
   if (typeof given === 'object' && given.files !== undefined)
     return addTree(task, given.files, given.overwrite, at, (path, message) => refuse(path, mentionsDate(given.files) ? NO_DATE : message));
-  const { path, table, partition, overwrite, parts, ...rest } =
+  const { path, table, partition, overwrite, parts, replaceColumns, ...rest } =
     typeof given === 'string' ? ({ path: given } as Exclude<typeof given, string>) : given;
   if (table !== undefined) {
-    task.load = { table: table.toLowerCase(), ...partitionField(partition, at, refuse) };
+    task.load = { table: table.toLowerCase(), ...partitionField(partition, at, refuse), ...(replaceColumns && { replacesColumns: true }) };
     return;
   }
   if (mentionsDate(path)) return refuse(at, NO_DATE);

@@ -17,9 +17,11 @@ export const ANY_PATH = /^(\/|pangu:\/\/[^/]+\/|file:\/\/\/.|oss:\/\/[^/]+\/)/;
 const pathSchema = z
   .string()
   .regex(ANY_PATH, { error: ({ input }) => webAdvice(input) ?? 'must be a path such as /sales/*.csv or oss://bucket/sales' });
+/** The name of a schema or a table: words, with spaces between them. */
+const NAME_PART = String.raw`[^\s./\\"]+( +[^\s./\\"]+)*`;
 const sqlTableSchema = z
   .string()
-  .regex(/^([^\s./\\"]+\.)?[^\s./\\"]+$/, 'must be the name of a SQL table, such as "totals" or "sales.totals"');
+  .regex(new RegExp(`^(${NAME_PART}\\.)?${NAME_PART}$`), 'must be the name of a SQL table, such as "totals" or "sales.totals"');
 export const schemaNameSchema = z.string().regex(/^[^\s./\\"*]+$/, 'must be the name of a schema, such as "shop"');
 const columnsSchema = z.array(z.string().min(1)).min(1);
 const querySchema = z.string().regex(/\S/, 'must be a query');
@@ -129,6 +131,10 @@ export const outputSchema = z.union(
         key: optional(columnsSchema, 'The rows replace those of `table` that have the same values in these columns, and all others stay.'),
         append: optional(z.boolean(), 'The rows are added to `table`. Another run for the same date adds them only once. Default: false'),
         newColumns: optional(z.enum(['add', 'fail']), "What happens if the rows have a column that `table` lacks. Default: 'fail'"),
+        replaceColumns: optional(
+          z.boolean(),
+          'Unless `table` has partitions, it takes the columns of the rows in every run, also if it was created in SQL. Default: false',
+        ),
         partition: partitionSchema.optional(),
       })
       .refine(hasOneOf('path', 'table', 'files', 'schema'), ONE_LOCATION)
