@@ -72,6 +72,7 @@ const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
   },
   Hidden: {
     'sql-request': { load: () => import('./odps/sql-request.ts') },
+    'write-request': { load: () => import('./fuxi/write-request.ts') },
     launch: { load: () => import('./cluster/launch.ts') },
     'upgrade-task': { load: () => import('./hosts/upgrade-task.ts') },
     'compile-workflows': { load: () => import('./cluster/compile-workflows.ts') },

@@ -168,9 +168,9 @@ export const lineageService = defineService('lineage', {
       response: z.object({ examples: z.array(z.string()) }),
       access: 'identified',
     }),
-    /** The jobs whose outputs a publication of these would replace, wholly or in part. */
+    /** The jobs whose outputs a publication of these would replace, wholly or in part. `withEarlier` adds those that have recently published at the same locations. */
     publishersOf: idempotentMethod({
-      request: z.object({ outputs: z.array(outputSchema).max(10_000) }),
+      request: z.object({ outputs: z.array(outputSchema).max(10_000), withEarlier: z.boolean().optional() }),
       response: z.object({ publishers: z.array(z.object({ location: z.string(), job: z.string(), quotaGroup: z.string() })) }),
       access: 'identified',
     }),

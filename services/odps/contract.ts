@@ -79,7 +79,8 @@ export const odpsService = defineService(ODPS_SERVICE, {
      * the returned directory. Errors: TooLarge.
      */
     lend: streamMethod({
-      request: z.object({}),
+      /** `isTable`: a job loads the files into a table, so they may have any size. */
+      request: z.object({ isTable: z.literal(true).optional() }),
       up: z.object({ name: z.string().regex(/^[^/.][^/]{0,199}$/) }),
       down: z.object({ directory: z.string() }),
       response: z.object({}),

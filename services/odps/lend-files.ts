@@ -10,10 +10,10 @@ type Lend = ServiceHandlers<typeof odpsService>['lend'];
 
 /** Handles the call `lend`: stores a client's local files in Pangu so that its queries can read them, and removes them when the call ends. */
 export function lendFiles(pangu: Pick<PanguClient, 'createWriteStream' | 'rm'>, cluster: string): Lend {
-  return async (_, { incoming, send, signal }) => {
+  return async ({ isTable }, { incoming, send, signal }) => {
     const directory = lentDirectory(cluster, randomBytes(16).toString('hex'));
     try {
-      await store(pangu, directory, incoming);
+      await store(pangu, directory, incoming, isTable ? Number.POSITIVE_INFINITY : LENT_BYTES_MAX);
       await send({ directory });
       if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
       return {};
@@ -27,6 +27,7 @@ async function store(
   pangu: Pick<PanguClient, 'createWriteStream'>,
   directory: string,
   incoming: Parameters<Lend>[1]['incoming'],
+  bytesMax: number,
 ): Promise<void> {
   let file: { name: string; stream: Writable } | undefined;
   const close = async (): Promise<void> => {
@@ -37,7 +38,7 @@ async function store(
   let bytes = 0;
   for await (const { body, attachment } of incoming) {
     bytes += attachment.length;
-    if (bytes > LENT_BYTES_MAX) throw new SqlError('TooLarge', `files of your disk have more than ${LENT_BYTES_MAX / 2 ** 20} MiB`);
+    if (bytes > bytesMax) throw new SqlError('TooLarge', `files of your disk have more than ${bytesMax / 2 ** 20} MiB`);
     if (file?.name !== body.name) {
       await close();
       file = { name: body.name, stream: pangu.createWriteStream(`${directory}/${body.name}`, { parents: true, mode: 'wx' }) };

@@ -249,7 +249,7 @@ export const WITHOUT_ROW: Readonly<Record<string, readonly string[]>> = {
     'key take',
     'key show',
   ],
-  'only the Python package calls it, as in teams/finding-data': ['sql-request'],
+  'only the Python package calls it, as in teams/finding-data': ['sql-request', 'write-request'],
   "needs the cluster's directory": [
     'key export',
     'key reissue',

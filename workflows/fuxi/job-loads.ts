@@ -2,6 +2,7 @@
 
 import { workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
+import { uploadedInputOf } from '../../services/fuxi/core/document/uploaded-table.ts';
 import { describeDestination } from '../../services/fuxi/core/job-master/describe-job.ts';
 import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
 import { isSmallOutput } from '../../services/fuxi/core/plan/small-tasks.ts';
@@ -62,6 +63,7 @@ export const taskLoadsOf = (run: JobRun, loads = run.state.loads()): TaskLoad[] 
     destination,
     owner: run.job.user,
     writer: writerOf(run, task),
+    upload: uploadedInputOf(run.linkedJob.tasks[task]!),
     isOfQuery: run.linkedJob.tasks[task]!.program.kind === 'sql',
     ...(Object.hasOwn(run.linkedJob.tasks, `${task}.export`) && { isExported: true as const }),
     ...(run.linkedJob.tasks[task]!.cacheKey && { isReadByKey: true as const, changes: changesOf(run, task) }),

@@ -9,6 +9,7 @@ import { fileSourcesOf, sqlTablesOf } from '../../../services/fuxi/core/document
 import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import { isUserOf, NO_USER } from '../../../services/fuxi/core/document/job-user.ts';
 import { baseDirectoryOf, type FileAccess, fileAccessesOf } from '../../../services/fuxi/core/document/submission.ts';
+import { isUploadedTable } from '../../../services/fuxi/core/document/uploaded-table.ts';
 import { quotaResource } from '../../../services/fuxi/master-contract.ts';
 import type { Caller } from '../../../services/kuafu/guard-contract.ts';
 import { resourceOf } from '../../../services/kuafu/resource-contract.ts';
@@ -153,8 +154,11 @@ export function jobPermissions(signer: Pick<Caller, 'refusal'>, linked: Job, clu
   return wanted.map(({ operation, resource }) => ({ operation: needed(operation), resource }));
 }
 
+/** Only its owner knows the path of an uploaded table. */
 const filePermissions = (job: Pick<Job, 'tasks' | 'after'>, cluster: string): RequiredPermission[] =>
-  fileAccessesOf(job).map((access) => filePermission(access, cluster));
+  fileAccessesOf(job)
+    .filter(({ operation, path }) => operation !== 'read' || !isUploadedTable(path))
+    .map((access) => filePermission(access, cluster));
 
 export const filePermission = ({ operation, path }: FileAccess, cluster: string): RequiredPermission => ({
   operation: isOutsidePath(path) ? 'run' : operation,

@@ -8,6 +8,7 @@ import { withRegionalNumbers } from '../../../services/datasets/core/csv-columns
 import { describeReading } from '../../../services/datasets/core/describe-reading.ts';
 import { tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { TableSource, Task } from '../../../services/fuxi/core/document/job.ts';
+import { isUploadedTable } from '../../../services/fuxi/core/document/uploaded-table.ts';
 import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
@@ -42,7 +43,10 @@ export interface FoundTable extends Required<Omit<TableFiles, 'selected'>>, Note
 export async function findTableFiles(services: InputServices, { task: resolved, stored }: ResolvedTask, name: string): Promise<TableFiles> {
   const [task, source, table] = [resolved.name, tablesOf(resolved)[name] as StoredSource, stored[name]];
   if ('files' in source && (await isEmptyStepTable(services, source.files[0]!.filePattern))) return { files: [] };
-  if ('files' in source) return { files: await findInput(services, task, source.files) };
+  if ('files' in source) {
+    const withHidden = source.files.every(({ filePattern }) => isUploadedTable(filePattern));
+    return { files: await findInput(services, task, source.files, { withHidden }) };
+  }
   const pending = loadsInto(source, resolved.pendingLoads);
   const isReplaced = pending.some(replacesAll);
   if (pending.length > 0 && (table?.isEmpty ?? !table)) return { files: [], reading: { columns: [], isEmpty: true } };
@@ -73,7 +77,8 @@ export async function readTableFiles({ sql }: FuxiServices, task: Task, name: st
   const options = optionsOf(task, name, source.options);
   const named = task.program.kind === 'sql' ? (await sql.analyze(task.program)).columns : new Set<string>();
   try {
-    if (isStepTable(source.files[0]!.filePattern)) {
+    const { filePattern } = source.files[0]!;
+    if (isStepTable(filePattern) || isUploadedTable(filePattern)) {
       const exact = await sql.readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat());
       return { files, reading: exact, format: 'parquet', ...joinNotes(exact) };
     }

@@ -4,6 +4,7 @@ import { textsOf } from '../../../services/datasets/core/query-texts.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import { fileSourcesOf, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { isUploadedTable } from '../../../services/fuxi/core/document/uploaded-table.ts';
 import { VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { InputVersions, StoredInputs } from '../../../services/fuxi/inputs-contract.ts';
 import type { StoredRows } from '../../../services/fuxi/tables-contract.ts';
@@ -27,8 +28,9 @@ export function inputVersionsOf(found: TaskInputs): InputVersions[] {
   for (const { pattern, path, contentVersion } of allFilesOf(found))
     if (pattern !== undefined) versionsByPattern.get(pattern)!.set(path, contentVersion ?? null);
   const opened = Object.values(found.fileInputs).map((files) => files[0]!.pattern);
+  const lasting = [...versionsByPattern].filter(([pattern]) => !isUploadedTable(pattern));
   return [
-    ...[...versionsByPattern].map(([pattern, versions]) => ({
+    ...lasting.map(([pattern, versions]) => ({
       source: {
         pattern: withoutCluster(pattern),
         ...((isCopyTask(task) || opened.includes(pattern)) && { withHidden: true as const }),

@@ -30,6 +30,8 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   isReadByKey?: true;
   /** The Pangu path of its `TableChanges`. */
   changes?: string | undefined;
+  /** The directory of the uploaded table that the task reads. */
+  upload?: string | undefined;
   /** Load the rows even if the table has them already. */
   isForced?: boolean;
 }

@@ -13,6 +13,7 @@ import type { InspectedLoad, LoadNotes } from './find-load-notes.ts';
 import { inspectLoad, loadNotes } from './find-load-notes.ts';
 import type { BegunLoad, TaskLoad } from './load-task-table.ts';
 import { loadRows } from './load-task-table.ts';
+import { checkUploadedRows } from './uploaded-rows.ts';
 
 export interface PreparedLoad extends LoadNotes {
   compared: ComparedLoad;
@@ -26,9 +27,11 @@ export function createPrepareLoads(services: FuxiServices) {
     withHeartbeats(() => mapInParallel(loads, TASKS_AT_ONCE, (load) => prepareLoad(services, load)));
 }
 
-export async function prepareLoad(services: FuxiServices, { isForced, ...given }: TaskLoad): Promise<PreparedLoad> {
+export async function prepareLoad(services: FuxiServices, { isForced, upload, ...given }: TaskLoad): Promise<PreparedLoad> {
   const load = { ...given, destination: await withoutExpiredClearance(services, given.destination) };
   const inspected = await inspectLoad(services, load);
+  if (upload)
+    inspected.rows = await checkUploadedRows(services, { task: load.table.task, upload, destination: load.destination }, inspected.rows);
   const { target, rows, columnChanges } = inspected;
   if (target) await assertNotRestored(services, load.destination, target);
   const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [load] }))[0]!;

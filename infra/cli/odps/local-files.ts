@@ -1,5 +1,4 @@
 /** Lets queries read local files: uploads them temporarily ("lends" them), and rewrites the query to their paths in the cluster. */
-import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -10,6 +9,7 @@ import { LENT_BYTES_MAX } from '../../../services/odps/contract.ts';
 import { globMatcher } from '../../../services/pangu/client.ts';
 import { formatBytes, quantity } from '../../terminal/units.ts';
 import { localFileTokens } from './file-names.ts';
+import { type Loan, lend } from './lend.ts';
 import type { Odps } from './print-answer.ts';
 
 interface LocalFile {
@@ -18,15 +18,11 @@ interface LocalFile {
   modifiedAtMs: number;
 }
 
-/** One upload. The ODPS server keeps its files while the `lend` call stays open; `end` cancels that call. */
-interface Loan {
+interface NamedLoan extends Loan {
   /** The paths, sizes and modification times of the files, so that the same files are not sent twice. */
   key: string;
-  /** Temporary directory in the cluster. */
-  directory: string;
   /** Local directory, as the user wrote it. */
   from: string;
-  end(): void;
 }
 
 const WILDCARD = /[*?[{]/;
@@ -42,7 +38,7 @@ export interface SqlEdit {
 export class LocalFiles {
   readonly #odps: Odps;
   readonly #notify: (text: string) => void;
-  readonly #loans: Loan[] = [];
+  readonly #loans: NamedLoan[] = [];
 
   constructor(odps: Odps, notify: (text: string) => void) {
     this.#odps = odps;
@@ -86,30 +82,12 @@ export class LocalFiles {
         'TooLarge',
         `${name} has ${formatBytes(bytes)}. Copy it into the cluster with \`feitian fs put\`, and name it there`,
       );
-    const call = this.#odps.lend({});
-    // The call ends by cancellation, which is not a failure of the command.
-    call.reply.catch(() => {});
-    for (const file of files) {
-      const body = { name: sentName(file) };
-      // Send the name first, so that an empty file is created too.
-      await call.send(body);
-      for await (const piece of createReadStream(file.path, { highWaterMark: 1 << 18 })) await call.send(body, piece as Buffer);
-    }
-    call.end();
-    const answer = await call[Symbol.asyncIterator]().next();
-    if (answer.done)
-      throw await call.reply.then(
-        () => new Error('the cluster did not take the file'),
-        (error) => error,
-      );
+    const loan = await lend(
+      this.#odps,
+      files.map((file) => ({ path: file.path, name: sentName(file) })),
+    );
     this.#notify(`sent ${files.length === 1 ? name : quantity(files.length, 'file')} (${formatBytes(bytes)}) for this query`);
-    const loan = {
-      key,
-      directory: answer.value.body.directory,
-      from: name.slice(0, name.length - basename(name).length),
-      end: () => call.cancel(),
-    };
-    this.#loans.push(loan);
+    this.#loans.push({ ...loan, key, from: name.slice(0, name.length - basename(name).length) });
     return loan;
   }
 }

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { z } from 'zod';
 import { FeitianError } from '../../../services/base/errors.ts';
+import { PYTHON_CONVERSION } from '../../../services/fuxi/functions/python-conversion.ts';
 import { ODPS_SERVICE, odpsService, type QueryColumn, SqlError } from '../../../services/odps/contract.ts';
 import { EditedSql } from '../../../services/odps/core/edited-sql.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
@@ -28,7 +29,7 @@ export function register(program: Command): void {
   const command = verb(new Command().copyInheritedSettings(program), 'sql-request', 'run a statement for the Python package');
   command.answer(async ({ dir }: VerbOptions) => {
     const request = requestSchema.parse(JSON.parse(await readTextInput('-')));
-    return { dir: resolve(dir), ...(await answer(dir, request)) };
+    return { dir: resolve(dir), conversion: PYTHON_CONVERSION, ...(await answer(dir, request)) };
   });
   program.addCommand(command, { hidden: true });
 }

@@ -2,7 +2,9 @@ from __future__ import annotations
 
 import datetime
 import json
+import numbers
 import os
+import sys
 import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -10,10 +12,11 @@ from typing import Any
 
 import pyarrow as pa
 
-from ._command import Command, find_program
-from ._constants import constant_sql, table_sql
-from ._job import Job
-from ._tables import as_arrow, read_result, write_files
+from ._command import Command, FeitianError, find_program
+from ._constants import constant_sql
+from ._conversion import write_files
+from ._job import Job, JobFailed
+from ._tables import read_result
 
 
 def connect(dir: str | os.PathLike[str] | None = None, *, command: Sequence[str] | None = None) -> Cluster:
@@ -21,13 +24,16 @@ def connect(dir: str | os.PathLike[str] | None = None, *, command: Sequence[str]
     program = list(command) if command else find_program()
     answer, _ = _request(Command(program, None if dir is None else os.fspath(dir)), "select 1", {})
     # A later change of the working directory must not change the cluster.
-    return Cluster(Command(program, answer["dir"]), answer["cluster"])
+    return Cluster(Command(program, answer["dir"]), answer["cluster"], answer.get("conversion"))
 
 
 class Cluster:
-    def __init__(self, command: Command, name: str) -> None:
+    def __init__(self, command: Command, name: str, conversion: Mapping[str, Any] | None = None) -> None:
         self.name = name
+        # The job of the latest successful `write`.
+        self.last_write: Job | None = None
         self._command = command
+        self._conversion = conversion
 
     def __repr__(self) -> str:
         return f"<Cluster {self.name}>"
@@ -36,11 +42,33 @@ class Cluster:
         """Runs one statement, with a value for each `$name`. A statement without a result gives a table without columns."""
         return _request(self._command, statement, {name: constant_sql(value) for name, value in values.items()})[1]
 
-    def write(self, table: str, data: object, *, append: bool = False) -> None:
-        """Makes or replaces a SQL table, all at once. `data` is a table of pandas, Polars or Arrow, a dict of columns, or a list of dicts."""
+    def write(
+        self,
+        table: str,
+        data: object,
+        *,
+        append: bool = False,
+        key: str | Sequence[str] | None = None,
+        partition: Mapping[str, str | int | datetime.date] | None = None,
+    ) -> None:
+        """Loads a SQL table in a job, which `last_write.undo()` takes back. `data` is what a function may return, or a dict of columns."""
+        if self._conversion is None:
+            raise FeitianError("the command feitian is older than this package; install the package that came with it")
+        target = {
+            "table": table,
+            "append": bool(append),
+            "key": None if key is None else [key] if isinstance(key, str) else list(key),
+            "partition": {name: _partition_value(name, value) for name, value in (partition or {}).items()},
+        }
         with tempfile.TemporaryDirectory(prefix="feitian-") as directory:
-            query = write_files(as_arrow(data), Path(directory))
-            self.sql(f"insert into {table_sql(table)} by name {query}" if append else f"create or replace table {table_sql(table)} as {query}")
+            files = write_files(data, directory, self._conversion)
+            status = self._command.run("write-request", stdin=json.dumps({**target, "files": files}), follows=True)
+        job = self.job(status["id"])
+        if status["status"] != "COMPLETED":
+            raise JobFailed(job, status)
+        self.last_write = job
+        if _is_interactive() or (status.get("progress") or {}).get("warnings"):
+            print(f"feitian: wrote {table}; to take that back: cluster.job({job.id!r}).undo()", file=sys.stderr)
 
     def submit(
         self,
@@ -68,6 +96,17 @@ class Cluster:
 
     def job(self, id: str) -> Job:
         return Job(self, self._command, id)
+
+
+def _is_interactive() -> bool:
+    """Python's prompt and notebooks set `ps1`. A script that nobody watches prints only warnings."""
+    return hasattr(sys, "ps1") or sys.stderr.isatty()
+
+
+def _partition_value(name: str, value: object) -> str:
+    if isinstance(value, (str, numbers.Integral, datetime.date)):
+        return str(value)
+    raise TypeError(f"the value of the partition column {name} must be a str, an int or a date, and not {value!r}")
 
 
 def _request(command: Command, sql: str, values: Mapping[str, str]) -> tuple[dict[str, Any], pa.Table]:

@@ -51,7 +51,7 @@ class Job:
             raise FeitianError(f"no worker answers, so the tables of {self.id} are unknown")
         copies = [copy["table"] for each in progress.get("mirrors", {}).values() for copy in each]
         # A partition is named like `sales (day = 2026-01-31)`.
-        tables = sorted({each.split(" ")[0].lower().removeprefix("public.") for each in [*progress.get("tables", []), *copies]})
+        tables = sorted({each.split(" (")[0].lower().removeprefix("public.") for each in [*progress.get("tables", []), *copies]})
         if name.lower().removeprefix("public.") not in tables:
             raise FeitianError(f"{self.id} writes no table {name}{', only ' + ', '.join(tables) if tables else ''}")
         version = f" at (version => {constant_sql(status['runId'])})" if progress.get("trial") else ""
@@ -64,6 +64,10 @@ class Job:
     def promote(self) -> Job:
         """Publishes the outputs of a trial. Raises JobFailed."""
         return self._follow("promote")
+
+    def undo(self) -> dict[str, Any]:
+        """Restores all that the job has replaced. Returns what `feitian job undo --json` prints."""
+        return self._run("undo")
 
     def cancel(self) -> None:
         """Returns when the job has ended."""

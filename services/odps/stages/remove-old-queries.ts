@@ -1,6 +1,6 @@
+import { LENT_DIRECTORY } from '../../base/lent-directory.ts';
 import { QUERIES_DIRECTORY } from '../../fuxi/query-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { LENT_DIRECTORY } from '../core/lent-path.ts';
 
 /** How long a query's files are kept: longer than any query runs, or any client keeps its uploads (in LENT_DIRECTORY). */
 const KEPT_MS = 7 * 24 * 3_600_000;

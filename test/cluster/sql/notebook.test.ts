@@ -24,7 +24,7 @@ describe.skipIf(lacksJupyter())('a notebook', () => {
   afterAll(() => Promise.all([notebook?.close(), test?.stop()]));
 
   it('runs the examples of the guide', async () => {
-    for (const title of ['Write and query', 'Run a job'])
+    for (const title of ['Write and query', 'Change some rows', 'Run a job'])
       expect(await notebook.printed(guide.blocks(title, 'python')[0]!)).toBe(guide.blocks(title, '')[0]);
     expect(await notebook.printed("print(len(cluster.sql('from totals')))")).toBe('2\n');
     const { version } = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8'));
@@ -84,8 +84,8 @@ print(cluster.sql('from many').to_pandas().n.sum())`;
       "cluster.sql('from orders where city = $city')": /no value for \$city/,
       "cluster.sql('select $t', t=pandas.Timedelta(1).to_timedelta64())": /ValueError: .*nanoseconds/,
       "cluster.sql('select 1; drop table orders')": /exactly one statement/,
-      "cluster.write('orders', {'id': [9], 'colour': ['red']}, append=True)": /FeitianError: .*colour/s,
-      "cluster.write('orders', pandas.DataFrame({'p': pandas.period_range('2026-01', periods=2, freq='M')}))": /TypeError: the column p/,
+      "cluster.write('orders', {'id': [9], 'colour': ['red']}, append=True)": /JobFailed: .*colour/s,
+      "cluster.write('orders', {'p': [1, 'a']})": /RefusedData: the column "p"/,
       "cluster.submit({'name': 'x', 'tasks': {'a': {'rum': 1}}}).wait()": /rum/,
       "feitian.connect('/nonexistent')": /FeitianError: .*nonexistent/,
     }))

@@ -90,12 +90,17 @@ def _column_name(label):
     return '_'.join(str(level) for level in label if level != '') if isinstance(label, tuple) else str(label)
 
 
+def is_left_out(level, pandas):
+    """Whether a level of an index counts as row numbers."""
+    return level.name is None and (len(level) == 0 or pandas.api.types.is_integer_dtype(level))
+
+
 def _index_columns(index, columns, pandas):
     """The levels of an index become columns, except for row numbers and for copies of a column."""
     levels = []
     for number, label in enumerate(index.names):
         level = index.get_level_values(number)
-        if label is None and (len(level) == 0 or pandas.api.types.is_integer_dtype(level)):
+        if is_left_out(level, pandas):
             continue
         name = _column_name(label) if label is not None else 'index' if index.nlevels == 1 else f'level_{number}'
         if name not in columns or not level.equals(pandas.Index(columns[name])):

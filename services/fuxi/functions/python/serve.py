@@ -11,7 +11,7 @@ import json
 import logging
 import os
 import sys
-from collections.abc import AsyncIterable, Iterable, Mapping
+from collections.abc import AsyncIterable, Mapping
 from pathlib import Path
 
 from .callee import Callee
@@ -22,7 +22,7 @@ from .imports import import_file
 from .late import LateRows
 from .loop import EventLoop
 from .pending import PendingWork
-from .records import as_row
+from .results import add_result, is_collection
 from .shutdown import Shutdown
 from .signatures import check_signature
 from .values import decode_values
@@ -96,17 +96,13 @@ class Discarder:
 
     def add(self, value):
         shape = getattr(value, 'shape', None)
-        if not shape and _is_collection(value):
+        if not shape and is_collection(value):
             return False
         self.rows += shape[0] if shape else isinstance(value, Mapping)
         return True
 
     def close(self):
         return []
-
-
-def _is_collection(value):
-    return isinstance(value, Iterable) and not isinstance(value, (str, bytes, Mapping))
 
 
 class Server:
@@ -254,7 +250,7 @@ class Server:
         if inspect.isawaitable(result) or isinstance(result, AsyncIterable):
             self._loop.run(self._collect_async(result, writer))
         else:
-            _add(result, writer, self._watch(result))
+            add_result(result, writer, self._watch(result))
         if self._request['hasOutput'] and os.getpid() == self._pid:
             for message in self._late.wait(self._request['waitMsMax'] / 1000):
                 writer.warn(message)
@@ -271,26 +267,9 @@ class Server:
             result = await result
         note = self._watch(result)
         if not isinstance(result, AsyncIterable):
-            return _add(result, writer, note)
+            return add_result(result, writer, note)
         async for item in result:
-            _add(item, writer, note)
-
-
-def _add(result, writer, note):
-    if result is None or writer.add(as_row(result)):
-        return
-    if not _is_collection(result):
-        raise Refusal(f'the function returned a value of the type {type(result).__name__}, instead of dictionaries or tables')
-    if type(result) is list:
-        note(result)
-    # Only a dictionary in a list is certainly meant as one row. Of the others, the first is checked.
-    add_row = writer.add_row if isinstance(result, list) else writer.add
-    for item in result:
-        if type(item) is dict:
-            add_row(item)
-            add_row = writer.add_row
-        else:
-            _add(item, writer, note)
+            add_result(item, writer, note)
 
 
 def warm_up():

@@ -36,6 +36,7 @@ WRITER_OPTIONS = {
     'dictionary_pagesize_limit': 64 << 10,
     'store_schema': False,
 }
+IMMUTABLE_TYPES = SMALL_TYPES | {str, bytes}
 NO_SCHEMA = pa.schema([])
 ONE_ROW = 'a dictionary of equally long arrays is one row; return pyarrow.table(dictionary) for a row of each item, or [dictionary] for one row'
 
@@ -83,13 +84,19 @@ class Collector:
             return False
         for columns, schema in batches:
             if columns:
-                self.put_columns([(name, self._plain(name, values)) for name, values in columns], schema)
+                self.add_columns(columns, schema)
         return True
+
+    def add_columns(self, columns, schema=NO_SCHEMA):
+        """Takes pairs of a name and an Arrow array, a pandas Series or a list."""
+        self.put_columns([(name, self._plain(name, values)) for name, values in columns], schema)
 
     def _plain(self, name, values):
         with naming_column(name):
-            values = values if isinstance(values, pa.Array) else series_values(values)
-            return self._snapshots.copy(values) if isinstance(values, list) else values
+            values = values if isinstance(values, (pa.Array, list)) else series_values(values)
+            if not isinstance(values, list):
+                return values
+            return list(values) if set(map(type, values)) <= IMMUTABLE_TYPES else self._snapshots.copy(values)
 
 
 class TableWriter(Collector):
