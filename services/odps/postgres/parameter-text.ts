@@ -1,12 +1,13 @@
 import { isUtf8 } from 'node:buffer';
 import { DuckDBTimeValue } from '@duckdb/node-api';
 import { withOffset } from '../core/time-casts.ts';
+import { DAYS_MAX } from '../value-text.ts';
 import { formatList, parseArray } from './array-text.ts';
 import { ByteReader } from './byte-reader.ts';
 import { readNumeric } from './numeric.ts';
 import { PostgresError } from './postgres-error.ts';
 import { type PostgresType, typeByOid } from './postgres-types.ts';
-import { DAYS_MAX, EPOCH_DAYS, EPOCH_MICROS, formatDate, formatInterval, formatTimestamp, parseTime } from './time-text.ts';
+import { EPOCH_DAYS, EPOCH_MICROS, formatDate, formatInterval, formatTimestamp, parseTime } from './time-text.ts';
 
 /** Converts a Postgres client's text or binary parameter to text in the format of the SQL engine, DuckDB, which alone interprets the value. */
 export function parameterText(bytes: Buffer, type: PostgresType, binary: boolean): string {

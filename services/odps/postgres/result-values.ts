@@ -11,12 +11,13 @@ import {
 } from '@duckdb/node-api';
 import { toJsonValue } from '../json-value.ts';
 import type { ResultColumn } from '../session-contract.ts';
+import { bytesText, DAYS_MAX, hasBytes, isInfinite, shortestFloat, type Ticks } from '../value-text.ts';
 import { formatArray } from './array-text.ts';
 import type { ByteWriter } from './byte-writer.ts';
 import { writeNumeric } from './numeric.ts';
 import { modifierOf, type PostgresType, postgresTypeOf } from './postgres-types.ts';
 import type { DescribedColumn } from './server-messages.ts';
-import { DAYS_MAX, EPOCH_DAYS, EPOCH_MICROS, formatDate, formatInterval, formatTime, formatTimestamp } from './time-text.ts';
+import { EPOCH_DAYS, EPOCH_MICROS, formatDate, formatInterval, formatTime, formatTimestamp } from './time-text.ts';
 
 /** A result column, with encoders of its non-null DuckDB values into Postgres' text and binary formats. */
 export interface OutputColumn extends DescribedColumn {
@@ -30,8 +31,6 @@ export function outputColumn({ name, type }: ResultColumn, reported = postgresTy
 }
 
 type ValueFormats = Pick<OutputColumn, 'text' | 'binary'>;
-
-const MICROS_MAX = 2n ** 63n - 1n;
 
 function formatsOf(type: DuckDBType, reported: PostgresType): ValueFormats {
   if (reported.item) return arrayFormats((type as { valueType: DuckDBType }).valueType, reported.item);
@@ -47,7 +46,7 @@ function formatsOf(type: DuckDBType, reported: PostgresType): ValueFormats {
     case 'oid':
       return { text: String, binary: (value, to) => to.uint32(Number(value)) };
     case 'float4':
-      return { text: (value) => shortestFloat(value as number), binary: (value, to) => to.float(value as number) };
+      return { text: (value) => floatText(shortestFloat(value as number)), binary: (value, to) => to.float(value as number) };
     case 'float8':
       return { text: (value) => floatText(value as number), binary: (value, to) => to.double(value as number) };
     case 'numeric':
@@ -94,11 +93,13 @@ function formatsOf(type: DuckDBType, reported: PostgresType): ValueFormats {
         binary: (value, to) => to.bytes((value as DuckDBBlobValue).bytes),
       };
     default:
-      return asText(type.typeId === Id.VARCHAR || reported.name !== 'json' ? String : (value) => toJson(value, type));
+      return asText(type.typeId === Id.VARCHAR || reported.name !== 'json' ? plainText : (value) => toJson(value, type));
   }
 }
 
 const asText = (text: (value: DuckDBValue) => string): ValueFormats => ({ text, binary: (value, to) => to.text(text(value)) });
+
+const plainText = (value: DuckDBValue): string => (hasBytes(value) ? bytesText(value.bytes) : String(value));
 
 const toJson = (value: DuckDBValue, type: DuckDBType): string => JSON.stringify(toJsonValue(value, type));
 
@@ -129,19 +130,6 @@ export function writeValue(to: ByteWriter, value: DuckDBValue, write: (value: Du
 
 const floatText = (value: number): string => (Object.is(value, -0) ? '-0' : String(value));
 
-/** The shortest text that round-trips as a 4-byte float. */
-function shortestFloat(value: number): string {
-  if (!Number.isFinite(value) || value === 0) return floatText(value);
-  for (let digits = 6; digits < 9; digits++) {
-    const rounded = Number(value.toPrecision(digits));
-    if (Math.fround(rounded) === value) return String(rounded);
-  }
-  return String(Number(value.toPrecision(9)));
-}
-
-/** The engine's time values, whose unit depends on the type. */
-type Ticks = { micros: bigint } | { seconds: bigint } | { millis: bigint } | { nanos: bigint };
-
 function microsOf(value: Ticks): bigint {
   if ('micros' in value) return value.micros;
   if ('seconds' in value) return scaled(value.seconds, 1_000_000n);
@@ -149,8 +137,6 @@ function microsOf(value: Ticks): bigint {
   return isInfinite(value.nanos) ? value.nanos : value.nanos / 1_000n;
 }
 
-/** The largest number and its negative stand for infinity, whatever the unit. */
-const isInfinite = (ticks: bigint): boolean => ticks === MICROS_MAX || ticks === -MICROS_MAX;
 const scaled = (ticks: bigint, factor: bigint): bigint => (isInfinite(ticks) ? ticks : ticks * factor);
 
 function writeTimestamp(value: DuckDBValue, to: ByteWriter): void {

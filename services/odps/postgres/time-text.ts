@@ -1,4 +1,5 @@
 import { DuckDBDateValue, type DuckDBIntervalValue, DuckDBTimestampValue } from '@duckdb/node-api';
+import { timeText } from '../value-text.ts';
 
 /** Postgres counts days and microseconds from 2000-01-01, the engine (DuckDB) from 1970-01-01. */
 export const EPOCH_DAYS = 10_957;
@@ -9,17 +10,11 @@ export function formatTime(text: string): string {
   return text.includes(' (BC)') ? `${text.replace(' (BC)', '')} BC` : text;
 }
 
-/** This number of days, and its negative, stand for infinity and -infinity. */
-export const DAYS_MAX = 2 ** 31 - 1;
-
 /** `days`: since 1970-01-01. */
-export function formatDate(days: number): string {
-  if (Math.abs(days) >= DAYS_MAX) return days > 0 ? 'infinity' : '-infinity';
-  return formatTime(new DuckDBDateValue(days).toString());
-}
+export const formatDate = (days: number): string => formatTime(timeText(new DuckDBDateValue(days)));
 
 /** In UTC. */
-export const formatTimestamp = (micros: bigint): string => formatTime(new DuckDBTimestampValue(micros).toString());
+export const formatTimestamp = (micros: bigint): string => formatTime(timeText(new DuckDBTimestampValue(micros)));
 
 /** Converts a time with BC, AM, PM or an offset of one digit to the engine's format. */
 export const parseTime = (text: string): string =>
