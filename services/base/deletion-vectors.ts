@@ -4,8 +4,8 @@
  * the format fails.
  */
 
-/** The newest format of SQL tables that this version reads. Vectors came with format 2. */
-export const TABLE_FORMAT = 2;
+/** The newest format of SQL tables that this version reads. Vectors came with format 2, and portable columns with format 3. */
+export const TABLE_FORMAT = 3;
 export const TABLES_DIRECTORY = '/.odps/tables';
 /** The column that a vector adds to its data file (services/datasets/core/deletion-vector.ts). */
 export const DELETED_COLUMN = '/feitian/deleted';

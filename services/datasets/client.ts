@@ -27,7 +27,7 @@ export { asTypedTables, type QueryMismatch, type TypedTable } from './duckdb/nee
 export { openPlanner, type Planner } from './duckdb/planner.ts';
 export { derivePushdown } from './duckdb/query-reads.ts';
 export { openTable, type SourceTable } from './duckdb/source-tables.ts';
-export { createStub, type Partitions } from './duckdb/stubs.ts';
+export { createStub, type Partitions, storedNullSql } from './duckdb/stubs.ts';
 export { calledFunctions, deserializeSql, type Node, nodesIn, type ParsedSql, parseSql, serializeSql } from './duckdb/syntax-tree.ts';
 export { writableRows } from './duckdb/writable-rows.ts';
 export { decompress } from './files/decompress.ts';
@@ -42,7 +42,7 @@ export { readSplits } from './files/read-splits.ts';
 export { SharedFiles } from './files/shared-files.ts';
 export { asTableFiles } from './files/table-files.ts';
 export { readDeletedPositions, readVector } from './files/with-vector.ts';
-export { castQuery, exactInParquet } from './parquet/exact-parquet.ts';
+export { convertedQuery, exactInParquet, INTERVAL_LIMITS, isLostInParquet } from './parquet/exact-parquet.ts';
 export { inferParquetSchema, readFooterBytes } from './parquet/infer-parquet-schema.ts';
 export { cachedFooterBytes } from './parquet/parquet-pieces.ts';
 export { type NeededParts, type SparseTable, sparseTable } from './parquet/sparse-parquet.ts';

@@ -55,6 +55,8 @@ export interface SchemaContents {
   /** The names of the other tables and views. */
   others: string[];
   mayWriteVectors: boolean;
+  /** Whether columns may have format 3 of tables. Absent if a worker before 0.5 has planned the run. */
+  allowsPortable?: boolean;
 }
 
 export interface FileChanges {

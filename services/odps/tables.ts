@@ -190,7 +190,7 @@ export const trialTables = odps.table(
   (row) => [primaryKey({ name: 'trial_tables_pkey', columns: [row.runId, row.name] })],
 );
 
-/** The formats after the first that tables may have. With a row here, releases before 0.4 refuse to start (store/table-format.ts). */
+/** The formats after the first that tables may have. A release that does not know one of them refuses to start (store/table-format.ts). */
 export const formats = odps.table('formats', { format: count('format').primaryKey() });
 
 /** Leases of readers other than jobs (store/readers.ts). */

@@ -1,11 +1,11 @@
 /** Part of planning a task: decides which rows of its tables, and which values of `forEach`, each instance gets. */
 
 import { heartbeat } from '@temporalio/activity';
+import { parseType } from '../../../services/base/column-type.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
 import { formatTraits } from '../../../services/datasets/core/formats.ts';
 import type { InstanceValues } from '../../../services/fuxi/contract.ts';
-import { parseType } from '../../../services/fuxi/core/columns/column-type.ts';
 import { inlineValues } from '../../../services/fuxi/core/columns/sql-values.ts';
 import { unsupportedValueType } from '../../../services/fuxi/core/columns/value-types.ts';
 import { FOR_EACH_MAX, valueNamesProblem, valuesOf } from '../../../services/fuxi/core/document/for-each.ts';

@@ -1,4 +1,4 @@
-import type { Notes } from '../../../services/base/notes.ts';
+import { asWarnings, joinNotes, type Notes } from '../../../services/base/notes.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { replacesAll, type StoredRows, type TableDestination, type TableRows } from '../../../services/fuxi/tables-contract.ts';
 import { siblingBatches } from '../../../services/odps/core/batches.ts';
@@ -20,6 +20,7 @@ export interface InspectedLoad {
   rows: TableRows;
   /** Empty unless the table follows its program. */
   columnChanges: string[];
+  earlierTypes: string[];
 }
 
 /** Compares a finished task's columns with those of its SQL table. Failures: InvalidJob, StorageFailed. */
@@ -28,7 +29,8 @@ export function inspectLoad(services: FuxiServices, { runId, table, destination 
     const found = await services.sqlTables.read(destination.table);
     const rows = rowsToLoad(await findTaskTable(services, runId, table));
     const columnChanges = await services.sqlTables.columnChanges(destination, rows);
-    return { target: found && 'query' in found ? undefined : found, rows, columnChanges };
+    const earlierTypes = await services.sqlTables.earlierTypes(destination, rows);
+    return { target: found && 'query' in found ? undefined : found, rows, columnChanges, earlierTypes };
   }).catch((error) => Promise.reject(asLoadFailure(error, `loading ${destination.table}`)));
 }
 
@@ -36,7 +38,12 @@ export function inspectLoad(services: FuxiServices, { runId, table, destination 
 export type LoadNotes = Notes & { notes: string[] };
 
 /** Says what a load does besides writing its rows, such as filling the columns that they lack. */
-export function loadNotes({ table, destination }: LoadNotesRequest, { target, rows, columnChanges }: InspectedLoad): LoadNotes {
+export function loadNotes(request: LoadNotesRequest, inspected: InspectedLoad): LoadNotes {
+  const ofTypes = inspected.earlierTypes.map((note) => `${request.table.task}: ${note}`);
+  return { notes: [], ...joinNotes(notesOfColumns(request, inspected), asWarnings(ofTypes)) };
+}
+
+function notesOfColumns({ table, destination }: LoadNotesRequest, { target, rows, columnChanges }: InspectedLoad): LoadNotes {
   const ofTask = (...notes: (string | false | undefined)[]): string[] => notes.flatMap((note) => (note ? `${table.task}: ${note}` : []));
   const { columns, isEmpty } = rows;
   if (!target || target.isEmpty) {

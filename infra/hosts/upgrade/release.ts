@@ -10,7 +10,7 @@ import { TEMPORAL_VERSIONS } from '../../setup/temporal-versions.ts';
  * understand each other during the upgrade, and there is a way back. A new kind of data begins with `writes: 0`.
  */
 export const DATA_FORMATS: Release['formats'] = {
-  /** Rows in Postgres. A migration that only adds needs no new format. The first deletion vector records format 2 by itself. */
+  /** Rows in Postgres. A migration that only adds needs no new format. The first deletion vector records format 2, and the first portable column 3. */
   tables: { writes: 1, reads: TABLE_FORMAT },
   /** Its log, its snapshots, and the records that services keep in it. */
   nuwa: { writes: 1, reads: 1 },

@@ -33,8 +33,10 @@ export async function derivePushdown(
       if (table.query !== undefined) await connection.run(`create temp view ${quotedName(table.name)} as ${table.query}`);
       else stubs.set(table.name, await createStub(connection, table, join(directory, `${i}`)));
     const answer = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)}, optimize := true)::varchar`);
-    const plan = parseRounded(String(answer.getRows()[0]![0])) as { error: boolean; plans?: Node[] };
-    if (plan.error) return new Map(tables.map(({ name }) => [name, EVERYTHING]));
+    const json = String(answer.getRows()[0]![0]);
+    // The text is empty if the plan has a constant of the type BIT or BIGNUM.
+    const plan = json === '' ? undefined : (parseRounded(json) as { error: boolean; plans?: Node[] });
+    if (!plan || plan.error) return new Map(tables.map(({ name }) => [name, EVERYTHING]));
     const scans = scansIn(plan.plans);
     return new Map([...stubs].map(([name, stub]) => [name, readsOfTable(scans, stub)]));
   } finally {

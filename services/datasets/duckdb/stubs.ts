@@ -2,10 +2,13 @@
  * Stub files: empty files that stand in for a table's files while a query is planned. A partitioned table gets one per partition, with the values in
  * its path, as in `year=2026`. DuckDB then prunes the partitions, even for conditions such as `day like '2026-01-%'`.
  */
+
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { parseType, typeSql } from '../../base/column-type.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { storedType } from '../../base/stored-type.ts';
 import type { TableColumn } from '../contract.ts';
 
 export interface Partitions {
@@ -32,6 +35,9 @@ export interface Stub {
   names: ReadonlyMap<string, string>;
 }
 
+/** SQL for a stub's column, which a cast turns into this type. */
+export const storedNullSql = (type: string): string => `null::${typeSql(storedType(parseType(type), 'task'))}`;
+
 /** Creates an empty view of the table. @param directory where the stub files are written */
 export async function createStub(connection: DuckDBConnection, table: PlannedTable, directory: string): Promise<Stub> {
   const { name, columns, partitions = { columns: [], values: [] } } = table;
@@ -40,7 +46,7 @@ export async function createStub(connection: DuckDBConnection, table: PlannedTab
   const aliased = columns.map((column, i) => ({ ...column, as: keys.includes(column.name) ? `p${keys.indexOf(column.name)}` : `c${i}` }));
   await mkdir(join(directory, 'files'), { recursive: true });
   const file = join(directory, 'files', 'empty.parquet');
-  const stored = aliased.filter(({ as }) => as.startsWith('c')).map(({ as, type }) => `null::${type} as ${as}`);
+  const stored = aliased.filter(({ as }) => as.startsWith('c')).map(({ as, type }) => `${storedNullSql(type)} as ${as}`);
   await connection.run(`copy (select ${['null as nothing', ...stored].join(', ')} where false) to ${quoted(file)} (format parquet)`);
   const paths = isPartitioned ? await linkPartitions(directory, partitions.values) : [file];
   const types = aliased.filter(({ as }) => as.startsWith('p')).map(({ as, type }) => `${as}: ${quoted(type)}`);

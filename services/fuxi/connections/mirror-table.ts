@@ -171,7 +171,8 @@ async function withWorkspace<T>(run: MirrorRun, { index }: TableRead, use: (work
   // A container is stopped by killing it.
   const { signal } = new AbortController();
   try {
-    return await use({ connection, directory, pangu, signal, to: round, mayWriteVectors: given.mayWriteVectors });
+    const { mayWriteVectors, allowsPortable = false } = given;
+    return await use({ connection, directory, pangu, signal, to: round, mayWriteVectors, allowsPortable });
   } catch (error) {
     const subject = sourceNameOf(snapshot.tables[index]!);
     throw error instanceof ConnectionError

@@ -2,12 +2,13 @@
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseType } from '../../base/column-type.ts';
 import { asWarnings } from '../../base/notes.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { type AttemptCursor, openCursor } from '../connections/attempt-cursor.ts';
 import { type FunctionProgram, FuxiError, type OneOutput, outputsOf } from '../contract.ts';
-import { parseType, TEXT_PATTERNS } from '../core/columns/column-type.ts';
 import { COLUMNS_KEY } from '../core/columns/merge-columns.ts';
+import { TEXT_PATTERNS } from '../core/columns/text-patterns.ts';
 import { encodeValue } from '../core/columns/value-types.ts';
 import type { KeyBatches } from '../core/node/key-batches.ts';
 import { fetchAllRows, readFileRows, seenTaskPath } from '../files/local-files.ts';

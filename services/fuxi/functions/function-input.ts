@@ -1,14 +1,17 @@
 /** Prepares a function's input as local files. Python reads the fetched Parquet itself if it can. Everything else is converted by DuckDB. */
+
 import { mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { leavesOf, parseType, typeSql } from '../../base/column-type.ts';
 import { DELETED_COLUMN, vectorAt } from '../../base/deletion-vectors.ts';
-import { quoted } from '../../base/sql-quote.ts';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../../datasets/contract.ts';
 import { hasCaseCollision } from '../../datasets/core/needed-parts.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
+import { exactInParquet } from '../../datasets/parquet/exact-parquet.ts';
 import { type FunctionProgram, FuxiError, type Resources } from '../contract.ts';
 import { refusedColumn } from '../core/columns/column-support.ts';
-import { leavesOf, parseType, typeSql } from '../core/columns/column-type.ts';
 import { encodedRowsSql } from '../core/columns/json-rows.ts';
 import { runQuery } from '../sql/run-query.ts';
 import { withDatabase } from './attempt-database.ts';
@@ -41,7 +44,7 @@ export interface InputContext {
 
 /** The types that Arrow and DuckDB read alike from any Parquet file. */
 const PLAIN_TYPE =
-  /^(BOOLEAN|U?(TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|FLOAT|DOUBLE|DECIMAL\(.*\)|VARCHAR|BLOB|UUID|JSON|DATE|TIME|TIMESTAMP(_NS| WITH TIME ZONE)?)$/;
+  /^(BOOLEAN|U?(TINYINT|SMALLINT|INTEGER|BIGINT)|HUGEINT|FLOAT|DOUBLE|DECIMAL\(.*\)|VARCHAR|BLOB|UUID|JSON|DATE|TIME|TIMESTAMP(_NS| WITH TIME ZONE)?)$/;
 
 const NO_ROWS: FunctionInput = { columns: [], rows: 0, bytes: 0, pieces: [].values() };
 
@@ -86,6 +89,7 @@ async function convertInput({ program, open, planned, resources, counts, directo
     const described = await describeRows(connection, table);
     const refusal = refusedColumn(described, program);
     if (refusal) throw new FuxiError('InvalidJob', refusal);
+    if (program.language === 'python') await checkUnsignedDigits(connection, table, described);
     const columns = described.map(({ name, type }) => ({ name, type: parseType(type) }));
     const writeLines = async (): Promise<number> =>
       Number((await runQuery(connection, `copy (${encodedRowsSql(table, columns)}) to ${quoted(path)} (format json)`))[0]![0]);
@@ -96,4 +100,16 @@ async function convertInput({ program, open, planned, resources, counts, directo
   });
   await rm(sources, { recursive: true });
   return input;
+}
+
+/** Python gets a UHUGEINT as a decimal, and Arrow would wrap the largest ones around without an error. Errors: InvalidJob. */
+async function checkUnsignedDigits(connection: DuckDBConnection, table: string, columns: readonly TableColumn[]): Promise<void> {
+  for (const { name, type } of columns.filter((column) => column.type.includes('UHUGEINT'))) {
+    const column = quotedName(name);
+    await runQuery(connection, `select max(hash(cast(${column} as ${exactInParquet(type)}))) from ${table}`).catch((error) => {
+      if (!/Could not cast value \d{39}/.test(String(error))) throw error;
+      const problem = `the column ${column} has a UHUGEINT of 39 digits, which a Python function can't read`;
+      throw new FuxiError('InvalidJob', `${problem}; cast it in SQL, as in ${column}::VARCHAR`);
+    });
+  }
 }

@@ -4,8 +4,8 @@
  * After `{ kind: 'end' }`, the process ends as its language does, and answers `failed` for each error on the way.
  */
 
+import type { TypedColumn } from '../../base/column-type.ts';
 import type { FuxiCode, InstanceValues } from '../contract.ts';
-import type { TypedColumn } from '../core/columns/column-type.ts';
 import type { FileRow } from '../files/local-files.ts';
 import type { Call } from '../files/run-units.ts';
 import type { Extent } from '../files-contract.ts';

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
-import { TEXT_PATTERNS } from '../core/columns/column-type.ts';
 import { COLUMNS_KEY } from '../core/columns/merge-columns.ts';
+import { TEXT_PATTERNS } from '../core/columns/text-patterns.ts';
 
 /** Tells the Python package where the code is that converts a function's result, and its settings (python/notebook.py). */
 export const PYTHON_CONVERSION = {

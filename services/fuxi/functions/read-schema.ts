@@ -3,9 +3,11 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { leavesOf, parseType, typeSql } from '../../base/column-type.ts';
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { asWarnings } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
+import { scalarName } from '../../base/stored-type.ts';
 import type { OriginalTypes, TableColumn, TableReading } from '../../datasets/contract.ts';
 import { columnStatistics } from '../../datasets/core/column-statistics.ts';
 import { PARQUET_MAGIC } from '../../datasets/core/parquet.ts';
@@ -13,7 +15,6 @@ import { metadataValue, readFooter, schemaKey } from '../../datasets/core/parque
 import { readFooterBytes } from '../../datasets/parquet/infer-parquet-schema.ts';
 import type { TableFile } from '../../datasets/schema/samples.ts';
 import { FuxiError } from '../contract.ts';
-import { leavesOf, parseType, typeSql } from '../core/columns/column-type.ts';
 import { jsonFormOf } from '../core/columns/json-documents.ts';
 import { COLUMNS_KEY, type DeclaredColumn, type MergedColumn, mergeColumns, type PartColumn } from '../core/columns/merge-columns.ts';
 import { OriginalTypesFinder } from './original-types.ts';
@@ -96,12 +97,14 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
         regionalNumber,
         magnitude = Number.POSITIVE_INFINITY,
       } = statistics.columns.get(column.name) ?? {};
-      const isNested = ['list', 'struct', 'map'].includes(column.type.kind);
+      const isNested = ['list', 'struct', 'map', 'union'].includes(column.type.kind);
       if (!hasOnlyZeros || isNested) nonZero.add(column.name);
       if (regionalNumber) regional.set(column.name, regionalNumber);
       column.hasOnlyNulls &&= statistics.rows === 0 || column.type.kind === 'null' || (hasOnlyNulls && !isNested);
       column.filledLeaves = leavesOf(column.type).map((_, i) => column.filledLeaves?.[i] || (filledLeaves?.[i] ?? true));
-      column.magnitude = Math.max(column.magnitude, magnitude);
+      // A UHUGEINT is stored as text, whose statistics tell no magnitude.
+      const isUnbounded = !hasOnlyNulls && leavesOf(column.type).some((leaf) => scalarName(leaf) === 'UHUGEINT');
+      column.magnitude = Math.max(column.magnitude, isUnbounded ? Number.POSITIVE_INFINITY : magnitude);
     }
   };
   // An instance without input leaves an empty file.
@@ -131,7 +134,7 @@ async function emptyColumns(declared: string | undefined, footerBytes: Buffer, d
 /** A program writes its own footer, and the worker puts these parts of a type into SQL without quotes. */
 function checkedType(_key: string, value: Record<string, unknown> | null): unknown {
   const parts = [value?.kind === 'scalar' && value.name, value?.width, value?.scale, value?.size];
-  if (parts.some((part) => !/^[\w ]+$/.test(String(part)))) throw new SyntaxError('it declares an invalid type');
+  if (parts.some((part) => !/^([\w ]+|GEOMETRY\('[^']*'\))$/.test(String(part)))) throw new SyntaxError('it declares an invalid type');
   return value;
 }
 
@@ -156,10 +159,12 @@ function tableColumn({
   also = type.kind === 'null' ? 'DOUBLE' : undefined,
 }: MergedColumn): TableColumn {
   const [sql, asJson] = [typeSql(type), jsonFormOf({ name, type })];
+  // Files have a UHUGEINT as text or as a decimal. The mark also keeps a runner of 0.4 from passing that text to Arrow.
+  const hasSeveralForms = isWidened || sql.includes('UHUGEINT');
   return {
     name,
     type: sql,
-    ...(isWidened ? { isWidened } : {}),
+    ...(hasSeveralForms ? { isWidened: true } : {}),
     ...(asJson && { asJson }),
     ...(hasOnlyNulls && { hasOnlyNulls }),
     ...(also && sql === 'VARCHAR' ? { also } : {}),

@@ -1,11 +1,13 @@
 /** Writes a task's table with DuckDB. Types that Parquet lacks are stored as others, and the file's metadata declares the exact ones. */
+
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { parseType } from '../../base/column-type.ts';
+import { quoted } from '../../base/sql-quote.ts';
+import { storedSql, tooManyDigits } from '../../base/stored-type.ts';
 import type { TableColumn } from '../../datasets/contract.ts';
-import { castQuery } from '../../datasets/parquet/exact-parquet.ts';
+import { convertedQuery } from '../../datasets/parquet/exact-parquet.ts';
 import { FuxiError } from '../contract.ts';
-import { castAdvice, refusedColumn } from '../core/columns/column-support.ts';
-import { DECIMAL_WIDTH_MAX, leavesOf, parseType, storedType, typeSql } from '../core/columns/column-type.ts';
+import { refusedColumn } from '../core/columns/column-support.ts';
 import { COLUMNS_KEY, type DeclaredColumn, ORIGINALS_KEY } from '../core/columns/merge-columns.ts';
 import { runQuery } from '../sql/run-query.ts';
 
@@ -43,7 +45,7 @@ export async function writeTable(
   { columns, rowBytes = 0, originals }: TableShape,
   path: string,
 ): Promise<number> {
-  const casts = columns.map(({ name, type }) => ({ name, from: typeSql(type), to: typeSql(storedType(type)) }));
+  const stored = columns.map(({ name, type }) => ({ name, convert: (value: string) => storedSql(value, type, 'task') }));
   const entries = Object.entries({ [COLUMNS_KEY]: JSON.stringify(columns), ...(originals && { [ORIGINALS_KEY]: originals }) });
   const metadata = `kv_metadata {${entries.map(([key, text]) => `${quoted(key)}: encode(${quoted(text)})`).join(', ')}}`;
   const groupRows = Math.min(GROUP_ROWS_MAX, VECTOR_ROWS * Math.max(1, Math.floor(GROUP_BYTES / rowBytes / VECTOR_ROWS)));
@@ -52,23 +54,17 @@ export async function writeTable(
   const groupBytes = isOrdered ? '' : `, row_group_size_bytes ${GROUP_BYTES}`;
   const options = `format parquet, row_group_size ${groupRows}${groupBytes}, ${metadata}${fieldIdsOption(columns)}`;
   try {
-    const [[count] = []] = await runQuery(connection, `copy (${castQuery(rows, casts) ?? `from ${rows}`}) to ${quoted(path)} (${options})`);
+    const [[count] = []] = await runQuery(
+      connection,
+      `copy (${convertedQuery(rows, stored) ?? `from ${rows}`}) to ${quoted(path)} (${options})`,
+    );
     return Number(count);
   } catch (error) {
-    throw hugeIntegerRefusal(error, columns) ?? error;
+    const refusal = tooManyDigits(error, columns);
+    throw refusal ? new FuxiError('InvalidJob', refusal) : error;
   }
 }
 
 /** Numbers the columns as a new SQL table does, so that such a table can take the file as it is. */
 const fieldIdsOption = (columns: readonly DeclaredColumn[]): string =>
   `, field_ids {${columns.map(({ name }, i) => `${quoted(name)}: ${i + 1}`).join(', ')}}`;
-
-function hugeIntegerRefusal(error: unknown, columns: readonly DeclaredColumn[]): FuxiError | undefined {
-  const [, value, index] = /Could not cast value (-?\d{39}) to DECIMAL\(38,0\)(?:.* source column c(\d+))?/.exec(String(error)) ?? [];
-  const candidates = index === undefined ? columns : columns.slice(Number(index), Number(index) + 1);
-  const huge = candidates.filter(({ type }) => leavesOf(type).some((leaf) => /^U?HUGEINT$/.test(typeSql(leaf))));
-  if (value === undefined || huge.length === 0) return undefined;
-  const named = huge.map(({ name, type }) => `${quotedName(name)} of type ${typeSql(type)}`).join(' or ');
-  const limit = `a task's table holds at most ${DECIMAL_WIDTH_MAX} digits`;
-  return new FuxiError('InvalidJob', `the column ${named} has the value ${value}, but ${limit}; ${castAdvice(huge[0]!.name, 'VARCHAR')}`);
-}

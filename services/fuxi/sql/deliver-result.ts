@@ -1,11 +1,12 @@
 import { open } from 'node:fs/promises';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { leavesOf } from '../../base/column-type.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { scalarName } from '../../base/stored-type.ts';
 import { countNewlines } from '../../datasets/core/bytes.ts';
 import { allocate } from '../../datasets/core/memory.ts';
 import { writableRows } from '../../datasets/duckdb/writable-rows.ts';
 import { FuxiError, type OneOutput } from '../contract.ts';
-import { leavesOf, typeSql } from '../core/columns/column-type.ts';
 import { jsonFormOf } from '../core/columns/json-documents.ts';
 import type { DeclaredColumn } from '../core/columns/merge-columns.ts';
 import { readPairs } from '../core/records/quoted-pairs.ts';
@@ -60,9 +61,11 @@ export async function deliverResult(
 export const isTable = (output: OneOutput): boolean => output.kind === 'files' && output.isTable === true;
 export const isParquet = (output: OneOutput): boolean => isTable(output) || (output.kind === 'files' && output.format === 'parquet');
 
-/** A query publishes these two types as Parquet's own, which a task's table can't use because they lose precision. */
+/** Files for users have Parquet's own form of these types. */
 const isPublishedAsStored = ({ type }: DeclaredColumn): boolean =>
-  leavesOf(type).every((leaf) => !['INTERVAL', 'TIME WITH TIME ZONE'].includes(typeSql(leaf)));
+  leavesOf(type).every(
+    (leaf) => leaf.kind !== 'union' && !['GEOMETRY', 'INTERVAL', 'TIME WITH TIME ZONE', 'UHUGEINT'].includes(scalarName(leaf)),
+  );
 
 /** Errors: InvalidJob. */
 function rowsFor(to: OneOutput | undefined, result: string, declared: TableShape | undefined): string {

@@ -1,4 +1,5 @@
 import { SqlError } from '../contract.ts';
+import { type ColumnForm, withFormOf } from './column-form.ts';
 import { DUPLICATE_COLUMN, UNDEFINED_COLUMN } from './sql-states.ts';
 import { findColumn, nameInFiles, type TableColumn } from './table-columns.ts';
 
@@ -30,9 +31,9 @@ export const changeColumn =
 
 /** The column gets a new id, because an id has one type in all files and versions. The caller must rewrite the rows. */
 export const retypeColumn =
-  (name: string, type: string): Alteration =>
+  (name: string, form: ColumnForm): Alteration =>
   (columns, past) =>
-    changeColumn(name, (old) => addColumn({ ...old, type, isRetyped: true })([], [...past, ...columns])[0]!)(columns, past);
+    changeColumn(name, (old) => addColumn({ ...withFormOf(old, form), isRetyped: true })([], [...past, ...columns])[0]!)(columns, past);
 
 export const dropColumn =
   (name: string): Alteration =>

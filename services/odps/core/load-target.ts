@@ -2,7 +2,7 @@
 
 import { quotedName } from '../../base/sql-quote.ts';
 import { SqlError } from '../contract.ts';
-import { findColumn, isOrdered, nameInFiles, type TableColumn } from './table-columns.ts';
+import { canPartition, findColumn, nameInFiles, type TableColumn } from './table-columns.ts';
 import { isSystemSchema, splitTableName } from './table-name.ts';
 
 /** What a table's files depend on. */
@@ -20,7 +20,10 @@ export const isNullType = (type: string): boolean => /^"?NULL"?$/.test(type);
 /** Whether files that were written for one layout are valid in the other. */
 export function isSameLayout(a: TableLayout, b: TableLayout): boolean {
   const text = ({ columns, partitionedBy }: TableLayout): string =>
-    JSON.stringify([columns.map((column) => [column.id, column.name, nameInFiles(column), column.type, column.isRequired]), partitionedBy]);
+    JSON.stringify([
+      columns.map((column) => [column.id, column.name, nameInFiles(column), column.type, column.isPortable, column.isRequired]),
+      partitionedBy,
+    ]);
   return text(a) === text(b);
 }
 
@@ -44,7 +47,7 @@ export function newLayout(partition: Partition, given: readonly RowColumn[]): Ta
   });
   const partitionedBy = Object.keys(partition).map((name) => {
     const { id, type } = findColumn(columns, name)!;
-    if (!isOrdered(type)) refuse(`a table can't be partitioned by ${name}, which is ${type}; choose another column`);
+    if (!canPartition(type)) refuse(`a table can't be partitioned by ${name}, which is ${type}; choose another column`);
     return id;
   });
   return { columns, partitionedBy };

@@ -5,6 +5,7 @@
  */
 
 import { addColumn } from './alter-columns.ts';
+import { withFormOf } from './column-form.ts';
 import { partitionColumns, type RowColumn, type TableLayout, UNKNOWN_COLUMN } from './load-target.ts';
 import { findColumn, type TableColumn } from './table-columns.ts';
 
@@ -52,7 +53,7 @@ export function settleLayout(existing: ExistingLayout, wanted: TableLayout, cont
     const [old, next] = [findColumn(existing.columns, name), findColumn(wanted.columns, name)];
     const showsType = contentOf(name) === 'values' || (contentOf(name) === 'zeros' && old?.type === 'VARCHAR');
     if (old && (!next || next.type === old.type || !showsType || !existing.provisional.includes(old.id))) return old;
-    known.push(...addColumn({ ...old, name, type: next!.type, isRetyped: true })([], known));
+    known.push(...addColumn(withFormOf({ ...old, name, isRetyped: true as const }, next!))([], known));
     return known.at(-1)!;
   });
   return { columns, partitionedBy: partitionColumns(existing).map(({ name }) => findColumn(columns, name)!.id) };

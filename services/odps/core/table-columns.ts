@@ -5,6 +5,8 @@ export interface TableColumn {
   name: string;
   /** DuckDB type. */
   type: string;
+  /** The files have the column as a type of Iceberg, which only format 3 of tables knows (column-form.ts). */
+  isPortable?: true;
   /** The column's name in the files, if it differs: the column was renamed, or an earlier column had the same name. */
   key?: string;
   /** The column is `not null`. */
@@ -32,9 +34,12 @@ export const fitsColumns = (written: readonly TableColumn[], current: readonly T
 
 /** Whether a type is ordered and its values round-trip through DuckDB's text format. */
 export const isOrdered = (type: string): boolean =>
-  /^(U?(TINYINT|SMALLINT|INTEGER|BIGINT)|FLOAT|DOUBLE|DECIMAL\(.*|VARCHAR|BOOLEAN|DATE|TIME|TIMESTAMP( WITH TIME ZONE|_NS)?|UUID)$/.test(
+  /^(U?(TINYINT|SMALLINT|INTEGER|BIGINT)|HUGEINT|FLOAT|DOUBLE|DECIMAL\(.*|VARCHAR|BOOLEAN|DATE|TIME|TIMESTAMP( WITH TIME ZONE|_[MN]?S)?|UUID)$/.test(
     type,
   );
+
+/** Whether a type has one text for each value, which can name a partition. */
+export const canPartition = (type: string): boolean => isOrdered(type) || /^(UHUGEINT|BIGNUM|BIT|ENUM\(.*\))$/s.test(type);
 
 /** Statistics of one column in one file. Values are in DuckDB's text format. */
 export interface ColumnRange {

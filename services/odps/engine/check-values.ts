@@ -1,8 +1,12 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { quotedName } from '../../datasets/client.ts';
+import { leavesOf, parseType } from '../../base/column-type.ts';
+import { scalarName } from '../../base/stored-type.ts';
+import { INTERVAL_LIMITS, isLostInParquet, quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
+import { hasEarlierForm } from '../core/column-form.ts';
 import { DATA_EXCEPTION, NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import { isOrdered, type TableColumn } from '../core/table-columns.ts';
+import { LIST_ENDING } from '../core/values-query.ts';
 import { checkMixedZones, hasMisreadZoneSql } from './check-zones.ts';
 
 /** Pairs a table column (`to`) with the result column that supplies its values. */
@@ -21,11 +25,7 @@ export async function checkValues(connection: DuckDBConnection, rows: string, gi
       : [{ to, isNull: false, sql: `first(cast(${value} as varchar)) filter (where ${isLossySql(value, type, to.type)})` }];
     return to.isRequired ? [...lossChecks, { to, isNull: true, sql: `first('null') filter (where ${value} is null)` }] : lossChecks;
   });
-  await checkIntervals(
-    connection,
-    rows,
-    given.map(({ name, to }) => ({ name, type: to.type })),
-  );
+  await checkIntervals(connection, rows, given);
   await checkMixedZones(connection, rows, given);
   if (checks.length === 0) return;
   const [row] = (await connection.runAndReadAll(`select ${checks.map(({ sql }) => sql).join(', ')} from ${rows}`)).getRows();
@@ -38,26 +38,20 @@ export async function checkValues(connection: DuckDBConnection, rows: string, gi
   }
 }
 
-/** Throws InvalidSql for an interval that Parquet can't store exactly. Parquet stores whole, non-negative milliseconds in 32 bits. */
-export async function checkIntervals(
-  connection: DuckDBConnection,
-  rows: string,
-  columns: readonly { name: string; type: string }[],
-): Promise<void> {
-  for (const { name } of columns.filter(({ type }) => type === 'INTERVAL')) {
+/** Throws InvalidSql for an interval that its column would change, because an earlier release has created it with Parquet's own type. */
+async function checkIntervals(connection: DuckDBConnection, rows: string, given: readonly AssignedColumn[]): Promise<void> {
+  for (const { name, to } of given.filter(({ to }) => to.type === 'INTERVAL' && hasEarlierForm(to))) {
     const value = `try_cast(${quotedName(name)} as interval)`;
-    const isNegative = ['year', 'month', 'day', 'hour', 'minute', 'microsecond'].map((part) => `${part}(${value}) < 0`).join(' or ');
-    const isLossySql = `microsecond(${value}) % 1000 <> 0 or hour(${value}) >= ${INTERVAL_HOURS_MAX} or ${isNegative}`;
-    for (const [found] of (await connection.runAndReadAll(`select ${value}::varchar from ${rows} where ${isLossySql} limit 1`)).getRows())
-      throw new SqlError('InvalidSql', `the interval ${found} can't be stored in Parquet`, {
-        details: { sqlState: DATA_EXCEPTION, hint: INTERVAL_HINT },
+    const lost = await connection.runAndReadAll(`select ${value}::varchar from ${rows} where ${isLostInParquet(value)} limit 1`);
+    const hint = `It has the format of version 0.4, which holds ${INTERVAL_LIMITS}. To convert it, run: alter table … alter ${quotedName(to.name)} type interval`;
+    for (const [found] of lost.getRows())
+      throw new SqlError('InvalidSql', `the interval ${found} does not fit into the column ${to.name}`, {
+        details: { sqlState: DATA_EXCEPTION, hint },
       });
   }
 }
 
 const BLOB_HINT = "For hexadecimal digits, use unhex('6869'). For the bytes of a text, use encode('hi').";
-const INTERVAL_HOURS_MAX = Math.floor(2 ** 32 / 3_600_000);
-const INTERVAL_HINT = `It holds only whole milliseconds, no negative parts, and less than ${INTERVAL_HOURS_MAX} hours beside the days. Store seconds instead: epoch(…).`;
 
 const typeOf = ({ type, isRequired }: TableColumn): string => (isRequired ? `${type} not null` : type);
 
@@ -71,32 +65,41 @@ function isLossySql(value: string, from: string, to: string): string {
     const shortcut = isOrdered(to) && isLossy !== 'false' ? `when ${cast}::varchar = ${value} then false` : '';
     return `case when ${value} is null then false ${shortcut} else ${cast} is null or ${isLossy} end`;
   }
-  if (from === 'VARCHAR[]' && to.endsWith('[]')) return isLossyListSql(value, to);
+  if (from === 'VARCHAR[]' && LIST_ENDING.test(to)) return isLossyListSql(value, to);
   const differs = (stored: string): string => `cast(${stored} as ${from}) is distinct from ${value}`;
   const cast = `try_cast(${value} as ${to})`;
+  // DuckDB has no cast from a union to its member, and refuses some from BIGNUM that would fit.
+  if (isComparedAsText(to) && isComparedAsText(from)) return `${cast}::varchar is distinct from ${value}::varchar`;
+  if (isComparedAsText(to)) return `${value} is not null and try_cast(${cast}::varchar as ${from}) is distinct from ${value}`;
   // The double 0.1 has no exact float, but the float prints as 0.1 again, so it is accepted.
   return from === 'DOUBLE' && to === 'FLOAT' ? `${differs(cast)} and ${differs(`${cast}::varchar`)}` : differs(cast);
 }
 
+const isComparedAsText = (type: string): boolean =>
+  leavesOf(parseType(type)).some((leaf) => leaf.kind === 'union' || scalarName(leaf) === 'BIGNUM');
+
 const isLossyListSql = (texts: string, to: string): string =>
-  `list_bool_or(list_transform(${texts}, lambda item: ${isLossySql('item', 'VARCHAR', to.slice(0, -2))}))`;
+  `list_bool_or(list_transform(${texts}, lambda item: ${isLossySql('item', 'VARCHAR', to.replace(LIST_ENDING, ''))}))`;
+
+const FRACTION_DIGITS: Readonly<Record<string, number>> = { TIMESTAMP_S: 0, TIMESTAMP_MS: 3, TIMESTAMP_NS: 9, TIME_NS: 9 };
 
 /** Like `isLossySql`, for a string that DuckDB can cast. Formatting doesn't matter, so 7.5 fits two decimals, but leading zeros (007) are refused. */
 function isLossyTextSql(text: string, to: string): string {
   const cast = `try_cast(${text} as ${to})`;
   const matches = (pattern: string): string => `regexp_matches(${text}, '${pattern}', 'i')`;
-  if (to.endsWith('[]')) return isLossyListSql(`try_cast(${text} as varchar[])`, to);
+  if (LIST_ENDING.test(to)) return isLossyListSql(`try_cast(${text} as varchar[])`, to);
   if (to === 'FLOAT' || to === 'DOUBLE') {
     const isRounded = `${matches('^-?[0-9]+$')} and try_cast(${cast} as hugeint) <> try_cast(${text} as hugeint)`;
     return `(${isRounded}) or (isinf(${cast}) and not ${matches('inf')}) or (${cast} = 0 and ${matches('^[^e]*[1-9]')})`;
   }
-  const [isExact, scale = '0'] = /^(?:U?\w*INT|U?INTEGER|DECIMAL\(\d+,(\d+)\))$/.exec(to) ?? [];
+  const [isExact, scale = '0'] = /^(?:U?\w*INT|U?INTEGER|BIGNUM|DECIMAL\(\d+,(\d+)\))$/.exec(to) ?? [];
   if (isExact) return `${decimalsOf(text)} > ${scale} or ${matches('^\\s*[-+]?0[0-9]')}`;
   // DuckDB parses 01/02/03 as a date in the year 1. It also ignores text after a date, such as Postgres' `BC`.
   const hasShortYear = matches('^\\s*[0-9]{1,2}[-/]');
   if (to === 'DATE') return `${hasShortYear} or try_cast(${cast} as timestamp) is distinct from try_cast(${text} as timestamp)`;
-  if (/^TIME(STAMP)?(_MS| WITH TIME ZONE)?$/.test(to)) {
-    const isCut = `${hasShortYear} or ${matches(`:[0-9]+\\.[0-9]{${to.endsWith('_MS') ? 3 : 6}}0*[1-9]`)}`;
+  if (/^TIME(STAMP)?(_[MN]?S| WITH TIME ZONE)?$/.test(to)) {
+    const digits = FRACTION_DIGITS[to] ?? 6;
+    const isCut = `${hasShortYear} or ${matches(`:[0-9]+\\.[0-9]{${digits}}0*[1-9]`)}`;
     // DuckDB ignores words after a time of day, even PM.
     if (!to.startsWith('TIMESTAMP')) return `${isCut} or (${matches(':.*[a-z]')} and not ${matches('[0-9] ?(z|utc)$')})`;
     return to.endsWith('ZONE') ? `${isCut} or ${hasMisreadZoneSql(text)}` : isCut;

@@ -2,12 +2,14 @@
  * Collects the rows of a transaction's `insert … values` in this process, so that they share their files. Each value is checked by its own statement.
  * Any other statement, and the commit, stores the rows first.
  */
+
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBType } from '@duckdb/node-api';
 import { newId } from '../../base/ids.ts';
 import { quoted } from '../../datasets/client.ts';
 import type { ChangeOf } from '../core/change.ts';
+import { isUnion } from '../core/column-form.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import type { QueryServices } from './open-query.ts';
@@ -137,9 +139,12 @@ async function queryOf(parts: readonly Part[], directory: string): Promise<strin
   const [path, names] = [join(directory, 'rows.json'), columns.map((_, i) => `c${i}`)];
   await writeFile(path, lines.join('\n'));
   const lineBytes = lines.reduce((max, line) => Math.max(max, Buffer.byteLength(line) + 1), 0);
-  const ofText = `select ${columns.map(({ type }, i) => `cast(texts[${i + 1}] as ${type}) as c${i}`)}, position, 0 as in_file
+  // No text is a plain value of a union, and DuckDB may refuse to cast one.
+  const parsed = columns.map(({ type }, i) => `cast(${isUnion(type) ? 'null' : `texts[${i + 1}]`} as ${type}) as c${i}`);
+  const ofText = `select ${parsed}, position, 0 as in_file
     from read_ndjson(${quoted(path)}, columns = {texts: 'varchar[]', position: 'int'}, maximum_object_size = ${lineBytes}, hive_partitioning = false)`;
-  const ofFiles = `select ${names}, [${files.map(({ position }) => position)}][file_index::bigint + 1] as position, file_row_number as in_file
+  const restored = columns.map(({ type }, i) => `cast(c${i} as ${type}) as c${i}`);
+  const ofFiles = `select ${restored}, [${files.map(({ position }) => position)}][file_index::bigint + 1] as position, file_row_number as in_file
     from read_parquet([${files.map((file) => quoted(file.path))}], hive_partitioning = false) as stored(${names})`;
   const sources = [...(lines.length > 0 ? [ofText] : []), ...(files.length > 0 ? [ofFiles] : [])];
   return `select ${names} from (${sources.join(' union all ')}) order by position, in_file`;

@@ -81,8 +81,8 @@ async function store({ connection, sql, views }: CacheableQuery, path: string): 
   const columnsOf = async (from: string): Promise<string> =>
     JSON.stringify((await connection.runAndReadAll(`select column_name, column_type from (describe from ${from})`)).getRows());
   const columns = await columnsOf(RESULT_TABLE);
-  // Parquet's intervals are less precise.
-  return !columns.includes('INTERVAL') && columns === (await columnsOf(`read_parquet(${quoted(path)})`));
+  // Parquet has these types, but not all their values.
+  return !/INTERVAL|TIME WITH TIME ZONE|VARIANT/.test(columns) && columns === (await columnsOf(`read_parquet(${quoted(path)})`));
 }
 
 /** Loads a cached result into RESULT_TABLE. @returns false if another query has evicted the file meanwhile */

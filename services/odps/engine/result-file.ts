@@ -1,20 +1,15 @@
 /** Gives the result of a query as a Parquet file, which is much quicker for a client than rows. */
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { parseType } from '../../base/column-type.ts';
+import { succeeds } from '../../base/errors.ts';
+import { storedSql } from '../../base/stored-type.ts';
 import { exactInParquet, quoted } from '../../datasets/client.ts';
 import type { ResultColumn } from '../session-contract.ts';
 import type { OpenQuery } from './open-query.ts';
 
 const PIECE_BYTES = 1 << 20;
-const INTERVAL_OR_QUOTED_NAME = /"(?:[^"]|"")*"|\bINTERVAL\b/g;
-
-/** Parquet's own intervals have only milliseconds, and no sign. So one becomes its three parts, or text inside another value. */
-function storedSql(column: string, type: string): string {
-  if (type === 'INTERVAL')
-    return `if(${column} is null, null, {months: 12 * year(${column}) + month(${column}), days: day(${column}),
-      microseconds: (60 * hour(${column}) + minute(${column})) * 60000000 + microsecond(${column})})`;
-  return `cast(${column} as ${exactInParquet(type).replace(INTERVAL_OR_QUOTED_NAME, (part) => (part === 'INTERVAL' ? 'VARCHAR' : part))})`;
-}
 
 /** The columns are named by their positions, since names may repeat. */
 export async function* parquetOf(
@@ -22,10 +17,22 @@ export async function* parquetOf(
   rows: string,
   columns: readonly ResultColumn[],
 ): AsyncGenerator<Buffer> {
-  const [path, names] = [join(directory, 'result.parquet'), columns.map((_, i) => `c${i}`)];
-  const values = columns.map(({ type }, i) => `${storedSql(names[i]!, String(type))} as ${names[i]}`);
-  await connection.run(
-    `copy (select ${values.join(', ')} from ${rows} as result(${names.join(', ')})) to ${quoted(path)} (format parquet)`,
-  );
+  const path = join(directory, 'result.parquet');
+  const result = `${rows} as result(${columns.map((_, i) => `c${i}`).join(', ')})`;
+  const values: string[] = [];
+  for (const [i, { type }] of columns.entries()) values.push(`${await sentSql(connection, result, `c${i}`, String(type))} as c${i}`);
+  await connection.run(`copy (select ${values.join(', ')} from ${result}) to ${quoted(path)} (format parquet)`);
   yield* createReadStream(path, { highWaterMark: PIECE_BYTES });
+}
+
+/** An interval becomes its three parts, and a variant JSON. A 128-bit integer becomes a decimal, or text if a value of the column has 39 digits. */
+async function sentSql(connection: DuckDBConnection, result: string, column: string, type: string): Promise<string> {
+  if (type === 'INTERVAL')
+    return `if(${column} is null, null, {months: 12 * year(${column}) + month(${column}), days: day(${column}),
+      microseconds: (60 * hour(${column}) + minute(${column})) * 60000000 + microsecond(${column})})`;
+  if (type === 'VARIANT') return `cast(${column} as json)`;
+  const withDecimals = exactInParquet(type);
+  const cast = `cast(${column} as ${withDecimals})`;
+  const fitsDecimals = withDecimals !== type && (await succeeds(connection.run(`select max(hash(${cast})) from ${result}`)));
+  return fitsDecimals ? storedSql(cast, parseType(withDecimals), 'transit') : storedSql(column, parseType(type), 'transit');
 }

@@ -1,8 +1,14 @@
 /** Writes rows to Parquet files for a table, on the local disk. */
+
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { parseType } from '../../base/column-type.ts';
+import { tooManyDigits } from '../../base/stored-type.ts';
 import { quoted, quotedName } from '../../datasets/client.ts';
+import { SqlError } from '../contract.ts';
+import { castToType, valueInFiles } from '../core/column-form.ts';
+import { DATA_EXCEPTION } from '../core/sql-states.ts';
 import { type ColumnRange, isOrdered, nameInFiles, type TableColumn } from '../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { fieldIds } from './field-ids.ts';
@@ -37,7 +43,7 @@ interface FileSizes {
   limitsGroupBytes?: true;
 }
 
-/** @param query SQL that returns the table's columns in order. If it returns no rows, no file is written */
+/** @param query SQL that returns the table's columns in order. If it returns no rows, no file is written. Errors: InvalidSql. */
 export async function writeFiles(
   connection: DuckDBConnection,
   query: string,
@@ -45,8 +51,10 @@ export async function writeFiles(
   directory: string,
   { fileSize = FILE_SIZE, groupRows = GROUP_ROWS_MAX, limitsGroupBytes }: FileSizes = {},
 ): Promise<TableFile[]> {
-  const selected = columns.map((column, i) => `cast(c${i} as ${column.type}) as ${quotedName(nameInFiles(column))}`);
-  const rows = `select ${selected.join(', ')} from (${query}\n) as given(${columns.map((_, i) => `c${i}`).join(', ')})`;
+  const typed = columns.map((column, i) => `${castToType(`c${i}`, column.type)} as c${i}`);
+  const stored = columns.map((column, i) => `${valueInFiles(`c${i}`, column)} as ${quotedName(nameInFiles(column))}`);
+  const given = `(${query}\n) as given(${columns.map((_, i) => `c${i}`).join(', ')})`;
+  const rows = `select ${stored.join(', ')} from (select ${typed.join(', ')} from ${given})`;
   const statement = await connection.prepare(rows);
   const ids = columns.map((column, i) => `${quotedName(nameInFiles(column))}: ${fieldIds(statement.columnType(i), column.id)}`);
   statement.destroySync();
@@ -58,9 +66,11 @@ export async function writeFiles(
       : `file_size_bytes '${fileSize}'`;
   const groupOptions = `row_group_size ${groupRows}${limitsGroupBytes ? `, row_group_size_bytes ${GROUP_BYTES}` : ''}`;
   const to = await mkdtemp(join(directory, 'written-'));
-  const answer = await connection.runAndReadAll(
-    `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, ${groupOptions}, field_ids {${ids.join(', ')}}, ${splitOptions})`,
-  );
+  const answer = await connection
+    .runAndReadAll(
+      `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, ${groupOptions}, field_ids {${ids.join(', ')}}, ${splitOptions})`,
+    )
+    .catch((error) => Promise.reject(writeError(error, columns)));
   const written = answer.getRowObjectsJS() as unknown as WrittenFile[];
   return written
     .filter(({ count }) => count > 0n)
@@ -71,6 +81,12 @@ export async function writeFiles(
       partition: keys.map((key) => findValue(file.partition_keys!, key)!),
       ranges: Object.fromEntries(columns.flatMap((column) => rangeOf(column, file))),
     }));
+}
+
+function writeError(error: unknown, columns: readonly TableColumn[]): unknown {
+  const typed = columns.map(({ name, type }) => ({ name, type: parseType(type) }));
+  const refusal = tooManyDigits(error, typed);
+  return refusal ? new SqlError('InvalidSql', refusal, { cause: error, details: { sqlState: DATA_EXCEPTION } }) : error;
 }
 
 /** The size of row groups for the rows of these local Parquet files. */

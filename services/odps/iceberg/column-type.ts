@@ -1,8 +1,10 @@
 /** Converts the types of ODPS columns to the JSON types of Apache Iceberg's table metadata. */
+
+import type { ColumnType } from '../../base/column-type.ts';
+import { quotedName } from '../../base/sql-quote.ts';
+import { type ColumnForm, hasEarlierForm, typeInFiles } from '../core/column-form.ts';
 import { fieldNumbers } from '../core/field-numbers.ts';
-import { sqlTokens } from '../core/sql-tokens.ts';
 import type { TableColumn } from '../core/table-columns.ts';
-import { TokenReader } from '../core/token-reader.ts';
 import { IcebergError } from './iceberg-error.ts';
 
 export type IcebergType = string | StructType | ListType | MapType;
@@ -32,12 +34,14 @@ interface MapType {
   'value-required': false;
 }
 
-/** DuckDB types with an exact Iceberg equivalent. Iceberg has no unsigned integers, and its readers reject files with them. */
+/** The types in a table's files that Iceberg reads exactly. */
 const EQUIVALENTS: Readonly<Record<string, string>> = {
   BOOLEAN: 'boolean',
   TINYINT: 'int',
   SMALLINT: 'int',
   INTEGER: 'int',
+  UTINYINT: 'int',
+  USMALLINT: 'int',
   BIGINT: 'long',
   FLOAT: 'float',
   DOUBLE: 'double',
@@ -48,47 +52,46 @@ const EQUIVALENTS: Readonly<Record<string, string>> = {
   DATE: 'date',
   TIME: 'time',
   TIMESTAMP: 'timestamp',
+  TIMESTAMP_NS: 'timestamp_ns',
   'TIMESTAMP WITH TIME ZONE': 'timestamptz',
 };
 
-/** Converts a DuckDB type to Iceberg's. Nested fields get the same ids as in the files. Errors: BadRequestException if Iceberg lacks the type. */
-export function columnType({ id, name, type: whole }: Pick<TableColumn, 'id' | 'name' | 'type'>): IcebergType {
-  const nextId = fieldNumbers(id);
-  const refuse = (): never => {
-    throw new IcebergError(
-      'BadRequestException',
-      `the column ${name} has the type ${whole}, which Iceberg lacks: store it as another type`,
-    );
-  };
+/** The Iceberg type of a column. Nested fields get the same ids as in the files. Errors: BadRequestException if Iceberg lacks the type. */
+export function columnType(column: Pick<TableColumn, 'id' | 'name'> & ColumnForm): IcebergType {
+  const nextId = fieldNumbers(column.id);
 
-  /** Calls `read` for each comma-separated item, and passes it a function that parses the item's type. */
-  function parseItems<Part>(list: string, read: (reader: TokenReader, type: () => IcebergType) => Part): Part[] {
-    const reader = new TokenReader(sqlTokens(list), refuse);
-    const parts: Part[] = [];
-    const type = (): IcebergType => {
-      const { start, end } = reader.part('a type', ',');
-      return typeOf(list.slice(start, end));
-    };
-    do parts.push(read(reader, type));
-    while (reader.accept(','));
-    return parts;
+  function typeOf(type: ColumnType): IcebergType {
+    switch (type.kind) {
+      case 'list':
+        return { type: 'list', 'element-id': nextId(), element: typeOf(type.item), 'element-required': false };
+      case 'struct':
+        return {
+          type: 'struct',
+          fields: type.fields.map(({ name, type }) => ({ id: nextId(), name, required: false, type: typeOf(type) })),
+        };
+      case 'map':
+        return {
+          type: 'map',
+          'key-id': nextId(),
+          key: typeOf(type.key),
+          'value-id': nextId(),
+          value: typeOf(type.value),
+          'value-required': false,
+        };
+      case 'decimal':
+        return `decimal(${type.width}, ${type.scale})`;
+      default:
+        return (type.kind === 'scalar' && EQUIVALENTS[type.name]) || refuse(column);
+    }
   }
 
-  function typeOf(text: string): IcebergType {
-    const element = /^(.*)\[\d*\]$/s.exec(text)?.[1];
-    if (element !== undefined) return { type: 'list', 'element-id': nextId(), element: typeOf(element), 'element-required': false };
-    const [, kind, list = ''] = /^(STRUCT|MAP)\((.*)\)$/s.exec(text) ?? [];
-    if (kind === 'STRUCT') {
-      const fields = parseItems(list, (reader, type) => ({ id: nextId(), name: reader.columnName(), required: false, type: type() }));
-      return { type: 'struct', fields };
-    }
-    if (kind === 'MAP') {
-      const [key, value] = parseItems(list, (_, type) => ({ id: nextId(), type: type() }));
-      return { type: 'map', 'key-id': key!.id, key: key!.type, 'value-id': value!.id, value: value!.type, 'value-required': false };
-    }
-    const [, precision, scale] = /^DECIMAL\((\d+),(\d+)\)$/.exec(text) ?? [];
-    return precision === undefined ? (EQUIVALENTS[text] ?? refuse()) : `decimal(${precision}, ${scale})`;
-  }
+  return typeOf(typeInFiles(column));
+}
 
-  return typeOf(whole);
+function refuse(column: Pick<TableColumn, 'name'> & ColumnForm): never {
+  const { name, type } = column;
+  const problem = hasEarlierForm(column)
+    ? ` in the format of version 0.4, which Iceberg can't read. To convert it, run: alter table … alter ${quotedName(name)} type ${type}`
+    : ', which Iceberg lacks: store it as another type';
+  throw new IcebergError('BadRequestException', `the column ${name} has the type ${type}${problem}`);
 }

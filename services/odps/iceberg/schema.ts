@@ -19,7 +19,7 @@ export const schemaOf = (columns: readonly TableColumn[], id: number): Schema =>
   })),
 });
 
-export function fitsIceberg(columns: readonly Pick<TableColumn, 'name' | 'type'>[]): boolean {
+export function fitsIceberg(columns: readonly Pick<TableColumn, 'name' | 'type' | 'isPortable'>[]): boolean {
   try {
     for (const column of columns) columnType({ id: 0, ...column });
     return true;

@@ -1,10 +1,13 @@
+import { leavesOf } from '../../base/column-type.ts';
+import { scalarName } from '../../base/stored-type.ts';
+import { typeInFiles } from '../core/column-form.ts';
 import { NESTED_FIELDS_MAX } from '../core/field-numbers.ts';
 import type { TableHistory } from '../store/read-history.ts';
 import { metadataLocation, tableLocation } from './locations.ts';
 import { fitsIceberg, nameMapping, type Schema, schemaOf } from './schema.ts';
 
 /**
- * Builds Iceberg table metadata (format version 2). Each table version (in `states`) is a snapshot with all its files, and its number is the snapshot
+ * Builds Iceberg table metadata. Each table version (in `states`) is a snapshot with all its files, and its number is the snapshot
  * id. `columns` has each schema that the table has had, valid for the versions below `until`. Snapshots have no parents, because clients could
  * otherwise read incrementally between two, and would miss deleted rows. There is no partition spec: clients prune the same files by their column
  * bounds. Errors: BadRequestException if Iceberg lacks the type of a column.
@@ -20,8 +23,10 @@ export function tableMetadata({ id, version, comment, columns, states }: TableHi
     return schema ? [snapshotOf(id, state, schema)] : [];
   });
   const readable = schemaVersions.flatMap((each) => (each.schema ? each.columns : []));
+  // Only version 3 has nanoseconds, and fewer engines read it. The manifests of version 2 stay valid, as in a table that was upgraded.
+  const hasNanoseconds = readable.some((column) => leavesOf(typeInFiles(column)).some((leaf) => scalarName(leaf) === 'TIMESTAMP_NS'));
   return {
-    'format-version': 2,
+    ...(hasNanoseconds ? { 'format-version': 3, 'next-row-id': 0 } : { 'format-version': 2 }),
     'table-uuid': id,
     location: tableLocation(id),
     'last-sequence-number': version,

@@ -1,12 +1,15 @@
 /** Finds out from their footers whether a task's files already have the final form of a table's files. The commit then only moves them. */
+
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { typeSql } from '../../base/column-type.ts';
 import { PARQUET_MAGIC, quoted, readFooterBytes } from '../../datasets/client.ts';
 import type { TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { isOrdered, nameInFiles, type TableColumn } from '../core/table-columns.ts';
+import { typeInFiles } from '../core/column-form.ts';
+import { findColumn, isOrdered, nameInFiles, type TableColumn } from '../core/table-columns.ts';
 import { columnRange } from '../engine/write-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
 import { sizeOfFiles } from '../tasks/table-work.ts';
@@ -28,7 +31,9 @@ export async function adoptFiles(
   const hasGoodSizes =
     (files.length === 1 || sizeOfFiles(files) >= MEAN_BYTES_MIN * files.length) &&
     files.every(({ size }) => size <= (key ? MERGED_FILE_BYTES_MAX : FILE_BYTES_MAX));
-  const isPlain = layout.columns.every((column) => isOrdered(column.type) && nameInFiles(column) === column.name);
+  const isPlain = layout.columns.every(
+    (column) => isOrdered(column.type) && nameInFiles(column) === column.name && fitsUnchecked(column, rows),
+  );
   if (!hasGoodSizes || !isPlain || partition.length < layout.partitionedBy.length) return undefined;
   const [footer, adopted] = [join(directory, 'footer.parquet'), [] as TableFile[]];
   for (const { path, size } of files) {
@@ -44,6 +49,10 @@ export async function adoptFiles(
   return adopted;
 }
 
+/** Whether the stored type in a footer proves that all values fit the column. A TIMESTAMP may have fractions that a TIMESTAMP_S lacks. */
+const fitsUnchecked = (column: TableColumn, rows: TableRows): boolean =>
+  typeSql(typeInFiles(column)) === column.type || findColumn(rows.columns, column.name)?.type === column.type;
+
 /** Undefined unless the file has exactly these columns, and has counted their nulls. */
 export async function describeFile(
   connection: DuckDBConnection,
@@ -57,7 +66,7 @@ export async function describeFile(
   if (
     !isDeepStrictEqual(
       stored,
-      columns.map(({ id, name, type }) => [id, name, type]),
+      columns.map((column) => [column.id, column.name, typeSql(typeInFiles(column))]),
     )
   )
     return undefined;

@@ -1,10 +1,13 @@
 /** Checks local Parquet files with a job's rows, and rewrites them as files of a table. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { parseType, typeSql } from '../../base/column-type.ts';
 import { DELETED_COLUMN } from '../../base/deletion-vectors.ts';
+import { storedType } from '../../base/stored-type.ts';
 import { quoted, quotedName } from '../../datasets/client.ts';
 import type { TableColumn as RowColumn } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
+import { castToType } from '../core/column-form.ts';
 import { isNullType, partitionColumns, targetColumn } from '../core/load-target.ts';
 import { findColumn, nameInFiles, type TableColumn } from '../core/table-columns.ts';
 import { defaultSql } from '../core/values-query.ts';
@@ -56,12 +59,14 @@ async function checkedQuery(
   const stored = `read_parquet(${listSql(paths)}, hive_partitioning = false)`;
   const described = await connection.runAndReadAll(`select column_name, column_type from (describe from ${stored})`);
   const found = (described.getRows() as [string, string][]).filter(([name]) => name !== DELETED_COLUMN);
-  const rows = found.length < described.currentRowCount ? `(from ${stored} where not ${quotedName(DELETED_COLUMN)})` : stored;
   const given = found.flatMap(([name, type]): AssignedColumn[] => {
     const merged = columns.find((column) => nameInFiles(column).toLowerCase() === name.toLowerCase());
     const to = targetColumn(table, layout, merged ?? { name, type });
-    return isNullType(type) ? [] : [{ name, type, to }];
+    return isNullType(type) ? [] : [{ name, type: merged && isStoredAs(merged.type, type) ? merged.type : type, to }];
   });
+  const restored = given.map(({ name, type }) => `cast(${quotedName(name)} as ${type}) as ${quotedName(name)}`);
+  const isLive = found.length < described.currentRowCount ? `not ${quotedName(DELETED_COLUMN)}` : 'true';
+  const rows = `(select ${restored.join(', ') || 'null'} from ${stored} where ${isLive})`;
   const constants = new Map(partition.map((value, i) => [partitionColumns(layout)[i]!, value]));
   const sourceOf = (column: TableColumn): AssignedColumn | undefined => given.find(({ to }) => to === column);
   // A column that the task has, if only with nulls or in other files, does not get its default.
@@ -81,10 +86,15 @@ async function checkedQuery(
     if (!source && constant === undefined && takesDefault(column)) return defaultSql(column);
     const json = source && constant === undefined && restoredJson(table, findColumn(columns, source.name), column);
     if (json) return json;
-    return `cast(${constant === undefined ? (source ? quotedName(source.name) : 'null') : quoted(constant)} as ${column.type})`;
+    if (source && constant === undefined) return castToType(quotedName(source.name), column.type);
+    return `cast(${constant === undefined ? 'null' : quoted(constant)} as ${column.type})`;
   });
   return `select ${selected.join(', ')} from ${rows}`;
 }
+
+/** The rows are those of a task, or of a SQL table. */
+const isStoredAs = (type: string, inFile: string): boolean =>
+  (['task', 'table'] as const).some((form) => typeSql(storedType(parseType(type), form)) === typeSql(parseType(inFile)));
 
 /** A plain cast would give each of a function's objects the keys of all others. Errors: InvalidSql. */
 function restoredJson(table: string, from: RowColumn | undefined, to: TableColumn): string | undefined {

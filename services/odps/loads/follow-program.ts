@@ -8,6 +8,7 @@
 
 import { replacesAll, type TableDestination, type TableRows } from '../../fuxi/tables-contract.ts';
 import { addColumn } from '../core/alter-columns.ts';
+import { type ColumnForm, isSameForm, withFormOf } from '../core/column-form.ts';
 import { type RowColumn, UNKNOWN_COLUMN } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
 import { findColumn, type TableColumn } from '../core/table-columns.ts';
@@ -30,12 +31,16 @@ export function followsLoad(existing: ExistingLayout, destination: TableDestinat
 }
 
 /** Numbers the `wanted` columns. A changed column gets a new id, because an id has one type in all versions of a table. */
-export function followColumns({ columns, past }: Pick<ExistingLayout, 'columns' | 'past'>, wanted: readonly RowColumn[]): TableColumn[] {
+export function followColumns(
+  { columns, past }: Pick<ExistingLayout, 'columns' | 'past'>,
+  wanted: readonly (RowColumn & ColumnForm)[],
+): TableColumn[] {
   const known = [...past, ...columns];
-  return wanted.map(({ name, type }) => {
+  return wanted.map((column) => {
+    const { name } = column;
     const old = findColumn(columns, name);
-    if (old?.name === name && old.type === type) return old;
-    known.push(...addColumn({ ...(old && { ...old, isRetyped: true }), name, type })([], known));
+    if (old?.name === name && isSameForm(old, column)) return old;
+    known.push(...addColumn(withFormOf({ ...(old && { ...old, isRetyped: true as const }), name }, column))([], known));
     return known.at(-1)!;
   });
 }

@@ -9,7 +9,7 @@ import { columnRanges } from '../core/table-columns.ts';
 import { isEdited, readSchemaTables, stampOf } from '../store/copy-states.ts';
 import { readTables } from '../store/read-tables.ts';
 import type { TableFile } from '../store/stored-table.ts';
-import type { VectorGate } from '../store/table-format.ts';
+import type { FormatGate, VectorGate } from '../store/table-format.ts';
 import { isBaseOf } from './commit-mirror.ts';
 import { type MirrorManifest, manifestPath } from './manifest.ts';
 
@@ -19,7 +19,12 @@ type PendingCopy = MirrorManifest['pending'][number];
 
 const withoutStatistics = (files: readonly TableFile[]): TableFile[] => files.map((file) => ({ ...file, ranges: null }));
 
-export function createMirrors(catalogue: () => Database, pangu: PanguClient, vectors: VectorGate | undefined) {
+export function createMirrors(
+  catalogue: () => Database,
+  pangu: PanguClient,
+  vectors: VectorGate | undefined,
+  portable: FormatGate | undefined,
+) {
   const cached = new GenerationCache<PendingCopy[]>(MANIFESTS_CACHED);
 
   const readWithFiles = (schema: string) =>
@@ -42,7 +47,8 @@ export function createMirrors(catalogue: () => Database, pangu: PanguClient, vec
         return state ? [{ state, isEdited: isEdited(table), stamp: stampOf(table), columns, pastColumns, files: own }] : [];
       });
       const markable = await vectors!.markable(copies.flatMap((copy) => copy.files));
-      return { copies, others: [...tables.keys()].filter((name) => !files.has(name)), mayWriteVectors: Object.keys(markable).length > 0 };
+      const others = [...tables.keys()].filter((name) => !files.has(name));
+      return { copies, others, mayWriteVectors: Object.keys(markable).length > 0, allowsPortable: await portable!.allows() };
     },
 
     async stage(mirror, directory) {
@@ -55,6 +61,7 @@ export function createMirrors(catalogue: () => Database, pangu: PanguClient, vec
         const kept = before.filter(({ path }) => !removed.has(path));
         if (!isBaseOf(change, table) || kept.length + removed.size > before.length || !(await vectors!.admits(change.add)))
           return state.name;
+        if (columns.some(({ isPortable }) => isPortable) && !(await portable!.record())) return state.name;
         manifest.mirror.changes.push({ ...change, add: withStatistics(change, before) });
         manifest.pending.push({
           ...{ id: table?.id ?? '', name: state.name, owner: mirror.owner, version: table?.version ?? 0, changedBy: state.changedBy },

@@ -25,7 +25,7 @@ import { type ColumnContent, type ExistingLayout, isUnfilled, provisionalIds, se
 import { findColumn } from '../core/table-columns.ts';
 import { jobTableName, splitTableName } from '../core/table-name.ts';
 import { checkValues } from '../engine/check-values.ts';
-import { storableColumns } from '../engine/new-columns.ts';
+import { type AllowsPortable, storableColumns } from '../engine/new-columns.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { listSchemas } from '../store/schema-store.ts';
 import { readPrograms } from '../store/table-programs.ts';
@@ -39,6 +39,10 @@ const ZEROS_BYTES_MAX = 64 << 10;
 export interface Workspace {
   connection: DuckDBConnection;
   directory: string;
+}
+
+interface PlanWorkspace extends Workspace {
+  allowsPortable: AllowsPortable;
 }
 
 export type LoadPlan = Pick<
@@ -86,7 +90,7 @@ export async function findLayout(db: Queryable, { table, partition = {} }: Table
 
 /** Checks all that needs no rows. `columns` is empty if they are unknown, and `existing` is absent for a new table. Errors: InvalidSql. */
 async function planLoad(
-  workspace: Workspace,
+  workspace: PlanWorkspace,
   { table: written, partition = {}, key, append, batch, supersedes, clearedAtMs, addsColumns, needsAllColumns }: TableDestination,
   rows: TableRows,
   existing: ExistingLayout | undefined,
@@ -102,7 +106,7 @@ async function planLoad(
   };
   const layoutOf = async (given: readonly TableColumn[]): Promise<TableLayout> => {
     const wanted = newLayout(partition, given);
-    return { ...wanted, columns: await storableColumns(workspace, wanted.columns) };
+    return { ...wanted, columns: await storableColumns(workspace, wanted.columns, workspace.allowsPortable) };
   };
 
   let layout = existing ? { columns: existing.columns, partitionedBy: existing.partitionedBy } : await layoutOf(columns);
@@ -155,7 +159,7 @@ function asFollowing(plan: LoadPlan, existing: ExistingLayout): LoadPlan {
 
 /** Plans a job's loads of one table for a common layout. Those with rows decide it, in their order. Errors: InvalidSql. */
 export async function planLoads(
-  workspace: Workspace,
+  workspace: PlanWorkspace,
   loads: readonly { destination: TableDestination; rows: TableRows }[],
   existing: ExistingLayout | undefined,
 ): Promise<LoadPlan[]> {

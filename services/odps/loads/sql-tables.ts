@@ -26,12 +26,14 @@ import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
 import { batchOfFile } from '../core/batches.ts';
+import { needsPortableForm } from '../core/column-form.ts';
 import { isSameLayout, partitionColumns } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
 import { jobTableName } from '../core/table-name.ts';
 import { writerOfFile } from '../core/writers.ts';
 import { countRows } from '../engine/changes/context.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
+import { earlierTypeNotes } from '../engine/new-columns.ts';
 import type { NameCatalogue } from '../engine/resolve-names.ts';
 import { resolveJobQuery } from '../stages/resolve-job-query.ts';
 import { readCursor } from '../store/cursors.ts';
@@ -41,7 +43,7 @@ import { readTableAt } from '../store/read-table-at.ts';
 import { readDefinition, readTables } from '../store/read-tables.ts';
 import { TABLES_DIRECTORY } from '../store/store-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
-import { createVectorGate } from '../store/table-format.ts';
+import { createPortableGate, createVectorGate } from '../store/table-format.ts';
 import { addProgram } from '../store/table-programs.ts';
 import { planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
@@ -62,11 +64,13 @@ const OLD_MASTER_WAIT_MS = 1_000;
 const CLOCK_SKEW_MS = 60_000;
 const MANIFESTS_AT_ONCE = 8;
 
+type Loads = Parameters<typeof planLoads>[1];
+
 export interface SqlTablesOptions {
   /** Absent if the worker has no database. */
   db: Database | undefined;
   pangu: PanguClient;
-  /** Without it, merges write no deletion vectors. */
+  /** Without it, loads write only the first format of tables. */
   nuwa?: NuwaClient;
   /** A local directory for temporary files. */
   dataDir: string;
@@ -76,6 +80,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
   const { withPlanner, withWriter } = createWorkspaces(dataDir);
 
   const vectors = db && createVectorGate(db, nuwa);
+  const portable = db && createPortableGate(db, nuwa);
 
   function catalogue(): Database {
     if (!db) throw new DatasetError('InvalidJob', 'the worker needs the database for SQL tables; start it with FEITIAN_DATABASE_URL');
@@ -83,7 +88,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
   }
 
   const parser = onDemand(() => openDatabase({ threads: 1, memoryMiB: 64, directories: [], spillDirectory: '' }));
-  const { mirrors, readPending } = createMirrors(catalogue, pangu, vectors);
+  const { mirrors, readPending } = createMirrors(catalogue, pangu, vectors, portable);
 
   async function resolve(request: QueryNames): Promise<ResolvedQuery> {
     const { withoutFiles, mirrors = [], trials = {} } = request;
@@ -110,8 +115,15 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
     return resolved;
   }
 
-  async function plan(loads: Parameters<typeof planLoads>[1], existing: ExistingLayout | undefined): Promise<LoadPlan[]> {
-    return withPlanner((workspace) => planLoads(workspace, loads, existing));
+  async function plan(loads: Loads, existing: ExistingLayout | undefined, allowsPortable = portable!.allows): Promise<LoadPlan[]> {
+    return withPlanner((workspace) => planLoads({ ...workspace, allowsPortable }, loads, existing));
+  }
+
+  /** Like `plan`, but records the format that the plans need. That can't wait for the commit, which any release could make from the staged files. */
+  async function planToStage(loads: Loads, existing: ExistingLayout | undefined): Promise<LoadPlan[]> {
+    const plans = await plan(loads, existing);
+    const isPortable = plans.some(({ layout }) => layout.columns.some((column) => column.isPortable));
+    return !isPortable || (await portable!.record()) ? plans : plan(loads, existing, async () => false);
   }
 
   const columnsAfter: SqlTables['columnsAfter'] = (destination, columns) =>
@@ -194,6 +206,15 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
         return describeColumnChanges(existing.columns, planned!.layout.columns);
       }),
 
+    earlierTypes: (destination, rows) =>
+      withJobErrors(async () => {
+        if (!rows.columns.some(({ type }) => needsPortableForm(type)) || (await portable!.allows())) return [];
+        const existing = await findLayout(catalogue(), destination);
+        const [planned] = await plan([{ destination, rows }], existing);
+        const added = planned!.layout.columns.filter(({ id }) => !existing?.columns.some((column) => column.id === id));
+        return earlierTypeNotes(rows.columns, added);
+      }),
+
     async confirmProgram(destination, { program, isEmpty }, version) {
       if (program && !isEmpty && replacesAll(destination))
         await addProgram(catalogue(), jobTableName(destination.table), version, program.hash);
@@ -201,12 +222,12 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
 
     load: (request, directory, signal) =>
       withJobErrors(async () => {
-        const [planned] = await plan([request], await findLayout(catalogue(), request.destination));
+        const [planned] = await planToStage([request], await findLayout(catalogue(), request.destination));
         return { table: planned!.table, directory, rows: countRows((await stage(request, planned!, directory, signal))!) };
       }),
     beginLoad: (whole, directory, { mayMove, instances, changes: given }, signal) =>
       withJobErrors(async () => {
-        const planned: Parameters<typeof stage>[1] = (await plan([whole], await findLayout(catalogue(), whole.destination)))[0]!;
+        const planned: Parameters<typeof stage>[1] = (await planToStage([whole], await findLayout(catalogue(), whole.destination)))[0]!;
         const changes = planned.replaces ? undefined : given;
         if (changes) planned.changes = { pathsHash: pathsHashOf(changes.paths), stale: changes.stale };
         const rows = { ...whole.rows, files: changes?.added ?? whole.rows.files };
@@ -298,7 +319,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
           const own = loads.filter((load) => load.table === table);
           const manifests = (await Promise.all(own.map((load) => readManifest(load)))).filter((manifest) => manifest !== undefined);
           if (manifests.length < own.length || manifests.some(({ staged }) => staged.key || staged.changes)) continue;
-          const plans = await plan(
+          const plans = await planToStage(
             manifests.map(({ request }) => request),
             await findLayout(catalogue(), { table }),
           );

@@ -27,6 +27,8 @@ function scalarSql(value: Scalar, { id, type_info: info }: Constant['type'], typ
       return typeName === 'VARCHAR' ? quoted(String(value)) : `${quoted(String(value))}::${typeName}`;
     case 'DECIMAL':
       return `'${decimalText(BigInt(value), info!.scale!)}'::${typeName}`;
+    case 'ENUM':
+      return `${quoted(info!.values![Number(value)]!)}::${typeName}`;
     case 'DATE':
       return dateSql(Number(value));
     case 'TIME':
@@ -47,7 +49,7 @@ function scalarSql(value: Scalar, { id, type_info: info }: Constant['type'], typ
 }
 
 function listSql(items: string[], { type }: Constant, typeName: string): string {
-  if (type.id === 'LIST') return `[${items.join(', ')}]::${typeName}`;
+  if (type.id === 'LIST' || type.id === 'ARRAY') return `[${items.join(', ')}]::${typeName}`;
   if (type.id === 'MAP') return `map_from_entries([${items.join(', ')}])::${typeName}`;
   const fields = fieldsOf(type).map(({ first }, i) => `${quotedName(first)} := ${items[i]}`);
   return `struct_pack(${fields.join(', ')})::${typeName}`;

@@ -6,6 +6,8 @@ export interface SqlType {
     collation?: string;
     width?: number;
     scale?: number;
+    size?: number;
+    values?: string[];
     child_type?: SqlType;
     child_types?: { first: string; second: SqlType }[];
   } | null;

@@ -8,7 +8,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
-import { type Planner, quoted, quotedName } from '../../datasets/client.ts';
+import { type Planner, quoted, quotedName, storedNullSql } from '../../datasets/client.ts';
 import type { TableColumn } from '../../datasets/contract.ts';
 import type { StageRead } from '../../fuxi/query-contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
@@ -77,7 +77,7 @@ interface Stub extends Omit<TableToPlan, 'columns'> {
 }
 
 async function createStub(connection: DuckDBConnection, { name, columns, rows, isSmall }: TableToPlan, path: string): Promise<Stub> {
-  const empty = columns.map((column) => `null::${column.type} as ${quotedName(column.name)}`);
+  const empty = columns.map((column) => `${storedNullSql(column.type)} as ${quotedName(column.name)}`);
   await connection.run(`copy (select ${empty.join(', ')} where false) to ${quoted(path)} (format parquet)`);
   // Parquet lacks some of DuckDB's types, so cast.
   const typed = columns.map((column) => `cast(${quotedName(column.name)} as ${column.type}) as ${quotedName(column.name)}`);

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { canDecidePartition, castTo, exchangedType } from './exchanged-types.ts';
+import { asExchanged, canDecidePartition, castTo, exchangedType } from './exchanged-types.ts';
 import type { Fragment, Spread, StageDraft } from './fragment.ts';
 import { column, type SelectItem, selectFrom, selectRows } from './rows.ts';
 import { FEW_ROWS } from './sizes.ts';
@@ -68,10 +68,7 @@ export class Stages {
   }
 
   #addStage({ sql, types, reads, ctes, spread, size, divisible, unaggregated }: Fragment): StageDraft {
-    const columns = [...types].map(([index, type]): [number, SelectItem] => [
-      index,
-      castTo({ sql: column(index), type }, exchangedType(type)),
-    ]);
+    const columns = [...types].map(([index, type]): [number, SelectItem] => [index, asExchanged({ sql: column(index), type })]);
     const selectOf = (rows: string): string => selectRows(new Map(columns), `from ${rows} r`).sql.slice(1, -1);
     const stage: StageDraft = { name: this.newStageName(), select: selectOf(sql), types, reads, ctes, spread, size, divisible };
     if (unaggregated) stage.unaggregated = { ...unaggregated, sql: selectOf(unaggregated.sql) };

@@ -1,4 +1,4 @@
-import { quotedName } from '../../datasets/client.ts';
+import { quoted, quotedName } from '../../datasets/client.ts';
 import { CannotSplit } from './cannot-split.ts';
 import type { SqlType } from './plan-format.ts';
 
@@ -37,6 +37,8 @@ export function typeSql({ id, type_info: info }: SqlType): string {
   if (id === 'NULL') return '"NULL"';
   if (id === 'DECIMAL' && info) return `DECIMAL(${info.width},${info.scale})`;
   if (id === 'LIST' && info?.child_type) return `${typeSql(info.child_type)}[]`;
+  if (id === 'ARRAY' && info?.child_type) return `${typeSql(info.child_type)}[${info.size}]`;
+  if (id === 'ENUM' && info?.values) return `ENUM(${info.values.map(quoted).join(', ')})`;
   if (id === 'MAP' && info?.child_type)
     return `MAP(${fieldsOf(info.child_type)
       .map(({ second }) => typeSql(second))

@@ -22,7 +22,7 @@ import { type RowCount, readRowCounts } from './row-counts.ts';
 import { createSchemaStore, type SchemaStore } from './schema-store.ts';
 import { storeFiles } from './store-files.ts';
 import type { StoredTable, TableFile, VersionChoice } from './stored-table.ts';
-import { createVectorGate, type VectorGate } from './table-format.ts';
+import { createPortableGate, createVectorGate, type FormatGate, type VectorGate } from './table-format.ts';
 import { Transaction } from './transaction.ts';
 
 /** Table definitions and file lists. Each transaction sees its own version of the catalogue. */
@@ -67,6 +67,7 @@ export interface TableStore extends Catalogue {
   isHeld(id: string): Promise<boolean>;
   filesOfTrials(name: string): Promise<string[]>;
   vectors: VectorGate;
+  portableColumns: FormatGate;
   /** Deletes stored files that will never be published. */
   discard(paths: readonly string[]): Promise<void>;
   /** Renews this process's leases on unpublished files, and deletes the files of dead processes. */
@@ -90,6 +91,7 @@ export function createTableStore(db: Database, pangu: PanguClient, nuwa?: NuwaCl
     hold: (names) => pending.hold(names),
     filesOfTrials: (name) => filesOfTrials(db, name),
     vectors: createVectorGate(db, nuwa),
+    portableColumns: createPortableGate(db, nuwa),
     isHeld: (id) => isHeld(db, id),
     discard: (paths) => pending.discard(paths),
     sweep: () => pending.sweep(),

@@ -24,6 +24,7 @@ export interface CopyWorkspace extends FileWorkspace {
   /** The attempt's own directory in Pangu. */
   to: string;
   mayWriteVectors: boolean;
+  allowsPortable: boolean;
 }
 
 /** Gives `use` a query that it must run exactly once. */
@@ -39,11 +40,19 @@ export async function copyColumns(
   copy: Copy | undefined,
   source: readonly Omit<TableColumn, 'id'>[],
 ): Promise<TableColumn[]> {
-  const wanted = await storableColumns(workspace, source);
+  const wanted = await storableColumns(workspace, source, async () => workspace.allowsPortable);
   const numbered = copy
     ? followColumns({ columns: copy.columns, past: copy.pastColumns }, wanted)
     : wanted.map((column, i): TableColumn => ({ ...column, id: i + 1 }));
-  return numbered.map(({ id, name, type, key, isRetyped }, i) => ({ id, name, type, key, isRetyped, comment: source[i]!.comment }));
+  return numbered.map(({ id, name, type, isPortable, key, isRetyped }, i) => ({
+    id,
+    name,
+    type,
+    isPortable,
+    key,
+    isRetyped,
+    comment: source[i]!.comment,
+  }));
 }
 
 /** @returns local files */

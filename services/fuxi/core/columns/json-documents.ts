@@ -2,8 +2,9 @@
  * A function's objects are stored as structs, which all have the same keys and types of numbers. Where they become JSON, in a published file or a
  * column of a SQL table, this undoes what the other rows have added: `{"size": 4}` must not become `{"size": 4.0, "email": null}`.
  */
+
+import { type ColumnType, type TypedColumn, typeSql } from '../../../base/column-type.ts';
 import { quoted, quotedName } from '../../../base/sql-quote.ts';
-import { type ColumnType, type TypedColumn, typeSql } from './column-type.ts';
 
 /** SQL for the column's values as JSON, or why they can't be restored. */
 export type JsonForm = { sql: string } | { problem: string };

@@ -2,8 +2,9 @@
  * The SQL that converts rows to and from the JSON lines of a TypeScript function. Every value is text, so that no number is rounded. A row or struct
  * has the keys `f0`, `f1` and so on, and a map is a list of such pairs, so that no name or key needs escaping and their order is kept.
  */
+
+import { type ColumnType, type TypedColumn, typeSql } from '../../../base/column-type.ts';
 import { quoted, quotedName } from '../../../base/sql-quote.ts';
-import { type ColumnType, type TypedColumn, typeSql } from './column-type.ts';
 
 /** @param rows a table expression */
 export const encodedRowsSql = (rows: string, columns: readonly TypedColumn[]): string =>

@@ -2,19 +2,20 @@
  * Merges the columns of the parts of one table. A function's instances and batches each infer their own types, so one part may have integers where
  * another has fractions, nulls or no such column. A type is widened only if every value survives the cast.
  */
-import { quotedName } from '../../../base/sql-quote.ts';
-import { FuxiError } from '../../contract.ts';
+
 import {
   type ColumnType,
   DECIMAL_WIDTH_MAX,
   leavesOf,
   type StructField,
   scalar,
-  storedType,
   TEXT,
   type TypedColumn,
   typeSql,
-} from './column-type.ts';
+} from '../../../base/column-type.ts';
+import { quotedName } from '../../../base/sql-quote.ts';
+import { storedType } from '../../../base/stored-type.ts';
+import { FuxiError } from '../../contract.ts';
 
 /**
  * A column as one file of a task's table declares it. `also` is its alternative type: the number or date type that its values have when parsed. It
@@ -130,7 +131,7 @@ function widen(a: ColumnType, b: ColumnType, magnitude: number): ColumnType | un
   if (a.kind === 'struct' && b.kind === 'struct') return widenStruct(a.fields, b.fields, magnitude);
   if (typeSql(a) === typeSql(b) || standsFor(a, b)) return a;
   if (standsFor(b, a)) return b;
-  const names = [a, b].map((type) => typeSql(storedType(type))).sort();
+  const names = [a, b].map((type) => typeSql(storedAsNumber(type))).sort();
   if (names.every((name) => ['VARCHAR', 'JSON', 'UUID'].includes(name))) return TEXT;
   if (names.every((name) => name === 'TIMESTAMP')) return scalar('TIMESTAMP');
   // Nanoseconds reach 292 years from 1970, and safe integers of microseconds 285.
@@ -138,6 +139,9 @@ function widen(a: ColumnType, b: ColumnType, magnitude: number): ColumnType | un
   if (names.join() === 'TIME,TIME_NS') return scalar('TIME_NS');
   return widenNumber(a, b, magnitude);
 }
+
+/** A UHUGEINT is stored as text, but is no text to merge with. */
+const storedAsNumber = (type: ColumnType): ColumnType => (typeSql(type) === 'UHUGEINT' ? type : storedType(type, 'task'));
 
 const standsFor = (text: ColumnType, type: ColumnType): boolean => text.kind === 'scalar' && text.standsFor === typeSql(type);
 

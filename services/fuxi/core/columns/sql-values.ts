@@ -1,8 +1,9 @@
 /** Substitutes an instance's values of `forEach` for the `$name` parameters of its query. */
+
+import { type ColumnType, parseType, typeSql } from '../../../base/column-type.ts';
 import { isLiteral, jsonNumber } from '../../../base/number-literals.ts';
 import { quoted } from '../../../base/sql-quote.ts';
 import { FuxiError, type InstanceValues, type JsonValue } from '../../contract.ts';
-import { type ColumnType, parseType, typeSql } from './column-type.ts';
 import type { ValueTypes } from './value-types.ts';
 
 /** Matches the tokens in which `$` has no meaning, the start of a block comment, or a parameter with its `name`. */

@@ -2,8 +2,9 @@
  * The rows of an earlier task reach `forEach` as JSON (read-values.ts), where dates and large numbers are text. The types of their columns travel
  * beside them, so that programs get the values that the table had.
  */
+
+import { type ColumnType, parseType, typeSql } from '../../../base/column-type.ts';
 import type { InstanceValues, JsonValue } from '../../contract.ts';
-import { type ColumnType, parseType, typeSql } from './column-type.ts';
 
 /** The SQL types of the values of `forEach`, by name. */
 export type ValueTypes = Record<string, string>;

@@ -1,4 +1,4 @@
-"""Column types, as the trees of core/columns/column-type.ts, and the Arrow types in which a task's table stores them."""
+"""Column types, as the trees of services/base/column-type.ts, and the Arrow types in which a task's table stores them."""
 import itertools
 
 import pyarrow as pa

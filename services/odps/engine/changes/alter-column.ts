@@ -1,17 +1,28 @@
 /** The forms of `alter table` that need DuckDB, to parse a type, check a default or compute new values. */
+
 import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import { type Alteration, addColumn, changeColumn, knownColumn, retypeColumn } from '../../core/alter-columns.ts';
 import type { ChangeOf, SqlSpan } from '../../core/change.ts';
+import { type ColumnForm, isSameForm, withFormOf } from '../../core/column-form.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
 import { NOT_NULL_VIOLATION } from '../../core/sql-states.ts';
 import { findColumn, type TableColumn } from '../../core/table-columns.ts';
 import { splitTableName } from '../../core/table-name.ts';
 import { defaultSql } from '../../core/values-query.ts';
-import { storableColumns } from '../new-columns.ts';
+import { earlierTypeNotes, storableColumns } from '../new-columns.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
 import { checkedDefault } from './column-default.ts';
-import { ALTERED, type ChangeAnswer, type ChangeContext, countRows, findWritableTable, KEYS_NOTE, withResult } from './context.ts';
+import {
+  ALTERED,
+  allowsPortableIn,
+  type ChangeAnswer,
+  type ChangeContext,
+  countRows,
+  findWritableTable,
+  KEYS_NOTE,
+  withResult,
+} from './context.ts';
 
 /** Existing rows get the default, or null. */
 export async function addTableColumn(context: ChangeContext, change: ChangeOf<'add column'>, signal: AbortSignal): Promise<ChangeAnswer> {
@@ -22,24 +33,25 @@ export async function addTableColumn(context: ChangeContext, change: ChangeOf<'a
     throw new SqlError('InvalidSql', `${name} can't be not null, because the rows of the table have no value for it`, {
       details: { sqlState: NOT_NULL_VIOLATION },
     });
-  const column: TableColumn = { id: 0, name, type: await storableType(context, name, type, signal), ...(isRequired && { isRequired }) };
+  const { form, notes } = await storableForm(context, change.table, name, type, signal);
+  const column: TableColumn = { id: 0, name, ...form, ...(isRequired && { isRequired }) };
   if (value) column.default = await checkedDefault(context, value, column, signal);
   if (value || isRequired) await rewriteTable(context, change.table, addColumn(column), [`*, ${defaultSql(column)}`], signal);
   else await context.services.store.alter(id, addColumn(column));
-  return { ...ALTERED, notes: isKey ? [KEYS_NOTE] : [] };
+  return { ...ALTERED, notes: isKey ? [KEYS_NOTE, ...notes] : notes };
 }
 
 export async function alterType(context: ChangeContext, change: ChangeOf<'alter type'>, signal: AbortSignal): Promise<ChangeAnswer> {
   const { table, using } = change;
   const { columns, partitionedBy } = await findWritableTable(context, table);
   const old = knownColumn(columns, change.column);
-  const type = await storableType(context, old.name, change.type, signal);
-  if (type === old.type && !using) return ALTERED;
+  const { form, notes } = await storableForm(context, table, old.name, change.type, signal);
+  if (isSameForm(form, old) && !using) return { ...ALTERED, notes };
   if (partitionedBy.includes(old.id)) throw new SqlError('InvalidSql', `the table ${table} is partitioned by ${old.name}`);
-  if (old.default) await checkedDefault(context, old.default, { ...old, type }, signal);
+  if (old.default) await checkedDefault(context, old.default, withFormOf(old, form), signal);
   const selected = using ? ['* replace ((', using, `\n) as ${quotedName(old.name)})`] : ['*'];
-  await rewriteTable(context, table, retypeColumn(old.name, type), selected, signal);
-  return ALTERED;
+  await rewriteTable(context, table, retypeColumn(old.name, form), selected, signal);
+  return { ...ALTERED, notes };
 }
 
 export async function setDefault(
@@ -56,13 +68,20 @@ export async function setDefault(
   return ALTERED;
 }
 
-const storableType = (context: ChangeContext, name: string, type: SqlSpan, signal: AbortSignal): Promise<string> =>
-  withResult(
-    context,
-    new ComposedSql(context.sql).add('select cast(null as ', type, `) as ${quotedName(name)} where false`),
-    signal,
-    async (query) => (await storableColumns(query, await resultColumns(query)))[0]!.type,
-  );
+function storableForm(
+  context: ChangeContext,
+  table: string,
+  name: string,
+  type: SqlSpan,
+  signal: AbortSignal,
+): Promise<{ form: ColumnForm; notes: string[] }> {
+  const sql = new ComposedSql(context.sql).add('select cast(null as ', type, `) as ${quotedName(name)} where false`);
+  return withResult(context, sql, signal, async (query) => {
+    const given = await resultColumns(query);
+    const stored = await storableColumns(query, given, allowsPortableIn(context, table));
+    return { form: withFormOf({}, stored[0]!), notes: earlierTypeNotes(given, stored) };
+  });
+}
 
 /** Changes the columns and rewrites all rows, as one version. @param selected computes the new columns from the old ones */
 function rewriteTable(

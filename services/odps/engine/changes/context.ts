@@ -2,10 +2,12 @@ import type { DuckDBType, DuckDBValue } from '@duckdb/node-api';
 import { SqlError } from '../../contract.ts';
 import type { ComposedSql } from '../../core/composed-sql.ts';
 import { WRONG_OBJECT_TYPE } from '../../core/sql-states.ts';
+import { isTemporary } from '../../core/table-name.ts';
 import type { CopyInput, ResultColumn, SqlUser } from '../../session-contract.ts';
 import type { StoredTable } from '../../store/stored-table.ts';
 import { checkTableRight } from '../check-rights.ts';
 import type { InsertBuffer } from '../insert-buffer.ts';
+import type { AllowsPortable } from '../new-columns.ts';
 import type { OpenQuery, QueryOptions, QueryServices } from '../open-query.ts';
 import type { PreparedQuery } from '../session.ts';
 
@@ -76,3 +78,7 @@ export async function findWritableTable(
 }
 
 export const countRows = (files: readonly { rows: number }[]): number => files.reduce((sum, { rows }) => sum + rows, 0);
+
+/** A temporary table closes no way back, because no other process writes to it. */
+export const allowsPortableIn = ({ services }: Pick<ChangeContext, 'services'>, table: string): AllowsPortable =>
+  isTemporary(table) ? async () => true : services.store.portableColumns.record;

@@ -8,10 +8,8 @@ import { ComposedSql } from '../../core/composed-sql.ts';
 import type { FileOptions } from '../../core/read-file-options.ts';
 import { findColumn } from '../../core/table-columns.ts';
 import { targetColumns } from '../../core/target-columns.ts';
-import { checkIntervals } from '../check-values.ts';
 import type { OpenQuery } from '../open-query.ts';
 import { notesOf, RESULT_TABLE } from '../run-query.ts';
-import { resultColumns } from '../save-result.ts';
 import { type ChangeContext, findWritableTable, type PreparedChange } from './context.ts';
 import { openCopyTarget } from './copy-target.ts';
 import { insertRows } from './insert.ts';
@@ -54,7 +52,6 @@ async function writeLocal(
   const compressed =
     extension && format !== 'parquet' ? { compression: COMPRESSIONS[extension.toLowerCase() as keyof typeof COMPRESSIONS] } : {};
   const all = Object.entries({ ...compressed, ...Object.fromEntries(options) }).map(([name, value]) => `, ${name} ${quoted(value)}`);
-  if (format === 'parquet') await checkIntervals(connection, RESULT_TABLE, await resultColumns({ connection }));
   const rows = await writableRows(connection, RESULT_TABLE, format);
   const copied = await connection.runAndReadAll(`copy (from ${rows}) to ${quoted(local)} (format ${format}${all.join('')})`);
   return { local, rows: Number(copied.getRows()[0]![0]) };

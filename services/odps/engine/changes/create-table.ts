@@ -3,16 +3,16 @@ import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
-import { findColumn, isOrdered, type TableColumn } from '../../core/table-columns.ts';
+import { canPartition, findColumn, type TableColumn } from '../../core/table-columns.ts';
 import { splitTableName } from '../../core/table-name.ts';
 import { tableExists } from '../../store/create-table.ts';
 import { checkTableRight } from '../check-rights.ts';
-import { storableColumns } from '../new-columns.ts';
+import { earlierTypeNotes, storableColumns } from '../new-columns.ts';
 import type { OpenQuery } from '../open-query.ts';
 import { notesOf } from '../run-query.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
 import { checkedDefault } from './column-default.ts';
-import { type ChangeAnswer, type ChangeContext, countRows, KEYS_NOTE, type PreparedChange } from './context.ts';
+import { allowsPortableIn, type ChangeAnswer, type ChangeContext, countRows, KEYS_NOTE, type PreparedChange } from './context.ts';
 
 type Create = ChangeOf<'create table' | 'create table as'>;
 
@@ -46,7 +46,7 @@ async function createFromResult(context: ChangeContext, change: Create, query: O
   const { store } = context.services;
   const { table: name, spelling = null } = change;
   const found = (await resultColumns(query)).map((column, i): TableColumn => ({ id: i + 1, ...column }));
-  const columns = await storableColumns(query, withConstraints(found, change, query));
+  const columns = await storableColumns(query, withConstraints(found, change, query), allowsPortableIn(context, name));
   const defined = change.kind === 'create table' ? change.columns : [];
   for (const [i, { default: value }] of defined.entries())
     if (value) columns[i]!.default = await checkedDefault(context, value, columns[i]!, signal);
@@ -54,7 +54,8 @@ async function createFromResult(context: ChangeContext, change: Create, query: O
   const files = await store.store(table.id, await saveResult(query, table), signal);
   if (change.replaces) await store.drop(name);
   await store.create({ ...table, files });
-  return { command: 'CREATE TABLE', changed: countRows(files), notes: defined.some(({ isKey }) => isKey) ? [KEYS_NOTE] : notesOf(query) };
+  const notes = defined.some(({ isKey }) => isKey) ? [KEYS_NOTE] : notesOf(query);
+  return { command: 'CREATE TABLE', changed: countRows(files), notes: [...notes, ...earlierTypeNotes(found, columns)] };
 }
 
 /** The query that gives the table's columns and rows. For a column list, it is a query without rows, which makes DuckDB parse the types. */
@@ -93,6 +94,6 @@ const partitionIds = (columns: readonly TableColumn[], { partitionedBy }: Create
   partitionedBy.map((name) => {
     const column = findColumn(columns, name);
     if (!column) throw new SqlError('InvalidSql', `the table has no column ${name} by which it could be partitioned`);
-    if (!isOrdered(column.type)) throw new SqlError('InvalidSql', `a table can't be partitioned by ${name}, which is ${column.type}`);
+    if (!canPartition(column.type)) throw new SqlError('InvalidSql', `a table can't be partitioned by ${name}, which is ${column.type}`);
     return column.id;
   });

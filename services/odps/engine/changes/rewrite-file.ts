@@ -2,6 +2,7 @@
 
 import { quotedName } from '../../../datasets/client.ts';
 import { inBatch } from '../../core/batches.ts';
+import { castToType } from '../../core/column-form.ts';
 import type { TableLayout } from '../../core/load-target.ts';
 import type { TableColumn } from '../../core/table-columns.ts';
 import type { TableFile } from '../../store/stored-table.ts';
@@ -104,7 +105,12 @@ function newValue(column: TableColumn, rewrites: readonly Rewrite[]): string {
   const cases = rewrites.flatMap(({ index, assigned }) =>
     assigned
       .filter(({ to }) => to.id === column.id)
-      .map(({ name }) => `when ${index} then cast(chosen.${quotedName(name)} as ${column.type})`),
+      .map(({ name }) => ({ index, value: castToType(`chosen.${quotedName(name)}`, column.type) })),
   );
-  return cases.length === 0 ? old : `case ${ACTION} ${cases.join(' ')} else ${old} end`;
+  if (cases.length === 0) return old;
+  const choose = (values: readonly (string | number)[]): string =>
+    `case ${ACTION} ${cases.map(({ index }, i) => `when ${index} then ${values[i]}`).join(' ')} else ${values.at(-1)} end`;
+  const values = [...cases.map(({ value }) => value), old];
+  // DuckDB has no `case` for arrays, so it only chooses their position in a list.
+  return /\[\d+\]/.test(column.type) ? `[${values.join(', ')}][${choose(values.map((_, i) => i + 1))}]` : choose(values);
 }

@@ -32,19 +32,22 @@ async function expectUnchanged(sql: string, ...programs: Pick<TaskSpec, 'program
 
 describe.skipIf(lacksPythonTables())('column types', () => {
   test('every type of DuckDB goes from SQL through Python and TypeScript to SQL unchanged, or is refused by name', async () => {
-    const refused = { union: 'UNION', geometry: 'GEOMETRY', hugeint: 'HUGEINT', uhugeint: 'UHUGEINT' };
+    const refused = { union: 'UNION', geometry: 'GEOMETRY', uhugeint: 'UHUGEINT' };
     const more = `'{"a":  1.10}'::${JSON_TYPE} as js, [js, null] as jsons, {u: uuid::${UUID_TYPE}, e: small_enum, b: [blob], i: interval} as mixed,
       ${'9'.repeat(38)}::hugeint * sign(tinyint) as huge, abs(huge)::uhugeint as unsigned, [huge] as huges, tinyint::hugeint as total`;
     await expectUnchanged(
-      `select * exclude ("${Object.keys(refused).join('", "')}") replace (uuid::${UUID_TYPE} as uuid), ${more} from test_all_types()`,
+      `select * exclude (hugeint, "${Object.keys(refused).join('", "')}") replace (uuid::${UUID_TYPE} as uuid), ${more} from test_all_types()`,
       SAME_TABLE,
       SAME_ROWS,
     );
     for (const [name, type] of Object.entries(refused)) {
-      const { code, message } = await tasks.failure({ program: { sql: `select 1::hugeint as small, "${name}" from test_all_types()` } });
+      const input = await tasks.tableOf({ program: { sql: `select 1::hugeint as small, "${name}" from test_all_types()` } });
+      const { code, message } = await tasks.failure({ ...SAME_TABLE, input });
       expect(code).toBe('InvalidJob');
       expect(message).toMatch(new RegExp(`^the column "${name}" .*${type}.*cast it in SQL, as in "${name}"::`));
     }
+    const { message } = await tasks.failure({ program: { sql: 'select 1::hugeint as small, hugeint from test_all_types()' } });
+    expect(message).toMatch(/^the column "hugeint" of type HUGEINT .* use the type BIGNUM$/);
   });
 
   test('generated nested values stay unchanged, also as dictionaries', async () => {

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DuckDBInstance } from '@duckdb/node-api';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { askIn, type EngineUnderTest, ROOT, startEngine } from './engine-under-test.ts';
 
 let odps: EngineUnderTest;
@@ -133,16 +133,18 @@ test('a file without its cluster is an unknown table', async () => {
 });
 
 test.each(['1.000001 second', '-1 day', '-5 minutes', '2000 hours'])(
-  'the interval %s, which Parquet would change, is refused',
+  "the interval %s is stored in a table, but refused for a file with Parquet's own type",
   async (text) => {
-    await expect(odps.ask(`create table spans as select interval '${text}' as span`)).rejects.toThrow("can't be stored in Parquet");
+    await odps.ask(`create or replace table spans as select interval '${text}' as span`);
+    expect(await textsOf(`select (span = interval '${text}')::text from spans`)).toEqual(['true']);
+    const session = await odps.engine.open({ ...ROOT, may: () => true });
+    onTestFinished(() => session.close());
+    for (const value of ['span', '{gaps: [span]}'])
+      await expect(askIn(session, `copy (select ${value} from spans) to 'pangu://test/spans.parquet'`)).rejects.toThrow(
+        "can't be stored in Parquet",
+      );
   },
 );
-
-test('other intervals are stored', async () => {
-  await odps.ask("create table spans as select interval '14 months 400 days 1000 hours 1.5 seconds' as span");
-  expect(await textsOf('select span::text from spans')).toEqual(['1 year 2 months 400 days 1000:00:01.5']);
-});
 
 test.each([
   ['double', "'nan'", "'infinity'"],

@@ -17,10 +17,10 @@ test('a table keeps what a query gave, and gets more rows', async () => {
   await odps.ask("create table Sales as select 1 as id, '1.10' as version, sum(range) as total from range(10)");
   await odps.ask("insert into sales values (2, '1.9', 7)");
   expect(await odps.ask('select * from sales order by id')).toEqual({
-    columns: ['id INTEGER', 'version VARCHAR', 'total DECIMAL(38,0)'],
+    columns: ['id INTEGER', 'version VARCHAR', 'total HUGEINT'],
     rows: [
-      [1, '1.10', expect.objectContaining({ value: 45n })],
-      [2, '1.9', expect.objectContaining({ value: 7n })],
+      [1, '1.10', 45n],
+      [2, '1.9', 7n],
     ],
   });
   expect((await odps.ask('show tables')).rows).toEqual([['sales', 2n, expect.any(BigInt), 'user/root', 'table', null]]);

@@ -6,12 +6,16 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { sql } from 'drizzle-orm';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { parseType, typeSql } from '../../../../services/base/column-type.ts';
 import { messageOf } from '../../../../services/base/errors.ts';
 import { newId } from '../../../../services/base/ids.ts';
+import { storedType } from '../../../../services/base/stored-type.ts';
 import type { TableRows } from '../../../../services/fuxi/tables-contract.ts';
 import { createSqlTables } from '../../../../services/odps/client.ts';
 import { lacks } from '../../../helpers/requirements.ts';
+import { RUN_SEED } from '../../../helpers/seeds.ts';
+import { castFile, cellsQuery, columnsWithout, openPeer, selectionOf, typedTable } from '../../../helpers/typed-tables.ts';
 import { pythonPackages } from '../postgres/python-packages.ts';
 import { type CatalogueUnderTest, openCatalogue } from './open-catalogue.ts';
 
@@ -32,6 +36,12 @@ const TYPES = {
   counts: ["map {'a': {'b': 1}}", "[('a', {'b': 1})]"],
 } as const;
 
+const generated = typedTable(RUN_SEED);
+// pyiceberg shows a null list of structs as an empty one.
+const GENERATED_COLUMNS = columnsWithout(generated.columns, /VARIANT|(STRUCT|UNION).*\)\[/);
+const GENERATED_ROWS = selectionOf(`(${generated.rows(1, 2, 3, 4, 5, 6)})`, GENERATED_COLUMNS);
+
+let scratch: string;
 let odps: CatalogueUnderTest;
 let found: Record<string, unknown>;
 let missing: string | undefined;
@@ -41,6 +51,7 @@ beforeAll(async () => {
   });
   if (!packages) return;
   odps = await openCatalogue();
+  scratch = await mkdtemp(join(tmpdir(), 'feitian-test-iceberg-'));
   for (const statement of [
     "create table sales as select i::integer as id, 'city ' || i as city, i / 2 as price from range(1, 5) t(i)",
     "update sales set city = 'Oslo' where id = 2",
@@ -56,6 +67,11 @@ beforeAll(async () => {
     'delete from marked where id % 100 = 0',
     'update marked set id = -id where id in (1, 129999)',
     'create table old (id integer)',
+    `create table generated as ${GENERATED_ROWS}`,
+    "create table ids as select 18446744073709551615::ubigint as id, 4294967295::uinteger as small, interval '-1 microsecond' as gap",
+    "insert into ids values (7, 7, '1 day')",
+    'create table nanos as select range::int as id, md5(range::text) as text, make_timestamp_ns(range) as at from range(130000)',
+    'delete from nanos where id = 1',
   ])
     await odps.ask(statement);
   await publishWithoutIds();
@@ -66,11 +82,15 @@ beforeAll(async () => {
     PYTHONPATH: packages,
     CATALOGUE: odps.uri,
     CREDENTIAL: `ann:${odps.secretOf('ann')}`,
+    GENERATED: join(scratch, 'generated.parquet'),
     AWS_EC2_METADATA_DISABLED: 'true',
   };
   found = JSON.parse((await run('python3', [script], { env })).stdout);
 }, 180_000);
-afterAll(() => odps?.stop());
+afterAll(async () => {
+  await odps?.stop();
+  if (scratch) await rm(scratch, { recursive: true });
+});
 
 /** Replaces the table `loaded`, which follows the query's columns. */
 async function loadAsJob(query: string): Promise<void> {
@@ -97,7 +117,7 @@ async function publishWithoutIds(): Promise<void> {
 }
 
 test.for<[string, unknown]>([
-  ['tables', ['default.days', 'default.empty', 'default.loaded', 'default.marked', 'default.old', 'default.sales', 'default.types']],
+  ['tables', 'days empty generated ids loaded marked nanos old sales types'.split(' ').map((name) => `default.${name}`)],
   ['columns', ['id int', 'town string', 'price string']],
   [
     'sales',
@@ -122,8 +142,24 @@ test.for<[string, unknown]>([
     ],
   ],
   ['empty', []],
+  ['unsigned', [['18446744073709551615', '4294967295', '-00:00:00.000001']]],
+  ['nanoseconds', [0, 2]],
   ['marked', { deleteFiles: 1, sums: [8_449_935_000, 8_365_500_000, 8_365_240_000], count: 128_700 }],
 ])('pyiceberg reads: %s', ([name, expected], { skip }) => {
   skip(lacks('pyiceberg', missing === undefined), missing);
   expect(found[name]).toEqual(expected);
+});
+
+test('pyiceberg gets each value of a generated table exactly', async ({ skip }) => {
+  skip(lacks('pyiceberg', missing === undefined), missing);
+  const peer = await openPeer();
+  onTestFinished(() => peer.close());
+  // The tag of a union comes back as an `int`, from which DuckDB casts no union.
+  const asStored = GENERATED_COLUMNS.map(
+    ({ name, shape }) => `cast(${name} as ${typeSql(storedType(parseType(shape.sql), 'table'))}) as ${name}`,
+  );
+  const path = join(scratch, 'stored.parquet');
+  await peer.connection.run(`copy (select id, ${asStored} from '${join(scratch, 'generated.parquet')}') to '${path}'`);
+  const read = await peer.cells(cellsQuery(castFile(path, GENERATED_COLUMNS), GENERATED_COLUMNS));
+  expect(read).toEqual(await peer.cells(cellsQuery(`(${GENERATED_ROWS})`, GENERATED_COLUMNS)));
 });

@@ -11,17 +11,28 @@ test.each([
   ['TIMESTAMP', 'timestamp'],
   ['TIMESTAMP WITH TIME ZONE', 'timestamptz'],
   ['JSON', 'string'],
+  ['USMALLINT', 'int'],
+  ['TIMESTAMP_NS', 'timestamp_ns'],
+  ["ENUM('a')", 'string'],
   ['INTEGER[]', { type: 'list', 'element-id': 16385, element: 'int', 'element-required': false }],
 ])('%s is %j', (type, expected) => {
   expect(typeOf(type)).toEqual(expected);
 });
 
-test.each(['UBIGINT', 'UTINYINT', 'TIMESTAMP_NS', 'TIME WITH TIME ZONE', 'INTERVAL', 'STRUCT(a UINTEGER)[]', 'MAP(VARCHAR, HUGEINT)'])(
-  '%s is refused',
-  (type) => {
-    expect(() => typeOf(type)).toThrow(`the column c has the type ${type}, which Iceberg lacks: store it as another type`);
-  },
-);
+test.each([
+  ['UINTEGER', 'long'],
+  ['UBIGINT', 'decimal(20, 0)'],
+  ['HUGEINT', 'decimal(38, 0)'],
+  ['INTERVAL', 'string'],
+  ['TIME WITH TIME ZONE', 'string'],
+])('%s is %j, unless an earlier release has stored it', (type, expected) => {
+  expect(columnType({ id: 1, name: 'c', type, isPortable: true })).toEqual(expected);
+  expect(() => typeOf(type)).toThrow(`To convert it, run: alter table … alter "c" type ${type}`);
+});
+
+test('a variant is refused', () => {
+  expect(() => typeOf('VARIANT')).toThrow('the column c has the type VARIANT, which Iceberg lacks: store it as another type');
+});
 
 test('fields keep their names, and have the ids that files have', () => {
   const names = ['from', 'a "b", c)', 'Größe[]'];

@@ -2,6 +2,7 @@
 import json
 import os
 
+import pyarrow.parquet
 from pyiceberg.catalog import load_catalog
 
 catalog = load_catalog("feitian", type="rest", uri=os.environ["CATALOGUE"], credential=os.environ["CREDENTIAL"])
@@ -14,6 +15,7 @@ def rows(table, **options):
 
 sales = catalog.load_table("default.sales")
 marked = catalog.load_table("default.marked")
+pyarrow.parquet.write_table(catalog.load_table("default.generated").scan().to_arrow(), os.environ["GENERATED"])
 print(json.dumps({
     "tables": [".".join(name) for name in catalog.list_tables("default")],
     "sales": sorted(rows("sales")),
@@ -31,4 +33,6 @@ print(json.dumps({
         "count": marked.scan().count(),
     },
     "empty": rows("empty"),
+    "unsigned": rows("ids", row_filter="id > 9223372036854775807 and small > 2147483647"),
+    "nanoseconds": catalog.load_table("default.nanos").scan(row_filter="id < 3").to_arrow()["at"].cast("int64").to_pylist(),
 }))

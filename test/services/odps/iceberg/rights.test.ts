@@ -7,7 +7,7 @@ beforeAll(async () => {
   odps = await openCatalogue();
   await odps.ask('create table small as select 1 as id');
   await odps.ask('create table large as select i from range(1000) t(i)');
-  await odps.ask('create table odd as select 1::ubigint as n');
+  await odps.ask('create table odd as select 1::variant as n');
   await odps.ask('create view seen as from small');
 });
 afterAll(() => odps?.stop());
@@ -74,7 +74,7 @@ test('a schema is a namespace', async () => {
 
 test('a type that Iceberg lacks is named', async () => {
   const { body } = await ask('ann', 'namespaces/default/tables/odd');
-  expect(body.error.message).toBe('the column n has the type UBIGINT, which Iceberg lacks: store it as another type');
+  expect(body.error.message).toBe('the column n has the type VARIANT, which Iceberg lacks: store it as another type');
 });
 
 test('nobody gets in without a key', async () => {

@@ -147,7 +147,6 @@ test.each<[string, string[]]>([
   ['cast to text', ["select 'hi'::bytea::text"]],
   ['`like`', [String.raw`select 'a%' like 'a\%'`]],
   ["`'P1DT2H'`", ["select 'P1DT2H'::interval"]],
-  ['`timetz`', ['create table u6 (v timetz)', "insert into u6 values ('10:00:00+02')", 'select v from u6']],
   ['`create table … as`', ['create table u5 as select 1 as a']],
   ['Keys are not enforced', ['create table u7 (v int primary key)', 'insert into u7 values (1), (1)']],
   ['without `cascade`', ['create table u8 (v int)', 'create view u9 as select * from u8', 'drop table u8']],

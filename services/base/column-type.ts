@@ -1,7 +1,7 @@
-/** DuckDB's column types as trees, and the types in which a task's table stores them in Parquet. */
-import { quoted, quotedName } from '../../../base/sql-quote.ts';
+/** DuckDB's column types as trees. */
+import { quoted, quotedName } from './sql-quote.ts';
 
-/** The programs in `tables/` that call Python and TypeScript functions read and write these as JSON. */
+/** The programs that call Python and TypeScript functions read and write these as JSON. */
 export type ColumnType =
   /** No value has shown the type yet, as in a column of nulls or the items of empty lists. */
   | { kind: 'null' }
@@ -16,7 +16,8 @@ export type ColumnType =
   | { kind: 'enum'; values: string[] }
   | { kind: 'list'; item: ColumnType; size?: number }
   | { kind: 'struct'; fields: StructField[] }
-  | { kind: 'map'; key: ColumnType; value: ColumnType };
+  | { kind: 'map'; key: ColumnType; value: ColumnType }
+  | { kind: 'union'; members: TypedColumn[] };
 
 export interface TypedColumn {
   name: string;
@@ -33,19 +34,20 @@ export const DECIMAL_WIDTH_MAX = 38;
 export const scalar = (name: string): ColumnType => ({ kind: 'scalar', name });
 export const TEXT = scalar('VARCHAR');
 
-/** Parses a type as DuckDB prints it. A type that has no kind of its own, such as a union, is a scalar. */
+/** Parses a type as DuckDB prints it. A type that has no kind of its own, such as a variant, is a scalar. */
 export function parseType(text: string): ColumnType {
   const list = /^(.*)\[(\d*)\]$/s.exec(text);
   if (list) return { kind: 'list', item: parseType(list[1]!), ...(list[2] ? { size: Number(list[2]) } : {}) };
-  const [, name, inside = ''] = /^(DECIMAL|ENUM|STRUCT|MAP)\((.*)\)$/s.exec(text) ?? [];
+  const [, name, inside = ''] = /^(DECIMAL|ENUM|STRUCT|MAP|UNION)\((.*)\)$/s.exec(text) ?? [];
   const parts = splitArguments(inside);
   if (name === 'DECIMAL') return { kind: 'decimal', width: Number(parts[0]), scale: Number(parts[1] ?? 0) };
   if (name === 'ENUM') return { kind: 'enum', values: parts.map(unquoted) };
   if (name === 'MAP') return { kind: 'map', key: parseType(parts[0]!), value: parseType(parts[1]!) };
-  if (name !== 'STRUCT') return text === '"NULL"' ? { kind: 'null' } : scalar(text);
+  if (name !== 'STRUCT' && name !== 'UNION') return text === '"NULL"' ? { kind: 'null' } : scalar(text);
   const fields = parts.map((part) => (/^TIME(STAMP)? WITH /.test(part) ? null : /^("(?:[^"]|"")*"|[^\s"(]+) (.+)$/s.exec(part)));
   if (fields.includes(null)) return scalar(text); // The fields of `row(1, 2)` have no names.
-  return { kind: 'struct', fields: fields.map((field) => ({ name: unquoted(field![1]!), type: parseType(field![2]!) })) };
+  const named = fields.map((field) => ({ name: unquoted(field![1]!), type: parseType(field![2]!) }));
+  return name === 'UNION' ? { kind: 'union', members: named } : { kind: 'struct', fields: named };
 }
 
 function splitArguments(text: string): string[] {
@@ -77,11 +79,16 @@ export function typeSql(type: ColumnType): string {
     case 'list':
       return `${typeSql(type.item)}[${type.size ?? ''}]`;
     case 'struct':
-      return `STRUCT(${type.fields.map((field) => `${quotedName(field.name)} ${typeSql(field.type)}`).join(', ')})`;
+      return `STRUCT(${fieldsSql(type.fields)})`;
+    case 'union':
+      return `UNION(${fieldsSql(type.members)})`;
     case 'map':
       return `MAP(${typeSql(type.key)}, ${typeSql(type.value)})`;
   }
 }
+
+const fieldsSql = (fields: readonly TypedColumn[]): string =>
+  fields.map(({ name, type }) => `${quotedName(name)} ${typeSql(type)}`).join(', ');
 
 /** Replaces every type that is not a list, struct or map. Lists lose their fixed size. */
 export function mapLeaves(type: ColumnType, change: (leaf: ColumnType) => ColumnType): ColumnType {
@@ -96,30 +103,3 @@ export function leavesOf(type: ColumnType): ColumnType[] {
   if (type.kind === 'map') return [type.key, type.value].flatMap(leavesOf);
   return type.kind === 'struct' ? type.fields.flatMap((field) => leavesOf(field.type)) : [type];
 }
-
-const HUGE_INTEGER: ColumnType = { kind: 'decimal', width: DECIMAL_WIDTH_MAX, scale: 0 };
-/** Types that Parquet lacks or would round. A cast to the stored type and back keeps each value, or fails. */
-const STORED_AS: Readonly<Record<string, ColumnType>> = {
-  HUGEINT: HUGE_INTEGER,
-  UHUGEINT: HUGE_INTEGER,
-  TIMESTAMP_S: scalar('TIMESTAMP'),
-  TIMESTAMP_MS: scalar('TIMESTAMP'),
-  BIGNUM: TEXT,
-  BIT: TEXT,
-  INTERVAL: TEXT,
-  'TIME WITH TIME ZONE': TEXT,
-};
-
-export const storedType = (type: ColumnType): ColumnType =>
-  mapLeaves(type, (leaf) =>
-    leaf.kind === 'enum' || leaf.kind === 'empty' ? TEXT : leaf.kind === 'scalar' ? (STORED_AS[leaf.name] ?? leaf) : leaf,
-  );
-
-const TIME_PATTERN = String.raw`:[0-5]\d:[0-5]\d(\.\d{1,6})?`;
-/** The texts that the types stored as text accept without change, as regular expressions that JavaScript and Python read alike. */
-export const TEXT_PATTERNS: Readonly<Record<string, string>> = {
-  BIGNUM: String.raw`0|-?[1-9]\d*`,
-  BIT: '[01]+',
-  INTERVAL: String.raw`(?=.)(-?\d{1,9} years? ?)?(-?\d\d? months? ?)?(-?\d{1,10} days? ?)?(-?\d{2,10}${TIME_PATTERN})?`,
-  'TIME WITH TIME ZONE': String.raw`(([01]\d|2[0-3])${TIME_PATTERN}|24:00:00)[+-](0\d|1[0-5])(:[0-5]\d){0,2}`,
-};
