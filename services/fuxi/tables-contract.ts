@@ -103,6 +103,8 @@ export interface QueryNames {
   mirrors?: string[];
   /** By table: the run id of the trial whose version counts in place of the published one. */
   trials?: Record<string, string>;
+  /** Whose tables `information_schema` shows. Without it, there are none. */
+  reader?: { name: string; may(operation: 'read' | 'write', table: string): boolean } | undefined;
 }
 
 export interface ResolvedQuery {

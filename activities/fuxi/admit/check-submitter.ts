@@ -21,7 +21,7 @@ import { bindingPermissions, secretPermissions } from '../../../services/secrets
 import { type ActivityCaller, activityCaller } from '../../caller.ts';
 import { assertPermitted, type RequiredPermission, type SignatureGuard, signerOf } from '../../signed-by.ts';
 import { refuse } from '../failures.ts';
-import { type ResolvedTask, withViews } from '../inputs/resolve-task.ts';
+import { type ResolvedTask, readsCatalogue, withViews } from '../inputs/resolve-task.ts';
 import { tablePermission } from './table-permission.ts';
 
 /** Dependencies of the signature check, in clusters that require signed jobs (`requireSubmitter`). */
@@ -98,6 +98,11 @@ export const inputNamesOf = (task: Task): string[] => [
 
 /** A signature can't be checked again later, so a task of a signed job may read only what its views read when the job began. Failure: PermissionDenied. */
 export function checkAdmitted(resolved: ResolvedTask, admitted: readonly string[] | undefined): void {
+  if (admitted && !activityCaller() && readsCatalogue(resolved.task))
+    throw refuse(
+      'PermissionDenied',
+      `task ${resolved.task.name} lists tables, which a signed job can't: its rights are known only when it begins`,
+    );
   const added = admitted && inputNamesOf(withViews(resolved)).find((name) => !admitted.includes(name));
   if (added)
     throw refuse(

@@ -9,8 +9,11 @@ import { filesSourceOf } from '../../../services/fuxi/core/document/files-source
 import { asInputs, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Job, TableSource, Task } from '../../../services/fuxi/core/document/job.ts';
 import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
-import type { ResolvedQuery, SqlTables, StoredRows } from '../../../services/fuxi/tables-contract.ts';
+import type { QueryNames, ResolvedQuery, SqlTables, StoredRows } from '../../../services/fuxi/tables-contract.ts';
+import { tableResources } from '../../../services/odps/client.ts';
+import { isCatalogueIdentifier } from '../../../services/odps/core/catalogue-names.ts';
 import { functionAt } from '../../../services/odps/core/table-name.ts';
+import { activityCaller } from '../../caller.ts';
 import { asReadFailure } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
@@ -30,7 +33,9 @@ export async function resolveTask({ sqlTables }: Services, task: Task, { without
   const named = Object.fromEntries(sqlTablesOf(task));
   if (program.kind !== 'sql' && Object.keys(named).length === 0) return unresolved(task);
   try {
-    const resolved = await sqlTables.resolve({ sql: program.kind === 'sql' ? program.sql : '', tables: named, withoutFiles });
+    // A look ahead needs no rows of the catalogue, and its activity may not know the caller.
+    const reader = withoutFiles ? undefined : catalogueReader();
+    const resolved = await sqlTables.resolve({ sql: program.kind === 'sql' ? program.sql : '', tables: named, withoutFiles, reader });
     const tables: Record<string, TableSource> = {};
     const others = Object.fromEntries(Object.entries(task.inputs).filter(([name]) => !Object.hasOwn(named, name)));
     const stored: ResolvedTask['stored'] = {};
@@ -52,12 +57,26 @@ export async function resolveTask({ sqlTables }: Services, task: Task, { without
   }
 }
 
+function catalogueReader(): QueryNames['reader'] {
+  const caller = activityCaller();
+  if (!caller) return { name: 'feitian', may: () => true };
+  const may = (operation: string, table: string): boolean =>
+    tableResources(table, caller.cluster).some((resource) => caller.may(operation, resource));
+  return { name: caller.name, may };
+}
+
+/** Whether a resolved task reads `information_schema` or `pg_catalog`, also through a view. */
+export const readsCatalogue = ({ program }: Task): boolean =>
+  program.kind === 'sql' && (program.views ?? []).some(({ name }) => isCatalogueIdentifier(name));
+
 /** For one plan, whose steps each resolve the same queries. Those that read SQL tables are still looked up each time. */
 export function withCachedFunctions(services: FuxiServices): FuxiServices {
   const known = new GenerationCache<ResolvedQuery>(Number.POSITIVE_INFINITY);
   const { sqlTables } = services;
   const resolve: SqlTables['resolve'] = (query) =>
-    Object.keys(query.tables).length > 0 ? sqlTables.resolve(query) : known.orCompute(query.sql, () => sqlTables.resolve(query));
+    Object.keys(query.tables).length > 0
+      ? sqlTables.resolve(query)
+      : known.orCompute(`${query.withoutFiles} ${query.sql}`, () => sqlTables.resolve(query));
   return { ...services, sqlTables: { ...sqlTables, resolve } };
 }
 
@@ -99,8 +118,8 @@ export const needsViewTask = (task: Task, resolved: Task): boolean =>
   !resolved.inputs.input &&
   (task.program.kind !== 'sql' || task.instances !== 'auto' || task.isBatched === true);
 
-/** Whether a resolved task is a query that uses neither the clock nor random numbers, also in its views and in its choice of versions. */
+/** Whether a resolved task is a query that uses no clock, random number or list of tables, also in its views and in its choice of versions. */
 export async function isRepeatableQuery({ sql }: Pick<FuxiServices, 'sql'>, task: Task): Promise<boolean> {
   const versions = sqlTablesOf(task).flatMap(([, { at }]) => (at ? `select ${at.wanted}` : []));
-  return task.program.kind === 'sql' && (await sql.isRepeatable([...textsOf(task.program), ...versions]));
+  return task.program.kind === 'sql' && !readsCatalogue(task) && (await sql.isRepeatable([...textsOf(task.program), ...versions]));
 }

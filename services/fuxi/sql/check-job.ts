@@ -37,6 +37,8 @@ async function problemOf({ program, inputs, forEach, output }: Task, { connectio
   if (Object.keys(inputs).length > (columns ? 1 : 0) || forEach || functions) return undefined;
   await connection.run('drop view if exists input');
   if (columns) await connection.run(`create view input as select ${columns.map((name) => `'' as ${name}`).join(', ')}`);
+  // Nor are those of the catalogue's views.
+  if ((program as SqlProgram).views) return undefined;
   const found = await queryProblem(
     connection,
     sql,

@@ -61,7 +61,9 @@ async function sourceOf(job: Job, task: Task, named: NamedTable, connection: Duc
   if (source !== undefined) return { task: source };
   const rejecter = Object.values(job.tasks).find((each) => mayReject(each) && rejectedNameOf(each.name.toLowerCase()) === named.name);
   if (rejecter) return { task: rejecter.name, isRejected: true };
+  // DuckDB's own `pg_tables` and the like would show none of the cluster's tables.
   const isBuiltIn =
-    /^(duckdb|pg|sqlite|pragma)_/.test(named.name) && !(await queryProblem(connection, `from ${quotedName(named.name)}`, false));
+    /^(duckdb|pg(?!_(attribute|class|description|namespace|tables|views)$)|sqlite|pragma)_/.test(named.name) &&
+    !(await queryProblem(connection, `from ${quotedName(named.name)}`, false));
   return isBuiltIn ? undefined : { sqlTable: named.table, ...filters };
 }

@@ -1,6 +1,7 @@
 /** Resolves everything that a query reads: files, tables, past table versions (`states`), and, recursively, the sources of its views. */
 
 import type { SqlView } from '../../datasets/contract.ts';
+import { catalogueIdentifier } from '../core/catalogue-names.ts';
 import { isOtsName, type OtsName } from '../core/ots-name.ts';
 import { isUnfilled, unfilledReading } from '../core/provisional-columns.ts';
 import { catalogueName } from '../core/table-name.ts';
@@ -9,7 +10,8 @@ import { hasNoVersions } from '../ots/refusals.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StoredFunction } from '../store/function-store.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
-import { checkFunctionRight, checkMayRead, checkTableRight } from './check-rights.ts';
+import { type CatalogueReader, catalogueView } from './catalogue-view.ts';
+import { checkFunctionRight, checkMayRead, checkTableRight, mayUseTable } from './check-rights.ts';
 import { findFiles } from './find-files.ts';
 import type { NamedFiles } from './name-tables.ts';
 import { evaluateAtClause } from './named-states.ts';
@@ -76,6 +78,10 @@ export async function findSources(
       })),
     ),
   ]);
+  const reader: CatalogueReader = { name: user.name, may: (operation, table) => mayUseTable(user, operation, table, services.cluster) };
+  const views: SqlView[] = [];
+  for (const view of found.catalogueViews) views.push({ name: catalogueIdentifier(view), query: await catalogueView(store, reader, view) });
+  for (const [name, query] of found.views) views.push({ name, query });
   const isStored = ({ name }: OtsName): boolean => found.stored.has(name);
   return {
     statement,
@@ -86,7 +92,7 @@ export async function findSources(
       found.otsNames.filter((each) => !isStored(each)),
     ),
     notes,
-    views: [...found.views].map(([name, query]) => ({ name, query })),
+    views,
     stored,
     functions: [...found.functions.values()],
   };

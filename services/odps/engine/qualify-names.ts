@@ -2,8 +2,9 @@
  * Applies a session's search path and temporary tables, by writing the schema in front of each table name that has none. So the rest of the engine
  * knows neither, and a view means the same tables for every reader.
  */
+
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { nodesIn, parseSql, quotedName } from '../../datasets/client.ts';
+import { nodesIn, quotedName } from '../../datasets/client.ts';
 import type { SqlSpan } from '../core/change.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import { parseChange } from '../core/read-change.ts';
@@ -16,6 +17,7 @@ import { is, type PartKind, type UnqualifiedName } from '../core/token-reader.ts
 import { noSchema } from '../store/schema-store.ts';
 import { cteReferences } from './cte-references.ts';
 import type { QueryServices } from './open-query.ts';
+import { parseQuery } from './parse-query.ts';
 
 /** What makes a query of each kind of span that can name tables. */
 const PREFIXES: Partial<Record<PartKind, string>> = { 'a query': '', 'a table': 'from ', 'a value': 'select ', 'a condition': 'select ' };
@@ -64,7 +66,7 @@ async function findInQuery(connection: DuckDBConnection, prefix: string, sql: st
   const query = prefix + sql.slice(start, end);
   // This spares long lists of values the parser.
   if (!/from|table|desc|show|summarize|pivot/i.test(query)) return [];
-  const root = (await parseSql(connection, withoutStars(query, sqlTokens(query)))).statements?.[0]?.node;
+  const root = (await parseQuery(connection, withoutStars(query, sqlTokens(query)))).statements?.[0]?.node;
   if (!root) return [];
   const [ctes, bytes] = [new Set(cteReferences(root)), Buffer.from(query)];
   const tables = nodesIn(root).filter((node) => node.type === 'BASE_TABLE' && !node.schema_name && !ctes.has(node));

@@ -4,16 +4,18 @@
  */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { calledFunctions, type Node, nodesIn, parseSql } from '../../datasets/client.ts';
+import { calledFunctions, type Node, nodesIn } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { EditedSql } from '../core/edited-sql.ts';
 import { withoutStars } from '../core/rename-tables.ts';
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import { characterPosition, convertDuckDbError } from './errors.ts';
+import { type NamedCatalogueViews, nameCatalogueViews } from './name-catalogue-views.ts';
 import { isFileReaderCall, type NamedTables, type NamingOptions, nameTables } from './name-tables.ts';
+import { parseQuery } from './parse-query.ts';
 
-export interface Statement extends Omit<NamedTables, 'edits'> {
+export interface Statement extends Omit<NamedTables & NamedCatalogueViews, 'edits'> {
   /** Names of the called functions, in lowercase. */
   calls: string[];
   /** The statement is a `describe`. */
@@ -33,8 +35,11 @@ export async function readStatement(connection: DuckDBConnection, sql: string, o
   const node = await parse(connection, parsed);
   const nodes = nodesIn(node);
   for (const each of nodes) if (!isFileReaderCall(each)) checkAllowedFunction(each, sql);
+  if (nodes.some(isListOfTables))
+    throw new SqlError('InvalidSql', '"show tables" can only stand alone; in a query, use information_schema');
   const { edits, ...named } = nameTables(sql, nodes, options);
-  const edited = new EditedSql(sql, 0, sql.length, edits);
+  const { catalogueViews, edits: catalogueEdits } = nameCatalogueViews(sql, nodes);
+  const edited = new EditedSql(sql, 0, sql.length, [...edits, ...catalogueEdits]);
   // Parse again: only the parser can confirm that the edits left no function that reads files.
   if (nodes.some(isFileReaderCall) || parsed !== sql)
     for (const each of nodesIn(await parse(connection, edited.sql))) checkAllowedFunction(each, edited.sql);
@@ -42,6 +47,7 @@ export async function readStatement(connection: DuckDBConnection, sql: string, o
   const isShown = type === 'SHOW_REF';
   return {
     ...named,
+    catalogueViews,
     calls: calledFunctions(nodes),
     isDescription: isShown && show === 'DESCRIBE',
     edited,
@@ -49,8 +55,12 @@ export async function readStatement(connection: DuckDBConnection, sql: string, o
   };
 }
 
+/** DuckDB would list its own tables. */
+const isListOfTables = ({ type, query, table_name: shown }: Node): boolean =>
+  type === 'SHOW_REF' && !query && /^("tables"|__show_tables_expanded)$/i.test(String(shown));
+
 async function parse(connection: DuckDBConnection, sql: string): Promise<Node> {
-  const parsed = await parseSql(connection, sql);
+  const parsed = await parseQuery(connection, sql);
   if (parsed.error_type === 'parser') throw convertDuckDbError(sql, parsed);
   if (parsed.error) throw new SqlError('InvalidSql', refusalOf(sqlTokens(sql)));
   if (parsed.statements?.length !== 1)

@@ -2,6 +2,7 @@
 
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { SqlError } from '../contract.ts';
+import { refuseEmptyList } from '../core/catalogue-names.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import type { OtsName } from '../core/ots-name.ts';
 import { POSTGRES_FUNCTIONS, postgresFunctionEdits } from '../core/postgres-functions.ts';
@@ -31,7 +32,7 @@ interface NameContext extends Pick<NamingOptions, 'prefix'> {
   guard?: NameGuard;
 }
 
-type References = Pick<Statement, 'files' | 'states' | 'names' | 'otsNames' | 'calls'>;
+type References = Pick<Statement, 'files' | 'states' | 'names' | 'otsNames' | 'calls' | 'catalogueViews'>;
 
 /** Reads all definitions in one query, so from one Postgres snapshot. If views lead to more tables, it starts over with all of them. */
 export async function resolveNames(context: NameContext, references: References, known: readonly string[] = []): Promise<ResolvedNames> {
@@ -60,6 +61,8 @@ export class ResolvedNames {
   readonly otsNames: OtsName[] = [];
   /** The rewritten queries by name, in dependency order. */
   readonly views = new Map<string, string>();
+  /** Those of `information_schema` and `pg_catalog`. The caller adds their rows. */
+  readonly catalogueViews = new Set<string>();
   readonly functions = new Map<string, StoredFunction>();
   readonly #enteredViews = new Set<string>();
   readonly #context: NameContext;
@@ -68,7 +71,7 @@ export class ResolvedNames {
     this.#context = context;
   }
 
-  async add({ files, states, names, otsNames, calls }: References): Promise<void> {
+  async add({ files, states, names, otsNames, calls, catalogueViews }: References): Promise<void> {
     const { catalogue, guard } = this.#context;
     for (const named of files) {
       guard?.files(named);
@@ -78,6 +81,7 @@ export class ResolvedNames {
     for (const state of states) await guard?.state(state);
     this.otsNames.push(...otsNames);
     this.states.push(...states);
+    for (const view of catalogueViews) this.catalogueViews.add(view);
     for (const udf of await catalogue.functions.read(calls)) {
       guard?.function(udf.name);
       this.functions.set(udf.name, udf);
@@ -85,6 +89,7 @@ export class ResolvedNames {
     await this.load(names.map(catalogueName));
     for (const name of names) {
       this.names.add(name);
+      if (!this.stored.has(catalogueName(name))) refuseEmptyList(name);
       const query = this.stored.get(catalogueName(name))?.query;
       if (query && !this.views.has(name)) await this.#addView(name, query).catch((error) => Promise.reject(inView(name, error)));
     }

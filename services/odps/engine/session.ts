@@ -3,6 +3,7 @@ import type { DuckDBValue } from '@duckdb/node-api';
 import { hasCode, messageOf } from '../../base/errors.ts';
 import { type SuggestedTypes, suggestionOf, withSuggestedTypes } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
+import { isCatalogueIdentifier } from '../core/catalogue-names.ts';
 import type { Change } from '../core/change.ts';
 import { EditedSql } from '../core/edited-sql.ts';
 import { heldTables } from '../core/held-tables.ts';
@@ -301,8 +302,9 @@ export class Session implements SqlSession {
     const epoch = this.#epoch;
     const first = await open(signal);
     let unusedQuery: OpenQuery | undefined = first;
-    // There is no way to tell whether OTS items, or the answer to a `show` statement, change between preparing and running.
-    const mayBeStale = !runsAtOnce && (first.tables.some(isOtsTable) || readListing(sql) !== undefined);
+    // There is no way to tell whether OTS items, or a list of tables, change between preparing and running.
+    const isListing = readListing(sql) !== undefined || first.views.some(({ name }) => isCatalogueIdentifier(name));
+    const mayBeStale = !runsAtOnce && (first.tables.some(isOtsTable) || isListing);
     const run = async (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<OpenQuery> => {
       try {
         this.#tables.transaction?.addReads(query.stored);

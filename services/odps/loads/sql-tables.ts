@@ -31,6 +31,7 @@ import { isSameLayout, partitionColumns } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
 import { jobTableName } from '../core/table-name.ts';
 import { writerOfFile } from '../core/writers.ts';
+import type { ListedCatalogue } from '../engine/catalogue-view.ts';
 import { countRows } from '../engine/changes/context.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
 import { earlierTypeNotes } from '../engine/new-columns.ts';
@@ -38,9 +39,10 @@ import type { NameCatalogue } from '../engine/resolve-names.ts';
 import { resolveJobQuery } from '../stages/resolve-job-query.ts';
 import { readCursor } from '../store/cursors.ts';
 import { createFunctionStore } from '../store/function-store.ts';
-import { listDefinitions } from '../store/list-tables.ts';
+import { listDefinitions, listTables } from '../store/list-tables.ts';
 import { readTableAt } from '../store/read-table-at.ts';
 import { readDefinition, readTables } from '../store/read-tables.ts';
+import { listSchemas } from '../store/schema-store.ts';
 import { TABLES_DIRECTORY } from '../store/store-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
 import { createPortableGate, createVectorGate } from '../store/table-format.ts';
@@ -93,7 +95,9 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
   async function resolve(request: QueryNames): Promise<ResolvedQuery> {
     const { withoutFiles, mirrors = [], trials = {} } = request;
     const pending = await readPending(mirrors);
-    const names: NameCatalogue = {
+    const names: NameCatalogue & ListedCatalogue = {
+      list: () => listTables(catalogue()),
+      schemas: { list: () => listSchemas(catalogue()) },
       read: async (tables) => {
         const tried = [...new Set(tables)].filter((name) => Object.hasOwn(trials, name) && !pending.has(name));
         const stored = await readTables(

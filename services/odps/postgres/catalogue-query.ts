@@ -1,15 +1,15 @@
 /** Decides from the tables, functions and types that a query uses whether it is for the emulated Postgres catalogue (`pg_catalog`). */
+import { CATALOGUE_SCHEMAS } from '../core/catalogue-names.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import { REG_TYPE } from './catalogue-edits.ts';
 import { type TableUse, tablesRead } from './tables-read.ts';
 
-const SCHEMAS: readonly string[] = ['pg_catalog', 'information_schema'];
 /** Functions that are called without parentheses. */
 const SESSION_VALUE = /^(current|session)_(user|role|catalog|schema)$/;
 
 const isCatalogueTable = ({ schema, name }: TableUse): boolean =>
-  schema === undefined ? name.startsWith('pg_') : SCHEMAS.includes(schema);
+  schema === undefined ? name.startsWith('pg_') : CATALOGUE_SCHEMAS.includes(schema);
 
 export const readsCatalogueTable = (tokens: readonly Token[], name: string): boolean =>
   tablesRead(tokens).some((table) => isCatalogueTable(table) && table.name === name);
@@ -33,7 +33,7 @@ function isCatalogueName(tokens: readonly Token[], at: number): boolean {
   const { kind, value } = tokens[at]!;
   if (kind !== 'word' && kind !== 'quoted') return false;
   const [before, next] = [tokens[at - 1], tokens[at + 1]];
-  if (SCHEMAS.includes(value)) return is(next, '.');
+  if (CATALOGUE_SCHEMAS.includes(value)) return is(next, '.');
   if (value.startsWith('pg_')) return is(next, '(');
   return REG_TYPE.test(value) && (is(before, '::') || (is(before, 'as') && is(next, ')')));
 }

@@ -15,6 +15,7 @@ import { OpenRows } from './open-rows.ts';
 import { type Command, parseCommand } from './parse-command.ts';
 import { PostgresError } from './postgres-error.ts';
 import { postgresType } from './postgres-types.ts';
+import { listThrough } from './read-tables.ts';
 import { type OutputColumn, outputColumn } from './result-values.ts';
 import { SessionCatalogue } from './session-catalogue.ts';
 import type { SessionSettings } from './session-settings.ts';
@@ -51,7 +52,11 @@ export class ClientSession {
     this.#options = options;
     const { engine, user, database, settings, warn } = options;
     this.transaction = new TransactionBlock({ engine, settings, cursors: this.#cursors, warn });
-    this.#catalogue = new SessionCatalogue(engine, { user, database, version: SERVER_VERSION }, () => settings.all());
+    this.#catalogue = new SessionCatalogue(
+      () => listThrough(engine),
+      { user, database, version: SERVER_VERSION },
+      () => settings.all(),
+    );
   }
 
   async prepare(text: Omit<StatementText, 'edits'>): Promise<Statement> {

@@ -18,11 +18,17 @@ export interface ListedTable {
 type Engine = Pick<SqlSession, 'prepare'>;
 type GetColumn = (column: string) => DuckDBValue;
 
-/** Lists the user's tables through the SQL engine, to fill the emulated `pg_catalog`. */
-export const readTables = (engine: Engine): Promise<ListedTable[]> => readList(engine, 'show all tables', listedTable);
+/** What fills the emulated `pg_catalog`. */
+export interface Listing {
+  tables: ListedTable[];
+  schemas: { name: string; owner: string | null }[];
+}
 
-export const readSchemas = (engine: Engine): Promise<{ name: string; owner: string | null }[]> =>
-  readList(engine, 'show schemas', (get) => ({ name: String(get('name')), owner: text(get('owner')) }));
+/** Lists the user's tables through the SQL engine. */
+export const listThrough = async (engine: Engine): Promise<Listing> => ({
+  tables: await readList(engine, 'show all tables', listedTable),
+  schemas: await readList(engine, 'show schemas', (get) => ({ name: String(get('name')), owner: text(get('owner')) })),
+});
 
 async function readList<Item>(engine: Engine, sql: string, itemOf: (row: GetColumn) => Item): Promise<Item[]> {
   const prepared = await engine.prepare(sql, undefined, { runsAtOnce: true });

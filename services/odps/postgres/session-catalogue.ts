@@ -12,7 +12,7 @@ import { isCatalogueQuery, usesCatalogue } from './catalogue-query.ts';
 import { type ConnectionInfo, CREATE_BASE_TABLES, catalogueDefinitions } from './catalogue-views.ts';
 import { prepareInDuckDb } from './duckdb-statement.ts';
 import { modifierOf, postgresTypeOf } from './postgres-types.ts';
-import { readSchemas, readTables } from './read-tables.ts';
+import type { Listing } from './read-tables.ts';
 
 /** Lower oids are reserved for Postgres' built-in objects. */
 const OID_MIN = 16_384;
@@ -23,7 +23,7 @@ type FixedInfo = Omit<ConnectionInfo, 'settings'>;
 
 /** Emulates `pg_catalog` for one client in a small DuckDB, opened on first use. It has the metadata of the SQL engine's tables, but no rows. */
 export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
-  readonly #engine: SqlSession;
+  readonly #list: () => Promise<Listing>;
   readonly #fixedInfo: FixedInfo;
   readonly #currentSettings: () => ConnectionInfo['settings'];
   #settings: ConnectionInfo['settings'];
@@ -35,8 +35,8 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   /** Incremented whenever the contents of this catalogue's DuckDB change. */
   #version = 0;
 
-  constructor(engine: SqlSession, fixedInfo: FixedInfo, settings: () => ConnectionInfo['settings']) {
-    this.#engine = engine;
+  constructor(list: () => Promise<Listing>, fixedInfo: FixedInfo, settings: () => ConnectionInfo['settings']) {
+    this.#list = list;
     this.#fixedInfo = fixedInfo;
     this.#currentSettings = settings;
     this.#settings = settings();
@@ -115,8 +115,8 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   }
 
   async #readTables(connection: DuckDBConnection): Promise<void> {
-    const tables = await readTables(this.#engine);
-    const schemas = (await readSchemas(this.#engine)).filter(({ name }) => name !== DEFAULT_SCHEMA);
+    const { tables, schemas: allSchemas } = await this.#list();
+    const schemas = allSchemas.filter(({ name }) => name !== DEFAULT_SCHEMA);
     if (tables.some(({ name }) => isTemporary(name))) schemas.push({ name: TEMPORARY_SCHEMA, owner: null });
     if (isDeepStrictEqual({ tables, schemas }, this.#loadedMetadata)) return;
     this.#loadedMetadata = undefined;

@@ -1,7 +1,7 @@
 /** Finds the tables and the files of the cluster that the query of a job's task names. It needs no catalogue; resolve-job-query.ts does the rest. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { type Node, nodesIn, PURE_TABLE_FUNCTIONS, parseSql } from '../../datasets/client.ts';
+import { type Node, nodesIn, PURE_TABLE_FUNCTIONS } from '../../datasets/client.ts';
 import type { NamedTables } from '../../fuxi/sql-contract.ts';
 import { EditedSql } from '../core/edited-sql.ts';
 import { closingParenthesis, withoutStars } from '../core/rename-tables.ts';
@@ -10,18 +10,24 @@ import { catalogueName } from '../core/table-name.ts';
 import { is } from '../core/token-reader.ts';
 import { tableReferences } from '../engine/cte-references.ts';
 import { isFileReaderCall, nameTables } from '../engine/name-tables.ts';
+import { parseQuery } from '../engine/parse-query.ts';
 import { asFilters, tableConditions } from './table-conditions.ts';
+
+/** The nodes of a query's syntax tree. `isPartial`: a pivot or a mistake hides some of them. */
+export async function parseJobQuery(connection: DuckDBConnection, sql: string): Promise<{ nodes: Node[]; isPartial: boolean }> {
+  const tokens = sqlTokens(sql);
+  const parsable = withoutStars(sql, tokens);
+  const parsed = await parseQuery(connection, parsable);
+  const { statements } = parsed.error ? await parseQuery(connection, withoutPivots(parsable, tokens)) : parsed;
+  return { nodes: nodesIn(statements?.[0]?.node), isPartial: Boolean(parsed.error) };
+}
 
 /** Errors: InvalidSql. */
 export async function nameJobTables(connection: DuckDBConnection, sql: string): Promise<NamedTables> {
-  const tokens = sqlTokens(sql);
-  const parsable = withoutStars(sql, tokens);
-  const parsed = await parseSql(connection, parsable);
-  const { statements } = parsed.error ? await parseSql(connection, withoutPivots(parsable, tokens)) : parsed;
-  const nodes = nodesIn(statements?.[0]?.node);
+  const { nodes, isPartial } = await parseJobQuery(connection, sql);
   const { files, names, states, edits, identifiers, namesSentFile } = nameTables(sql, nodes, { isJob: true });
   // A pivot's blanked parts may have further references.
-  const conditions = tableConditions(parsed.error ? [] : nodes);
+  const conditions = tableConditions(isPartial ? [] : nodes);
   const references = tableReferences(nodes);
 
   const tables: NamedTables['tables'] = {};
@@ -37,7 +43,7 @@ export async function nameJobTables(connection: DuckDBConnection, sql: string): 
   return {
     tables: ordered,
     ...(edits.length > 0 ? { sql: new EditedSql(sql, 0, sql.length, edits).sql } : {}),
-    ...((parsed.error || namesSentFile || nodes.some(isOtherTableFunction)) && { mayOpenFiles: true }),
+    ...((isPartial || namesSentFile || nodes.some(isOtherTableFunction)) && { mayOpenFiles: true }),
   };
 }
 

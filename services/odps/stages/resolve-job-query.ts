@@ -2,18 +2,24 @@
 
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
-import { calledFunctions, isRepeatable, nodesIn, parseSql } from '../../datasets/client.ts';
+import { calledFunctions, isRepeatable, nodesIn } from '../../datasets/client.ts';
 import type { SqlView } from '../../datasets/contract.ts';
 import type { TableSelection } from '../../fuxi/inputs-contract.ts';
 import type { ColumnCondition, QueryNames, ResolvedQuery } from '../../fuxi/tables-contract.ts';
+import { SqlError } from '../contract.ts';
+import { CATALOGUE_SCHEMAS, catalogueIdentifier } from '../core/catalogue-names.ts';
 import { EditedSql } from '../core/edited-sql.ts';
 import { sqlTokens } from '../core/sql-tokens.ts';
 import { catalogueName, functionLocation, jobTableName } from '../core/table-name.ts';
 import { is } from '../core/token-reader.ts';
+import { type CatalogueReader, catalogueView, type ListedCatalogue } from '../engine/catalogue-view.ts';
 import { tableReferences } from '../engine/cte-references.ts';
+import { nameCatalogueViews } from '../engine/name-catalogue-views.ts';
 import { evaluateAtClause } from '../engine/named-states.ts';
+import { parseQuery } from '../engine/parse-query.ts';
 import { builtInFunctionEdits, type NameCatalogue, resolveNames } from '../engine/resolve-names.ts';
 import { functionText, storedRows } from '../loads/table-rows.ts';
+import { parseJobQuery } from './name-job-tables.ts';
 import { asFilters } from './table-conditions.ts';
 import { viewConditions } from './view-conditions.ts';
 
@@ -22,11 +28,32 @@ const PREFIX = 'table/';
 /** Views that read each other several times multiply their conditions. Beyond this, the whole table is read. */
 const FILTERS_MAX = 64;
 
+/** A task's plan carries the rows, and is a payload of Temporal. This is enough for about 15,000 columns. */
+const CATALOGUE_BYTES_MAX = 1 << 20;
+const COLUMNS_OF_INPUT = [
+  'table_catalog',
+  'table_schema',
+  'table_name',
+  'table_type',
+  'column_name',
+  'ordinal_position',
+  'is_nullable',
+  'data_type',
+];
+const NO_READER: CatalogueReader = { name: '', may: () => false };
+
 type Filters = ColumnCondition[][];
 
 /** Errors: InvalidSql, UnknownTable, UnknownState. */
-export async function resolveJobQuery(connection: DuckDBConnection, catalogue: NameCatalogue, request: QueryNames): Promise<ResolvedQuery> {
-  const { sql } = new EditedSql(request.sql, 0, request.sql.length, await builtInFunctionEdits(catalogue, request.sql));
+export async function resolveJobQuery(
+  connection: DuckDBConnection,
+  catalogue: NameCatalogue & ListedCatalogue,
+  request: QueryNames,
+): Promise<ResolvedQuery> {
+  const mayReadCatalogue = CATALOGUE_SCHEMAS.some((schema) => request.sql.toLowerCase().includes(schema));
+  const nodes = mayReadCatalogue ? (await parseJobQuery(connection, request.sql)).nodes : [];
+  const { catalogueViews, edits } = nameCatalogueViews(request.sql, nodes);
+  const { sql } = new EditedSql(request.sql, 0, request.sql.length, [...edits, ...(await builtInFunctionEdits(catalogue, request.sql))]);
   const sources = Object.entries(request.tables);
   const current = sources.filter(([, { at }]) => !at);
   const found = await resolveNames(
@@ -37,6 +64,7 @@ export async function resolveJobQuery(connection: DuckDBConnection, catalogue: N
       calls: await callsIn(connection, sql),
       files: [],
       otsNames: [],
+      catalogueViews,
     },
   );
 
@@ -65,6 +93,7 @@ export async function resolveJobQuery(connection: DuckDBConnection, catalogue: N
     const isCurrent = isMoving && (await catalogue.readAt(table, { atMs: Math.max(choice.atMs, startedAtMs) })).version === chosen.version;
     addTable(as, { sqlTable: table, ...(!isCurrent && { at }) }, chosen);
   }
+  for (const view of found.catalogueViews) views.unshift(await jobCatalogueView(catalogue, request, view));
 
   const functions = [...found.functions.values()].map(({ owner: _, code: __, ...udf }) => udf);
   return {
@@ -78,9 +107,20 @@ export async function resolveJobQuery(connection: DuckDBConnection, catalogue: N
   };
 }
 
+/** Errors: UnknownTable, and InvalidSql if the rows are too many for a plan. */
+async function jobCatalogueView(catalogue: ListedCatalogue, { reader = NO_READER }: QueryNames, view: string): Promise<SqlView> {
+  const query = await catalogueView(catalogue, reader, view);
+  if (Buffer.byteLength(query) > CATALOGUE_BYTES_MAX)
+    throw new SqlError('InvalidSql', `${view} has too many rows for a job; copy those that it needs into a table with feitian sql`);
+  // DuckDB's own view describes the task's `input`.
+  const ofInput = /^information_schema\.(tables|columns)$/.test(view) && `from ${view} where table_name = 'input'`;
+  const columns = `select columns(lambda name: name in (${COLUMNS_OF_INPUT.map(quoted)}))`;
+  return { name: catalogueIdentifier(view), query: ofInput ? `${query} union all by name ${columns} ${ofInput}` : query };
+}
+
 /** A pivot has no syntax tree, so there every name before a parenthesis counts. */
 async function callsIn(connection: DuckDBConnection, sql: string): Promise<string[]> {
-  const { statements } = await parseSql(connection, sql);
+  const { statements } = await parseQuery(connection, sql);
   if (statements) return calledFunctions(nodesIn(statements));
   return sqlTokens(sql).flatMap((token, i, tokens) => (is(tokens[i + 1], '(') ? token.value.toLowerCase() : []));
 }
@@ -103,7 +143,7 @@ async function filtersBelow(
   filters: Map<string, Filters>,
 ): Promise<Map<string, Filters>> {
   for (const { name, query } of views.toReversed()) {
-    const nodes = nodesIn((await parseSql(connection, query)).statements![0]!.node);
+    const nodes = nodesIn((await parseQuery(connection, query)).statements![0]!.node);
     for (const outer of filters.get(name)!) {
       const conditions = viewConditions(nodes, outer);
       for (const node of tableReferences(nodes)) addFilters(filters, String(node.table_name), [conditions.get(node) ?? []]);

@@ -99,5 +99,5 @@ test('a changed table has a new answer at once', async () => {
 });
 
 test('nobody sees the results of others', async () => {
-  expect((await odps.ask('select table_name from information_schema.tables')).rows).toEqual([['result of the query']]);
+  expect((await odps.ask('select table_name from information_schema.tables')).rows).toEqual([['numbers']]);
 });
