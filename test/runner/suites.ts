@@ -65,6 +65,7 @@ export const CORE_FILES: readonly string[] = [
   'test/cluster/install/released-6560bebd.test.ts',
   'test/cluster/connections/month.test.ts',
   'test/cluster/jobs/kill.test.ts',
+  'test/cluster/sql/all-types.test.ts',
   'test/cluster/operations/other-services.test.ts',
   'test/cluster/security/secure.test.ts',
   'test/infra/gate/gate.test.ts',

@@ -1,0 +1,195 @@
+/** A seeded table of all types goes through jobs and to each client. A plain DuckDB says what it must hold. */
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import pg from 'pg';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
+import { lacksJupyter, openNotebook } from '../../helpers/notebook.ts';
+import { fromJson, fromPostgres, fromText, printedRows } from '../../helpers/printed-values.ts';
+import { RUN_SEED } from '../../helpers/seeds.ts';
+import { query, shortJobs } from '../../helpers/short-jobs.ts';
+import {
+  castFile,
+  cellsQuery,
+  columnsWithout,
+  openPeer,
+  orderQuery,
+  type Peer,
+  selectionOf,
+  type TypedColumn,
+  typedTable,
+} from '../../helpers/typed-tables.ts';
+import { feitian } from '../../infra/feitian.ts';
+
+let test: TestCluster;
+let peer: Peer;
+const { run, fail, sql } = shortJobs(() => test);
+const { columns, rows } = typedTable(RUN_SEED);
+/** The peer's table `v3` has the rows of the table's third version. */
+const versions = ['v1', 'v2', 'v3'];
+
+const cells = async (text: string): Promise<string[]> => (await sql(text)).map(String);
+const expected = (shown: readonly TypedColumn[]): Promise<string[]> => peer.cells(cellsQuery('v3', shown));
+
+beforeAll(async () => {
+  test = await openCluster({ nodes: 1 });
+  peer = await openPeer();
+  const first = rows(1, 2, 3, 4);
+  const appended = rows(5, 6);
+  const merged = rows(2, 5, 7);
+  await peer.connection.run(`create table v1 as ${first};
+    create table v2 as from v1; insert into v2 ${appended};
+    create table v3 as ${merged}; insert into v3 from v2 anti join v3 using (id)`);
+  await run({
+    made: query(first, { output: { table: 'typed' } }),
+    seen: query(cellsQuery('made', columns), { output: { table: 'seen_in_task' } }),
+  });
+  await run({ more: query(appended, { output: { table: 'typed', append: true } }) });
+  await run({ changed: query(merged, { output: { table: 'typed', key: ['id'] } }) });
+}, 180_000);
+
+afterAll(async () => {
+  peer?.close();
+  await test?.stop();
+});
+
+describe('a table of all types', () => {
+  it('is the same for the next task', async () => {
+    expect(await cells('from seen_in_task order by cell')).toEqual(await peer.cells(cellsQuery('v1', columns)));
+  });
+
+  it.each(versions)('is the same after a replace, an append and a merge: %s', async (version) => {
+    const past = `typed at (version => ${version.slice(1)})`;
+    expect(await cells(cellsQuery(past, columns))).toEqual(await peer.cells(cellsQuery(version, columns)));
+  });
+
+  it('is the same for a task that reads it when it is published, and sorts alike', async () => {
+    await run({
+      seen: query(cellsQuery('typed', columns), { output: { table: 'seen_published' } }),
+      sorted: query(orderQuery('typed', columns), { output: { table: 'sorted' } }),
+    });
+    expect(await cells('from seen_published order by cell')).toEqual(await expected(columns));
+    expect(await cells('from sorted order by cell')).toEqual(await peer.cells(orderQuery('v3', columns)));
+  });
+});
+
+describe('`feitian sql` prints what is stored', () => {
+  // The text of a variant does not tell its type.
+  const shown = columnsWithout(columns, /VARIANT/);
+  const printed = async (text: string, ...options: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await feitian(['sql', ...options, '-e', text], { FEITIAN_DIR: test.dir });
+    expect(code, stderr).toBe(0);
+    return stdout;
+  };
+
+  it('as JSON', async () => {
+    const objects: object[] = JSON.parse(await printed(selectionOf('typed', shown), '--json'));
+    const found = printedRows(objects.map(Object.values), shown, fromJson);
+    expect(await peer.cells(cellsQuery(found, shown))).toEqual(await expected(shown));
+  });
+
+  it('as CSV', async () => {
+    const path = join(test.dir, 'printed.csv');
+    await writeFile(path, await printed(selectionOf('typed', shown), '--csv'));
+    const options = `header = true, delim = ',', quote = '"', escape = '"', all_varchar = true, allow_quoted_nulls = false`;
+    const parsed = await peer.connection.runAndReadAll(`from read_csv('${path}', ${options})`);
+    expect(await peer.cells(cellsQuery(printedRows(parsed.getRows(), shown, fromText), shown))).toEqual(await expected(shown));
+  });
+
+  it('as a table', async () => {
+    // Padding hides the spaces at the ends of a text.
+    const padded = columnsWithout(shown, /^VARCHAR$/);
+    const lines = (await printed(`select id, ${padded.map(({ name }) => `'¦', ${name}`)} from typed`)).split('\n');
+    const texts = lines.filter((line) => /^ *\d/.test(line)).map((line) => line.split('¦').map((cell) => cell.trim()));
+    const found = texts.map((row) => row.map((text) => (text === 'null' ? null : text)));
+    expect(await peer.cells(cellsQuery(printedRows(found, padded, fromText), padded))).toEqual(await expected(padded));
+  });
+});
+
+async function connect(): Promise<pg.Client> {
+  const { address, user, passwordFile } = test.cluster.info.sql!;
+  const password = (await readFile(passwordFile!, 'utf8')).trim();
+  const client = new pg.Client(`postgres://${user}:${encodeURIComponent(password)}@${address}/feitian`);
+  await client.connect();
+  onTestFinished(() => client.end());
+  return client;
+}
+
+it('the SQL port sends what is stored', async () => {
+  // A timestamp of Postgres has no nanoseconds.
+  const shown = columnsWithout(columns, /VARIANT|^TIMESTAMP_NS/);
+  const types = { getTypeParser: () => String };
+  const answer = await (await connect()).query({ text: selectionOf('typed', shown), rowMode: 'array', types });
+  expect(await peer.cells(cellsQuery(printedRows(answer.rows, shown, fromPostgres), shown))).toEqual(await expected(shown));
+});
+
+it.skipIf(lacksJupyter())('Python gets what is stored', async () => {
+  const directory = join(test.dir, 'notebook');
+  await mkdir(directory);
+  const notebook = await openNotebook(directory, { FEITIAN_DIR: test.dir });
+  onTestFinished(async () => void (await notebook.close()));
+  // Arrow can't write its own intervals to Parquet, and DuckDB casts no decimal to a union's integer.
+  const shown = columnsWithout(columns, /VARIANT|^INTERVAL$|UNION.*HUGEINT/);
+  await sql("create table gaps as select timestamp '2026-01-01' - timestamp '2026-01-02 00:00:00.000001' as gap, {a: 1}::variant as v");
+  const output = await notebook.printed(`import feitian, pyarrow.parquet
+cluster = feitian.connect()
+pyarrow.parquet.write_table(cluster.sql('${selectionOf('typed', shown)}'), 'found.parquet')
+gap, variant = cluster.sql('from gaps').to_pylist()[0].values()
+print(gap.total_seconds(), variant)`);
+  expect(output).toBe('-86400.000001 {"a":1}\n');
+  expect(await peer.cells(cellsQuery(castFile(join(directory, 'found.parquet'), shown), shown))).toEqual(await expected(shown));
+});
+
+it.skipIf(lacksJupyter())('a Python function gets the same from a task and from its published table', async () => {
+  // A function's 128-bit integers have at most 38 digits.
+  const shown = columnsWithout(columns, /VARIANT|UNION|GEOMETRY|UHUGEINT/);
+  const directory = join(test.dir, 'project');
+  const same = (input: unknown, table: string) => ({ run: { python: 'steps.py#same' }, input, output: { table } });
+  await sql(`create table for_python as ${selectionOf('typed', shown)}`);
+  const tasks = { made: query('from for_python'), first: same('made', 'of_task'), second: same({ table: 'for_python' }, 'of_table') };
+  await mkdir(directory);
+  await writeFile(join(directory, 'steps.py'), 'def same(table):\n    return table\n');
+  await writeFile(join(directory, 'job.json'), JSON.stringify({ name: 'same', tasks }));
+  const { code, stdout, stderr } = await feitian(['job', 'submit', join(directory, 'job.json'), '--wait'], { FEITIAN_DIR: test.dir });
+  expect(code, stdout + stderr).toBe(0);
+  expect(await cells(cellsQuery('of_table', shown))).toEqual(await cells(cellsQuery('of_task', shown)));
+  // A column that has a value beyond Arrow's range comes back in a wider type.
+  const kept = columnsWithout(shown, /TIMESTAMP_M?S|INTERVAL/);
+  expect(await cells(cellsQuery('of_table', kept))).toEqual(await expected(kept));
+});
+
+describe('`information_schema`', () => {
+  const audit = "from information_schema.columns where table_schema = current_schema() and column_name = 'email'";
+
+  it('has the rows of the SQL port in `feitian sql` and in a job', async () => {
+    const text =
+      "select concat_ws(' ', *columns(* exclude table_catalog)) as line from information_schema.columns where table_name = 'typed'";
+    const atPort = (await (await connect()).query(`${text} order by line`)).rows.map(({ line }) => line);
+    expect(atPort).toHaveLength(columns.length + 1);
+    expect(await cells(`${text} order by line`)).toEqual(atPort);
+    await run({ listed: query(text, { output: { table: 'listed' } }) });
+    expect(await cells('from listed order by line')).toEqual(atPort);
+  });
+
+  it('is read anew by each run, also through a view', async () => {
+    await sql(`create view mails as select table_name ${audit}`);
+    const tasks = {
+      direct: query(`select count(*) as n ${audit}`, { output: { table: 'direct' } }),
+      viewed: query('select count(*) as n from mails', { output: { table: 'viewed' } }),
+    };
+    const checked = { one: query('select 1 as n', { output: { table: 'checked' }, checks: { sql: audit } }) };
+    await run(tasks, { name: 'audit' });
+    await run(checked, { name: 'checked' });
+    expect(await cells('from direct, viewed')).toEqual(['0,0']);
+    await sql('create table people (email text)');
+    await run(tasks, { name: 'audit' });
+    expect(await cells('from direct, viewed')).toEqual(['1,1']);
+    expect((await fail(checked, { name: 'checked' })).message).toContain('check');
+  });
+
+  it("still describes a task's input", async () => {
+    const described = "select column_name, data_type from information_schema.columns where table_name = 'input'";
+    const { values } = await run({ source: query('select 1 as n'), reader: query(described, { input: 'source', result: true }) });
+    expect(values).toEqual({ reader: [{ column_name: 'n', data_type: 'INTEGER' }] });
+  });
+});
