@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import type { Notes } from '../base/notes.ts';
+import { parseArea } from './core/cell-area.ts';
 
 /** Formats whose schema is inferred from the data. Parquet stores its own. */
 export type TextFormat = 'csv' | 'json';
@@ -43,7 +44,9 @@ export interface TableColumn {
   hasOnlyZeros?: true;
   /** Why the column is text: an example value that fits no other type, and its location. */
   because?: string;
-  /** CSV: the format of the values, if it differs from SQL's. */
+  /** A text column of a sheet: some of its cells are numbers or dates, which it has in SQL's spelling. */
+  hasValueCells?: true;
+  /** CSV: the format of the values, if it differs from SQL's. It is not applied to a sheet's number and date cells. */
   written?: Spelling;
 }
 
@@ -61,6 +64,8 @@ export interface CsvForm {
   delimiter: string;
   /** Quotes inside values are escaped as `\"`. */
   backslash?: true;
+  /** The file is a sheet, and only its text is quoted. */
+  typed?: true;
   /** Bytes to skip before the table starts. */
   skip: number;
   header: boolean;
@@ -80,7 +85,8 @@ export interface TableReading extends Notes {
   formOf?: number[];
   /** The same for the members of zip files, by path. */
   formOfMember?: Record<string, number>;
-  archive?: ArchiveChoice;
+  /** Set if there are workbooks or zip files. */
+  archive?: PlannedArchives;
   /** All files are workbooks, which are read as CSV. */
   isWorkbook?: true;
   /** JSON: indexes of the files that can't be split, because not every object is on its own line. */
@@ -93,7 +99,12 @@ export interface TableReading extends Notes {
 }
 
 /** What is read of each workbook and zip file. */
-export type ArchiveChoice = Pick<TableOptions, 'sheet' | 'member'>;
+export type ArchiveChoice = Pick<TableOptions, 'sheet' | 'member' | 'range' | 'table'>;
+
+export interface PlannedArchives extends ArchiveChoice {
+  /** Sheets are read as typed CSV. Absent in a plan of release 0.4, whose offsets and paths hold only for the text and the names of that release. */
+  isTyped?: true;
+}
 
 /** Where a Python function's table describes the types that its columns had in Arrow and pandas. */
 export interface OriginalTypes {
@@ -150,10 +161,25 @@ export const tableOptionsSchema = z
     thousands: z.enum(['.', ',', "'", ' '], `must be ".", ",", "'" or " "`).optional(),
     sheet: z.string().min(1).optional().describe('The sheet of a workbook, if several have data.'),
     member: z.string().min(1).optional().describe('The files to read in a zip file, such as `orders.csv` or `sales-*.csv`.'),
+    range: z
+      .string()
+      .refine((text) => parseArea(text) !== undefined, 'must be cells such as "B3:F20", "B3:F" or "3:20", without the name of a sheet')
+      .optional()
+      .describe('The cells to read of a sheet, with the header, such as `B3:F20` or `B3:F`.'),
+    table: z.string().min(1).optional().describe('The name of a table in a workbook.'),
+    headerRows: z.int().min(1).max(10).optional().describe('How many rows of `csv` are the header. Their cells are joined into names.'),
   })
   .refine(({ decimal, thousands }) => decimal === undefined || decimal !== thousands, {
     path: ['thousands'],
     error: 'must differ from the decimal separator',
+  })
+  .refine(({ header, headerRows }) => header !== false || headerRows === undefined, {
+    path: ['headerRows'],
+    error: 'needs a header, but "header" is false',
+  })
+  .refine(({ table, range, titleRows, header }) => table === undefined || (range === undefined && !titleRows && header !== false), {
+    path: ['table'],
+    error: 'has its own range and header, so it goes with no range, title rows or "header": false',
   });
 export type TableOptions = z.output<typeof tableOptionsSchema>;
 

@@ -302,6 +302,12 @@ export interface JobTableOptions {
   sheet?: string;
   /** The files to read in a zip file, such as `orders.csv` or `sales-*.csv`. */
   member?: string;
+  /** The cells to read of a sheet, with the header, such as `B3:F20` or `B3:F`. */
+  range?: string;
+  /** The name of a table in a workbook. */
+  table?: string;
+  /** How many rows of `csv` are the header. Their cells are joined into names. */
+  headerRows?: number;
 }
 
 export interface JobFileDestination {

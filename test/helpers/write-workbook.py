@@ -4,11 +4,13 @@ import base64
 import datetime
 import io
 import json
+import stat
 import sys
 import zipfile
 
 import openpyxl
 from openpyxl.utils.datetime import CALENDAR_MAC_1904
+from openpyxl.worksheet.table import Table
 
 PARSERS = {"date": datetime.date, "datetime": datetime.datetime, "time": datetime.time}
 
@@ -31,7 +33,24 @@ def write_workbook(given, out):
         for row, cells in enumerate(rows, 1):
             for column, cell in enumerate(cells, 1):
                 write_cell(sheet.cell(row, column), cell)
+    for table in given.get("tables", []):
+        book[table.pop("sheet", "data")].add_table(Table(**table))
     book.save(out)
+
+
+class Entry(zipfile.ZipInfo):
+    def _encodeFilenameFlags(self):
+        if "nameEncoding" in given:
+            return self.filename.encode(given["nameEncoding"]), self.flag_bits
+        return super()._encodeFilenameFlags()
+
+
+def entry_of(name):
+    entry = Entry(name)
+    entry.compress_type = zipfile.ZIP_DEFLATED
+    if name in given.get("links", []):
+        entry.external_attr = stat.S_IFLNK << 16
+    return entry
 
 
 given, out = json.load(sys.stdin), io.BytesIO()
@@ -44,5 +63,5 @@ else:
                 for name in set(original.namelist()) - set(given["files"]):
                     archive.writestr(name, original.read(name))
         for name, content in given["files"].items():
-            archive.writestr(name, base64.b64decode(content))
+            archive.writestr(entry_of(name), base64.b64decode(content))
 sys.stdout.buffer.write(out.getvalue())

@@ -1,6 +1,8 @@
 /** Streams the rows of a worksheet that have a value. */
 import { DatasetError } from '../contract.ts';
-import { type NumberStyle, numberText, serialOf } from './cell-text.ts';
+import { COLUMNS_MAX, columnName, columnOf } from '../core/cell-area.ts';
+import { numberCell, type SheetCell, serialOf, textCell, valueCell } from './cell-values.ts';
+import type { NumberStyle } from './number-formats.ts';
 import { parseBlocks, RichText, unescaped } from './xml.ts';
 import type { ZipEntry } from './zip.ts';
 
@@ -10,82 +12,101 @@ export interface SheetContext {
   strings: readonly string[];
   styles: readonly NumberStyle[];
   is1904: boolean;
-  /** A formula without a result counts as a value. */
-  isLenient?: boolean;
+  /** Other cells count as empty, whatever they hold. */
+  isRead(row: number, column: number): boolean;
+  /** Gets each formula's stored result. A formula without one counts as a value, unless this throws. */
+  onFormula(cell: string, result: string | undefined): void;
 }
 
 export interface SheetRow {
   /** From 1, as Excel shows it. */
   number: number;
   /** Sparse, by column from 0. */
-  cells: string[];
+  cells: SheetCell[];
 }
 
-interface Cell {
+interface StoredCell {
   type: string;
   style: number;
-  value: string;
+  /** Absent if the cell has no element for it. */
+  value: string | undefined;
   hasFormula: boolean;
 }
 
-const COLUMNS_MAX = 16_384;
 const PLAIN: NumberStyle = { kind: 'number' };
-
-export const columnName = (column: number): string =>
-  (column >= 26 ? columnName(Math.floor(column / 26) - 1) : '') + String.fromCharCode(65 + (column % 26));
-
-function columnOf(reference: string): number {
-  let column = 0;
-  for (let i = 0; reference.charCodeAt(i) >= 65; i++) column = 26 * column + (reference.charCodeAt(i) & 31);
-  return column - 1;
-}
 
 /** Errors: InputCorrupt. */
 export async function* sheetRows(entry: ZipEntry, context: SheetContext): AsyncGenerator<SheetRow[]> {
-  const [rows, inline] = [[] as SheetRow[], new RichText()];
+  const rows: SheetRow[] = [];
+  const inline = new RichText();
   let row: SheetRow = { number: 0, cells: [] };
-  let [column, cell, isInValue] = [-1, undefined as Cell | undefined, false];
-  const refuse = (problem: string): never => {
-    throw new DatasetError('InputCorrupt', `${context.where}, cell ${columnName(column)}${row.number}: ${problem}`);
-  };
+  let column = -1;
+  let stored: StoredCell | undefined;
+  let isInValue = false;
+  const reference = (): string => `${columnName(column)}${row.number}`;
 
-  function textOf({ type, style, value, hasFormula }: Cell): string {
-    if (type === 'inlineStr') return inline.take();
-    if (type === 'str') return unescaped(value);
-    if (value === '' && hasFormula)
-      return context.isLenient ? '=' : refuse('its formula has no stored result; open the workbook in a spreadsheet program, and save it');
-    if (value === '' || type === 'e') return value;
-    if (type === 's') return context.strings[Number(value)] ?? refuse('its text is missing, so the file is damaged');
-    if (type === 'b') return String(value === '1' || value === 'true');
+  function cellOf({ type, style, value, hasFormula }: StoredCell, inlineText: string): SheetCell {
+    if (type === 'inlineStr' && inlineText !== '') return textCell(inlineText);
+    // Only a formula that gives text can have an empty result.
+    const result = type === 'str' || type === 'inlineStr' ? value : value || undefined;
+    if (hasFormula) context.onFormula(reference(), result);
+    if (result === undefined) return textCell(hasFormula ? '=' : '');
+    if (type === 'str' || type === 'inlineStr' || type === 'e') return textCell(unescaped(result));
+    if (type === 's') return textCell(sharedString(Number(result)));
+    if (type === 'b') return valueCell(String(result === '1' || result === 'true'));
     const shown = context.styles[style] ?? PLAIN;
-    if (type !== 'd') return numberText(value.trim(), shown, context.is1904);
-    const serial = serialOf(value, context.is1904);
-    return serial >= 0 ? numberText(String(serial), shown.kind === 'number' ? { kind: 'datetime' } : shown, context.is1904) : value;
+    if (type !== 'd') return numberCell(result.trim(), shown, context.is1904);
+    const serial = serialOf(result, context.is1904);
+    return serial >= 0
+      ? numberCell(String(serial), shown.kind === 'number' ? { kind: 'datetime' } : shown, context.is1904)
+      : textCell(result);
+  }
+
+  function sharedString(index: number): string {
+    const text = context.strings[index];
+    if (text !== undefined) return text;
+    throw new DatasetError('InputCorrupt', `${context.where}, cell ${reference()}: its text is missing, so the file is damaged`);
+  }
+
+  function endCell(ended: StoredCell): void {
+    const inlineText = ended.type === 'inlineStr' ? inline.take() : '';
+    if (!context.isRead(row.number, column)) return;
+    const cell = cellOf(ended, inlineText);
+    if (cell.text !== '') row.cells[column] = cell;
   }
 
   const blocks = parseBlocks(entry, {
     open(name, { r, t = 'n', s }) {
-      if (name === 'row') [row, column] = [{ number: Number(r ?? row.number + 1), cells: [] }, -1];
-      else if (name === 'c') {
+      if (name === 'row') {
+        row = { number: Number(r ?? row.number + 1), cells: [] };
+        column = -1;
+      } else if (name === 'c') {
         column = r === undefined ? column + 1 : columnOf(r);
         if (!(column >= 0 && column < COLUMNS_MAX))
           throw new DatasetError('InputCorrupt', `${context.where} is damaged: it has a cell ${r}`);
-        cell = { type: t, style: Number(s ?? 0), value: '', hasFormula: false };
-      } else if (!cell) return;
-      else if (name === 'v') isInValue = true;
-      else if (name === 'f') cell.hasFormula = true;
-      else inline.enter(name, true);
+        // Only the cells need to have the row's number.
+        if (r !== undefined && row.cells.length === 0) row.number = Number(/\d+/.exec(r)?.[0] ?? row.number);
+        stored = { type: t, style: Number(s ?? 0), value: undefined, hasFormula: false };
+      } else if (!stored) return;
+      else if (name === 'f') stored.hasFormula = true;
+      else if (name === 'v') {
+        isInValue = true;
+        stored.value = '';
+      } else {
+        // An inline string is a result too, even an empty one.
+        if (name === 'is') stored.value ??= '';
+        inline.enter(name, true);
+      }
     },
     text(text) {
-      if (isInValue) cell!.value += text;
-      else inline.add(text);
+      if (isInValue) stored!.value += text;
+      else if (stored?.type === 'inlineStr') inline.add(text);
     },
     close(name) {
       if (name === 'v') isInValue = false;
-      else if (name === 'c' && cell) {
-        const text = textOf(cell);
-        if (text !== '') row.cells[column] = text;
-        cell = undefined;
+      else if (name === 'c' && stored) {
+        endCell(stored);
+        stored = undefined;
       } else if (name === 'row' && row.cells.length > 0) rows.push(row);
       else inline.enter(name, false);
     },

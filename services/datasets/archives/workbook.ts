@@ -1,23 +1,39 @@
-/** Reads one sheet of an Excel workbook (ECMA-376) as CSV, so that the rules for titles, headers and types are those of any table. */
+/** Opens an Excel workbook (ECMA-376): finds its sheets and their tables, and reads what their cells refer to. */
 import { posix } from 'node:path';
 import { DatasetError } from '../contract.ts';
-import { READING_HINTS } from '../core/reading-hints.ts';
-import { type NumberStyle, numberStyleOf } from './cell-text.ts';
-import { sheetAsCsv } from './sheet-csv.ts';
-import { type SheetContext, sheetRows } from './sheet-rows.ts';
-import { parseXml, RichText } from './xml.ts';
+import { type CellArea, parseArea } from '../core/cell-area.ts';
+import { type NumberStyle, numberStyleOf } from './number-formats.ts';
+import { parseXml, RichText, unescaped } from './xml.ts';
 import { assertAtMost, type ZipEntry } from './zip.ts';
 
-/** A full sheet of a million rows and 40 columns has about this much XML. */
-const SHEET_BYTES_MAX = 2 * 2 ** 30;
 /** Shared strings are held in memory, which takes about as much as their XML. */
-const OTHER_BYTES_MAX = 256 * 2 ** 20;
-const TOO_LARGE = 'save the sheet as CSV';
+const PART_BYTES_MAX = 256 * 2 ** 20;
+export const TOO_LARGE = 'save the sheet as CSV';
 
-interface Sheet {
+/** An area that was formatted as a table. Its header and its totals are inside `area`. */
+export interface MarkedTable {
+  name: string;
+  area: CellArea;
+  columns: string[];
+  headerRows: number;
+  totalsRows: number;
+}
+
+export interface Sheet {
   name: string;
   isHidden: boolean;
   entry: ZipEntry;
+  tables: MarkedTable[];
+}
+
+export interface Workbook {
+  path: string;
+  sheets: Sheet[];
+  strings: string[];
+  styles: NumberStyle[];
+  is1904: boolean;
+  /** Its writer asks for all formulas to be calculated when it is opened. */
+  needsCalculation: boolean;
 }
 
 type FindPart = (path: string | undefined) => ZipEntry | undefined;
@@ -25,13 +41,15 @@ type FindPart = (path: string | undefined) => ZipEntry | undefined;
 /** All Office files have this list of their parts. */
 export const isOfficeFile = (entries: readonly ZipEntry[]): boolean => entries.some(({ name }) => name === '[Content_Types].xml');
 
-/** @param wanted the sheet's name. Without it, only one visible sheet may have data. Errors: InputCorrupt. */
-export async function* workbookAsCsv(path: string, entries: readonly ZipEntry[], wanted: string | undefined): AsyncGenerator<Buffer> {
+const isTrue = (value: string | undefined): boolean => value === '1' || value === 'true';
+
+/** Errors: InputCorrupt. */
+export async function openWorkbook(path: string, entries: readonly ZipEntry[]): Promise<Workbook> {
   const byName = new Map(entries.map((entry) => [entry.name.toLowerCase(), entry]));
   const find: FindPart = (name) => byName.get(name?.toLowerCase() ?? '');
   const small: FindPart = (name) => {
     const part = find(name);
-    if (part) assertAtMost(OTHER_BYTES_MAX, [part], `${part.name} in ${path}`, TOO_LARGE);
+    if (part) assertAtMost(PART_BYTES_MAX, [part], `${part.name} in ${path}`, TOO_LARGE);
     return part;
   };
   const main = (await relationsOf(small, '')).find(({ type }) => type === 'officeDocument')?.target ?? '';
@@ -40,37 +58,34 @@ export async function* workbookAsCsv(path: string, entries: readonly ZipEntry[],
   if (!partOf('worksheet') || !main.endsWith('.xml'))
     throw new DatasetError('InputCorrupt', `${path} is a file of Microsoft Office, but no workbook in .xlsx; save it as that, or as CSV`);
 
-  const sheets: Sheet[] = [];
-  let is1904 = false;
+  const strings = await readStrings(small(partOf('sharedStrings')));
+  const styles = await readStyles(small(partOf('styles')));
+  const book: Workbook = { path, sheets: [], strings, styles, is1904: false, needsCalculation: false };
   await parseXml(small(main), {
     open(name, attributes) {
-      if (name === 'workbookPr' && attributes.date1904 !== undefined) is1904 = ['1', 'true'].includes(attributes.date1904);
+      if (name === 'workbookPr') book.is1904 ||= isTrue(attributes.date1904);
+      if (name === 'calcPr') book.needsCalculation = isTrue(attributes.fullCalcOnLoad);
       if (name !== 'sheet') return;
       const id = Object.entries(attributes).find(([key]) => key.endsWith(':id'))?.[1];
       const entry = find(relations.find((relation) => relation.id === id && relation.type === 'worksheet')?.target);
-      if (entry) sheets.push({ name: attributes.name ?? '', isHidden: (attributes.state ?? 'visible') !== 'visible', entry });
+      const isHidden = (attributes.state ?? 'visible') !== 'visible';
+      if (entry) book.sheets.push({ name: attributes.name ?? '', isHidden, entry, tables: [] });
     },
   });
-  const named = wanted === undefined ? sheets.filter(({ isHidden }) => !isHidden) : sheets.filter(({ name }) => isSame(name, wanted));
-  if (named.length === 0 && wanted !== undefined)
-    throw new DatasetError('InputCorrupt', `${path} has no sheet "${wanted}", only ${namesOf(sheets)}`);
-  for (const { name, entry } of named) assertAtMost(SHEET_BYTES_MAX, [entry], `the sheet "${name}" of ${path}`, TOO_LARGE);
-  const [strings, styles] = [await readStrings(small(partOf('sharedStrings'))), await readStyles(small(partOf('styles')))];
-  const contextOf = ({ name }: Sheet): SheetContext => ({ where: `${path}, sheet "${name}"`, strings, styles, is1904 });
-
-  const filled: Sheet[] = [];
-  for (const sheet of named) if (named.length === 1 || (await hasData(sheet, contextOf(sheet)))) filled.push(sheet);
-  if (filled.length > 1) throw new DatasetError('InputCorrupt', `${path} has the sheets ${namesOf(filled)}; ${READING_HINTS.sheet.job}`);
-  for (const sheet of filled) yield* sheetAsCsv(sheetRows(sheet.entry, contextOf(sheet)), contextOf(sheet).where);
+  for (const { entry, tables } of book.sheets)
+    for (const { type, target } of await relationsOf(small, entry.name)) if (type === 'table') await readTable(small(target), tables);
+  return book;
 }
 
-const isSame = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
-const namesOf = (sheets: readonly Sheet[]): string => sheets.map(({ name }) => JSON.stringify(name)).join(', ');
-
-/** A cell that can't be read is data too. */
-async function hasData({ entry }: Sheet, context: SheetContext): Promise<boolean> {
-  for await (const rows of sheetRows(entry, { ...context, isLenient: true })) if (rows.length > 0) return true;
-  return false;
+async function readTable(part: ZipEntry | undefined, tables: MarkedTable[]): Promise<void> {
+  const columns: string[] = [];
+  await parseXml(part, {
+    open(element, { name = '', displayName = name, ref = '', headerRowCount = '1', totalsRowCount = '0' }) {
+      if (element === 'tableColumn') columns.push(unescaped(name));
+      const area = element === 'table' && parseArea(ref.includes(':') ? ref : `${ref}:${ref}`);
+      if (area) tables.push({ name: displayName, area, columns, headerRows: Number(headerRowCount), totalsRows: Number(totalsRowCount) });
+    },
+  });
 }
 
 /** The parts that a part refers to. @param part empty for the file itself */

@@ -1,4 +1,7 @@
 import { Parser } from 'htmlparser2';
+import { DatasetError } from '../contract.ts';
+import { fromUtf16 } from '../files/from-utf16.ts';
+import { CompatibilityFilter, localName } from './compatibility.ts';
 import type { ZipEntry } from './zip.ts';
 
 /** Names are without their prefix, since writers choose these freely. */
@@ -8,21 +11,30 @@ export interface XmlHandler {
   close?(name: string): void;
 }
 
-const localName = (name: string): string => name.slice(name.indexOf(':') + 1);
-
 /** Yields after each block, so that the caller can pass on what its handler has collected, or stop. */
 export async function* parseBlocks(entry: ZipEntry, { open, text, close }: XmlHandler): AsyncGenerator<void> {
+  const filter = new CompatibilityFilter();
   const parser = new Parser(
     {
-      onopentag: (name, attributes) => open?.(localName(name), attributes),
-      ontext: (part) => text?.(part),
-      onclosetag: (name) => close?.(localName(name)),
+      onopentag: (name, attributes) => filter.open(name, attributes) && open?.(localName(name), attributes),
+      ontext: (part) => filter.isHiding || text?.(part),
+      onclosetag: (name) => filter.close(name) && close?.(localName(name)),
     },
     { xmlMode: true },
   );
-  const decoder = new TextDecoder();
-  for await (const bytes of entry.read()) yield parser.write(decoder.decode(bytes, { stream: true }));
+  for await (const block of textOf(entry)) yield parser.write(block);
   yield parser.end();
+}
+
+/** The parts of a workbook may be in UTF-8 or UTF-16. Errors: InputCorrupt. */
+async function* textOf({ path, name, read }: ZipEntry): AsyncGenerator<string> {
+  const decoder = new TextDecoder('utf-8', { fatal: true });
+  try {
+    for await (const bytes of fromUtf16(read())) yield decoder.decode(bytes, { stream: true });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_ENCODING_INVALID_ENCODED_DATA') throw error;
+    throw new DatasetError('InputCorrupt', `${path} is damaged: its part ${name} is neither UTF-8 nor UTF-16`, { cause: error });
+  }
 }
 
 export async function parseXml(entry: ZipEntry | undefined, handler: XmlHandler): Promise<void> {

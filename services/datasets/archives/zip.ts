@@ -1,10 +1,12 @@
 /** Lists and unpacks the entries of a zip file that is read by position. Nothing stays open between two reads. */
+import { constants } from 'node:fs';
 import { Readable } from 'node:stream';
 import { crc32 } from 'node:zlib';
-import { type Entry, fromRandomAccessReaderPromise, RandomAccessReader, type ZipFile } from 'yauzl';
+import { type Entry, fromRandomAccessReaderPromise, getFileNameLowLevel, RandomAccessReader, type ZipFile } from 'yauzl';
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import { formatBytes } from '../../base/units.ts';
 import { DatasetError } from '../contract.ts';
+import { decodeNames } from '../core/member-names.ts';
 
 export interface ZipSource {
   path: string;
@@ -13,7 +15,13 @@ export interface ZipSource {
 }
 
 export interface ZipEntry {
+  /** The zip file's path, for messages. */
+  path: string;
   name: string;
+  /** The name without a guess at its encoding, which is what documents and plans of release 0.4 have. */
+  literalName: string;
+  /** A symbolic link, whose content is the path of its target. */
+  isLink: boolean;
   packedBytes: number;
   /** Unpacking fails if the entry has more, so limits can rely on it. */
   bytes: number;
@@ -22,6 +30,9 @@ export interface ZipEntry {
 
 const BLOCK_BYTES = 1 << 20;
 const ENTRIES_MAX = 100_000;
+const ENTRY_SIGNATURE = Buffer.from('PK\x01\x02');
+const UNIX = 3;
+const UNICODE_PATH_FIELD = 0x7075;
 
 /** The library asks for a few bytes at a time, mostly in order. */
 class BlockReader extends RandomAccessReader {
@@ -53,24 +64,45 @@ const asDamage = (path: string, error: unknown): unknown =>
 export async function readZip(source: ZipSource): Promise<ZipEntry[]> {
   const { path, size } = source;
   try {
-    const zip = await fromRandomAccessReaderPromise(new BlockReader(source), size, { autoClose: false });
+    // The library would refuse names such as `/`, which do no harm since nothing is written to them.
+    const zip = await fromRandomAccessReaderPromise(new BlockReader(source), size, { autoClose: false, decodeStrings: false });
     if (zip.entryCount > ENTRIES_MAX)
       throw new DatasetError('InputCorrupt', `${path} has ${zip.entryCount} files, and at most ${ENTRIES_MAX} are read; unpack it first`);
-    const entries: ZipEntry[] = [];
-    for await (const entry of zip.eachEntry()) {
-      const { fileName: name, compressedSize: packedBytes, uncompressedSize: bytes } = entry;
-      if (!name.endsWith('/')) entries.push({ name, packedBytes, bytes, read: () => unpack(path, zip, entry) });
-    }
-    return entries;
+    const entries: Entry[] = [];
+    for await (const entry of zip.eachEntry()) entries.push(entry);
+    // Some writers count the entries in 16 bits, whatever their number.
+    if (ENTRY_SIGNATURE.equals(await source.read(Number(zip.readEntryCursor), ENTRY_SIGNATURE.length)))
+      throw new DatasetError('InputCorrupt', `${path} has more files than the ${zip.entryCount} that it declares; unpack it first`);
+    const guessedNames = decodeNames(entries.map(({ fileNameRaw }) => fileNameRaw));
+    return entries
+      .map((entry, i) => entryOf(path, zip, entry, guessedNames[i]))
+      .filter(({ name, bytes }) => bytes > 0 || !name.endsWith('/'));
   } catch (error) {
     throw asDamage(path, error);
   }
 }
 
-async function* unpack(path: string, zip: ZipFile, entry: Entry): AsyncGenerator<Buffer> {
+function entryOf(path: string, zip: ZipFile, entry: Entry, guessedName: string | undefined): ZipEntry {
+  const { generalPurposeBitFlag, fileNameRaw, extraFields, versionMadeBy, externalFileAttributes } = entry;
+  const literalName = getFileNameLowLevel(generalPurposeBitFlag, fileNameRaw, extraFields, false);
+  const isDeclared = extraFields.some(({ id }) => id === UNICODE_PATH_FIELD);
+  const name = isDeclared || guessedName === undefined ? literalName : guessedName.replaceAll('\\', '/');
+  const mode = versionMadeBy >>> 8 === UNIX ? externalFileAttributes >>> 16 : 0;
+  return {
+    path,
+    name,
+    literalName,
+    isLink: (mode & constants.S_IFMT) === constants.S_IFLNK,
+    packedBytes: entry.compressedSize,
+    bytes: entry.uncompressedSize,
+    read: () => unpack(path, name, zip, entry),
+  };
+}
+
+async function* unpack(path: string, name: string, zip: ZipFile, entry: Entry): AsyncGenerator<Buffer> {
   if (!entry.canDecodeFileData()) {
     const why = entry.isEncrypted() ? 'has a password' : 'is packed with another method than deflate';
-    throw new DatasetError('InputCorrupt', `${entry.fileName} in ${path} ${why}; unpack it first`);
+    throw new DatasetError('InputCorrupt', `${name} in ${path} ${why}; unpack it first`);
   }
   try {
     let checksum = 0;
@@ -78,7 +110,7 @@ async function* unpack(path: string, zip: ZipFile, entry: Entry): AsyncGenerator
       checksum = crc32(bytes, checksum);
       yield bytes;
     }
-    if (checksum !== entry.crc32) throw new Error(`the checksum of ${entry.fileName} is wrong`);
+    if (checksum !== entry.crc32) throw new Error(`the checksum of ${name} is wrong`);
   } catch (error) {
     throw asDamage(path, error);
   }

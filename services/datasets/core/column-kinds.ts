@@ -53,13 +53,16 @@ const LONG_NUMBERS = 'DECIMAL(38,9)';
  */
 export class ColumnKinds {
   values = 0;
+  /** How many of the values are a sheet's value cells (cell-types.ts). */
+  valueCells = 0;
   /** For a text column: a value that fits no other type, and its location. */
   example: string | undefined;
   /** For a text column: the type that the values before `example` fit. */
   before: 'DOUBLE' | 'TIMESTAMP' | undefined;
-  /** The locale formats, such as `1.234,50`, that all values fit. Filled only for CSV. */
+  /** The locale formats, such as `1.234,50`, that all values fit. Filled only for CSV and a sheet's text. */
   readonly spellings = new NumberSpellings();
   #kinds = ANY_KIND;
+  #valueCellKinds = ANY_KIND;
   /** Decimal places of the fractional numbers. */
   #decimals = 0;
   /** Most decimal places of an integer written like 5.00. */
@@ -89,9 +92,30 @@ export class ColumnKinds {
       );
   }
 
+  /** Adds a value cell, with its `valueCellKinds`. It says nothing about the spelling of the column's text. */
+  addValueCell(kinds: number): void {
+    this.valueCells++;
+    this.#valueCellKinds &= kinds;
+    this.add(kinds);
+  }
+
+  /** Set if the column has value cells, and all are numbers, or all are dates. */
+  get valueCellType(): 'DOUBLE' | 'TIMESTAMP' | undefined {
+    if (this.valueCells === 0) return undefined;
+    if ((this.#valueCellKinds & DOUBLE) !== 0) return 'DOUBLE';
+    return (this.#valueCellKinds & TIMESTAMP) !== 0 ? 'TIMESTAMP' : undefined;
+  }
+
+  /** Whether some date cells have a time of day. */
+  get hasTimestampCells(): boolean {
+    return this.valueCellType === 'TIMESTAMP' && (this.#valueCellKinds & DATE) === 0;
+  }
+
   /** Merges the observations of the same column in another file. */
   merge(other: ColumnKinds): void {
     this.values += other.values;
+    this.valueCells += other.valueCells;
+    this.#valueCellKinds &= other.#valueCellKinds;
     this.spellings.merge(other.spellings);
     if (this.example === undefined) [this.example, this.before] = [other.example, other.before];
     this.#isLong ||= other.#isLong;

@@ -24,6 +24,8 @@ export const isPackedName = (path: string): boolean => compressionOf(path) !== u
 /** A detected compression or binary format. Jobs can't read `other` as text: `what` describes it, and `advice` tells the user what to do. */
 export type DetectedCompression = { kind: Compression } | { kind: 'other'; what: string; advice: string; isZip?: true };
 
+export const isZip = (compression: { kind: string; isZip?: true } | undefined): boolean => compression?.isZip === true;
+
 const CONVERT = 'convert it to text or Parquet first';
 const UNPACK = 'unpack it first, or give a command the whole file with "format": "file"';
 const UNPACK_OR_QUERY = `only queries and functions read that as a table; for other programs, ${UNPACK}`;

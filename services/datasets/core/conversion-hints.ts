@@ -2,7 +2,9 @@
  * A column of dates or numbers is inferred as text if it has a non-SQL format or a stray word. Comparing it as text would silently give wrong
  * answers, so these hints tell the user how to convert it. The argument `because` names the value that made it text: `"1,5" in /a.csv, row 2`.
  */
+import { quoted } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
+import { READING_HINTS } from './reading-hints.ts';
 import { sqlName } from './sql-name.ts';
 
 const DAY = /^(\d{1,2})([./-])(\d{1,2})\2(\d{4}|\d\d)(?:([ T]+)(\d{1,2}:\d\d)(:\d\d)?( ?[ap]m)?)?$/i;
@@ -18,6 +20,16 @@ interface ConversionHint {
   is: string;
   /** SQL conversions for the user to write, with `?` for the column; several if the format is ambiguous. `is` continues a sentence about the value. */
   write: string[];
+  /** The advice for a column with value cells, if `write` would change or refuse those. */
+  option?: string;
+}
+
+export interface Conversion {
+  /** Equal for columns that need the same conversion. */
+  cause: string;
+  /** Continues "text, because". */
+  reason: string;
+  advice: string;
 }
 
 /** Placeholders for missing values, and labels of total rows. */
@@ -25,30 +37,40 @@ const NO_VALUE = /^(#?n[/.]?a\.?|#\w+[!?/]*\w*|null|none|nil|unknown|missing|[-?
 
 /** The value of `because`, instead of an example, for a column with values such as `1.000`. */
 export const AMBIGUOUS_DOTS = 'its dots, which can separate thousands or decimals in a table with decimal commas';
-const DOTS_HINT: ConversionHint = { is: '', write: ["replace(?, '.', '')::double", '?::double'] };
+const DOTS_HINT: ConversionHint = { is: '', write: ["replace(?, '.', '')::double", '?::double'], option: READING_HINTS.separators.job };
 
-/** A note that tells the user how to convert a text column, if there is a way. `earlierType` is the type of the values before the example. */
-export function conversionNote(column: string, because: string, earlierType?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
-  if (because === AMBIGUOUS_DOTS) return `${column}: text, because of ${because}; to compare it, write ${conversionsOf(column, DOTS_HINT)}`;
+/**
+ * How to convert a text column, if there is a way.
+ * @param otherType the type of its value cells, or else of the values before the example
+ * @param isMostlyTyped at least half of its cells are value cells, so that any word among them is out of place
+ */
+export function conversionOf(column: TableColumn, otherType?: 'DOUBLE' | 'TIMESTAMP', isMostlyTyped = false): Conversion | undefined {
+  const { because = '' } = column;
   const value = exampleIn(because);
-  const hint =
-    dateHint(value) ?? numberHint(value) ?? (earlierType && NO_VALUE.test(value) ? strayWordHint(because, earlierType) : undefined);
+  // Codes such as A12 stand among numbers on purpose.
+  const isStray = NO_VALUE.test(value) || (isMostlyTyped && !/^\S*\d\S*$/.test(value));
+  const strayHint = otherType && isStray ? strayWordHint(because, otherType) : undefined;
+  const hint = because === AMBIGUOUS_DOTS ? DOTS_HINT : (dateHint(value) ?? numberHint(value) ?? strayHint);
   if (!hint) return undefined;
-  return `${column}: text, because ${because} ${hint.is}; to compare it, write ${conversionsOf(column, hint)}`;
+  const reason = hint === DOTS_HINT ? `of ${because}` : `${because} ${hint.is}`;
+  return { cause: adviceOf({ ...column, name: 'column' }, hint), reason, advice: adviceOf(column, hint) };
 }
 
 /** Explains why a query can't calculate with a text column, and suggests a conversion. */
-export function explainTextColumn({ name, because = '' }: TableColumn, wanted: 'DOUBLE' | 'TIMESTAMP'): string {
+export function explainTextColumn(column: TableColumn, wanted: 'DOUBLE' | 'TIMESTAMP'): string {
+  const { name, because = '' } = column;
   const value = exampleIn(because);
   const hint = dateHint(value) ?? numberHint(value);
   const cause = `${name} is text because of ${because}`;
-  if (because === AMBIGUOUS_DOTS) return `${cause}; write ${conversionsOf(name, DOTS_HINT)}`;
-  if (hint) return `${cause}, which ${hint.is}; write ${conversionsOf(name, hint)}`;
-  return NO_VALUE.test(value) ? `${cause}; to read it as null, write ${conversionsOf(name, strayWordHint(because, wanted))}` : cause;
+  if (because === AMBIGUOUS_DOTS) return `${cause}; ${adviceOf(column, DOTS_HINT)}`;
+  if (hint) return `${cause}, which ${hint.is}; ${adviceOf(column, hint)}`;
+  return NO_VALUE.test(value) ? `${cause}; to read it as null, ${adviceOf(column, strayWordHint(because, wanted))}` : cause;
 }
 
-const conversionsOf = (column: string, { write }: ConversionHint): string =>
-  write.map((conversion) => conversion.replace('?', () => sqlName(column))).join(' or ');
+function adviceOf({ name, hasValueCells }: TableColumn, { write, option }: ConversionHint): string {
+  if (hasValueCells && option) return option;
+  return `write ${write.map((conversion) => conversion.replace('?', () => sqlName(name))).join(' or ')}`;
+}
 
 /** Extracts the quoted example value from `because`. */
 export const exampleIn = (because: string): string => valueIn(because).trim();
@@ -62,11 +84,18 @@ export const looksLikeDate = (value: string): boolean => dateHint(value) !== und
 
 /** Suggests `nullif` rather than `try_cast`, which would also silently drop numbers in another format. */
 const strayWordHint = (because: string, type: 'DOUBLE' | 'TIMESTAMP'): ConversionHint => ({
-  is: `is none of the ${type === 'DOUBLE' ? 'numbers' : 'dates'} above it`,
-  write: [`nullif(?, '${valueIn(because)}')::${type.toLowerCase()}`],
+  is: `is none of its ${type === 'DOUBLE' ? 'numbers' : 'dates'}`,
+  write: [`nullif(?, ${quoted(valueIn(because))})::${type.toLowerCase()}`],
+  // A sentence is a footnote rather than a placeholder.
+  ...(/\S \S+ \S/.test(valueIn(because)) && { option: READING_HINTS.range.job }),
 });
 
 function dateHint(value: string): ConversionHint | undefined {
+  const hint = dateConversions(value);
+  return hint && { ...hint, option: READING_HINTS.dateFormat.job };
+}
+
+function dateConversions(value: string): ConversionHint | undefined {
   const named = NAMED_MONTHS.find(([pattern]) => pattern.test(value));
   const word = /[a-z]+/.exec(value.toLowerCase())?.[0];
   if (named && MONTHS.some((month) => [month, month.slice(0, 3)].some((name) => name.toLowerCase() === word)))
@@ -99,6 +128,7 @@ function numberHint(value: string): ConversionHint | undefined {
     return { is: `can be ${number.replace(',', '.')} or ${number.replace(',', '')}`, write: [COMMA, NO_COMMAS] };
   if (/^\d+,\d+$/.test(number)) return { is: 'has a decimal comma', write: [COMMA] };
   if (/^\d{1,3}(,\d{3})+(\.\d+)?$/.test(number)) return { is: 'has commas between thousands', write: [NO_COMMAS] };
-  if (/^\d{1,3}([.'\s]\d{3})+,\d+$/.test(number)) return { is: 'has a decimal comma', write: [GROUPS_AND_COMMA] };
+  if (/^\d{1,3}([.'\s]\d{3})+,\d+$/.test(number))
+    return { is: 'has a decimal comma', write: [GROUPS_AND_COMMA], option: READING_HINTS.separators.job };
   return undefined;
 }

@@ -13,6 +13,8 @@ export interface CsvSyntax {
   backslash?: true;
   /** Each delimiter is followed by a space, as in hand-typed files. Cells are trimmed. */
   padded?: true;
+  /** The rows of a sheet, which keep the types of their cells: all text is quoted, and a number, date, time or boolean is bare, in SQL's spelling. */
+  typed?: true;
 }
 
 const NEWLINE = 0x0a;
@@ -39,8 +41,10 @@ export class CsvCells {
   readonly #delimiter: number;
   readonly #backslash: boolean;
   readonly #padded: boolean;
+  readonly #typed: boolean;
 
-  constructor({ delimiter, backslash, padded }: CsvSyntax) {
+  constructor({ delimiter, backslash, padded, typed }: CsvSyntax) {
+    this.#typed = typed === true;
     this.#padded = padded === true;
     this.#delimiter = delimiter === '' ? -1 : delimiter.charCodeAt(0);
     this.#backslash = backslash === true;
@@ -150,6 +154,13 @@ export class CsvCells {
     this.starts[this.count] = start;
     this.ends[this.count] = end;
     this.escaped[this.count++] = escaped;
+  }
+
+  /** Whether a cell is one of a sheet's value cells (cell-types.ts). */
+  isValue(bytes: Uint8Array, cell: number): boolean {
+    if (!this.#typed) return false;
+    const start = this.starts[cell]!;
+    return start < this.ends[cell]! && bytes[start - 1] !== QUOTE;
   }
 
   texts(bytes: Uint8Array): string[] {

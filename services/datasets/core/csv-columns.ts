@@ -7,34 +7,41 @@
 import { asWarnings, joinNotes, type Notes } from '../../base/notes.ts';
 import type { TableColumn, TableOptions } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';
-import { AMBIGUOUS_DOTS, conversionNote, exampleIn } from './conversion-hints.ts';
+import { AMBIGUOUS_DOTS } from './conversion-hints.ts';
+import { listNames } from './findings.ts';
 import { withGivenFormat } from './given-spelling.ts';
 import { READING_HINTS } from './reading-hints.ts';
 import { sqlName } from './sql-name.ts';
+import { type InferredColumn, notesOnText } from './text-notes.ts';
 
 export interface FoundColumn {
   name: string;
   kinds: ColumnKinds;
 }
 
-/** @param delimiters the delimiters of all files. Files with different delimiters may also use different number formats */
+/**
+ * @param delimiters the delimiters of all files. Files with different delimiters may also use different number formats
+ * @param oddRows the locations of rows that have a warning of their own. What their values do to a column needs no further note
+ */
 export function csvColumns(
   found: readonly FoundColumn[],
   delimiters: ReadonlySet<string>,
   options: TableOptions,
+  oddRows: readonly string[],
 ): { columns: TableColumn[] } & Notes {
   const mayInfer = options.decimal === undefined && options.thousands === undefined && delimiters.size === 1;
   const decimal = mayInfer ? sharedDecimalSeparator(found) : undefined;
-  const all = found.map(({ name, kinds }) => ({
+  const inferred = found.map(({ name, kinds }) => ({
     kinds,
-    column: withGivenFormat((mayInfer && localeNumberColumn(name, kinds, decimal)) || plainColumn(name, kinds), options),
+    column: withGivenFormat((mayInfer && localeNumberColumn(name, kinds, decimal)) || plainColumn(name, kinds), kinds, options),
   }));
-  const converted = all.flatMap(({ column: { name, type, written } }) => (written ? [`${name} ${type}`] : []));
+  const converted = inferred.flatMap(({ column: { name, type, written } }) => (written ? [`${name} ${type}`] : []));
   const given = new Set(Object.keys(options.types ?? {}).map((name) => name.toLowerCase()));
-  const guessed = all.filter(({ column }) => !column.written && !given.has(column.name.toLowerCase()));
+  const guessed = inferred.filter(({ column }) => !column.written && !given.has(column.name.toLowerCase()));
+  const isExplained = ({ column: { because } }: InferredColumn): boolean => oddRows.some((row) => because?.endsWith(` in ${row}`));
   const noteOnColumns = (matches: (column: TableColumn, kinds: ColumnKinds) => unknown, text: (first: TableColumn) => string): string[] => {
     const matching = guessed.flatMap(({ column, kinds }) => (kinds.values > 0 && matches(column, kinds) ? [column] : []));
-    return matching[0] ? [`${matching.map(({ name }) => name).join(', ')}: ${text(matching[0])}`] : [];
+    return matching[0] ? [`${listNames(matching.map(({ name }) => name))}: ${text(matching[0])}`] : [];
   };
   const notes = joinNotes(
     noteOnColumns(
@@ -45,10 +52,15 @@ export function csvColumns(
       ({ also = '' }) => also.startsWith('TIMESTAMP'),
       (first) => `text, because times are written in another way than 2024-12-31 23:59:59; to compare them, write ${castOf(first)}`,
     ),
-    ...guessed.map(({ column, kinds }) => noteOnText(column, kinds)),
+    noteOnColumns(
+      (column, kinds) => hasNumbersOfBothKinds({ column, kinds }),
+      ({ because }) => `text among its number cells, such as ${because}, is read as numbers too`,
+    ),
+    notesOnText(guessed.filter((each) => !hasNumbersOfBothKinds(each) && (each.column.alsoWritten || !isExplained(each)))),
     asWarnings(
       noteOnColumns(
-        ({ type }, { spellings }) => mayInfer && delimiters.has(';') && type.startsWith('DECIMAL') && spellings.isAmbiguous,
+        ({ type }, { spellings, valueCells }) =>
+          mayInfer && spellings.isAmbiguous && (valueCells > 0 ? type !== 'VARCHAR' : delimiters.has(';') && type.startsWith('DECIMAL')),
         () => `read with a decimal point; if the dots separate thousands, ${READING_HINTS.thousands.job}`,
       ),
     ),
@@ -58,13 +70,24 @@ export function csvColumns(
       () => '5 and 5.0 are the same number, and both are read as 5',
     ),
   );
-  return { columns: all.map(({ column }) => column), ...notes };
+  const numeric = new Set(guessed.filter(hasNumbersOfBothKinds));
+  return { columns: inferred.map((each) => (numeric.has(each) ? asNumbers(each.column) : each.column)), ...notes };
 }
+
+/** Whether a column has number cells, and text in a locale's format. As text, its numbers would have two spellings. */
+const hasNumbersOfBothKinds = ({ column, kinds }: InferredColumn): boolean => column.alsoWritten !== undefined && kinds.valueCells > 0;
+
+const asNumbers = ({ name, alsoWritten }: TableColumn): TableColumn => ({ name, type: 'DOUBLE', written: alsoWritten });
 
 function plainColumn(name: string, kinds: ColumnKinds): TableColumn {
   const { type, isMixed, example } = kinds;
-  return { name, ...type, ...(isMixed ? { isMixed } : {}), ...(type.type === 'VARCHAR' && example ? { because: example } : {}) };
+  return { name, ...type, ...(isMixed ? { isMixed } : {}), ...(type.type === 'VARCHAR' && example ? textBecause(example, kinds) : {}) };
 }
+
+const textBecause = (because: string, { valueCells }: ColumnKinds): Pick<TableColumn, 'because' | 'hasValueCells'> => ({
+  because,
+  ...(valueCells > 0 && { hasValueCells: true }),
+});
 
 /** The decimal separator common to all columns with unambiguous locale-formatted numbers. */
 function sharedDecimalSeparator(found: readonly FoundColumn[]): string | undefined {
@@ -74,33 +97,15 @@ function sharedDecimalSeparator(found: readonly FoundColumn[]): string | undefin
 }
 
 /** A column of locale-formatted numbers stays text, so that its values are returned as written. @returns undefined for other columns */
-function localeNumberColumn(
-  name: string,
-  { isText, example, spellings }: ColumnKinds,
-  decimal: string | undefined,
-): TableColumn | undefined {
+function localeNumberColumn(name: string, kinds: ColumnKinds, decimal: string | undefined): TableColumn | undefined {
+  const { isText, example, spellings, valueCells, valueCellType } = kinds;
+  if (valueCells > 0 && valueCellType !== 'DOUBLE') return undefined;
   // SQL would read 1.000 as 1, which is unlikely in a table with decimal commas.
   if (!isText && !(spellings.isAmbiguous && decimal === ',')) return undefined;
   const numbers = spellings.numbers(decimal);
   if (!numbers) return undefined;
-  if (!isText) return { name, type: 'VARCHAR', because: AMBIGUOUS_DOTS };
+  if (!isText) return { name, type: 'VARCHAR', ...textBecause(AMBIGUOUS_DOTS, kinds) };
   return { name, type: 'VARCHAR', also: numbers.type, alsoWritten: numbers.spelling, because: example };
-}
-
-function noteOnText({ name, because, alsoWritten }: TableColumn, { before }: ColumnKinds): Notes | undefined {
-  if (because === undefined) return undefined;
-  if (!alsoWritten) {
-    const note = conversionNote(name, because, before);
-    if (!note) return undefined;
-    // Nobody expects a column that begins with numbers or dates to sort as text.
-    return before || because === AMBIGUOUS_DOTS ? asWarnings([note]) : { notes: [note] };
-  }
-  const separator = alsoWritten.decimal === ',' ? 'comma' : 'point';
-  return {
-    notes: [
-      `${name}: numbers with a decimal ${separator}, such as "${exampleIn(because)}"; a query that only selects them gets the text as it is written`,
-    ],
-  };
 }
 
 const castOf = ({ name, also = '' }: TableColumn): string =>

@@ -6,11 +6,15 @@ import type { CsvForm, TableOptions, TableReading } from '../contract.ts';
 import { ColumnKinds } from './column-kinds.ts';
 import { csvColumns, type FoundColumn } from './csv-columns.ts';
 import type { CsvStart } from './csv-start.ts';
+import { notesOfFindings } from './findings.ts';
 import { isHeaderWithoutRows } from './header.ts';
-import { partialColumnNotes } from './partial-columns.ts';
+import { partialColumnNotes, unrelatedFilesNote } from './partial-columns.ts';
 import { possibleHeader } from './preamble.ts';
 import { READING_HINTS } from './reading-hints.ts';
+import { type RowFinding, rowFindings } from './row-findings.ts';
+import type { TotalRow } from './total-rows.ts';
 import { renamedNotes, uniqueNames } from './unique-names.ts';
+import { mayBeValueHeader } from './value-header.ts';
 
 /** What was inferred from one file. `start` has its dialect, its first rows, and the number of preamble lines above the table (`titles`). */
 export interface CsvInspection {
@@ -23,6 +27,7 @@ export interface CsvInspection {
   firstKinds: ColumnKinds[];
   /** The first row that looks like the header of another table. */
   secondHeader: number | undefined;
+  total: TotalRow | undefined;
   /** Some lines have only separators. */
   hasEmptyRows: boolean;
   hasOneRow: boolean;
@@ -32,9 +37,13 @@ export interface CsvInspection {
 
 export type CsvResult = { ok: true; reading: TableReading } | { ok: false; problem: string };
 
+/** Whether the files have a header, if the options say so. */
+export const givenHeader = ({ header, titleRows, headerRows, table }: TableOptions): boolean | undefined =>
+  header ?? (titleRows || headerRows || table ? true : undefined);
+
 /** `inspections` has one entry for each file with rows; `files` is the number of all files. */
 export function csvReading(inspections: readonly CsvInspection[], files: number, options: TableOptions): CsvResult {
-  const hasHeader = options.header ?? (options.titleRows ? true : undefined);
+  const hasHeader = givenHeader(options);
   const headed = hasHeader === undefined ? filesWithHeader(inspections) : new Set(hasHeader ? inspections : []);
   const withData = inspections.filter((each) => !(each.hasOneRow && headed.has(each)));
   // A file with only a header decides nothing, unless all files are like that.
@@ -51,6 +60,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
   const maybeHeaded: string[] = [];
   let maybeTitled: { path: string; rows: number } | undefined;
   const renamed = new Set<string>();
+  const oddRows: RowFinding[] = [];
   const withPreamble = inspections.filter(({ start }) => start.titles > 0).map(({ path }) => path);
 
   for (const inspection of inspections) {
@@ -67,14 +77,16 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
       }
       headerless.push(inspection.path);
     }
-    const mayHaveTitle = hasHeader !== false && options.titleRows === undefined;
+    const mayHaveTitle = hasHeader !== false && options.titleRows === undefined && options.headerRows === undefined;
     const headerAt = mayHaveTitle ? possibleHeader(rows, inspection.start.header) : undefined;
+    // The warning of a title covers a header of several rows.
+    oddRows.push(...rowFindings(inspection, hasHeader !== false && headerAt === undefined && options.headerRows === undefined));
     if (headerAt !== undefined) maybeTitled ??= { path: inspection.path, rows: headerAt };
     else if (
       !hasOwnHeader &&
       !header &&
       hasHeader === undefined &&
-      inspection.firstKinds.every(({ isText, values }) => isText || values === 0)
+      (inspection.firstKinds.every(({ isText, values }) => isText || values === 0) || mayBeValueHeader(rows))
     )
       maybeHeaded.push(inspection.path);
     const namesInFile = deciding.has(inspection) ? namesIn(hasOwnHeader ? rows[0]! : (header?.start.rows[0] ?? []), width) : [];
@@ -89,10 +101,12 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
     formOf[inspection.file] = forms.get(form) ?? forms.size;
     forms.set(form, formOf[inspection.file]!);
   }
-  const { columns, ...columnNotes } = csvColumns(table.list(), new Set([...deciding].map(({ start }) => start.syntax.delimiter)), options);
+  const delimiters = new Set([...deciding].map(({ start }) => start.syntax.delimiter));
+  const locations = oddRows.flatMap(({ location }) => location ?? []);
+  const { columns, ...columnNotes } = csvColumns(table.list(), delimiters, options, locations);
+  const unrelated = unrelatedFilesNote(namesByFile);
   const withEmptyRows = inspections.filter(({ hasEmptyRows }) => hasEmptyRows).map(({ path }) => path);
   const preambleLines = inspections.reduce((most, { start }) => Math.max(most, start.titles), 0);
-  const second = inspections.find(({ secondHeader }) => secondHeader !== undefined);
   const notUtf8 = inspections.filter(({ encoding }) => encoding).map(({ path }) => path);
   // Unless its cells name the table's columns, a row that was taken for a header may be data.
   const leftOut = (hasHeader ? [] : inspections)
@@ -110,11 +124,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
         ? [`${listOf(notUtf8)}: not UTF-8, so read as Windows-1252 (Latin-1); if characters look wrong, ${READING_HINTS.encoding.job}`]
         : [],
     ),
-    asWarnings(
-      second
-        ? [`row ${second.secondHeader} of ${second.path} looks like a second header, and is read as data; two tables need a file each`]
-        : [],
-    ),
+    notesOfFindings(oddRows),
     // A single line is a title, but several may be rows.
     preambleLines > 1 ? asWarnings(preamble) : preamble,
     asWarnings(
@@ -137,12 +147,12 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
     asWarnings(
       maybeTitled
         ? [
-            `${maybeTitled.path} may have ${quantity(maybeTitled.rows, 'row')} of a title above its header, which is then read as data; ${READING_HINTS.titleRows.job} with ${maybeTitled.rows} if so, and with 0 if not`,
+            `${maybeTitled.path} may have ${quantity(maybeTitled.rows, 'row')} of a title above its header, which is then read as data; ${READING_HINTS.titleRows.job} with ${maybeTitled.rows} if so, and with 0 if not. For a header of several rows, ${READING_HINTS.headerRows.job}`,
           ]
         : [],
     ),
     withEmptyRows.length > 0 ? [`rows of only separators in ${listOf(withEmptyRows)} are left out, like blank lines`] : [],
-    asWarnings([...renamed, ...partialColumnNotes(namesByFile)]),
+    asWarnings([...renamed, ...(unrelated ? [unrelated] : partialColumnNotes(namesByFile))]),
     columnNotes,
   );
   return {

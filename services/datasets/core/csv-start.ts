@@ -3,16 +3,18 @@
  * that gives rows of equal length wins. Spreadsheets may put a title or the line `sep=;` above the table.
  */
 import type { TableOptions } from '../contract.ts';
+import { type CellType, cellTypeOf } from './cell-types.ts';
 import { CsvCells, type CsvSyntax } from './csv-cells.ts';
-import { isHeader, ROWS_COMPARED } from './header.ts';
-import { type FirstRow, PREAMBLE_ROWS_MAX, preambleRows } from './preamble.ts';
+import { ROWS_COMPARED } from './header.ts';
+import { joinHeaderRows, plainTitleRows } from './header-rows.ts';
+import { type FirstRow, PREAMBLE_ROWS_MAX, preambleRows, startsWithHeader } from './preamble.ts';
 
 export interface CsvStart {
   syntax: CsvSyntax;
   skip: number;
   /** Number of non-blank lines that were detected before the table (its preamble). */
   titles: number;
-  /** The first rows of the table. */
+  /** The first rows of the table. A header of several rows is joined into one, and `skip` leads to its last. */
   rows: string[][];
   width: number;
   header: boolean;
@@ -27,7 +29,10 @@ interface SniffOptions {
   named: ReadonlySet<string>;
   /** The rows of the preamble, if they are known. There is none without a header. */
   titleRows: number | undefined;
+  headerRows: number;
 }
+
+type LayoutOptions = Pick<TableOptions, 'header' | 'titleRows' | 'headerRows'>;
 
 interface Row extends FirstRow {
   start: number;
@@ -42,9 +47,9 @@ export function sniffCsv(
   bytes: Uint8Array,
   isWhole: boolean,
   named: ReadonlySet<string>,
-  { delimiter: given, header, titleRows }: Pick<TableOptions, 'delimiter' | 'header' | 'titleRows'>,
+  { delimiter: given, ...layout }: LayoutOptions & Pick<TableOptions, 'delimiter'>,
 ): CsvStart {
-  const sniffOptions = { named, titleRows: titleRows ?? (header === false ? 0 : undefined) };
+  const sniffOptions = sniffOptionsOf(named, layout);
   const separatorLine = SEPARATOR_LINE.exec(Buffer.from(bytes.subarray(0, 12)).toString('latin1'));
   const skip = separatorLine ? separatorLine[0].length : 0;
   const table = bytes.subarray(skip);
@@ -67,6 +72,16 @@ export function sniffCsv(
   return { ...found.start, skip: skip + found.start.skip };
 }
 
+/** Like `sniffCsv`, for the rows of a sheet, whose dialect is known. */
+export const sniffSheet = (bytes: Uint8Array, isWhole: boolean, named: ReadonlySet<string>, layout: LayoutOptions): CsvStart =>
+  tryDialect(bytes, isWhole, { delimiter: ',', typed: true }, sniffOptionsOf(named, layout)).start;
+
+const sniffOptionsOf = (named: ReadonlySet<string>, { header, titleRows, headerRows = 1 }: LayoutOptions): SniffOptions => ({
+  named,
+  titleRows: titleRows ?? (header === false ? 0 : undefined),
+  headerRows,
+});
+
 /** Whether most cells start with a space. Quoted cells never do. */
 function isPadded({ syntax, rows }: CsvStart): boolean {
   const cells = rows.flatMap((row) => row.slice(1)).filter((cell) => cell !== '');
@@ -86,9 +101,9 @@ interface Candidate {
 const compareCandidates = (a: Candidate, b: Candidate): number =>
   a.problems - b.problems || b.share - a.share || Number(b.decimalCommas) - Number(a.decimalCommas) || b.width - a.width;
 
-function tryDialect(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { named, titleRows }: SniffOptions): Candidate {
+function tryDialect(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { named, titleRows, headerRows }: SniffOptions): Candidate {
   const { rows, problems } = firstRows(bytes, isWhole, syntax, titleRows ?? 0);
-  const hasPreamble = titleRows === undefined;
+  const hasPreamble = titleRows === undefined && headerRows === 1;
   const counts = new Map<number, number>();
   for (const { cells } of rows) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1);
   let [width] = [...counts].sort((a, b) => b[1] - a[1] || b[0] - a[0])[0] ?? [0];
@@ -98,10 +113,11 @@ function tryDialect(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { na
   const aboveWidest = widest > width && hasPreamble ? preambleRows(rows, widest, named) : 0;
   if (aboveWidest > 0 && (width === 1 || rows.slice(aboveWidest).every(({ cells }) => cells.length === widest)))
     [preambleCount, width] = [aboveWidest, widest];
-  const table = rows.slice(preambleCount);
+  if (titleRows === undefined && headerRows > 1) preambleCount = plainTitleRows(rows.map(({ cells }) => cells));
+  const table = withJoinedHeader(rows.slice(preambleCount), headerRows, width);
   const cells = table.map((row) => row.cells);
   const fitting = cells.filter(({ length }) => length === width).length;
-  const header = table.length > 0 && isHeader(cells[0]!, cells.slice(1), named);
+  const header = table.length > 0 && (headerRows > 1 || startsWithHeader(table, named));
   return {
     start: { syntax, skip: table[0]?.start ?? 0, titles: preambleCount, rows: cells, width, header },
     width,
@@ -109,6 +125,14 @@ function tryDialect(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { na
     problems,
     decimalCommas: hasDecimalCommas(cells.slice(header ? 1 : 0).flat()),
   };
+}
+
+/** Empty if there are too few rows for the header. */
+function withJoinedHeader(rows: Row[], headerRows: number, width: number): Row[] {
+  if (headerRows === 1) return rows;
+  const [last, ...below] = rows.slice(headerRows - 1);
+  const header = rows.slice(0, headerRows).map(({ cells }) => cells);
+  return last ? [{ ...last, cells: joinHeaderRows(header, width) }, ...below] : [];
 }
 
 function hasDecimalCommas(cells: readonly string[]): boolean {
@@ -130,7 +154,11 @@ function firstRows(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, skipp
   for (let [at, seen] = [0, 0]; at < bytes.length && rows.length < ROWS_COMPARED + PREAMBLE_ROWS_MAX; ) {
     const next = cells.next(bytes, at, bytes.length, isWhole);
     if (next < 0) break;
-    if (cells.count > 0 && ++seen > skipped) rows.push({ cells: cells.texts(bytes), start: at, isBelowBlank: cells.isBelowBlank });
+    if (cells.count > 0 && ++seen > skipped) {
+      const texts = cells.texts(bytes);
+      const typeOf = (text: string, cell: number): CellType => (cells.isValue(bytes, cell) ? cellTypeOf(text) : 'text');
+      rows.push({ cells: texts, types: syntax.typed && texts.map(typeOf), start: at, isBelowBlank: cells.isBelowBlank });
+    }
     if (cells.problem && seen > skipped) problems++;
     at = next;
   }

@@ -54,7 +54,7 @@ export function isHeaderWithoutRows(row: readonly string[], others: readonly (re
 /** Whether the row has a text cell above a column of numbers or dates. */
 export function isTextAboveValues(first: readonly string[], below: readonly (readonly string[])[]): boolean {
   return columnsOf(first, below).some(({ name, values }) => {
-    const known = values.filter((value) => !MISSING.test(value.trim()));
+    const known = values.filter((value) => !isMissing(value));
     // A cell such as A12 above a single 13 may be data too.
     return isText(name) && (!/\d/.test(name) || values.length >= VALUES_MIN) && known.length > 0 && known.every(isTypedValue);
   });
@@ -62,6 +62,8 @@ export function isTextAboveValues(first: readonly string[], below: readonly (rea
 
 const columnsOf = (first: readonly string[], below: readonly (readonly string[])[]): { name: string; values: string[] }[] =>
   first.map((name, i) => ({ name: name.trim(), values: below.flatMap((row) => (row[i] ? [row[i]] : [])) }));
+
+export const isMissing = (cell: string): boolean => MISSING.test(cell.trim());
 
 export const isColumnName = (cell: string): boolean => HEADER_WORDS.has(cell.toLowerCase()) || IDENTIFIER.test(cell);
 

@@ -70,7 +70,11 @@ export class NumberSpellings {
   /** Whether the values mean different numbers with a decimal point than with a decimal comma. */
   get isAmbiguous(): boolean {
     const separators = new Set(this.#candidates.map(({ index }) => SPELLINGS[index]!.decimal));
-    return separators.size > 1 && this.#candidates.some(({ decimals }) => decimals > 0);
+    return separators.size > 1 && this.hasFractions;
+  }
+
+  get hasFractions(): boolean {
+    return this.#candidates.some(({ decimals }) => decimals > 0);
   }
 
   /** The format and type that fit all values. @param decimal the separator to assume for an ambiguous column, if other columns reveal it */

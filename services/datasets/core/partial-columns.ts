@@ -1,7 +1,26 @@
+import { listNames } from './findings.ts';
+
 const NAMED_MAX = 10;
 
+interface FileColumns {
+  path: string;
+  names: readonly string[];
+}
+
+/** Names two files that are probably different tables: each has mostly columns that the other lacks. */
+export function unrelatedFilesNote([first, ...others]: readonly FileColumns[]): string | undefined {
+  const known = new Set(first?.names.map((name) => name.toLowerCase()));
+  const unrelated = others.find(({ names }) => {
+    const shared = names.filter((name) => known.has(name.toLowerCase())).length;
+    return 2 * shared <= Math.min(names.length, known.size);
+  });
+  if (!first || !unrelated) return undefined;
+  const [a, b] = [first, unrelated].map(({ path, names }) => `${path} (${listNames(names)})`);
+  return `${a} and ${b} have mostly different columns, but are read as one table, with null where a file lacks a column; read each table by itself, in a zip file with "member"`;
+}
+
 /** Names the columns that only some of the files have. That is often a renamed column, whose sum would be too small. */
-export function partialColumnNotes(files: readonly { path: string; names: readonly string[] }[]): string[] {
+export function partialColumnNotes(files: readonly FileColumns[]): string[] {
   const columns = new Map<string, { name: string; paths: Set<string> }>();
   for (const { path, names } of files)
     for (const name of names) {

@@ -4,28 +4,35 @@
  */
 import { isColumnName, isHeader, isText, isTextAboveValues, isTypedValue, YEAR } from './header.ts';
 import { isLocaleNumber } from './number-spellings.ts';
+import { isValueHeader, type TypedRow } from './value-header.ts';
 
 export const PREAMBLE_ROWS_MAX = 20;
 
-export interface FirstRow {
+export interface FirstRow extends TypedRow {
   cells: string[];
   isBelowBlank: boolean;
 }
 
 const filledCells = ({ cells }: Pick<FirstRow, 'cells'>): string[] => cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
 
+/** Whether the first of these rows is a header. `queryColumns`: the column names that the query uses. */
+export function startsWithHeader(rows: readonly TypedRow[], queryColumns: ReadonlySet<string>): boolean {
+  const [first, ...below] = rows.map(({ cells }) => cells);
+  if (!first) return false;
+  return isHeader(first, below, queryColumns) || (rows[0]!.types !== undefined && isValueHeader(rows));
+}
+
 /** How many rows are above the header of a table with `width` columns. `queryColumns`: the column names that the query uses. */
 export function preambleRows(rows: readonly FirstRow[], width: number, queryColumns: ReadonlySet<string>): number {
-  const below = (header: number): string[][] => rows.slice(header + 1).map(({ cells }) => cells);
   const canBeHeader = (at: number): boolean =>
-    at > 0 && at <= PREAMBLE_ROWS_MAX && at + 1 < rows.length && isHeader(rows[at]!.cells, below(at), queryColumns);
+    at > 0 && at <= PREAMBLE_ROWS_MAX && at + 1 < rows.length && startsWithHeader(rows.slice(at), queryColumns);
   const fitting = rows.filter(({ cells }) => cells.length === width);
   const filledMax = Math.max(0, ...fitting.map((row) => filledCells(row).length));
   if (filledMax < 2) return 0;
 
   if (rows[1]?.cells.length === width && canBeHeader(1) && isSentence(rows[0]!, rows[1], queryColumns)) return 1;
   const header = rows.findIndex((row) => row.cells.length === width && filledCells(row).length === filledMax);
-  if (canBeHeader(header) && arePlainLines(rows.slice(0, header), rows[header]!, below(header), queryColumns)) return header;
+  if (canBeHeader(header) && arePlainLines(rows.slice(0, header), rows[header]!, rows.slice(header + 1), queryColumns)) return header;
   // Lines with a single non-empty cell count as a title above any header.
   const first = rows.findIndex((row) => filledCells(row).length > 1);
   return rows[first]!.cells.length === width && canBeHeader(first) ? first : 0;
@@ -49,9 +56,10 @@ export function possibleHeader(rows: readonly string[][], hasEvidentHeader: bool
 function arePlainLines(
   above: readonly FirstRow[],
   header: FirstRow,
-  below: readonly string[][],
+  rowsBelow: readonly FirstRow[],
   queryColumns: ReadonlySet<string>,
 ): boolean {
+  const below = rowsBelow.map(({ cells }) => cells);
   const names = filledCells(header);
   const lines = above.filter((row) => filledCells(row).length > 1);
   if (lines.some((row) => filledCells(row).length >= names.length || row.cells[0]!.trim() === '' || isTypedValue(row.cells[0]!)))
@@ -65,7 +73,7 @@ function arePlainLines(
   const [first, ...others] = lines.map(filledCells);
   if (!first || first.every((cell) => isName(cell) || names.includes(cell)) || (isSmallTable(first, others) && !isSummary(lines, header)))
     return false;
-  if (names.some(isTypedValue)) return false;
+  if (names.some(isTypedValue)) return header.isBelowBlank && header.types !== undefined && isValueHeader([header, ...rowsBelow]);
   return header.isBelowBlank || isTextAboveValues(header.cells, below) || 2 * names.filter(isName).length >= names.length;
 }
 

@@ -13,7 +13,7 @@ import type { QueryAnalysis } from './analyze-query.ts';
 import { fillFromJson } from './json-table.ts';
 import { inferFromOwnFiles } from './own-files.ts';
 import { parseFormatted, refuseRounding } from './parse-values.ts';
-import { storeCsv, storedName } from './store-csv.ts';
+import { storeCsv, storedName, VALUE_CELL_TAG } from './store-csv.ts';
 import { storeFiles, storeLines, storePairs } from './store-input.ts';
 import { normalizeMixedNumber } from './stored-files.ts';
 
@@ -73,19 +73,24 @@ export async function openTable(
     const decoded = inUtf8(rows, (file) => formOf(file)?.encoding ?? reading.encoding);
     if (format === 'csv') {
       await storeCsv(decoded, reading.columns, formOf, path, counts, name);
-      await createView(`select ${reading.columns.map(storedColumn).join(', ')} from read_parquet(${quoted(path)})`);
+      const hasSheets = reading.forms?.some(({ typed }) => typed) === true;
+      const columns = reading.columns.map((column, i) => `${storedValue(column, i, hasSheets)} as ${quotedName(column.name)}`);
+      await createView(`select ${columns.join(', ')} from read_parquet(${quoted(path)})`);
     } else await fillFromJson(connection, name, reading, await storeFiles(decoded, format, directory, counts), analysis.isStar);
   };
   return { name, columns: reading.columns, fill };
 }
 
 /** SQL that parses a stored CSV column into its type, using its locale format (`written`) if it has one. An empty cell is null. */
-function storedColumn(column: TableColumn, index: number): string {
-  const textColumn = `nullif(${storedName(index)}, '')`;
-  const value = column.written
-    ? parseFormatted(textColumn, column, column.written)
-    : normalizeMixedNumber(refuseRounding(textColumn, column), column);
-  return `cast(${value} as ${column.type}) as ${quotedName(column.name)}`;
+function storedValue(column: TableColumn, index: number, hasSheets: boolean): string {
+  const text = `nullif(${storedName(index)}, '')`;
+  const cast = (value: string): string => `cast(${value} as ${column.type})`;
+  const plain = (value: string): string => cast(normalizeMixedNumber(refuseRounding(value, column), column));
+  if (!column.written) return plain(text);
+  const parsed = cast(parseFormatted(text, column, column.written));
+  return hasSheets
+    ? `case when starts_with(${text}, chr(${VALUE_CELL_TAG})) then ${plain(`substr(${text}, 2)`)} else ${parsed} end`
+    : parsed;
 }
 
 async function* inUtf8(pieces: AsyncIterable<InputSlice>, encodingOf: (path: string) => string | undefined): AsyncGenerator<InputSlice> {

@@ -1,4 +1,5 @@
 import { type CsvForm, DatasetError, type TableColumn } from '../contract.ts';
+import { valueCellKinds } from '../core/cell-types.ts';
 import { typeCheckOf } from '../core/column-kinds.ts';
 import { rowProblem } from '../core/csv-row-problem.ts';
 import { CsvRows, ROW_BYTES_MAX } from '../core/csv-rows.ts';
@@ -15,6 +16,9 @@ import { TextTable } from './text-table.ts';
 const NUMBERS = /^(BIGINT|DECIMAL|DOUBLE)/;
 const EMPTY_FORM: CsvForm = { delimiter: '', skip: 0, header: false, columns: [0] };
 const VALUE_LENGTH_MAX = 60;
+
+/** Precedes a sheet's value cell in a stored column that is parsed in a locale's format, since that format is only for text. */
+export const VALUE_CELL_TAG = 0;
 
 /** A column's name in the stored table, where all columns are text. */
 export const storedName = (columnIndex: number): string => `c${columnIndex}`;
@@ -38,7 +42,7 @@ export async function storeCsv(
     path,
     columns.map((_, i) => storedName(i)),
   );
-  const typeChecks = columns.map(({ type, isNeeded, written }) => (written ? undefined : typeCheckOf(type, isNeeded === true)));
+  const typeChecks = columns.map(typeChecksOf);
   let file: CsvFile | undefined;
   for await (const { block, start, end, first, offset, path: source } of pieces) {
     if (first) {
@@ -61,6 +65,20 @@ interface Mismatches {
 
 type TypeCheck = ((kinds: number) => boolean) | undefined;
 
+interface TypeChecks {
+  text: TypeCheck;
+  valueCell: TypeCheck;
+}
+
+function typeChecksOf({ type, isNeeded, isGiven, written }: TableColumn): TypeChecks {
+  if (!written) {
+    const check = typeCheckOf(type, isNeeded === true);
+    return { text: check, valueCell: check };
+  }
+  // Without a check, a type that was inferred from text alone could round a number cell.
+  return { text: undefined, valueCell: isGiven ? undefined : (typeCheckOf(type, false) ?? (() => false)) };
+}
+
 class CsvFile {
   readonly #locate: (row: number) => string;
   readonly #rows: CsvRows;
@@ -73,7 +91,7 @@ class CsvFile {
     { path, offset }: Pick<InputSlice, 'path' | 'offset'>,
     form: CsvForm,
     columns: readonly TableColumn[],
-    typeChecks: readonly TypeCheck[],
+    typeChecks: readonly TypeChecks[],
     table: TextTable,
     counts: InputCounts,
     mismatches: Mismatches,
@@ -94,10 +112,14 @@ class CsvFile {
         const isEscaped = cells.escaped[i] !== 0;
         const from = isEscaped ? cells.unescaped(bytes, i) : bytes;
         const [start, end] = isEscaped ? [0, cells.textEnd] : [cells.starts[i]!, cells.ends[i]!];
-        const fits = typeChecks[columnIndex];
-        if (fits && start < end && !fits(kindsOf(from, start, end)))
+        const isValue = cells.isValue(bytes, i);
+        const fits = isValue ? typeChecks[columnIndex]!.valueCell : typeChecks[columnIndex]!.text;
+        if (fits && start < end && !fits(isValue ? valueCellKinds(from, start, end) : kindsOf(from, start, end)))
           noteMismatch(mismatches, this.#locate(row), columns[columnIndex]!, from.subarray(start, end));
-        if (!table.add(columnIndex, from, start, end)) throw notUtf8(`${this.#locate(row)},`);
+        if (isValue && columns[columnIndex]!.written) {
+          const tagged = Buffer.concat([Uint8Array.of(VALUE_CELL_TAG), from.subarray(start, end)]);
+          table.add(columnIndex, tagged, 0, tagged.length);
+        } else if (!table.add(columnIndex, from, start, end)) throw notUtf8(`${this.#locate(row)},`);
       }
       for (const [columnIndex, value] of this.#missing) table.add(columnIndex, value, 0, value.length);
       table.endRow();

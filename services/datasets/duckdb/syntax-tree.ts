@@ -42,8 +42,18 @@ export async function serializeSql(connection: DuckDBConnection, sql: string): P
 export const deserializeSql = async (connection: DuckDBConnection, json: string): Promise<string> =>
   String((await connection.runAndReadAll(`select json_deserialize_sql(${quoted(json)}::json)`)).getRows()[0]![0]);
 
-export const parseSql = async (connection: DuckDBConnection, sql: string): Promise<ParsedSql> =>
-  JSON.parse(await serializeSql(connection, sql));
+export async function parseSql(connection: DuckDBConnection, sql: string): Promise<ParsedSql> {
+  const parsed: ParsedSql = JSON.parse(await serializeSql(connection, sql));
+  const parsable = parsed.error_type === 'parser' ? withoutTableKeyword(sql, Number(parsed.position)) : undefined;
+  return parsable === undefined ? parsed : parseSql(connection, parsable);
+}
+
+/** The option `table` of `read_xlsx` is a keyword to DuckDB. If the mistake at `position` is that one, this returns parsable SQL of the same length. */
+function withoutTableKeyword(sql: string, position: number): string | undefined {
+  const at = [...sql].slice(0, position).join('').length;
+  const isOption = /^table\s*:?=/i.test(sql.slice(at)) && /\bread_\w+\s*\(/i.test(sql.slice(0, at));
+  return isOption ? `${sql.slice(0, at)}_${sql.slice(at + 1)}` : undefined;
+}
 
 export const calledFunctions = (nodes: readonly Node[]): string[] => [
   ...new Set(nodes.flatMap((each) => (each.class === 'FUNCTION' && !each.is_operator ? String(each.function_name).toLowerCase() : []))),

@@ -9,8 +9,8 @@
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Members } from '../archives/members.ts';
-import { type ArchiveChoice, DatasetError, type InputFormat, type Splits } from '../contract.ts';
-import { COMPRESSION_HEADER_BYTES, type Compression, type DetectedCompression, detectCompression } from '../core/compression.ts';
+import { DatasetError, type InputFormat, type PlannedArchives, type Splits } from '../contract.ts';
+import { COMPRESSION_HEADER_BYTES, type Compression, type DetectedCompression, detectCompression, isZip } from '../core/compression.ts';
 import { formatTraits } from '../core/formats.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import { isObjectPath } from '../core/object-path.ts';
@@ -79,7 +79,6 @@ interface WholeFile {
   size: number;
 }
 
-const isZip = (compression: TextCompression | undefined): boolean => compression?.kind === 'other' && compression.isZip === true;
 const isInPangu = (path: string): boolean => !isSharedDirectoryPath(path) && !isObjectPath(path);
 
 export class FileInput {
@@ -104,7 +103,8 @@ export class FileInput {
     this.#format = format;
   }
 
-  async *pieces(splits: Splits, instance: number): AsyncGenerator<InputSlice> {
+  /** `onArchive` is called before a zip file or a workbook is read. */
+  async *pieces(splits: Splits, instance: number, onArchive = (): void => {}): AsyncGenerator<InputSlice> {
     const planned: PlannedFiles = typeof splits === 'string' ? await this.#readSplits(splits) : splits;
     const { files, versions, instances, leftOut = [] } = planned;
     const ranges = instances[instance];
@@ -133,7 +133,11 @@ export class FileInput {
         try {
           if (length === 0 && this.#format.kind === 'file') yield { block: NO_BYTES, start: 0, end: 0, path: range.path, first: true };
           const whole = { path: range.path, version: versions?.[file], size: planned.sizes?.[file] ?? length };
-          yield* formatTraits(this.#format).text ? this.#readText(range, offset, whole, planned.table?.archive) : this.#read(range);
+          const readArchive = (): AsyncGenerator<InputSlice> => {
+            onArchive();
+            return this.#readMembers(whole, planned.table?.archive ?? {});
+          };
+          yield* formatTraits(this.#format).text ? this.#readText(range, offset, readArchive) : this.#read(range);
         } finally {
           await close(range);
         }
@@ -144,7 +148,7 @@ export class FileInput {
   }
 
   /** The tables in a zip file or a workbook. Undefined if the file is neither. `onRead` is called at each read. */
-  async members({ path, version = '', size }: WholeFile, choice: ArchiveChoice, onRead = (): void => {}): Promise<Members | undefined> {
+  async members({ path, version = '', size }: WholeFile, choice: PlannedArchives, onRead = (): void => {}): Promise<Members | undefined> {
     const read = async (position: number, length: number): Promise<Buffer> => {
       onRead();
       try {
@@ -217,13 +221,17 @@ export class FileInput {
     return compression;
   }
 
-  async *#readText(range: OpenRange, offset: number, whole: WholeFile, choice: ArchiveChoice = {}): AsyncGenerator<InputSlice> {
+  async *#readMembers(file: WholeFile, choice: PlannedArchives): AsyncGenerator<InputSlice> {
+    for (const member of (await this.members(file, choice))!.members) yield* memberText(member);
+  }
+
+  async *#readText(range: OpenRange, offset: number, readArchive: () => AsyncGenerator<InputSlice>): AsyncGenerator<InputSlice> {
     const { path } = range;
     const compression = await range.compression.catch((error) => {
       throw inputFailure(error, path);
     });
     if (this.#isTable && isZip(compression)) {
-      if (offset === 0) for (const member of (await this.members(whole, choice))!.members) yield* memberText(member);
+      if (offset === 0) yield* readArchive();
       return;
     }
     if (compression?.kind === 'other') refuseCompressed(path, compression);

@@ -1,6 +1,6 @@
 import type { TableInput } from '../../fuxi/sql-contract.ts';
-import { isArchiveName, isPackedName } from '../core/compression.ts';
-import type { TableFile } from '../schema/samples.ts';
+import { isPackedName } from '../core/compression.ts';
+import { type TableFile, UnopenedArchive } from '../schema/samples.ts';
 import type { FileInput } from './input-files.ts';
 import { memberText } from './text-pieces.ts';
 
@@ -16,10 +16,10 @@ export function asTableFiles(
       onFile();
       const oneFile = { files: [path], sizes: [size], ...(versions ? { versions: [versions[i]!] } : {}), decompress: start === 0 };
       const range: [number, number, number] = [0, start, Math.min(length, size - start)];
-      for await (const { block, start: from, end } of input.pieces({ ...oneFile, instances: [[range]] }, 0))
+      for await (const { block, start: from, end } of input.pieces({ ...oneFile, instances: [[range]] }, 0, refuseArchive))
         yield block.subarray(from, end);
     }
-    const open: TableFile['open'] = async (choice = {}) => {
+    const open: TableFile['open'] = async (choice) => {
       const found = await input.members({ path, version: versions?.[i], size }, choice, onFile);
       const files = found?.members.map(({ packedBytes, read: _, ...member }, i) => ({
         ...member,
@@ -29,8 +29,12 @@ export function asTableFiles(
           for await (const { block, start, end } of memberText(found.members[i]!)) yield block.subarray(start, end);
         },
       }));
-      return files && { files, notes: found!.notes };
+      return files && { files, findings: found!.findings };
     };
-    return { path, size, isCompressed: isPackedName(path), read, ...(isArchiveName(path) && { open }) };
+    return { path, size, isCompressed: isPackedName(path), read, open };
   });
+}
+
+function refuseArchive(): never {
+  throw new UnopenedArchive();
 }

@@ -1,6 +1,6 @@
 import { type ArchiveChoice, DatasetError, type TableFormat } from '../contract.ts';
 import { compressionOf, isZipName } from '../core/compression.ts';
-import { choiceOf } from './infer-members.ts';
+import { archivesFor } from './infer-members.ts';
 import type { TableFile } from './samples.ts';
 
 const FORMATS: Readonly<Record<string, TableFormat>> = {
@@ -20,7 +20,7 @@ const START_BYTES = 64;
 export async function detectFormat(given: readonly TableFile[], options?: ArchiveChoice): Promise<TableFormat> {
   // The first zip file stands for all. Workbooks need not be opened.
   const zip = given.find(({ path, size }) => isZipName(path) && size > 0);
-  const files = [...given.filter(({ path }) => !isZipName(path)), ...((await zip?.open?.(choiceOf(options)))?.files ?? [])];
+  const files = [...given.filter(({ path }) => !isZipName(path)), ...((await zip?.open?.(archivesFor(options)))?.files ?? [])];
   const formatByExtension = ({ path, format }: TableFile): TableFormat | undefined =>
     format ??
     FORMATS[

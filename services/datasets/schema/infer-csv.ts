@@ -10,9 +10,12 @@ const FILES_AT_ONCE = 8;
 export async function inferCsv(
   files: readonly TableFile[],
   usedColumns: ReadonlySet<string>,
-  options: TableOptions,
+  given: TableOptions,
+  sampledBytes?: number,
 ): Promise<TableReading> {
-  const samples = samplesOf(files);
+  // Chosen cells begin with the table.
+  const options = given.range === undefined && given.table === undefined ? given : { ...given, titleRows: given.titleRows ?? 0 };
+  const samples = samplesOf(files, sampledBytes);
   const inspections: (CsvInspection | undefined)[] = [];
   await inParallel(files.entries(), FILES_AT_ONCE, async ([i, file]) => {
     inspections[i] = await inspectCsv(file, i, samples[i]!, usedColumns, options);

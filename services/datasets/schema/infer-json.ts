@@ -6,7 +6,7 @@ import { ROW_BYTES_MAX } from '../core/csv-rows.ts';
 import { jsonColumns } from '../core/json-reading.ts';
 import { JsonShape, parseKeepingDigits } from '../core/json-shape.ts';
 import { JsonValues } from '../core/json-values.ts';
-import { partialColumnNotes } from '../core/partial-columns.ts';
+import { partialColumnNotes, unrelatedFilesNote } from '../core/partial-columns.ts';
 import { renamedNotes } from '../core/unique-names.ts';
 import { isUtf8Fragment, notUtf8, toUtf8 } from './encodings.ts';
 import { type Sample, samplesOf, type TableFile } from './samples.ts';
@@ -16,8 +16,8 @@ const FILES_AT_ONCE = 8;
 const SAMPLED_BYTES = 24 << 20;
 
 /** Infers from samples how to read JSON files as one table. Files without one object per line can't be split, and are listed in `uncut`. */
-export async function inferJson(files: readonly TableFile[], options: TableOptions): Promise<TableReading> {
-  const samples = samplesOf(files, SAMPLED_BYTES);
+export async function inferJson(files: readonly TableFile[], options: TableOptions, sampledBytes = SAMPLED_BYTES): Promise<TableReading> {
+  const samples = samplesOf(files, sampledBytes);
   const shapes: JsonShape[] = [];
   const uncut: number[] = [];
   await inParallel(files.entries(), FILES_AT_ONCE, async ([i, file]) => {
@@ -25,7 +25,10 @@ export async function inferJson(files: readonly TableFile[], options: TableOptio
     if (!(await inspectJson(file, samples[i]!, shape, options))) uncut.push(i);
     shapes[i] = shape;
   });
-  const keysByFile = shapes.map(({ fields }, i) => ({ path: files[i]!.path, names: [...fields.keys()] }));
+  const keysByFile = shapes
+    .map(({ fields }, i) => ({ path: files[i]!.path, names: [...fields.keys()] }))
+    .filter(({ names }) => names.length > 0);
+  const unrelated = unrelatedFilesNote(keysByFile);
   const all = new JsonShape();
   for (const shape of shapes) all.merge(shape);
   const columns = all.fields.size > 0 ? jsonColumns(all) : [];
@@ -39,7 +42,7 @@ export async function inferJson(files: readonly TableFile[], options: TableOptio
       ),
     ),
     // Optional keys are usual in JSON.
-    partialColumnNotes(keysByFile.filter(({ names }) => names.length > 0)),
+    unrelated ? asWarnings([unrelated]) : partialColumnNotes(keysByFile),
     asWarnings(
       nested.length > 0 ? [`${nested.join(', ')}: keys that no sample of the files had are left out; the type json keeps all`] : [],
     ),

@@ -7,19 +7,24 @@ import { inferJson } from './infer-json.ts';
 import { inferWithMembers } from './infer-members.ts';
 import type { TableFile } from './samples.ts';
 
-/** Infers the schema and dialect of CSV or JSON files. @param named the query's column names in lowercase, which help to tell a header from data */
+/**
+ * Infers the schema and dialect of CSV or JSON files.
+ * @param named the query's column names in lowercase, which help to tell a header from data
+ * @param sampledBytes the budget for samples, in place of the format's own
+ */
 export async function inferTable(
   files: readonly TableFile[],
   format: TextFormat,
   named: ReadonlySet<string> = new Set(),
   { encoding, ...others }: TableOptions = {},
+  sampledBytes?: number,
 ): Promise<TableReading> {
+  const unfit = format === 'json' && (['titleRows', 'headerRows'] as const).find((name) => others[name] !== undefined);
+  if (unfit) throw new DatasetError('InvalidJob', `"${unfit}" is for CSV and workbooks, but this input is JSON`);
   // Drop an explicit UTF-8, because a decoder would silently replace invalid bytes.
-  if (format === 'json' && others.titleRows !== undefined)
-    throw new DatasetError('InvalidJob', '"titleRows" is for CSV and workbooks, but this input is JSON');
   const options: TableOptions = encoding === undefined || /^utf-?8$/i.test(encoding) ? others : { ...others, encoding };
   const infer = (all: readonly TableFile[]): Promise<TableReading> =>
-    format === 'csv' ? inferCsv(all, named, options) : inferJson(all, options);
+    format === 'csv' ? inferCsv(all, named, options, sampledBytes) : inferJson(all, options, sampledBytes);
   const reading = withPathColumns(await inferWithMembers(files, options, infer), files);
   return withTypes(options.encoding === undefined ? reading : { ...reading, encoding: options.encoding }, options, format);
 }

@@ -1,18 +1,23 @@
 import { isAscii } from 'node:buffer';
+import { buffer } from 'node:stream/consumers';
 import { quantity } from '../../base/units.ts';
 import { DatasetError, type TableOptions } from '../contract.ts';
+import { valueCellKinds } from '../core/cell-types.ts';
 import { ColumnKinds } from '../core/column-kinds.ts';
-import type { CsvInspection } from '../core/csv-reading.ts';
+import { type CsvInspection, givenHeader } from '../core/csv-reading.ts';
 import { rowProblem } from '../core/csv-row-problem.ts';
 import { CsvRows } from '../core/csv-rows.ts';
-import { CSV_START_BYTES, type CsvStart, sniffCsv } from '../core/csv-start.ts';
+import { CSV_START_BYTES, type CsvStart, sniffCsv, sniffSheet } from '../core/csv-start.ts';
 import { READING_HINTS } from '../core/reading-hints.ts';
 import { isSecondHeader } from '../core/second-header.ts';
+import { TotalRows } from '../core/total-rows.ts';
 import { integerKinds, kindsOf } from '../core/value-kinds.ts';
 import { isUtf8Fragment, looksWestern, notUtf8, toUtf8, WESTERN } from './encodings.ts';
 import type { Sample, TableFile } from './samples.ts';
 
 const EXAMPLE_LENGTH_MAX = 40;
+/** Enough for a totals row and the footnotes below it. */
+const END_BYTES = 8 << 10;
 
 /**
  * Reads a sample of a CSV file, and infers its dialect (`start`) and the types that each column's values fit (`kinds`). The first row may be a
@@ -31,6 +36,17 @@ export async function inspectCsv(
   let scan: CsvScan | undefined;
   let bytes = 0;
   let isAsciiSoFar = true;
+  let end: Uint8Array = head;
+  const sniff = (isWhole: boolean): CsvStart => {
+    if (!file.sheet) return sniffCsv(head, isWhole, queriedColumns, options);
+    const marked = file.sheet.names.map((name) => name.trim().toLowerCase());
+    return sniffSheet(head, isWhole, new Set([...queriedColumns, ...marked]), options);
+  };
+  const beginScan = (start: CsvStart): CsvScan => {
+    const begun = new CsvScan(file.path, start, givenHeader(options) ?? start.header);
+    begun.push(head.subarray(start.skip));
+    return begun;
+  };
   for await (const part of toUtf8(file.read(0, sample.bytes), options.encoding)) {
     if (!isUtf8Fragment(part)) {
       if (!isAsciiSoFar || !looksWestern(part)) throw notUtf8(file.path);
@@ -39,29 +55,57 @@ export async function inspectCsv(
     }
     isAsciiSoFar &&= isAscii(part);
     bytes += part.length;
+    end = Buffer.concat([end, part.subarray(-END_BYTES)]).subarray(-END_BYTES);
     if (scan) scan.push(part);
     else {
       head = head.length === 0 ? part : Buffer.concat([head, part]);
       if (head.length < wanted) continue;
-      const start = sniffCsv(head, false, queriedColumns, options);
+      const start = sniff(false);
       // Detecting the dialect needs at least two rows to compare. The second may be long, so read more.
-      if (start.rows.length > 1) (scan = new CsvScan(file.path, start)).push(head.subarray(start.skip));
+      if (start.rows.length > 1) scan = beginScan(start);
       else wanted *= 4;
     }
     if (bytes >= sample.bytes) break;
   }
   const isWhole = bytes < sample.bytes;
   if (!scan) {
-    const start = sniffCsv(head, isWhole, queriedColumns, options);
-    if (start.rows.length === 0 && options.titleRows && head.length > 0)
-      throw new DatasetError('InputCorrupt', `${file.path} has no header below its ${quantity(options.titleRows, 'title row')}`);
+    const start = sniff(isWhole);
+    if (start.rows.length === 0 && head.length > 0) assertNoHeaderWanted(file.path, options);
     if (start.rows.length === 0) return undefined;
-    (scan = new CsvScan(file.path, start)).push(head.subarray(start.skip));
+    scan = beginScan(start);
   }
   scan.end(isWhole);
-  const { start, kinds, firstKinds, secondHeader, hasEmptyRows } = scan;
+  const { start, kinds, firstKinds, secondHeader, hasEmptyRows, totals } = scan;
   for (const position of sample.parts) await samplePart(file, position, sample.partBytes, options.encoding, start, kinds);
-  return { path: file.path, file: fileIndex, start, kinds, firstKinds, secondHeader, hasEmptyRows, hasOneRow: isWhole && scan.rows === 1 };
+  if (isWhole && totals.isFull) checkLastRows(end, start, totals);
+  if (!isWhole && !file.isCompressed)
+    checkLastRows(await buffer(toUtf8(file.read(Math.max(1, file.size - END_BYTES), END_BYTES), options.encoding)), start, totals);
+  const total = totals.found(isWhole);
+  return {
+    path: file.path,
+    file: fileIndex,
+    start,
+    kinds,
+    firstKinds,
+    secondHeader,
+    total,
+    hasEmptyRows,
+    hasOneRow: isWhole && scan.rows === 1,
+  };
+}
+
+function assertNoHeaderWanted(path: string, { titleRows, headerRows = 1 }: TableOptions): void {
+  const header = headerRows > 1 ? `header of ${headerRows} rows` : 'header';
+  if (titleRows) throw new DatasetError('InputCorrupt', `${path} has no ${header} below its ${quantity(titleRows, 'title row')}`);
+  if (headerRows > 1) throw new DatasetError('InputCorrupt', `${path} has no ${header}`);
+}
+
+/** @param end the last bytes of the file, which begin in the middle of a row */
+function checkLastRows(end: Uint8Array, { syntax, width }: CsvStart, totals: TotalRows): void {
+  const rows = new CsvRows(syntax, (bytes) => {
+    if (!rowProblem(rows.cells, width)) totals.addLate(rows.cells, bytes);
+  });
+  rows.push(end, end.indexOf(0x0a) + 1, end.length, true);
 }
 
 class CsvScan {
@@ -70,11 +114,13 @@ class CsvScan {
   readonly firstKinds: ColumnKinds[];
   /** The first row that looks like the header of another table. */
   secondHeader: number | undefined;
+  readonly totals: TotalRows;
   rows = 0;
   readonly #rows: CsvRows;
 
-  constructor(path: string, start: CsvStart) {
+  constructor(path: string, start: CsvStart, hasHeader: boolean) {
     this.start = start;
+    this.totals = new TotalRows(start.width);
     const columns = (): ColumnKinds[] => Array.from({ length: start.width }, () => new ColumnKinds());
     this.kinds = columns();
     this.firstKinds = columns();
@@ -86,6 +132,7 @@ class CsvScan {
         throw new DatasetError('InputCorrupt', `${path}, row ${row}: ${problem}${advice}`);
       }
       if (row > 1 && this.secondHeader === undefined && isSecondHeader(cells, bytes, start, this.kinds)) this.secondHeader = row;
+      if (row > 1 || !hasHeader) this.totals.add(cells, bytes, row);
       this.rows++;
       addKinds(this.#rows, bytes, row === 1 ? this.firstKinds : this.kinds, `${path}, row ${row}`);
     });
@@ -107,16 +154,18 @@ class CsvScan {
 function addKinds({ cells }: CsvRows, bytes: Uint8Array, kinds: readonly ColumnKinds[], where: string): void {
   for (let i = 0; i < kinds.length; i++) {
     const column = kinds[i]!;
-    const [start, end] = [cells.starts[i]!, cells.ends[i]!];
+    const start = cells.starts[i]!;
+    const end = cells.ends[i]!;
     if (start === end) continue;
-    const found = column.isText ? 0 : kindsOf(bytes, start, end);
-    column.spellings.add(found, bytes, start, end);
-    if (column.isText) column.add(column.isMixed ? 0 : integerKinds(bytes, start, end));
+    const wasText = column.isText;
+    if (cells.isValue(bytes, i)) column.addValueCell(valueCellKinds(bytes, start, end));
     else {
-      column.add(found);
-      if (column.isText)
-        column.example = `${JSON.stringify(String(bytes.subarray(start, Math.min(end, start + EXAMPLE_LENGTH_MAX))))} in ${where}`;
+      const found = wasText ? 0 : kindsOf(bytes, start, end);
+      column.spellings.add(found, bytes, start, end);
+      column.add(wasText && !column.isMixed ? integerKinds(bytes, start, end) : found);
     }
+    if (column.isText && !wasText)
+      column.example = `${JSON.stringify(String(bytes.subarray(start, Math.min(end, start + EXAMPLE_LENGTH_MAX))))} in ${where}`;
   }
 }
 

@@ -1,20 +1,25 @@
 /** Chooses the parts of files to sample for schema inference: everything if they are small, otherwise the beginning of each and a few later ranges. */
 
-import type { ArchiveChoice, TextFormat } from '../contract.ts';
+import type { SheetFacts } from '../archives/read-sheet.ts';
+import type { PlannedArchives, TextFormat } from '../contract.ts';
+import type { Finding } from '../core/findings.ts';
 
 export interface TableFile {
   path: string;
   size: number;
   /** A compressed file can be read only from its beginning. */
   isCompressed: boolean;
-  /** Streams the text, without a byte-order mark. The caller may stop early. */
+  /** Streams the text, without a byte-order mark. The caller may stop early. Errors: UnopenedArchive. */
   read(start: number, length: number): AsyncIterable<Uint8Array>;
-  /** Set if its name is that of a zip file or a workbook. Undefined if it is neither after all. */
-  open?(choice: ArchiveChoice | undefined): Promise<{ files: TableFile[]; notes: string[] } | undefined>;
+  /** Finds the tables in a zip file or a workbook. Undefined if the file is neither. */
+  open?(choice: PlannedArchives): Promise<{ files: TableFile[]; findings: Finding[] } | undefined>;
   /** Set for what `open` returns. */
   format?: TextFormat | undefined;
-  isWorkbook?: boolean | undefined;
+  sheet?: SheetFacts | undefined;
 }
+
+/** A file that was read as text is a zip file or a workbook. */
+export class UnopenedArchive extends Error {}
 
 export interface Sample {
   /** Bytes to read from the beginning of the file. */

@@ -14,6 +14,9 @@ export interface FileOptions {
   thousands?: string;
   sheet?: string;
   member?: string;
+  range?: string;
+  table?: string;
+  headerRows?: number;
 }
 
 export interface FileReading {
@@ -38,6 +41,7 @@ export const READERS: Readonly<Record<string, FileFormat>> = {
 const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = {
   header: (reader) => ({ header: readFlag(reader) }),
   title_rows: readTitleRows,
+  header_rows: readHeaderRows,
   delim: readDelimiter,
   delimiter: readDelimiter,
   sep: readDelimiter,
@@ -48,10 +52,13 @@ const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = 
   thousands: (reader) => ({ thousands: readText(reader) }),
   sheet: (reader) => ({ sheet: readText(reader) }),
   member: (reader) => ({ member: readText(reader) }),
+  range: (reader) => ({ range: readText(reader) }),
+  table: (reader) => ({ table: readText(reader) }),
   union_by_name: alwaysOn,
   hive_partitioning: alwaysOn,
 };
-const KNOWN = 'header, title_rows, delim, encoding, types, dateformat, decimal_separator, thousands, sheet and member';
+const KNOWN =
+  'header, title_rows, header_rows, delim, encoding, types, dateformat, decimal_separator, thousands, sheet, range, table and member';
 
 /** Parses a call of one of READERS, from its name to its closing parenthesis. */
 export function readFileCall(reader: TokenReader): FileReading {
@@ -90,6 +97,11 @@ function readDelimiter(reader: TokenReader): FileOptions {
 function readTitleRows(reader: TokenReader): FileOptions {
   if (!/^(\d\d?|100)$/.test(reader.next?.value ?? '')) reader.refuse('title_rows must be a number from 0 to 100');
   return { titleRows: Number(reader.take().value) };
+}
+
+function readHeaderRows(reader: TokenReader): FileOptions {
+  if (!/^([1-9]|10)$/.test(reader.next?.value ?? '')) reader.refuse('header_rows must be a number from 1 to 10');
+  return { headerRows: Number(reader.take().value) };
 }
 
 /** UTF-16 is detected per file, so that option is dropped. */

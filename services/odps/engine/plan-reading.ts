@@ -1,5 +1,6 @@
 /** Infers how to read the files under a query's path: the schema and dialect, plus the columns that directories such as `year=2026` give. */
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { joinNotes } from '../../base/notes.ts';
 import { cachedFooterBytes, inferParquetSchema, inferTable, type UsedFiles } from '../../datasets/client.ts';
 import { type TableReading, tableOptionsSchema } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
@@ -33,5 +34,5 @@ export async function planReading(
     format === 'parquet'
       ? await inferParquetSchema(connection, files, directory, (file) => cachedFooterBytes(used, file))
       : await inferTable(files, format, named, { ...given, types: { ...types, ...given.types } });
-  return table.columns.length === 0 ? { ...table, notes: [`${name} is empty`] } : table;
+  return table.columns.length === 0 ? { ...table, ...joinNotes([`${name} is empty`], table) } : table;
 }

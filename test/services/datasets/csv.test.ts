@@ -174,7 +174,7 @@ describe('the table', () => {
     ['two tables of text', 'name,city\nAnn,Ulm\n\nproduct,shop\nsoap,Bonn\n', 3],
     ['files that were put together', 'name,street\nAnn,Hill Road\nname,street\nBob,Main Street\n', 3],
     ['blank lines between rows', 'id,name\n\n1,Ann\n\n2,Bob\n\n,Eve\n', undefined],
-    ['a total below a blank line', 'item,n\nsoap,5\n\ntotal,5\n', undefined],
+    ['a row below a blank line', 'item,n\nsoap,5\n\nrest,5\n', undefined],
   ])('of a file with %s says which later row looks like a header', async (_, text, row) => {
     const { notes } = await readingOf([text]);
     expect(notes).toEqual(row && [expect.stringMatching(`row ${row} of /in/0 looks like a second header`)]);

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
-import { conversionNote } from '../../../../services/datasets/core/conversion-hints.ts';
+import { conversionOf } from '../../../../services/datasets/core/conversion-hints.ts';
 
-const noteOn = (value: string, column = 'x'): string | undefined => conversionNote(column, `${JSON.stringify(value)} in /a.csv, row 2`);
+function noteOn(value: string, name = 'x', otherType?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
+  const conversion = conversionOf({ name, type: 'VARCHAR', because: `${JSON.stringify(value)} in /a.csv, row 2` }, otherType);
+  return conversion && `${conversion.reason}; ${conversion.advice}`;
+}
 
 test.each([
   ['01/02/2024', 'can be 1 February or 2 January', "strptime(x, '%d/%m/%Y') or strptime(x, '%m/%d/%Y')"],
@@ -15,15 +18,13 @@ test.each([
   ['1,234', 'can be 1.234 or 1234', "replace(x, ',', '.')::double or replace(x, ',', '')::double"],
   ['1,234,567.8', 'has commas between thousands', "replace(x, ',', '')::double"],
 ])('%s: people are told what it can mean, and how to compare it', (value, is, write) => {
-  expect(noteOn(value)).toBe(`x: text, because "${value}" in /a.csv, row 2 ${is}; to compare it, write ${write}`);
+  expect(noteOn(value)).toBe(`"${value}" in /a.csv, row 2 ${is}; write ${write}`);
 });
 
 test('a word among numbers or dates is told, but not one among texts', () => {
-  expect(conversionNote('id', '"Total" in /a.csv, row 6', 'DOUBLE')).toMatch(
-    /is none of the numbers above it; to compare it, write nullif\(id, 'Total'\)::double$/,
-  );
-  expect(conversionNote('id', '"#N/A" in /a.csv, row 6', 'TIMESTAMP')).toMatch(/nullif\(id, '#N\/A'\)::timestamp$/);
-  expect([noteOn('n/a'), conversionNote('id', '"A3" in /a.csv, row 6', 'DOUBLE')]).toEqual([undefined, undefined]);
+  expect(noteOn('Total', 'id', 'DOUBLE')).toMatch(/is none of its numbers; write nullif\(id, 'Total'\)::double$/);
+  expect(noteOn('#N/A', 'id', 'TIMESTAMP')).toMatch(/nullif\(id, '#N\/A'\)::timestamp$/);
+  expect([noteOn('n/a'), noteOn('A3', 'id', 'DOUBLE')]).toEqual([undefined, undefined]);
 });
 
 test('a column is named as in SQL', () => {

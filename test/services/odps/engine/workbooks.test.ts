@@ -1,44 +1,10 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { newId } from '../../../../services/base/ids.ts';
+import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
-import { lacksOpenpyxl, writeWorkbook } from '../../../helpers/workbooks.ts';
-import { type EngineUnderTest, ROOT, startEngine } from './engine-under-test.ts';
+import { lacksOpenpyxl, workbook, writeWorkbook, zip } from '../../../helpers/workbooks.ts';
+import { fileQueries } from './file-queries.ts';
 
-let odps: EngineUnderTest;
-beforeAll(async () => {
-  odps = await startEngine();
-});
-afterAll(() => odps?.stop());
-
-const workbook = (rows: unknown[][], more: object = {}): Buffer => writeWorkbook({ sheets: { data: rows }, ...more });
-const zip = (files: Record<string, string | Buffer>, like?: Buffer): Buffer =>
-  writeWorkbook({
-    files: Object.fromEntries(Object.entries(files).map(([name, content]) => [name, Buffer.from(content).toString('base64')])),
-    like: like?.toString('base64'),
-  });
-
-/** @returns the quoted path of the file, or of the directory of several */
-async function saved(files: Record<string, Buffer | string>): Promise<string> {
-  const [directory, names] = [`/${newId('book')}`, Object.keys(files)];
-  for (const name of names) await odps.pangu.writeFile(`${directory}/${name}`, files[name]!, { parents: true });
-  return `'pangu://test${directory}${names.length === 1 ? `/${names[0]}` : ''}'`;
-}
-
-async function ask(sql: string): Promise<{ columns: string[]; rows: string[]; notes: string }> {
-  const session = await odps.engine.open(ROOT);
-  try {
-    const answer = await (await session.prepare(sql)).run([], new AbortController().signal);
-    const rows: string[] = [];
-    for await (const portion of answer.rows) rows.push(...portion.map((row) => row.map(String).join('|')));
-    return { columns: answer.columns.map(({ name, type }) => `${name} ${type}`), rows, notes: (answer.notes ?? []).join('\n') };
-  } finally {
-    await session.close();
-  }
-}
-
-const read = async (files: Record<string, Buffer | string>, options = '') =>
-  ask(options ? `from read_csv(${await saved(files)}, ${options})` : `from ${await saved(files)}`);
+const { saved, ask, read } = fileQueries();
 const CITIES = [
   ['city', 'n'],
   ['Ulm', 1],
@@ -103,7 +69,7 @@ describe.skipIf(lacksOpenpyxl())('with openpyxl', () => {
       '<x:c s="2"><x:v>1.5</x:v></x:c><x:c t="e"><x:f>1/0</x:f><x:v>#DIV/0!</x:v></x:c>',
     ];
     const sheet = `<x:worksheet><x:sheetData>${rows.map((row) => `<x:row>${row}</x:row>`).join('')}</x:sheetData></x:worksheet>`;
-    expect((await read({ 'a.xlsx': zip({ 'xl/worksheets/sheet1.xml': sheet }, like) })).rows).toEqual([
+    expect((await read({ 'a.xlsx': zip({ 'xl/worksheets/sheet1.xml': sheet }, { like }) })).rows).toEqual([
       'a\tb|0.3',
       '1900-02-28|1900-03-01',
       '36:00:00|#DIV/0!',
@@ -147,12 +113,56 @@ describe.skipIf(lacksOpenpyxl())('with openpyxl', () => {
     expect((await read({ 'b.zip': zip({ 'a.json': '[{"n":\n1}]', 'b.jsonl': '{"n":2}' }) })).rows).toEqual(['1', '2']);
   });
 
+  test.each([
+    ['cp932', ['東京売上.csv', '大阪売上表.csv', 'データ/表.csv']],
+    ['gbk', ['北京销售.csv', '上海/销售表.csv']],
+    ['utf-8', ['Köln.csv', '東京.csv']],
+    ['cp437', ['Köln.csv', 'Gießen/Grüße.csv']],
+  ])('names in %s without a flag find their files', async (nameEncoding, names) => {
+    const archive = zip(Object.fromEntries(names.map((name, i) => [name, `n\n${i}\n`])), { nameEncoding });
+    expect(await read({ 'a.zip': archive })).toMatchObject({ rows: names.map((_, i) => `${i}`), notes: '' });
+    expect((await read({ 'a.zip': archive }, `member = '${names[1]}'`)).rows).toEqual(['1']);
+  });
+
+  test('entries such as / and ../a.csv are names like others', async () => {
+    const archive = zip({ '/': '', '/a.csv': 'n\n1\n', '../b.csv': 'n\n2\n', 'in\\c.csv': 'n\n3\n' });
+    expect(await read({ 'a.zip': archive })).toMatchObject({ rows: ['1', '2', '3'], notes: '' });
+  });
+
+  test('hidden files and links are named, also for a pattern, in a zip file with another name, and if nothing else is left', async () => {
+    const files = { 'a.csv': 'n\n1\n', '.old/b.csv': 'n\n2\n', 'c.csv': 'a.csv' };
+    const archive = zip(files, { links: ['c.csv'] });
+    const named = { rows: ['1'], notes: expect.stringContaining('are not read: .old/b.csv, c.csv; to choose') };
+    expect(await read({ 'a.zip': archive })).toMatchObject(named);
+    expect(await read({ 'a.zip': archive }, "member = '*.csv'")).toMatchObject(named);
+    expect(await read({ 'a.csv': archive })).toMatchObject(named);
+    expect(await read({ 'a.zip': archive }, "member = '.old/b.csv'")).toMatchObject({ rows: ['2'], notes: '' });
+    expect((await read({ 'a.zip': zip({ '.b.csv': 'n\n2\n' }) })).notes).toContain('are not read: .b.csv');
+  });
+
+  test('zip files with the same other files share a note', async () => {
+    const archive = zip({ 'a.csv': 'n\n1\n', 'README.md': '' });
+    const { notes } = await read({ 'a.zip': archive, 'b.zip': archive, 'c.zip': archive });
+    expect(notes).toMatch(/^\S+a\.zip has other files, which are not read: README\.md \(likewise in 2 other files\)$/);
+  });
+
+  test('files with unrelated columns get a warning', async () => {
+    const archive = zip({ 'movies.csv': 'id,title\n1,Up\n', 'ratings.csv': 'user,id,stars\n7,1,5\n' });
+    expect((await read({ 'a.zip': archive })).notes).toMatch(
+      /movies\.csv \(id, title\) and .*ratings\.csv .* have mostly different columns/,
+    );
+  });
+
   test('what cannot be read whole is refused with its cause', async () => {
     const [book, tables] = [workbook(CITIES), zip({ 'a.csv': 'n\n1\n', 'b.json': '{"n":1}' })];
     const withField = (file: Buffer, offset: number, value: number): Buffer => {
       const copy = Buffer.from(file);
       for (let at = 0; (at = copy.indexOf('PK\x01\x02', at + 1, 'latin1')) > 0; ) copy.writeUInt32LE(value, at + offset);
       return copy;
+    };
+    const withCount = (file: Buffer, count: number): Buffer => {
+      for (const back of [14, 12]) file.writeUInt16LE(count, file.length - back);
+      return file;
     };
     const beside = workbook([...Array(1_100).fill(['a', 1]), ['b', 2, 'note']]);
     for (const [name, file, message, options] of [
@@ -161,6 +171,7 @@ describe.skipIf(lacksOpenpyxl())('with openpyxl', () => {
       ['a.xlsx', withField(book, 24, 4e9), 'when unpacked, and the limit is 256'],
       ['a.zip', withField(zip({ 'a.csv': 'n\n'.repeat(1e5) }), 24, 10), 'is damaged'],
       ['a.xlsx', beside, 'cell C1101: it is beside the table'],
+      ['a.zip', withCount(zip({ 'a.csv': 'n\n1\n', 'b.csv': 'n\n2\n' }), 1), 'has more files than the 1 that it declares'],
       ['a.zip', tables, 'has different tables: a.csv, b.json'],
       ['a.zip', tables, 'has no file c.csv, only a.csv, b.json', "member = 'c.csv'"],
       ['a.csv', zip({ 'a.csv': 'n\n1\n', 'b.csv': 'n\n2\n' }), 'its name must end with .zip'],
@@ -169,6 +180,8 @@ describe.skipIf(lacksOpenpyxl())('with openpyxl', () => {
       ['a.csv', 'n\n1\n', '"sheet" is for files that are named .xlsx', "sheet = 'a'"],
     ] as const)
       await expect(read({ [name]: file }, options), message).rejects.toThrow(message);
+    const formats = { 'a.zip': zip({ 'a.csv': 'n\n1\n' }), 'b.zip': zip({ 'b.json': '{"n":2}' }) };
+    await expect(read(formats)).rejects.toThrow('have different formats');
   });
 });
 

@@ -1,0 +1,112 @@
+import { describe, expect, test } from 'vitest';
+import { inferTable } from '../../../services/datasets/schema/infer-table.ts';
+import { seededRandom } from '../../helpers/seeded-random.ts';
+import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
+import { columnsOf, readingOf, tableFiles } from './table-files.ts';
+
+const warningsOf = async (...args: Parameters<typeof readingOf>): Promise<string[]> => (await readingOf(...args)).warnings ?? [];
+
+describe('a total', () => {
+  test.each([
+    ['at the end', 'city,n\nUlm,10\nBern,20\nTotal,30\n', 4],
+    ['without a header', 'Ulm,10\nBern,20\nTotal,30\n', 3],
+    ['of a group', 'city,n\nUlm,10\nBern,20\nNorth total,30\nRome,5\n', 4],
+    ['above its parts', 'sex,n\nInsgesamt,30\nm,10\nw,20\nInsgesamt,3\nm,1\nw,2\n', 2],
+    ['of rounded shares', 'city,share\na,33.3\nb,33.3\nc,33.3\n合计,100\n', 5],
+    ['of regional numbers', 'Ort;Betrag\nUlm;1.200,50\nBern;900\nSumme;2.100,50\n', 4],
+    ['in a column of ids, above a footnote', 'id,n\n1,10\n2,20\nTotal,30\nSource: us,\n', 4],
+    ['without a label', 'city,a,b\nUlm,10,1\nBern,20,2\nLyon,5,4\n,35,7\n', 5],
+    ['under another name', 'area,a,b\nWorld,35,7\nAsia,10,1\nAfrica,20,2\nEurope,5,4\n', 2],
+  ])('%s gets one warning', async (_, text, row) => {
+    expect(await warningsOf([text])).toEqual([expect.stringContaining(`row ${row} of /in/0 looks like a total`)]);
+  });
+
+  test.each([
+    ['a company', 'company,n\nBP,10\nShell,20\nTotal,25\n'],
+    ['a company in the same year', 'year,company,n\n2024,BP,10\n2024,Total,25\n'],
+    ['a chance sum', 'city,n\nUlm,10\nBern,20\nLyon,30\nNice,60\n'],
+    ['zeros', 'kind,n\na,0\nb,0\ntotal,0\n'],
+  ])('is not %s', async (_, text) => expect(await warningsOf([text])).toEqual([]));
+
+  test('is found at the end of a long file, also if that is only sampled', async () => {
+    const rows = `city,n\n${'Ulm,2\n'.repeat(50_000)}`;
+    for (const sampledBytes of [undefined, 1]) {
+      const infer = async (text: string) => (await inferTable(tableFiles([text]), 'csv', new Set(), {}, sampledBytes)).warnings;
+      expect(await infer(`${rows}Total,100000\n`)).toEqual([expect.stringContaining('one of the last rows of /in/0 looks like a total')]);
+      expect(await infer(`${rows}Total,3\n`)).toBeUndefined();
+    }
+  });
+
+  test('in many files is one warning', async () => {
+    expect(await warningsOf(Array(5).fill('city,n\nUlm,10\nBern,20\nTotal,30\n'))).toEqual([
+      expect.stringContaining('likewise in 4 other files'),
+    ]);
+  });
+
+  test('is found in generated tables that have one, and in no others', async () => {
+    const random = seededRandom(RUN_SEED);
+    for (let round = 0; round < seeds(400, 50); round++) {
+      const width = 1 + random.int(4);
+      const cents = Array.from({ length: 2 + random.int(60) }, () => Array.from({ length: width }, () => 1 + random.int(1e7)));
+      const sums = cents.reduce((sum, row) => sum.map((each, i) => each + row[i]!));
+      const locale = ['en', 'de', 'de-CH', 'fr'][round % 4];
+      const line = (name: string, row: number[]): string =>
+        [name, ...row.map((each) => (each / 100).toLocaleString(locale, { minimumFractionDigits: 2 }))].join('\t');
+      const lines = [['name', ...sums.map((_, i) => `amount_${i}`)].join('\t'), ...cents.map((row, i) => line(`shop ${i}`, row))];
+      expect(await warningsOf([lines.join('\n')]), `round ${round}`).toEqual([]);
+      lines.splice(round % 3 === 0 ? 1 : lines.length, 0, line('Total', sums));
+      expect(await warningsOf([lines.join('\n')]), `round ${round}`).toEqual([expect.stringContaining('looks like a total')]);
+    }
+  });
+});
+
+describe('a header of several rows', () => {
+  const UNITS = 'city,area,rain\n,km²,[mm]\nUlm,118,700\nBern,51,1000\n';
+
+  test('gets one warning, until an option says where it ends', async () => {
+    expect(await warningsOf([UNITS])).toEqual([expect.stringMatching(/row 2 of \/in\/0 looks like units.*"headerRows"/)]);
+    expect(await warningsOf([UNITS], { headerRows: 1 })).toEqual([]);
+    expect(await columnsOf([UNITS], { headerRows: 2 })).toEqual(['city VARCHAR', 'area km² BIGINT', 'rain [mm] BIGINT']);
+  });
+
+  test('gets it too if its first row has years', async () => {
+    const text = ',2023,,2024,\nregion,men,women,men,women\nUlm,1,2,3,4\nBern,5,6,7,8\n';
+    expect(await warningsOf([text])).toEqual([expect.stringContaining('"headerRows"')]);
+  });
+
+  test('is not a first row with missing values', async () => {
+    expect(await warningsOf(['name,a,b\nAnna,absent,absent\nBob,3,4\nCarl,5,6\n'])).toEqual([]);
+  });
+
+  test('gives a name to all columns that it spans, below a title', async () => {
+    const text = 'People\n\nregion,,2023,,2024,,note\n,code,m,f,m,f,\nUlm,A,1,2,3,4,x\n';
+    const { columns, warnings } = await readingOf([text], { headerRows: 2 });
+    expect(columns.map(({ name }) => name)).toEqual(['region', 'code', '2023 m', '2023 f', '2024 m', '2024 f', 'note']);
+    expect(warnings).toBeUndefined();
+  });
+
+  test('is refused for JSON', async () => {
+    await expect(readingOf(['{"a":1}'], { format: 'json', headerRows: 2 })).rejects.toThrow('"headerRows" is for CSV');
+  });
+});
+
+test.each([
+  ['years', ',2023,2024\nRent,100,100\nPower,20,30\n'],
+  ['dates', 'account,2024-01-01,2024-02-01\nRent,100,100\nPower,20,30\n'],
+  ['sizes', 'size,10,20\nS,1,2\nM,3,4\n'],
+])('a first row of %s may be a header, which is a warning', async (_, text) => {
+  expect(await warningsOf([text])).toContainEqual(expect.stringContaining('nothing shows that the first row of /in/0 is a header'));
+});
+
+test('columns with one cause share a note', async () => {
+  const { notes } = await readingOf(['id;a;b;c;d\n1;1,5;2,5;1;2\n2;3,5;4,5;-;-\n']);
+  expect(notes).toEqual([expect.stringMatching(/^a, b: numbers with a decimal comma/), expect.stringMatching(/^c, d: text, because "-"/)]);
+});
+
+test('JSON files with unrelated keys get a warning, and optional keys none', async () => {
+  const format = 'json';
+  expect(await warningsOf(['{"id":1,"title":"Up"}', '{"user":7,"stars":5}'], { format })).toEqual([
+    expect.stringContaining('mostly different'),
+  ]);
+  expect(await warningsOf(['{"id":1,"title":"Up"}', '{"id":2,"title":"It","year":1}'], { format })).toEqual([]);
+});
