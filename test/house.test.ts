@@ -74,6 +74,8 @@ const datasetsForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fux
 /** Fuxi's runner loads ODPS's code for writing tables, and none of its servers. */
 const tablesForFuxi: Rule = (target, from) =>
   moduleOf(from) === 'services/fuxi' && /^services\/odps\/tasks\/(do-table-work|update-copy)\.ts$/.test(target);
+/** Fuxi's runner finds the project's workbooks in a query with ODPS's parser of options. */
+const sentArchivesForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && target === 'services/odps/core/sent-archives.ts';
 /** Fuxi's runner loads only the driver that its connection needs. */
 const driversForFuxi: Rule = (target, from) =>
   moduleOf(from) === 'services/fuxi' && /^services\/connections\/(databases|buckets)\.ts$/.test(target);
@@ -135,6 +137,7 @@ const MAY_IMPORT: Record<Layer, { own: Rule; packages: Rule }> = {
       datasetsForFuxi,
       driversForFuxi,
       maskForFuxi,
+      sentArchivesForFuxi,
       tablesForFuxi,
       isClient,
       isContract,

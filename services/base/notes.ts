@@ -14,7 +14,7 @@ export function joinNotes(...parts: (Notes | string[] | undefined)[]): Notes {
   return { ...(notes.length > 0 && { notes }), ...(warnings.length > 0 && { warnings }) };
 }
 
-const changeLists = ({ notes = [], warnings = [] }: Notes, change: (list: string[]) => string[]): Notes =>
+export const changeLists = ({ notes = [], warnings = [] }: Notes, change: (list: string[]) => string[]): Notes =>
   joinNotes({ notes: change(notes), warnings: change(warnings) });
 
 /** Begins each note with the name of the task or table that it is about. */

@@ -4,6 +4,7 @@ import type { QueryText, TableColumn } from '../../datasets/contract.ts';
 import { asTypedTables, chooseColumnTypes } from '../../datasets/duckdb/needed-types.ts';
 import { parseSql } from '../../datasets/duckdb/syntax-tree.ts';
 import type { QueryDescription } from '../sql-contract.ts';
+import { nameSentTables } from './name-sent-tables.ts';
 
 /** Binds a query to empty tables with these columns. The description is empty if the result depends on the data, or on files sent with the job. */
 export async function describeQuery(
@@ -13,6 +14,7 @@ export async function describeQuery(
 ): Promise<QueryDescription> {
   // A pivot can't be serialised, and its columns are values of its input. The check of the syntax refuses any other number of statements.
   if ((await parseSql(connection, sql)).statements?.length !== 1) return {};
+  if ((await nameSentTables(connection, sql)).files.size > 0) return {};
   const tables = Object.entries(inputs).map(([name, columns]) => ({ name, columns: columns.map((column) => ({ ...column })) }));
   const mismatch = await chooseColumnTypes(connection, sql, [...tables, ...asTypedTables(views)], { feedsTask: false });
   if (mismatch && /^(IO|Permission) Error/.test(mismatch.problem)) return {};

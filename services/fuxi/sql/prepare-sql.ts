@@ -4,6 +4,7 @@
  */
 
 import { join } from 'node:path';
+import { joinNotes, type Notes } from '../../base/notes.ts';
 import { analyzeWithViews } from '../../datasets/duckdb/analyze-query.ts';
 import { bindQuery, createViews } from '../../datasets/duckdb/bind-query.ts';
 import { syntaxProblem } from '../../datasets/duckdb/check-query.ts';
@@ -21,8 +22,10 @@ import type { AttemptOutput } from '../runner/output/output.ts';
 import type { PreparedProgram, RunnerServices } from '../runner/runner-services.ts';
 import { serveFunctionCalls } from '../sql-functions/call-functions.ts';
 import { deliverResult, isTable } from './deliver-result.ts';
+import { nameSentTables } from './name-sent-tables.ts';
 import { openQueryDatabase } from './query-database.ts';
 import { openQueryTables } from './query-tables.ts';
+import { openSentTables } from './sent-tables.ts';
 
 export async function prepareSql(
   program: SqlProgram,
@@ -30,14 +33,17 @@ export async function prepareSql(
   services: RunnerServices,
   log: AttemptLog,
 ): Promise<PreparedProgram> {
-  const sql = inlineValues(program.sql, assignment.values, assignment.valueTypes);
   const { connection, directory, close } = await openQueryDatabase(assignment, services);
+  const sent = await nameSentTables(connection, inlineValues(program.sql, assignment.values, assignment.valueTypes));
+  const { sql } = sent;
   assertNoProblem(await syntaxProblem(connection, sql));
   const analysis = await analyzeWithViews(connection, { ...program, sql });
   const functions = await serveFunctionCalls(connection, program.functions ?? [], services, log, directory);
   const outputs = outputsOf<OneOutput>(assignment.output);
   const feedsShuffle = outputs.some(({ kind }) => kind === 'shuffle');
   const isParquet = outputs.some((each) => each.kind === 'files' && each.format === 'parquet');
+
+  let report: Notes = {};
 
   /** @returns whether the result has rows or known columns */
   const query = async (input: OpenInput, output: AttemptOutput, counts: InputCounts, planned?: PlannedInput): Promise<boolean> => {
@@ -48,6 +54,10 @@ export async function prepareSql(
     const main = input.kind === 'none' ? undefined : [...tables, ...empty].find(({ name }) => name === 'input');
     // Skip the query if there is no input file, since the columns are then unknown.
     if (!main && input.kind !== 'none') return false;
+    const own = await openSentTables(connection, sent, analysis, directory, services);
+    tables.push(...own.tables);
+    empty.push(...own.empty);
+    report = joinNotes(own);
     const bound = await functions.withoutCalls(() =>
       bindQuery(connection, { ...program, sql }, { tables, empty, feedsTask: feedsShuffle }),
     );
@@ -66,7 +76,8 @@ export async function prepareSql(
       await close();
       // A part of 0 bytes is not Parquet, and would keep other programs from reading its directory.
       const isParquetPart = isParquet && planned !== undefined && planned.plan.instances.length > 1;
-      return !hasResult && (outputs.some(isTable) || isParquetPart) && !feedsShuffle ? { hasNoFiles: true } : undefined;
+      const hasNoFiles = !hasResult && (outputs.some(isTable) || isParquetPart) && !feedsShuffle;
+      return { ...(hasNoFiles && { hasNoFiles }), ...(report.notes && { report }) };
     },
   };
 }

@@ -35,7 +35,7 @@ export interface NamedTables {
   /** The identifiers of all of these, in the order of the syntax tree. */
   identifiers: Set<string>;
   edits: Edit[];
-  /** In a job: the query names a file that DuckDB opens by itself. */
+  /** In a job: the query names a file that was sent with it. */
   namesSentFile?: true;
 }
 
@@ -46,15 +46,16 @@ export interface NamingOptions {
   scope?: string;
   /** A prefix for the identifiers of tables and views. In a job, it keeps those that a view reads distinct from tasks. */
   prefix?: string;
-  /** A job may write a path of Pangu without its cluster, and may read the files that were sent with it, which DuckDB opens by itself. */
+  /** A job may write a path of Pangu without its cluster, and may read the files that were sent with it, which its container opens. */
   isJob?: boolean;
 }
 
 const CLUSTER_PATH = /^(pangu|oss|file):\/\//;
 
 const SENT_FILE = /[/\\]|\.(csv|tsv|json|jsonl|ndjson|parquet|gz|zst)$/i;
-/** DuckDB can't open these by itself. */
-const NO_SENT_FILE = /^https?:\/\/|\.(xls[xm]|zip)$/i;
+/** Unlike `rates.csv`, such a name without quotes is a table in a schema. */
+const SENT_ARCHIVE = /\.(xls[xm]|zip)$/i;
+const WEB_PATH = /^https?:\/\//i;
 
 export const isFileReaderCall = (node: Node): boolean =>
   node.type === 'TABLE_FUNCTION' && Object.hasOwn(READERS, String((node.function as Node).function_name).toLowerCase());
@@ -66,6 +67,8 @@ export function nameTables(
   { target, scope = '', prefix = '', isJob = false }: NamingOptions,
 ): NamedTables {
   const isInCluster = (path: string): boolean => CLUSTER_PATH.test(path) || (isJob && path.startsWith('/'));
+  const isSent = (path: string): boolean =>
+    isJob && !isInCluster(path) && !WEB_PATH.test(path) && !(SENT_ARCHIVE.test(path) && path.includes('://'));
   const found: NamedTables = { files: [], names: [], otsNames: [], states: [], identifiers: new Set(), edits: [] };
   const bytes = Buffer.from(sql);
   let lexed: Token[] | undefined;
@@ -85,7 +88,7 @@ export function nameTables(
     };
     if (isFileReaderCall(node)) {
       const given = tokens()[firstToken() + 2]?.value ?? '';
-      if (isJob && !isInCluster(given) && !NO_SENT_FILE.test(given)) {
+      if (isSent(given)) {
         found.namesSentFile = true;
         continue;
       }
@@ -109,12 +112,13 @@ export function nameTables(
     }
     const written = [node.catalog_name, node.schema_name, node.table_name].filter(Boolean).map(String);
     const path = written.join('.');
-    if (isJob && SENT_FILE.test(path) && !isInCluster(path) && !NO_SENT_FILE.test(path)) {
+    const looksSent = SENT_FILE.test(path) || (written.length === 1 && SENT_ARCHIVE.test(path));
+    if (looksSent && isSent(path)) {
       found.namesSentFile = true;
       continue;
     }
     // DuckDB treats any name with a slash as a file.
-    if (/[/\\]/.test(path) || (isJob && written.length === 1 && NO_SENT_FILE.test(path))) {
+    if (/[/\\]/.test(path)) {
       const position = characterPosition(sql, byteOffset);
       if (!isInCluster(path) || written.length > 1) throw unknownFileError(path, position);
       if (node.at_clause) throw new SqlError('InvalidSql', 'only tables have versions', { details: { position } });
