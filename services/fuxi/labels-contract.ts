@@ -1,2 +1,5 @@
 /** The label of nodes of version 0.4 or later. A task selects it if an earlier node would ignore one of its fields. */
 export const NODE_LABEL_0_4 = { 'feitian.0-4': 'on' } as const;
+
+/** The label of nodes that read sheets as typed CSV. An earlier node would misread a plan with workbooks or zip files. */
+export const ARCHIVES_NODE_LABEL = { 'feitian.archives': 'on' } as const;

@@ -99,6 +99,8 @@ export interface SqlPlanner {
   describe(query: QueryText, tables: Readonly<Record<string, readonly TableColumn[]>>): Promise<QueryDescription>;
   /** Detects the common format of files, by their names or else by their first bytes. Errors: InputCorrupt. */
   formatOf(input: Omit<TableInput, 'format'>): Promise<TableFormat>;
+  /** Whether one of the files is a zip file or a workbook, by its first bytes. */
+  hasArchive(input: Omit<TableInput, 'format'>): Promise<boolean>;
   /** Merges the exact columns of the files that a task wrote. Errors: InvalidJob, InputCorrupt. */
   readTaskTable(input: TableInput, onFile: () => void): Promise<TableReading>;
   /** The row groups of each Parquet file. Errors: InputCorrupt. */

@@ -46,7 +46,10 @@ export interface PlannedFile extends InputFile {
   note?: string;
 }
 
-export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles' | 'outsideObjects' | 'sqlTables' | 'withTriedFiles'>;
+export type InputServices = Pick<
+  FuxiServices,
+  'pangu' | 'sharedFiles' | 'ossFiles' | 'outsideObjects' | 'sql' | 'sqlTables' | 'withTriedFiles'
+>;
 
 interface FindOptions {
   /** Includes `.*` and `_*` files. @default false */

@@ -8,12 +8,13 @@ import { type FilesInput, programFiles, type Task } from '../../../services/fuxi
 import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
 import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { eitherVersion } from '../../../services/fuxi/core/reuse/skipping.ts';
-import { engineFingerprint } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import { ARCHIVES_FINGERPRINT, engineFingerprint } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import type { StoredCursor } from '../../../services/fuxi/cursors-contract.ts';
 import { hashFileList, tableVersionList } from '../../../services/lineage/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { checkResolvedTask } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
+import { readsArchives } from './find-archives.ts';
 import { findInput, type InputServices, type PlannedFile } from './find-input.ts';
 import { findTableFiles, type TableFiles } from './find-tables.ts';
 import { needsViewTask, type ResolvedTask, resolveTask } from './resolve-task.ts';
@@ -29,6 +30,8 @@ export interface TaskInputs extends ResolvedTask {
   /** The keys of `fingerprints` that cover a file without a content version, so that an equal fingerprint does not prove equal bytes. */
   unversioned: string[];
   cursor?: StoredCursor | undefined;
+  /** Some of its tables are workbooks or zip files. */
+  readsArchives?: boolean;
 }
 
 type FileIdentity = Pick<PlannedFile, 'path' | 'pattern' | 'size' | 'version' | 'contentVersion' | 'changedAtMs'>;
@@ -87,6 +90,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
   if (cursor) add('its cursor', [{ version: cursor.version, value: cursor.version && cursor.value }]);
   if (task.pendingLoads) add('the tables that its job loads', task.pendingLoads);
   for (const path of programFiles(task)) addFiles([await findProgramFile(services.pangu, path)]);
+  const hasArchives = await readsArchives(services, task, { files, sideInputs, tables });
   const digest = (hash: Hash): string => hash.digest('base64url').slice(0, FINGERPRINT_LENGTH);
   const fingerprints = [...hashes].map(([source, [ofPaths, ofRows]]) => [source, eitherVersion(digest(ofPaths), digest(ofRows))]);
   return {
@@ -95,9 +99,10 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
     sideInputs,
     fileInputs,
     tables,
-    fingerprints: { ...Object.fromEntries(fingerprints), ...engineFingerprint(task) },
+    fingerprints: { ...Object.fromEntries(fingerprints), ...engineFingerprint(task), ...(hasArchives && ARCHIVES_FINGERPRINT) },
     unversioned: [...unversioned],
     cursor,
+    readsArchives: hasArchives,
   };
 }
 

@@ -21,6 +21,7 @@ import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts'
 import { estimateSplitCounts, planSplits, RANGES_MAX } from '../../../services/fuxi/core/plan/splits.ts';
 import { hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { CONTAINERS_MAX } from '../../../services/fuxi/core/task-master/container-wants.ts';
+import { ARCHIVES_NODE_LABEL } from '../../../services/fuxi/labels-contract.ts';
 import { STAGES_NODE_LABEL } from '../../../services/fuxi/query-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -121,7 +122,10 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   const reading = cursor?.isResumed ? undefined : extractStages(task);
   if (reading) tasks[reading[0]!.name] = { ...NO_INPUT, instances: 1 };
   // Workflows of earlier releases honour the labels of stages too.
-  const stages = reading ?? cut.stages ?? (planned.dividesCsv && [{ ...request.task, labels: { ...task.labels, ...STAGES_NODE_LABEL } }]);
+  const readsArchives = found.readsArchives || Object.values(opened.tables).some((table) => table.reading.archive);
+  const needed = { ...(planned.dividesCsv && STAGES_NODE_LABEL), ...(readsArchives && ARCHIVES_NODE_LABEL) };
+  const labelled = Object.keys(needed).length > 0 ? [{ ...request.task, labels: { ...task.labels, ...needed } }] : undefined;
+  const stages = reading ?? cut.stages ?? labelled;
   const notes = joinNotes(cursor, planned, sideNotes, cutNotes, hiddenFileNotes(found));
   tasks[name] = { ...tasks[name]!, ...notes, ...origin };
   return { tasks, ...(stages ? { stages: { [name]: stages.map(encodeTask) } } : {}) };

@@ -25,7 +25,7 @@ import { hashOf } from '../hash.ts';
 import type { InputServices } from '../inputs/find-input.ts';
 import type { FuxiServices } from '../services.ts';
 
-export type WatchServices = InputServices & Pick<FuxiServices, 'sql' | 'submitters'>;
+export type WatchServices = InputServices & Pick<FuxiServices, 'submitters'>;
 
 export const versionsPath = (name: string): string => `${WATCHED_DIRECTORY}/${hashOf(name)}.json`;
 

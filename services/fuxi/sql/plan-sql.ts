@@ -15,6 +15,7 @@ import { inferParquetSchema } from '../../datasets/parquet/infer-parquet-schema.
 import { UNKNOWN_MAPPING } from '../../datasets/row-mapping-contract.ts';
 import { detectFormat } from '../../datasets/schema/detect-format.ts';
 import { divideCsvFiles } from '../../datasets/schema/divide-csv.ts';
+import { hasArchive } from '../../datasets/schema/has-archive.ts';
 import { inferTable } from '../../datasets/schema/infer-table.ts';
 import { FuxiError } from '../contract.ts';
 import { readTableSchema } from '../functions/read-schema.ts';
@@ -60,6 +61,7 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
     describe: (query, tables) =>
       descriptions.orCompute(jsonHash([query, tables]), () => withConnection((connection) => describeQuery(connection, query, tables))),
     formatOf: (input) => detectFormat(asTableFiles(parquet, input), input.options),
+    hasArchive: (input) => hasArchive(asTableFiles(parquet, input)),
     async readTaskTable(input, onFile) {
       await mkdir(scratch, { recursive: true });
       return withConnection((connection) => readTableSchema(connection, asTableFiles(parquet, input, onFile), scratch));

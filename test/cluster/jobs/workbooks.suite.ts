@@ -1,11 +1,16 @@
-import { describe, expect, it } from 'vitest';
-import type { TestCluster } from '../../helpers/cluster.ts';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { newId } from '../../../services/base/ids.ts';
+import { progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { pipelines } from '../../helpers/pipelines.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
-import { lacksOpenpyxl, writeWorkbook } from '../../helpers/workbooks.ts';
+import { lacksOpenpyxl, workbook, writeWorkbook, zip } from '../../helpers/workbooks.ts';
 
 export const workbooksSuite = (cluster: () => TestCluster) =>
   describe.skipIf(lacksOpenpyxl())('workbooks', () => {
-    const { run, fail } = shortJobs(cluster);
+    const { run, start, fail, notes, put } = shortJobs(cluster);
     const save = (name: string, n: number) => {
       const sheets = { 2025: [['old'], [0]], 2026: [['Sales'], [], ['code', 'n'], ['007', n]] };
       return cluster().pangu.writeFile(`/books/${name}.xlsx`, writeWorkbook({ sheets }), { parents: true });
@@ -26,6 +31,81 @@ export const workbooksSuite = (cluster: () => TestCluster) =>
       await save('south', 5);
       expect((await run(tasksFor({ sheet: '2026' }), more)).values!.sum).toEqual([{ code: '007', n: 6 }]);
       expect((await fail(tasksFor({ sheet: '2025' }), more)).message).toContain('code');
+    });
+
+    it('run again for another range, table or header, and warn of totals also when they are skipped', async () => {
+      const rows = [['city', 'n'], ['name', 'kg'], ['Ulm', 10], ['Bern', 20], ['Total', 30], [], ['city', 'n'], ['Rome', 5]];
+      await cluster().pangu.writeFile('/books.xlsx', workbook(rows, { tables: [{ displayName: 'South', ref: 'A7:B8' }] }));
+      const taskFor = (options: object) => ({
+        all: query('select count(*)::int as n from input', { input: { path: '/books.xlsx', options }, result: true }),
+      });
+      const count = async (options: object) => {
+        const { values, tasks } = await run(taskFor(options), { name: 'areas' });
+        return [values!.all![0]!.n, tasks.all!.skipped ?? 0];
+      };
+      expect(await count({ range: 'A1:B4' })).toEqual([3, 0]);
+      expect(await count({ range: 'A1:B4', headerRows: 2 })).toEqual([2, 0]);
+      expect(await count({ table: 'South' })).toEqual([1, 0]);
+      expect(await count({ range: 'A1:B5', headerRows: 2 })).toEqual([3, 0]);
+      expect(await count({ range: 'A1:B5', headerRows: 2 })).toEqual([3, 1]);
+      expect(await notes(taskFor({ range: 'A1:B5', headerRows: 2 }), { name: 'areas' })).toContain('looks like a total');
+      const named = query("from read_xlsx('/books.xlsx', table = 'South')", { result: true });
+      expect((await run({ named })).values).toEqual({ named: [{ city: 'Rome', n: 5 }] });
+    });
+
+    it('are skipped one by one, and by their content have a fingerprint that other files lack', async () => {
+      const saveAs = (name: string, n: number) => cluster().pangu.writeFile(`/each/${name}`, workbook([['n'], [n]]), { parents: true });
+      const all = query('from input', { input: '/each', cache: true, output: '/each-out' });
+      const runAll = () => start({ all }, { name: 'each-book' });
+      await Promise.all([put('/each/a.csv', 'n\n1\n'), put('/each/b.csv', 'n\n2\n')]);
+      await resultOf(await runAll());
+      await saveAs('b.csv', 3);
+      const second = await runAll();
+      await resultOf(second);
+      expect(JSON.stringify(await second.query('why'))).toContain("Feitian's reader of workbooks and zip files changed");
+      await put('/each/a.csv', 'n\n4\n');
+      expect((await resultOf(await runAll())).tasks.all).toMatchObject({ instances: 2, skipped: 1 });
+    });
+
+    it('of the project are read by name, with options and by pattern, and again after an edit', async () => {
+      const directory = await mkdtemp(join(tmpdir(), 'feitian-books-'));
+      onTestFinished(() => rm(directory, { recursive: true }));
+      const saveRates = (rate: number) => {
+        const rows = [
+          ['city', 'rate'],
+          ['Ulm', rate],
+          ['Bern', 2],
+          ['Total', rate + 2],
+        ];
+        return writeFile(join(directory, 'rates.xlsx'), workbook(rows, { tables: [{ displayName: 'First', ref: 'A1:B2' }] }));
+      };
+      const queries = {
+        named: "select sum(rate)::int as n from range(1), 'rates.xlsx' where city <> 'Total'",
+        table: "select rate::int as n from read_xlsx('./rates.xlsx', table = 'First')",
+        pivoted: "select Ulm::int as n from (pivot 'rates.xlsx' on city using sum(rate))",
+        pattern: "select sum(n)::int as n from 'more/*.zip'",
+      };
+      const tasks = Object.fromEntries(Object.entries(queries).map(([name, sql]) => [name, query(sql, { result: true })]));
+      const checks = { sql: "select n from checked where n not in (select rate from 'rates.xlsx')" };
+      tasks.checked = query('select 2 as n', { checks });
+      await mkdir(join(directory, 'more'));
+      for (const n of [4, 5]) await writeFile(join(directory, `more/${n}.zip`), zip({ 'a.csv': `n\n${n}\n` }));
+      await writeFile(join(directory, 'job.json'), JSON.stringify({ name: 'sent-books', project: '.', tasks }));
+
+      for (const rate of [1, 7]) {
+        await saveRates(rate);
+        const id = newId('sent');
+        await pipelines(cluster).succeed('job', 'submit', join(directory, 'job.json'), '--id', id, '--wait');
+        const handle = cluster().temporal.workflow.getHandle(id);
+        const values = { named: [{ n: rate + 2 }], table: [{ n: rate }], pivoted: [{ n: rate }], pattern: [{ n: 9 }] };
+        expect((await resultOf(handle)).values).toEqual(values);
+        expect((await progressOf(handle)).warnings).toContainEqual(
+          expect.stringMatching(/^named.*: row 4 of rates\.xlsx looks like a total/),
+        );
+      }
+      expect((await fail({ all: query("from 'rates.xlsx'", { result: true }) })).message).toContain(
+        'no file rates.xlsx was sent with the job',
+      );
     });
 
     it('on the web get the command that copies them', async () => {

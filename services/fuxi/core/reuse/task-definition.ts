@@ -75,6 +75,9 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
 export const engineFingerprint = ({ program }: Task): Fingerprints =>
   readsTables(program) || writesTable(program) ? { "Feitian's SQL engine": '2' } : {};
 
+/** The same for a task that reads a workbook or a zip file as a table. Release 0.4 got some of their cells wrong, and left out some files. */
+export const ARCHIVES_FINGERPRINT: Fingerprints = { "Feitian's reader of workbooks and zip files": '2' };
+
 export const isPythonFunction = (program: Task['program']): boolean => program.kind === 'function' && program.language === 'python';
 
 /** Outdates kept outputs, but no cursor, trial or retry. A Python function's table of version 0.3 lacks its original types. */

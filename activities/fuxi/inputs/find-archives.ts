@@ -1,0 +1,39 @@
+/** Tells whether a task reads workbooks or zip files as tables, before their schemas are inferred. */
+import { isArchiveName, isPackedName } from '../../../services/datasets/client.ts';
+import { sideInputsOf, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { asReadFailure } from '../failures.ts';
+import type { InputServices, PlannedFile } from './find-input.ts';
+import { tableInputOf } from './find-tables.ts';
+import type { TaskInputs } from './task-inputs.ts';
+
+type FoundFiles = Pick<TaskInputs, 'files' | 'sideInputs' | 'tables'>;
+
+/** A name can mislead, but a read for every file would slow the skipping of large inputs. So the first files of each table stand for all. */
+const FILES_OPENED = 8;
+const PARQUET_NAME = /\.(parquet|pq)$/i;
+
+/** Failures: InputNotFound, InputCorrupt, StorageFailed. */
+export async function readsArchives({ sql }: InputServices, task: Task, found: FoundFiles): Promise<boolean> {
+  const tables = textTablesOf(task, found);
+  if (tables.flat().some(({ path }) => isArchiveName(path))) return true;
+  const mayBeArchive = ({ path, size }: PlannedFile): boolean => size > 0 && !isPackedName(path) && !PARQUET_NAME.test(path);
+  const opened = tables.flatMap((files) => files.filter(mayBeArchive).slice(0, FILES_OPENED));
+  if (opened.length === 0) return false;
+  return sql.hasArchive(tableInputOf(opened, 'csv')).catch((error) => {
+    throw asReadFailure(error, `task ${task.name}: `);
+  });
+}
+
+/** The files of each table that may be CSV or JSON. */
+function textTablesOf(task: Task, { files, sideInputs, tables }: FoundFiles): PlannedFile[][] {
+  const isText = (format: string): boolean => format === 'csv' || format === 'json';
+  const { input } = task.inputs;
+  return [
+    ...(input?.kind === 'files' && isText(input.format.kind) ? [files] : []),
+    ...sideInputsOf(task).flatMap(([name, { format }]) => (isText(format.kind) ? [sideInputs[name]!] : [])),
+    ...Object.entries(tablesOf(task)).flatMap(([name, source]) =>
+      'files' in source && source.format !== 'parquet' ? [tables[name]!.files] : [],
+    ),
+  ];
+}
