@@ -46,7 +46,7 @@ export async function* sheetRows(entry: ZipEntry, context: SheetContext): AsyncG
   const reference = (): string => `${columnName(column)}${row.number}`;
 
   function cellOf({ type, style, value, hasFormula }: StoredCell, inlineText: string): SheetCell {
-    if (type === 'inlineStr' && inlineText !== '') return textCell(inlineText);
+    if (inlineText !== '') return textCell(inlineText);
     // Only a formula that gives text can have an empty result.
     const result = type === 'str' || type === 'inlineStr' ? value : value || undefined;
     if (hasFormula) context.onFormula(reference(), result);
@@ -69,7 +69,7 @@ export async function* sheetRows(entry: ZipEntry, context: SheetContext): AsyncG
   }
 
   function endCell(ended: StoredCell): void {
-    const inlineText = ended.type === 'inlineStr' ? inline.take() : '';
+    const inlineText = inline.take();
     if (!context.isRead(row.number, column)) return;
     const cell = cellOf(ended, inlineText);
     if (cell.text !== '') row.cells[column] = cell;
@@ -100,7 +100,7 @@ export async function* sheetRows(entry: ZipEntry, context: SheetContext): AsyncG
     },
     text(text) {
       if (isInValue) stored!.value += text;
-      else if (stored?.type === 'inlineStr') inline.add(text);
+      else inline.add(text);
     },
     close(name) {
       if (name === 'v') isInValue = false;

@@ -53,7 +53,9 @@ export function conversionOf(column: TableColumn, otherType?: 'DOUBLE' | 'TIMEST
   const hint = because === AMBIGUOUS_DOTS ? DOTS_HINT : (dateHint(value) ?? numberHint(value) ?? strayHint);
   if (!hint) return undefined;
   const reason = hint === DOTS_HINT ? `of ${because}` : `${because} ${hint.is}`;
-  return { cause: adviceOf({ ...column, name: 'column' }, hint), reason, advice: adviceOf(column, hint) };
+  // Words among values are mostly the names in a header, which differ in each column.
+  const isName = hint === strayHint && !NO_VALUE.test(value) && /\p{L}\p{L}/u.test(value);
+  return { cause: isName ? 'words' : adviceOf({ ...column, name: 'column' }, hint), reason, advice: adviceOf(column, hint) };
 }
 
 /** Explains why a query can't calculate with a text column, and suggests a conversion. */

@@ -7,7 +7,7 @@ interface FileColumns {
   names: readonly string[];
 }
 
-/** Names two files that are probably different tables: each has mostly columns that the other lacks. */
+/** Names two files that are probably different tables: each lacks at least half of the other's columns. */
 export function unrelatedFilesNote([first, ...others]: readonly FileColumns[]): string | undefined {
   const known = new Set(first?.names.map((name) => name.toLowerCase()));
   const unrelated = others.find(({ names }) => {
@@ -16,7 +16,7 @@ export function unrelatedFilesNote([first, ...others]: readonly FileColumns[]): 
   });
   if (!first || !unrelated) return undefined;
   const [a, b] = [first, unrelated].map(({ path, names }) => `${path} (${listNames(names)})`);
-  return `${a} and ${b} have mostly different columns, but are read as one table, with null where a file lacks a column; read each table by itself, in a zip file with "member"`;
+  return `${a} and ${b} have few columns in common, but are read as one table, with null where a file lacks a column; read each table by itself, in a zip file with "member"`;
 }
 
 /** Names the columns that only some of the files have. That is often a renamed column, whose sum would be too small. */

@@ -1,12 +1,23 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { WorkflowHandle } from '@temporalio/client';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { newId } from '../../../services/base/ids.ts';
 import { progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
 import { lacksOpenpyxl, workbook, writeWorkbook, zip } from '../../helpers/workbooks.ts';
+
+/** Whether the job's plan selects the nodes that read typed sheets. */
+async function asksForNewNodes(handle: WorkflowHandle): Promise<boolean> {
+  const { events } = await handle.fetchHistory();
+  const results = events!.flatMap((event) => [
+    ...(event.activityTaskCompletedEventAttributes?.result?.payloads ?? []),
+    ...(event.markerRecordedEventAttributes?.details?.result?.payloads ?? []),
+  ]);
+  return results.some(({ data }) => Buffer.from(data ?? []).includes('feitian.archives'));
+}
 
 export const workbooksSuite = (cluster: () => TestCluster) =>
   describe.skipIf(lacksOpenpyxl())('workbooks', () => {
@@ -58,13 +69,41 @@ export const workbooksSuite = (cluster: () => TestCluster) =>
       const all = query('from input', { input: '/each', cache: true, output: '/each-out' });
       const runAll = () => start({ all }, { name: 'each-book' });
       await Promise.all([put('/each/a.csv', 'n\n1\n'), put('/each/b.csv', 'n\n2\n')]);
-      await resultOf(await runAll());
+      const first = await runAll();
+      await resultOf(first);
       await saveAs('b.csv', 3);
       const second = await runAll();
       await resultOf(second);
       expect(JSON.stringify(await second.query('why'))).toContain("Feitian's reader of workbooks and zip files changed");
+      expect(await asksForNewNodes(first)).toBe(false);
+      expect(await asksForNewNodes(second)).toBe(true);
       await put('/each/a.csv', 'n\n4\n');
       expect((await resultOf(await runAll())).tasks.all).toMatchObject({ instances: 2, skipped: 1 });
+    });
+
+    it('reach batches, calls by key, values of forEach and the stages of a query', async () => {
+      for (const name of ['a', 'b'])
+        await cluster().pangu.writeFile(
+          `/mixed/${name}.xlsx`,
+          workbook([['note'], ['id', 'price'], [`${name}1`, 1.25], [`${name}2`, '2,5']]),
+          { parents: true },
+        );
+      const input = { path: '/mixed', options: { range: 'A2:B4' } };
+      const same = { run: { python: 'f.py#same' }, input };
+      const source = { filePattern: 'pangu://local/mixed', format: 'csv', table: input.options, splitBytes: 1_024 };
+      const totalOf = (table: string) => query(`select sum(price) as n from ${table}`, { result: true });
+      const tasks = {
+        batched: { ...same, batches: true },
+        keyed: { ...same, batches: true, cache: { by: ['id'] } },
+        each: query('select sum(price) as price from input', { input, forEach: { n: [1] } }),
+        a: totalOf('batched'),
+        b: totalOf('keyed'),
+        c: totalOf('each'),
+        staged: totalOf('input'),
+      };
+      const pipes = [{ source, destination: { accessPoint: 'staged:input' } }];
+      const { values } = await run(tasks, { name: 'mixed-books', pipes, files: { 'f.py': 'def same(table): return table' } });
+      expect(values).toEqual({ a: [{ n: 7.5 }], b: [{ n: 7.5 }], c: [{ n: 7.5 }], staged: [{ n: 7.5 }] });
     });
 
     it('of the project are read by name, with options and by pattern, and again after an edit', async () => {

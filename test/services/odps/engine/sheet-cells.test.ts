@@ -59,6 +59,13 @@ describe.skipIf(lacksOpenpyxl())('a number cell stays a number', () => {
   });
 });
 
+test.skipIf(lacksOpenpyxl())('columns that a header further down makes text share a warning', async () => {
+  const rows = [['People'], [], [null, 2023, null, 2024], ['region', 'men', 'women', 'boys', 'girls']];
+  const { notes } = await readRows([...rows, ...['a', 'b', 'c'].map((name, i) => [name, i, 7, 8, 9])]);
+  expect(notes).toContain('header');
+  expect(notes.match(/text, because/g)).toHaveLength(1);
+});
+
 describe.skipIf(lacksOpenpyxl())('date cells', () => {
   const noon = { kind: 'datetime', value: '2024-03-04T12:00:00', format: 'yyyy-mm-dd hh:mm' };
 

@@ -148,9 +148,7 @@ describe.skipIf(lacksOpenpyxl())('with openpyxl', () => {
 
   test('files with unrelated columns get a warning', async () => {
     const archive = zip({ 'movies.csv': 'id,title\n1,Up\n', 'ratings.csv': 'user,id,stars\n7,1,5\n' });
-    expect((await read({ 'a.zip': archive })).notes).toMatch(
-      /movies\.csv \(id, title\) and .*ratings\.csv .* have mostly different columns/,
-    );
+    expect((await read({ 'a.zip': archive })).notes).toMatch(/movies\.csv \(id, title\) and .*ratings\.csv .* have few columns in common/);
   });
 
   test('what cannot be read whole is refused with its cause', async () => {
