@@ -8,7 +8,7 @@ import { csvColumns, type FoundColumn } from './csv-columns.ts';
 import type { CsvStart } from './csv-start.ts';
 import { notesOfFindings } from './findings.ts';
 import { isHeaderWithoutRows } from './header.ts';
-import { partialColumnNotes, unrelatedFilesNote } from './partial-columns.ts';
+import { partialColumnNotes } from './partial-columns.ts';
 import { possibleHeader } from './preamble.ts';
 import { READING_HINTS } from './reading-hints.ts';
 import { type RowFinding, rowFindings } from './row-findings.ts';
@@ -104,7 +104,6 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
   const delimiters = new Set([...deciding].map(({ start }) => start.syntax.delimiter));
   const locations = oddRows.flatMap(({ location }) => location ?? []);
   const { columns, ...columnNotes } = csvColumns(table.list(), delimiters, options, locations);
-  const unrelated = unrelatedFilesNote(namesByFile);
   const withEmptyRows = inspections.filter(({ hasEmptyRows }) => hasEmptyRows).map(({ path }) => path);
   const preambleLines = inspections.reduce((most, { start }) => Math.max(most, start.titles), 0);
   const notUtf8 = inspections.filter(({ encoding }) => encoding).map(({ path }) => path);
@@ -152,7 +151,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
         : [],
     ),
     withEmptyRows.length > 0 ? [`rows of only separators in ${listOf(withEmptyRows)} are left out, like blank lines`] : [],
-    asWarnings([...renamed, ...(unrelated ? [unrelated] : partialColumnNotes(namesByFile))]),
+    asWarnings([...renamed, ...partialColumnNotes(namesByFile)]),
     columnNotes,
   );
   return {

@@ -1,5 +1,3 @@
-import { listNames } from './findings.ts';
-
 const NAMED_MAX = 10;
 
 interface FileColumns {
@@ -7,16 +5,13 @@ interface FileColumns {
   names: readonly string[];
 }
 
-/** Names two files that are probably different tables: each lacks at least half of the other's columns. */
-export function unrelatedFilesNote([first, ...others]: readonly FileColumns[]): string | undefined {
+/** Whether some files are probably different tables: each lacks at least half of the other's columns. */
+export function haveUnrelatedColumns([first, ...others]: readonly FileColumns[]): boolean {
   const known = new Set(first?.names.map((name) => name.toLowerCase()));
-  const unrelated = others.find(({ names }) => {
+  return others.some(({ names }) => {
     const shared = names.filter((name) => known.has(name.toLowerCase())).length;
     return 2 * shared <= Math.min(names.length, known.size);
   });
-  if (!first || !unrelated) return undefined;
-  const [a, b] = [first, unrelated].map(({ path, names }) => `${path} (${listNames(names)})`);
-  return `${a} and ${b} have few columns in common, but are read as one table, with null where a file lacks a column; read each table by itself, in a zip file with "member"`;
 }
 
 /** Names the columns that only some of the files have. That is often a renamed column, whose sum would be too small. */

@@ -6,7 +6,7 @@ import { ROW_BYTES_MAX } from '../core/csv-rows.ts';
 import { jsonColumns } from '../core/json-reading.ts';
 import { JsonShape, parseKeepingDigits } from '../core/json-shape.ts';
 import { JsonValues } from '../core/json-values.ts';
-import { partialColumnNotes, unrelatedFilesNote } from '../core/partial-columns.ts';
+import { haveUnrelatedColumns, partialColumnNotes } from '../core/partial-columns.ts';
 import { renamedNotes } from '../core/unique-names.ts';
 import { isUtf8Fragment, notUtf8, toUtf8 } from './encodings.ts';
 import { type Sample, samplesOf, type TableFile } from './samples.ts';
@@ -28,7 +28,7 @@ export async function inferJson(files: readonly TableFile[], options: TableOptio
   const keysByFile = shapes
     .map(({ fields }, i) => ({ path: files[i]!.path, names: [...fields.keys()] }))
     .filter(({ names }) => names.length > 0);
-  const unrelated = unrelatedFilesNote(keysByFile);
+  const partial = partialColumnNotes(keysByFile);
   const all = new JsonShape();
   for (const shape of shapes) all.merge(shape);
   const columns = all.fields.size > 0 ? jsonColumns(all) : [];
@@ -42,7 +42,7 @@ export async function inferJson(files: readonly TableFile[], options: TableOptio
       ),
     ),
     // Optional keys are usual in JSON.
-    unrelated ? asWarnings([unrelated]) : partialColumnNotes(keysByFile),
+    haveUnrelatedColumns(keysByFile) ? asWarnings(partial) : partial,
     asWarnings(
       nested.length > 0 ? [`${nested.join(', ')}: keys that no sample of the files had are left out; the type json keeps all`] : [],
     ),

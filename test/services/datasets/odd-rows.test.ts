@@ -106,7 +106,7 @@ test('columns with one cause share a note', async () => {
 test('JSON files with unrelated keys get a warning, and optional keys none', async () => {
   const format = 'json';
   expect(await warningsOf(['{"id":1,"title":"Up"}', '{"user":7,"stars":5}'], { format })).toEqual([
-    expect.stringContaining('few columns in common'),
+    expect.stringContaining('found in only some of the files'),
   ]);
   expect(await warningsOf(['{"id":1,"title":"Up"}', '{"id":2,"title":"It","year":1}'], { format })).toEqual([]);
 });

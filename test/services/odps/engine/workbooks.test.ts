@@ -148,7 +148,9 @@ describe.skipIf(lacksOpenpyxl())('with openpyxl', () => {
 
   test('files with unrelated columns get a warning', async () => {
     const archive = zip({ 'movies.csv': 'id,title\n1,Up\n', 'ratings.csv': 'user,id,stars\n7,1,5\n' });
-    expect((await read({ 'a.zip': archive })).notes).toMatch(/movies\.csv \(id, title\) and .*ratings\.csv .* have few columns in common/);
+    expect((await read({ 'a.zip': archive })).notes).toMatch(
+      /title, user, stars: found in only some of the files.*ratings\.csv has no title/,
+    );
   });
 
   test('what cannot be read whole is refused with its cause', async () => {
