@@ -11,6 +11,7 @@ import type { CopyOptions } from './copy-options.ts';
 import { Cursors } from './cursors.ts';
 import { type EngineStatement, prepareInEngine, type StatementText } from './engine-statement.ts';
 import { SERVER_VERSION } from './known-settings.ts';
+import { warnOfLostNanoseconds } from './lost-nanoseconds.ts';
 import { OpenRows } from './open-rows.ts';
 import { type Command, parseCommand } from './parse-command.ts';
 import { PostgresError } from './postgres-error.ts';
@@ -137,7 +138,9 @@ export class ClientSession {
       run: async (values, signal) => {
         const answer = await prepared.run(values, signal);
         for (const note of answer.notes ?? []) this.#options.warn(new PostgresError('successfulCompletion', note), 'NOTICE');
-        return { columns: answer.columns.map(toOutput), rows: new OpenRows(answer.rows), tag: (count) => tagOf(answer, count) };
+        const warn = (text: string): void => this.#options.warn(new PostgresError('warning', text), 'WARNING');
+        const rows = new OpenRows(warnOfLostNanoseconds(answer.columns, answer.rows, warn));
+        return { columns: answer.columns.map(toOutput), rows, tag: (count) => tagOf(answer, count) };
       },
       close: () => prepared.close(),
     };

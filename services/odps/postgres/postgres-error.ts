@@ -1,6 +1,7 @@
 /** SQLSTATE codes that the protocol server raises itself, named after appendix A of the Postgres manual. */
 export const SQL_STATES = {
   successfulCompletion: '00000',
+  warning: '01000',
   commitOutcomeUnknown: '08007',
   protocolViolation: '08P01',
   featureNotSupported: '0A000',

@@ -164,6 +164,16 @@ test('notes about how files were read reach the client, unless it wants none', a
   expect(notices).toEqual([['NOTICE', '01/02/2024 was read as 1 February']]);
 });
 
+test('a client is warned once for each column whose nanoseconds it does not get', async () => {
+  const warnings: string[] = [];
+  client.on('notice', ({ message }) => warnings.push(message!.split(' has ')[0]!));
+  const fine = "'2026-01-01 00:00:00.000000001'::timestamp_ns";
+  await client.query(
+    `select ${fine} as fine, [${fine}] as list, '2026-01-01'::timestamp_ns as whole, ${fine}::text as text from range(5000)`,
+  );
+  expect(warnings).toEqual(['the column fine', 'the column list']);
+});
+
 describe('a cursor', () => {
   test('is read in steps, with other statements between them', async () => {
     expect(
