@@ -9,7 +9,7 @@ import { tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { callsStage } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
-import { DEFINITION, definitionOf } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import { ARCHIVES_FINGERPRINT, DEFINITION, definitionOf } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { attachmentsIn } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
@@ -53,7 +53,10 @@ export function withComparedInput(examined: ExaminedTask, runId: string): Examin
 
 /** The earlier runs that differ at most in their main input and their destinations. */
 export function withSameCalls(keptRuns: readonly KeptTask[], task: Task, examined: ExaminedTask): KeptTask[] {
-  const [calls, own] = [callsHashOf(task), [DEFINITION, ...ownInputNames(task)]];
+  const calls = callsHashOf(task);
+  // Another reader of workbooks may give other rows, which the digests show. Those of a further input have no digests.
+  const ofReader = Object.keys(task.inputs).length === 1 ? Object.keys(ARCHIVES_FINGERPRINT) : [];
+  const own = [DEFINITION, ...ofReader, ...ownInputNames(task)];
   return keptRuns.filter((kept) => {
     const { byKey } = kept.key;
     return byKey?.calls === calls && changesOf(examined, kept).every((name) => own.includes(name) || byKey.inputNames.includes(name));

@@ -44,6 +44,25 @@ export const workbooksSuite = (cluster: () => TestCluster) =>
       expect((await fail(tasksFor({ sheet: '2025' }), more)).message).toContain('code');
     });
 
+    // After an upgrade from 0.4, a task gets the reader's fingerprint in the same way.
+    it('keep the keys of a function whose rows now come from a workbook', async () => {
+      await put('/keys.csv', 'id,text\n1,tea\n2,cups\n');
+      await cluster().pangu.writeFile(
+        '/keys.xlsx',
+        workbook([
+          ['id', 'text'],
+          [1, 'tea'],
+          [2, 'pots'],
+        ]),
+      );
+      const files = { 'f.mjs': 'export const f = (rows) => rows;' };
+      const taskFor = (input: string) => ({
+        f: { run: { typescript: 'f.mjs#f' }, input, batches: 10, cache: { by: ['id'] }, output: { table: 'book_keys' } },
+      });
+      await run(taskFor('/keys.csv'), { name: 'book-keys', files });
+      expect(await notes(taskFor('/keys.xlsx'), { name: 'book-keys', files })).toContain('1 of 2 keys skipped');
+    });
+
     it('run again for another range, table or header, and warn of totals also when they are skipped', async () => {
       const rows = [['city', 'n'], ['name', 'kg'], ['Ulm', 10], ['Bern', 20], ['Total', 30], [], ['city', 'n'], ['Rome', 5]];
       await cluster().pangu.writeFile('/books.xlsx', workbook(rows, { tables: [{ displayName: 'South', ref: 'A7:B8' }] }));
