@@ -106,8 +106,8 @@ async function findWarnings(link: MysqlLink, chosen: readonly Listed[], listed: 
   for (const table of chosen) {
     const warn = (text: string): number => warnings.push(`${nameOf(table)}: ${text}`);
     if (!table.hasSnapshots) warn(`its engine ${table.engine} has no snapshots, so its rows may be from a later instant`);
-    const below = table.isView && withoutSnapshots.length > 0 ? await tablesBelow(link, table, withoutSnapshots) : [];
-    if (below.length > 0) warn(`it may read ${below.map(nameOf).join(', ')} without a snapshot, so its rows may be from a later instant`);
+    const doubt = table.isView && withoutSnapshots.length > 0 && (await doubtAboutView(link, table, withoutSnapshots));
+    if (doubt) warn(doubt);
     // The catalogue lists only the columns that the user has a privilege on.
     const seesAllColumns = await link.query(`select * from ${relationOf(table)} limit 0`).catch(ignoreCodes('Refused'));
     if (!seesAllColumns) warn('the user may select only some of its columns, so its copy lacks the others');
@@ -115,12 +115,15 @@ async function findWarnings(link: MysqlLink, chosen: readonly Listed[], listed: 
   return warnings;
 }
 
-/** Those of the candidates that a view may read. That is all of its database if the user can't see a definition. */
-async function tablesBelow(link: MysqlLink, view: Listed, candidates: readonly Listed[]): Promise<Listed[]> {
+/** A view whose definition is hidden may read any table of its database. */
+async function doubtAboutView(link: MysqlLink, view: Listed, withoutSnapshots: readonly Listed[]): Promise<string | undefined> {
   const used = await findDependencies(link, relationOf(view));
   const isHidden = used.some(({ kind, definition }) => kind !== 'table' && !definition);
   const names = new Set(used.map(nameOf));
-  return candidates.filter((table) => names.has(nameOf(table)) || (isHidden && table.schema === view.schema));
+  const below = withoutSnapshots.filter((table) => names.has(nameOf(table)) || (isHidden && table.schema === view.schema));
+  if (below.length === 0) return undefined;
+  const doubt = `it may read ${below.map(nameOf).join(', ')} without a snapshot, so its rows may be from a later instant`;
+  return isHidden ? `${doubt}. With the privilege SHOW VIEW, the mirror can see what it reads` : doubt;
 }
 
 /** Whether a backslash escapes depends on the server's mode. */

@@ -18,7 +18,7 @@ export const mirrorMysqlSuite = (cluster: () => TestCluster) =>
         let source: OutsideDatabase;
         beforeAll(async () => {
           source = await startOutsideDatabase(product, undefined, 'America/New_York');
-          await source.query(`create user reader identified by '${OUTSIDE_PASSWORD}'; grant select on shop.* to reader`);
+          await source.query(`create user reader identified by '${OUTSIDE_PASSWORD}'; grant select, show view on shop.* to reader`);
           await secretsClient(cluster().kuafu, 'local').setConnection({
             group: 'default',
             name: schema,
