@@ -3,6 +3,7 @@ import sys
 
 import pyarrow as pa
 
+from .failures import Refusal
 from .metadata import with_dtypes
 
 # Tables are converted in slices of about this size, which keeps the offsets of strings and lists within 32 bits.
@@ -20,12 +21,23 @@ def batches_of(value):
     if polars and isinstance(value, polars.LazyFrame):
         value = value.collect()
     if polars and isinstance(value, polars.DataFrame):
-        value = value.to_arrow()
+        value = _without_wide_integers(value, polars).to_arrow()
     if isinstance(value, pa.Table):
         return _from_arrow(value.schema, value.to_batches() or [_empty_batch(value)])
     if isinstance(value, pa.RecordBatch):
         return _from_arrow(value.schema, [value])
     return _from_arrow(value.schema, value) if isinstance(value, pa.RecordBatchReader) else None
+
+
+def _without_wide_integers(frame, polars):
+    """Arrow has no integers of 128 bits, so they become decimals."""
+    names = [name for name, kind in frame.schema.items() if str(kind) in ('Int128', 'UInt128')]
+    for name in names:
+        try:
+            frame = frame.with_columns(frame[name].cast(polars.Decimal(38, 0)))
+        except polars.exceptions.PolarsError:
+            raise Refusal(f'the column "{name}" has integers of 39 digits; convert them to str') from None
+    return frame
 
 
 def rows_within(limit_bytes, rows, size_bytes):

@@ -67,6 +67,14 @@ async def fit(kind):
     expect(rows.map(({ row }) => row)).toEqual(['1 1.5', '2 3.0 []', '3', '6', '8 [8]', '9 [9]', '10', '11', '49']);
   });
 
+  test("gives Polars's integers of 128 bits as decimals, or names their column", async () => {
+    const returning = (value: string) =>
+      python(`import polars as pl\ndef fit(): return pl.DataFrame({'n': pl.Series([${value}], dtype=pl.Int128)})`);
+    const table = await tasks.tableOf(returning('10**30'));
+    expect(await tasks.rows(table, 'select n::varchar as n from input')).toEqual([{ n: `1${'0'.repeat(30)}` }]);
+    await expect(tasks.tableOf(returning('10**38'))).rejects.toThrow('the column "n" has integers of 39 digits');
+  });
+
   test('keeps the times of Python and pandas, in any zone and unit', async () => {
     const source = `import datetime as dt, pandas as pd
 def fit():
