@@ -210,8 +210,8 @@ export interface SqlTables {
   columnsAfter(destination: TableDestination, columns: TableColumn[]): Promise<TableColumn[]>;
   /** All tables and views, in one query. */
   list(): Promise<{ name: string; columns: readonly TableColumn[]; isView: boolean }[]>;
-  /** What a load changes in a table that follows its program, such as `drops payment`. Empty for any other table. */
-  columnChanges(destination: TableDestination, rows: TableRows): Promise<string[]>;
+  /** What a load changes in a table that follows its program, such as `drops payment`. In any other, only the labels of enums may change. */
+  columnChanges(destination: TableDestination, rows: TableRows): Promise<{ columnChanges: string[]; labelChanges: string[] }>;
   /** Warns of each new column that can't get the type of the rows, because an earlier release may still run. */
   earlierTypes(destination: TableDestination, rows: TableRows): Promise<string[]>;
   /** For a load that is left out, because this version of the table has its rows and columns: its program no longer counts as changed. */

@@ -20,6 +20,8 @@ export interface InspectedLoad {
   rows: TableRows;
   /** Empty unless the table follows its program. */
   columnChanges: string[];
+  /** The changes of enums in a table that keeps its columns. */
+  labelChanges: string[];
   earlierTypes: string[];
 }
 
@@ -28,9 +30,9 @@ export function inspectLoad(services: FuxiServices, { runId, table, destination 
   return withHeartbeats(async () => {
     const found = await services.sqlTables.read(destination.table);
     const rows = rowsToLoad(await findTaskTable(services, runId, table));
-    const columnChanges = await services.sqlTables.columnChanges(destination, rows);
+    const changes = await services.sqlTables.columnChanges(destination, rows);
     const earlierTypes = await services.sqlTables.earlierTypes(destination, rows);
-    return { target: found && 'query' in found ? undefined : found, rows, columnChanges, earlierTypes };
+    return { target: found && 'query' in found ? undefined : found, rows, ...changes, earlierTypes };
   }).catch((error) => Promise.reject(asLoadFailure(error, `loading ${destination.table}`)));
 }
 
@@ -43,7 +45,7 @@ export function loadNotes(request: LoadNotesRequest, inspected: InspectedLoad): 
   return { notes: [], ...joinNotes(notesOfColumns(request, inspected), asWarnings(ofTypes)) };
 }
 
-function notesOfColumns({ table, destination }: LoadNotesRequest, { target, rows, columnChanges }: InspectedLoad): LoadNotes {
+function notesOfColumns({ table, destination }: LoadNotesRequest, { target, rows, columnChanges, labelChanges }: InspectedLoad): LoadNotes {
   const ofTask = (...notes: (string | false | undefined)[]): string[] => notes.flatMap((note) => (note ? `${table.task}: ${note}` : []));
   const { columns, isEmpty } = rows;
   if (!target || target.isEmpty) {
@@ -81,6 +83,7 @@ function notesOfColumns({ table, destination }: LoadNotesRequest, { target, rows
         replacesAll(destination) &&
         'a table drops columns only when its program changes, and never if it was created or altered in SQL',
       added.length > 0 && `the table ${destination.table} gets new columns: ${added.join(', ')}`,
+      labelChanges.length > 0 && `in the table ${destination.table}, the load ${labelChanges.join(', ')}`,
       ...replaced.map((each) => `its rows replace those that were appended for ${each}`),
       doubled,
     ),

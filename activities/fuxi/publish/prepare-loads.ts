@@ -32,11 +32,11 @@ export async function prepareLoad(services: FuxiServices, { isForced, upload, ..
   const inspected = await inspectLoad(services, load);
   if (upload)
     inspected.rows = await checkUploadedRows(services, { task: load.table.task, upload, destination: load.destination }, inspected.rows);
-  const { target, rows, columnChanges } = inspected;
+  const { target, rows, columnChanges, labelChanges } = inspected;
   if (target) await assertNotRestored(services, load.destination, target);
   const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [load] }))[0]!;
   // An earlier program may have loaded the same rows into other columns.
-  if (isForced || columnChanges.length > 0) compared.unchanged = undefined;
+  if (isForced || columnChanges.length + labelChanges.length > 0) compared.unchanged = undefined;
   if (compared.unchanged && target) await services.sqlTables.confirmProgram(load.destination, rows, target.version);
   const loaded = compared.unchanged ? undefined : await loadRows(services, load, rows, await findChanges(services, load, inspected));
   return { ...loadNotes(load, inspected), compared, loaded };

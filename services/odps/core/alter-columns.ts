@@ -29,7 +29,7 @@ export const changeColumn =
     return columns.map((column) => (column === changed ? change(column) : column));
   };
 
-/** The column gets a new id, because an id has one type in all files and versions. The caller must rewrite the rows. */
+/** The column gets a new id, because an id has one stored type in all files and versions. The caller must rewrite the rows. */
 export const retypeColumn =
   (name: string, form: ColumnForm): Alteration =>
   (columns, past) =>

@@ -17,6 +17,8 @@ export interface ExistingLayout extends TableLayout {
   isUnfilled: boolean;
   /** Set if the table follows its program (follow-program.ts). */
   programs?: string[] | undefined;
+  /** Its enums take the labels of a load (enum-labels.ts). */
+  followsLabels?: boolean | undefined;
 }
 
 /** What a load has in a column. */

@@ -71,11 +71,11 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
     .filter((each) => loads.every((load) => load.withoutValues?.includes(each)));
   if (table) {
     const change = !keepsRows(loads[0]!) ? 'overwrite' : key || remove.length > 0 ? 'merge' : 'insert';
-    if (change !== 'overwrite' && add.length + remove.length === 0) return;
+    const changesLayout = !isSameLayout(layout, table);
+    if (change !== 'overwrite' && add.length + remove.length === 0 && !changesLayout) return;
     // The types that a changed program infers are as open as those of a new table.
     const startsOver = follows && !program?.isTyped;
     const provisional = withoutValues.filter((each) => startsOver || !hasColumn(table, each) || provisionalIds(table).includes(each));
-    const changesLayout = !isSameLayout(layout, table);
     if (startsOver || changesLayout || provisionalIds(table).length > 0) await setNextLayout(tx, table, layout, provisional);
     if (hasProgram && program && (changesLayout || change === 'overwrite')) await setPrograms(tx, name, [program.hash]);
     return publish(tx, id, { change, add, remove, key: comparedColumns(loads[0]!) });

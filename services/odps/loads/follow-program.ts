@@ -9,6 +9,7 @@
 import { replacesAll, type TableDestination, type TableRows } from '../../fuxi/tables-contract.ts';
 import { addColumn } from '../core/alter-columns.ts';
 import { type ColumnForm, isSameForm, withFormOf } from '../core/column-form.ts';
+import { withLoadedLabels } from '../core/enum-labels.ts';
 import { type RowColumn, UNKNOWN_COLUMN } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
 import { findColumn, type TableColumn } from '../core/table-columns.ts';
@@ -30,7 +31,7 @@ export function followsLoad(existing: ExistingLayout, destination: TableDestinat
   return program.isTyped || (programs.length > 0 && !programs.includes(program.hash));
 }
 
-/** Numbers the `wanted` columns. A changed column gets a new id, because an id has one type in all versions of a table. */
+/** Numbers the `wanted` columns. A changed column gets a new id, because an id has one stored type in all versions of a table. */
 export function followColumns(
   { columns, past }: Pick<ExistingLayout, 'columns' | 'past'>,
   wanted: readonly (RowColumn & ColumnForm)[],
@@ -57,4 +58,10 @@ export function describeColumnChanges(before: readonly RowColumn[], after: reado
     }),
   ];
   return changes.length === 0 && oldNames.some((name, i) => name !== newNames[i]) ? ['reorders the columns'] : changes;
+}
+
+/** What a load changes in a table that keeps its other columns. */
+export function describeLabelChanges({ columns, followsLabels }: ExistingLayout, rows: TableRows): string[] {
+  if (!followsLabels || rows.isEmpty) return [];
+  return describeColumnChanges(columns, withLoadedLabels(columns, rows.columns));
 }

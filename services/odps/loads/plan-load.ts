@@ -8,6 +8,7 @@ import type { TableColumn } from '../../datasets/contract.ts';
 import type { TableDestination, TableRows } from '../../fuxi/tables-contract.ts';
 import { SqlError } from '../contract.ts';
 import { addColumn } from '../core/alter-columns.ts';
+import { withLoadedLabels } from '../core/enum-labels.ts';
 import {
   checkColumns,
   checkKeyTypes,
@@ -28,7 +29,7 @@ import { checkValues } from '../engine/check-values.ts';
 import { type AllowsPortable, storableColumns } from '../engine/new-columns.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { listSchemas } from '../store/schema-store.ts';
-import { readPrograms } from '../store/table-programs.ts';
+import { isMadeByJob, readPrograms } from '../store/table-programs.ts';
 import { followColumns, followsLoad, showsColumns } from './follow-program.ts';
 import type { StagedLoad } from './manifest.ts';
 
@@ -79,6 +80,7 @@ export async function findLayout(db: Queryable, { table, partition = {} }: Table
       provisional: provisionalIds(found),
       isUnfilled: isUnfilled({ ...found, files }),
       programs: await readPrograms(db, name),
+      followsLabels: columns.some(({ type }) => type.includes('ENUM(')) && (await isMadeByJob(db, name)),
     };
   }
   checkNewTableName(name);
@@ -119,6 +121,7 @@ async function planLoad(
       existing.isUnfilled || addsColumns ? columns.filter(({ name }) => findColumn(existing.columns, name)) : columns,
     );
     if (existing.provisional.length > 0) layout = settleLayout(existing, await layoutOf(columns), contentOf);
+    if (existing.followsLabels) layout.columns = withLoadedLabels(layout.columns, columns);
     if (key) checkKeyTypes(table, layout, key, columns);
     if (needsAllColumns) checkNoColumnIsMissing(table, layout, partition, columns);
     const added = addsColumns ? columns.filter(({ name }) => !findColumn(layout.columns, name)) : [];
@@ -174,10 +177,12 @@ export async function planLoads(
     const { layout, withoutValues = [] } = await planLoad(workspace, destination, rows, state);
     const { columns = [], provisional = [], past = [] } = state ?? {};
     const stillProvisional = withoutValues.filter((id) => provisional.includes(id) || columns.every((column) => column.id !== id));
-    state = { ...layout, provisional: stillProvisional, past: [...past, ...columns], isUnfilled: false };
+    const followsLabels = existing ? existing.followsLabels : true;
+    state = { ...layout, provisional: stillProvisional, past: [...past, ...columns], isUnfilled: false, followsLabels };
   }
   const replaces = existing && !isSameLayout(existing, state!) && { replaces: existing };
+  const settled = state && { ...state, followsLabels: false };
   const plans: LoadPlan[] = [];
-  for (const { destination, rows } of loads) plans.push({ ...(await planLoad(workspace, destination, rows, state)), ...replaces });
+  for (const { destination, rows } of loads) plans.push({ ...(await planLoad(workspace, destination, rows, settled)), ...replaces });
   return plans;
 }

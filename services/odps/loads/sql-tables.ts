@@ -49,7 +49,7 @@ import { createPortableGate, createVectorGate } from '../store/table-format.ts';
 import { addProgram } from '../store/table-programs.ts';
 import { planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
-import { describeColumnChanges, followsLoad, mayFollow } from './follow-program.ts';
+import { describeColumnChanges, describeLabelChanges, followsLoad, mayFollow } from './follow-program.ts';
 import { draftPath, type LoadChange, type Manifest, type MirrorManifest, manifestPath, overlap, type StagedLoad } from './manifest.ts';
 import { createMirrors } from './mirrors.ts';
 import { findLayout, type LoadPlan, planLoads, type Workspace } from './plan-load.ts';
@@ -203,11 +203,12 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
     columnChanges: (destination, rows) =>
       withJobErrors(async () => {
         const existing = await findLayout(catalogue(), destination);
-        if (!existing || !followsLoad(existing, destination, rows)) return [];
+        if (!existing || !followsLoad(existing, destination, rows))
+          return { columnChanges: [], labelChanges: existing ? describeLabelChanges(existing, rows) : [] };
         // Most loads change nothing, and need no DuckDB to tell how their types are stored.
-        if (describeColumnChanges(existing.columns, rows.columns).length === 0) return [];
+        if (describeColumnChanges(existing.columns, rows.columns).length === 0) return { columnChanges: [], labelChanges: [] };
         const [planned] = await plan([{ destination, rows }], existing);
-        return describeColumnChanges(existing.columns, planned!.layout.columns);
+        return { columnChanges: describeColumnChanges(existing.columns, planned!.layout.columns), labelChanges: [] };
       }),
 
     earlierTypes: (destination, rows) =>

@@ -24,7 +24,7 @@ export function warnOfLostNanoseconds(columns: readonly ResultColumn[], batches:
     for await (const rows of batches) {
       for (const [index, name] of watched) {
         if (!rows.some((row) => isCut(row[index]))) continue;
-        warn(`the column ${name} has nanoseconds, which the times of Postgres lack; cast it to text to get them`);
+        warn(`the column ${name} has nanoseconds, which the times of Postgres lack; cast it to text to get them in every client`);
         watched.delete(index);
       }
       yield rows;

@@ -2,6 +2,7 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
 import type { Alteration } from '../core/alter-columns.ts';
+import { withLabelsOf } from '../core/enum-labels.ts';
 import { isSameLayout, type TableLayout } from '../core/load-target.ts';
 import { markProvisional } from '../core/provisional-columns.ts';
 import type { TableColumn } from '../core/table-columns.ts';
@@ -73,8 +74,11 @@ export async function setNextLayout(
 ): Promise<void> {
   const until = table.version + 1;
 
-  // A comment may be newer than the layout.
-  const columns = layout.columns.map((column) => table.columns.find(({ id }) => id === column.id) ?? column);
+  // A comment may be newer than the layout, and so may the labels of an enum.
+  const columns = layout.columns.map((column) => {
+    const present = table.columns.find(({ id }) => id === column.id);
+    return present ? withLabelsOf(present, column.type) : column;
+  });
   const past = isSameLayout(layout, table) ? [] : [{ until, columns: table.columns, isByJob: true }];
   await tx.execute(
     sql`update odps.tables set columns = ${JSON.stringify(markProvisional(columns, provisional, until))}::jsonb,

@@ -16,6 +16,11 @@ export async function readPrograms(db: Queryable, name: string): Promise<string[
   return found?.programs ?? undefined;
 }
 
+/** Unlike `readPrograms`, it also holds for a table that has partitions or was altered. */
+export async function isMadeByJob(db: Queryable, name: string): Promise<boolean> {
+  return (await rows(db, sql`select from odps.tables where name = ${name} and programs is not null`)).length > 0;
+}
+
 export async function setPrograms(tx: Queryable, name: string, programs: readonly string[]): Promise<void> {
   await tx.execute(sql`update odps.tables set programs = ${JSON.stringify(programs)}::jsonb where name = ${name}`);
 }

@@ -3,7 +3,8 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
+import { openCluster, progressOf, type TestCluster } from '../../helpers/cluster.ts';
+import { jobCommand } from '../../helpers/job-command.ts';
 import { lacksJupyter, openNotebook } from '../../helpers/notebook.ts';
 import { fromJson, fromPostgres, fromText, printedRows } from '../../helpers/printed-values.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
@@ -23,7 +24,7 @@ import { feitian } from '../../infra/feitian.ts';
 
 let test: TestCluster;
 let peer: Peer;
-const { run, fail, sql } = shortJobs(() => test);
+const { start, run, fail, sql } = shortJobs(() => test);
 const { columns, rows } = typedTable(RUN_SEED);
 /** The peer's table `v3` has the rows of the table's third version. */
 const versions = ['v1', 'v2', 'v3'];
@@ -191,5 +192,48 @@ describe('`information_schema`', () => {
     const described = "select column_name, data_type from information_schema.columns where table_name = 'input'";
     const { values } = await run({ source: query('select 1 as n'), reader: query(described, { input: 'source', result: true }) });
     expect(values).toEqual({ reader: [{ column_name: 'n', data_type: 'INTEGER' }] });
+  });
+});
+
+describe('an enum', () => {
+  const rowOf = (id: number, label: string, labels: string) =>
+    `select ${id} as id, '${label}'::enum(${labels}) as e, [{'inner': e}] as nested`;
+  const described = (table: string) =>
+    cells(`select id, e, typeof(e), nested[1].inner, typeof(nested[1].inner) = typeof(e) from ${table} order by e`);
+
+  it.each([
+    ['merged', () => ({ key: ['id'] })],
+    ['appended', () => ({ append: true })],
+    ['parted', (id: number) => ({ partition: { part: `p${id}` } })],
+  ])('of the %s table of a job takes new labels, and an undo restores their order', async (table, modeOf) => {
+    const load = (id: number, label: string, labels: string) => ({
+      t: query(rowOf(id, label, labels), { output: { table, ...modeOf(id) } }),
+    });
+    await run(load(1, 'old', "'old', 'z'"), { name: table });
+    const second = await start(load(2, 'new', "'z', 'new'"), { name: table });
+    await second.result();
+    expect((await progressOf(second)).notes!.join()).toContain("changes e from ENUM('old', 'z') to ENUM('z', 'new', 'old')");
+    const type = "ENUM('z', 'new', 'old')";
+    expect(await described(table)).toEqual([`2,new,${type},new,true`, `1,old,${type},old,true`]);
+    const first = ["1,old,ENUM('old', 'z'),old,true"];
+    expect(await described(`${table} at (version => 1)`)).toEqual(first);
+    await jobCommand(() => test).answer('undo', second.workflowId);
+    expect(await described(table)).toEqual(["1,old,ENUM('old', 'z', 'new'),old,true"]);
+  });
+
+  it('takes a new order although no row changes, and becomes text for text', async () => {
+    const merge = (text: string) => run({ t: query(text, { output: { table: 'ordered', key: ['id'] } }) }, { name: 'ordered' });
+    const both = (labels: string) => `select * from (values (1, 'a'::enum(${labels})), (2, 'b'::enum(${labels}))) t(id, e)`;
+    await merge(both("'a', 'b'"));
+    await merge(both("'b', 'a'"));
+    expect(await cells('select max(e) from ordered')).toEqual(['a']);
+    await merge("select 3 as id, 'other' as e");
+    expect(await cells("select e, typeof(e) from ordered where e >= 'b' order by e")).toEqual(['b,VARCHAR', 'other,VARCHAR']);
+  });
+
+  it('that was declared in SQL refuses another label', async () => {
+    await sql("create table declared (e enum('a'))");
+    const { message } = await fail({ t: query("select 'b'::enum('a', 'b') as e", { output: { table: 'declared', append: true } }) });
+    expect(message).toContain('b does not fit');
   });
 });
