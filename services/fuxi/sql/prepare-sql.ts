@@ -25,6 +25,7 @@ import { deliverResult, isTable } from './deliver-result.ts';
 import { nameSentTables } from './name-sent-tables.ts';
 import { openQueryDatabase } from './query-database.ts';
 import { openQueryTables } from './query-tables.ts';
+import { sentCsvWarnings } from './sent-csv-warnings.ts';
 import { openSentTables } from './sent-tables.ts';
 
 export async function prepareSql(
@@ -57,7 +58,7 @@ export async function prepareSql(
     const own = await openSentTables(connection, sent, analysis, directory, services);
     tables.push(...own.tables);
     empty.push(...own.empty);
-    report = joinNotes(own);
+    report = joinNotes(own, await sentCsvWarnings(connection, sql, analysis, services));
     const bound = await functions.withoutCalls(() =>
       bindQuery(connection, { ...program, sql }, { tables, empty, feedsTask: feedsShuffle }),
     );

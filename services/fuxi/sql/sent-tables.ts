@@ -1,5 +1,5 @@
 /** Opens the workbooks and zip files that were sent with a job, and that its query names, with the reader of all other tables. */
-import { mkdtemp, open, stat } from 'node:fs/promises';
+import { mkdtemp, stat } from 'node:fs/promises';
 import { join, normalize, resolve } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { asWarnings, changeLists, joinNotes, type Notes } from '../../base/notes.ts';
@@ -9,9 +9,8 @@ import { withSqlHints } from '../../datasets/core/reading-hints.ts';
 import type { QueryAnalysis } from '../../datasets/duckdb/analyze-query.ts';
 import { openTable } from '../../datasets/duckdb/source-tables.ts';
 import { visibleFiles } from '../../datasets/files/hidden-files.ts';
-import { FileInput, type Storage } from '../../datasets/files/input-files.ts';
+import { FileInput } from '../../datasets/files/input-files.ts';
 import { asTableFiles } from '../../datasets/files/table-files.ts';
-import type { OpenFile } from '../../datasets/files/with-vector.ts';
 import { detectFormat } from '../../datasets/schema/detect-format.ts';
 import { inferTable } from '../../datasets/schema/infer-table.ts';
 import type { SentArchives } from '../../odps/core/sent-archives.ts';
@@ -20,6 +19,7 @@ import { tableOptionsOf } from '../core/document/files-source.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
 import type { QueryTables } from './query-tables.ts';
 import { runQuery } from './run-query.ts';
+import { sentStorage } from './sent-storage.ts';
 
 /** Errors: InputNotFound, InputCorrupt, InvalidJob. */
 export async function openSentTables(
@@ -33,7 +33,7 @@ export async function openSentTables(
   const notes: Notes[] = [];
   for (const [name, named] of sent) {
     const { files, sizes, notice } = await findSentFiles(connection, named.path, services.workDirectory);
-    const storage = await storageOf(services);
+    const storage = await sentStorage(services);
     const options = tableOptionsOf(named);
     const format =
       named.format ?? (await detectFormat(asTableFiles(new FileInput(storage, [], { kind: 'file' }), { files, sizes }), options));
@@ -75,18 +75,6 @@ async function findSentFiles(
   const files = visible.map(({ path }) => path);
   const sizes = await Promise.all(files.map(async (path) => (await stat(resolve(workDirectory, path))).size));
   return { files, sizes, notice: asWarnings(note ? [note] : []) };
-}
-
-async function storageOf({ pangu, workDirectory }: RunnerServices): Promise<Storage> {
-  const openFile = (path: string): OpenFile => ({
-    async read(position, length) {
-      const file = await open(resolve(workDirectory, path));
-      const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, position).finally(() => file.close());
-      return buffer.subarray(0, bytesRead);
-    },
-    close: async () => {},
-  });
-  return { pangu: await pangu(), objects: () => Promise.reject(new Error('a sent file is no object')), open: openFile };
 }
 
 function rethrowForSql(error: unknown): never {

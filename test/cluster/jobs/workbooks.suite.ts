@@ -166,6 +166,13 @@ export const workbooksSuite = (cluster: () => TestCluster) =>
       );
     });
 
+    it('share their warnings with the CSV files of the project', async () => {
+      const sum = query("select sum(n)::int as n from 'tot.csv'", { result: true });
+      const handle = await start({ sum }, { name: 'sent-csv', files: { 'tot.csv': 'city,n\nUlm,10\nBern,20\nTotal,30\n' } });
+      expect((await resultOf(handle)).values).toEqual({ sum: [{ n: 60 }] });
+      expect((await progressOf(handle)).warnings).toEqual([expect.stringMatching(/^sum.*: row 4 of tot\.csv looks like a total/)]);
+    });
+
     it('on the web get the command that copies them', async () => {
       const { message } = await fail({ all: query('from input', { input: 'https://example.org/sales.xlsx', result: true }) });
       expect(message).toMatch(/curl .*feitian fs put/s);

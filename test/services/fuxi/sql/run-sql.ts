@@ -21,6 +21,7 @@ export interface SqlRun {
   pairs: [key: string, value: string][];
   recordsIn: number;
   recordsOut: number;
+  warnings: string[];
 }
 
 export interface SqlOptions {
@@ -62,10 +63,11 @@ export async function runSql(
   } as unknown as AttemptAssignment;
   const counts = { bytesIn: 0, recordsIn: 0 };
   try {
-    const program = await prepareSql({ sql }, order, { scratchDirectory, workDirectory } as RunnerServices, undefined as never);
-    await program.run(input, output, counts);
+    const services = { scratchDirectory, workDirectory, pangu: async () => ({}) } as RunnerServices;
+    const program = await prepareSql({ sql }, order, services, undefined as never);
+    const result = await program.run(input, output, counts);
     const { recordsOut } = await output.close();
-    return { bytes: Buffer.concat(written), pairs, recordsIn: counts.recordsIn, recordsOut };
+    return { bytes: Buffer.concat(written), pairs, recordsIn: counts.recordsIn, recordsOut, warnings: result?.report?.warnings ?? [] };
   } finally {
     await rm(scratchDirectory, { recursive: true });
   }

@@ -1,0 +1,49 @@
+/** Finds the CSV files of a job's project that its query names. */
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { quoted } from '../../base/sql-quote.ts';
+import { deserializeSql, type Node, nodesIn, parseSql } from '../../datasets/duckdb/syntax-tree.ts';
+
+export interface SentCsv {
+  /** An SQL expression for a path, a pattern or a list of them. */
+  pathsSql: string;
+  /** The call has the option `skip`. */
+  skipsRows: boolean;
+}
+
+const CSV_READERS = ['read_csv', 'read_csv_auto'];
+const QUOTED = /(['"])(.*?)\1/g;
+
+const isSentCsv = (path: string): boolean => /\.[ct]sv(\.gz|\.zst)?$/i.test(path) && !path.startsWith('/') && !path.includes('://');
+const isCsvReader = ({ function_name: name }: Node): boolean => CSV_READERS.includes(String(name).toLowerCase());
+
+export async function nameSentCsv(connection: DuckDBConnection, sql: string): Promise<SentCsv[]> {
+  if (!/\.[ct]sv|read_csv/i.test(sql)) return [];
+  const { statements } = await parseSql(connection, sql);
+  // A pivot has no syntax tree, so every quoted path counts.
+  if (!statements) return amongNames([...sql.matchAll(QUOTED)].map(([, , text = '']) => text));
+  const nodes = nodesIn(statements);
+  const found = amongNames(nodes.filter(({ type }) => type === 'BASE_TABLE').map(qualifiedName));
+  for (const call of nodes.filter(isCsvReader)) {
+    const [paths, ...options] = call.children as Node[];
+    if (paths) found.push({ pathsSql: await expressionSql(connection, paths), skipsRows: options.some(isSkipOption) });
+  }
+  return found;
+}
+
+const amongNames = (names: readonly string[]): SentCsv[] =>
+  [...new Set(names)].filter(isSentCsv).map((path) => ({ pathsSql: quoted(path), skipsRows: false }));
+
+/** DuckDB parses `sales.csv` without quotes as a schema and a table. */
+const qualifiedName = (table: Node): string => [table.catalog_name, table.schema_name, table.table_name].filter(Boolean).join('.');
+
+/** `skip := 1` is parsed as an alias, and `skip = 1` as a comparison. */
+const isSkipOption = ({ alias, left }: Node): boolean => /^skip$/i.test(String(alias || (left as Node | undefined)?.column_names));
+
+async function expressionSql(connection: DuckDBConnection, expression: Node): Promise<string> {
+  const tree = await parseSql(connection, 'select 1');
+  const statements = tree.statements?.map(({ node }) => ({ node: { ...node, select_list: [expression] } }));
+  // The location of a node that has none is an integer that JavaScript rounds.
+  const json = JSON.stringify({ ...tree, statements }, (key, value) => (key === 'query_location' ? undefined : value));
+  const select = await deserializeSql(connection, json);
+  return select.slice('select '.length);
+}

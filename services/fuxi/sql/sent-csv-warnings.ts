@@ -1,0 +1,51 @@
+/** Warns of totals, units and second headers in the CSV files that were sent with a job. DuckDB reads these files itself, and its rows stay as they are. */
+import { stat } from 'node:fs/promises';
+import { normalize, resolve } from 'node:path';
+import type { DuckDBConnection } from '@duckdb/node-api';
+import type { Notes } from '../../base/notes.ts';
+import { type Finding, notesOfFindings } from '../../datasets/core/findings.ts';
+import { rowFindings } from '../../datasets/core/row-findings.ts';
+import type { QueryAnalysis } from '../../datasets/duckdb/analyze-query.ts';
+import { FileInput } from '../../datasets/files/input-files.ts';
+import { asTableFiles } from '../../datasets/files/table-files.ts';
+import { inspectCsv } from '../../datasets/schema/inspect-csv.ts';
+import { samplesOf, type TableFile } from '../../datasets/schema/samples.ts';
+import type { RunnerServices } from '../runner/runner-services.ts';
+import { nameSentCsv, type SentCsv } from './name-sent-csv.ts';
+import { runQuery } from './run-query.ts';
+import { openUnobserved, sentStorage } from './sent-storage.ts';
+
+/** Never fails, since DuckDB can read files that the detection refuses. */
+export async function sentCsvWarnings(
+  connection: DuckDBConnection,
+  sql: string,
+  analysis: QueryAnalysis,
+  services: RunnerServices,
+): Promise<Notes> {
+  const findings: Finding[] = [];
+  for (const named of await nameSentCsv(connection, sql).catch(() => [])) {
+    const files = await findFiles(connection, named, services).catch(() => []);
+    const samples = samplesOf(files);
+    for (const [i, file] of files.entries()) {
+      const inspection = await inspectCsv(file, i, samples[i]!, analysis.columns, {}).catch(() => undefined);
+      if (!inspection) continue;
+      const found = rowFindings(inspection, true);
+      // The skipped rows may be the units, or all rows above the second header.
+      findings.push(...found.filter(({ cause }) => !named.skipsRows || cause === 'total'));
+    }
+  }
+  return notesOfFindings(findings.map(withoutOptions));
+}
+
+/** DuckDB expands the patterns, and refuses a path outside the project. */
+async function findFiles(connection: DuckDBConnection, { pathsSql }: SentCsv, services: RunnerServices): Promise<TableFile[]> {
+  const matches = await runQuery(connection, `select file from glob(${pathsSql}) order by file`);
+  const files = matches.map(([path]) => normalize(String(path)));
+  const sizes = await Promise.all(files.map(async (path) => (await stat(resolve(services.workDirectory, path))).size));
+  const input = new FileInput(await sentStorage(services, openUnobserved), [], { kind: 'csv' });
+  return asTableFiles(input, { files, sizes });
+}
+
+/** DuckDB's `read_csv` has no `header_rows`. */
+const withoutOptions = (finding: Finding): Finding =>
+  finding.cause === 'units' ? { ...finding, advice: 'if it is, give the file a header of one row' } : finding;

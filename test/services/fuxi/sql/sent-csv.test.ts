@@ -1,0 +1,74 @@
+import { mkdtemp, realpath, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { runSql } from './run-sql.ts';
+
+const TOTAL = 'city,n\nUlm,10\nBern,20\nTotal,30\n';
+const FILES = {
+  'tot.csv': TOTAL,
+  'tot.txt': TOTAL,
+  'tot.csv.gz': gzipSync(TOTAL),
+  'unread.csv': TOTAL,
+  'clean.csv': 'city,n\nUlm,10\nBern,20\nRome,30\n',
+  'twice.csv': 'city,n\nUlm,10\ncity,n\nBern,20\n',
+  'units.csv': 't,temp\ns,°C\n1,20.5\n2,21\n',
+  'ragged.csv': 'city,n\nUlm,10\nBern\nRome,5\n',
+};
+
+const previousDirectory = process.cwd();
+let workDirectory: string;
+
+beforeAll(async () => {
+  workDirectory = await realpath(await mkdtemp(join(tmpdir(), 'feitian-test-csv-')));
+  for (const [name, content] of Object.entries(FILES)) await writeFile(join(workDirectory, name), content);
+  process.chdir(workDirectory);
+});
+
+afterAll(async () => {
+  process.chdir(previousDirectory);
+  await rm(workDirectory, { recursive: true });
+});
+
+const warningsOf = async (sql: string): Promise<string[]> => (await runSql(sql, { workDirectory })).warnings;
+
+test.each([
+  "'tot.csv'",
+  'tot.csv',
+  "range(1), './tot.csv'",
+  "'to*.csv'",
+  "'tot.csv.gz'",
+  "read_csv('tot.txt', header = true)",
+  "read_csv(['tot.csv', 'tot.csv']) where city = 'Total'",
+  "read_csv_auto('tot' || '.csv')",
+  "(select Ulm + Bern + Total as n from (pivot 'tot.csv' on city using sum(n)))",
+])('a total in %s stays a row, and gets one warning', async (table) => {
+  const { bytes, warnings } = await runSql(`select sum(n) from ${table}`, { workDirectory });
+  expect(String(bytes)).toBe('60\n');
+  expect(warnings).toEqual([expect.stringMatching(/^row 4 of tot\.\S+ looks like a total .*filter it out$/)]);
+});
+
+test('a second header and units get warnings that name no option', async () => {
+  expect(await warningsOf("from 'twice.csv'")).toEqual([expect.stringMatching(/^row 3 of twice\.csv looks like a second header/)]);
+  expect(await warningsOf("from 'units.csv'")).toEqual([expect.stringMatching(/^row 2 of units\.csv looks like units.*of one row$/)]);
+});
+
+test.each([
+  "from 'clean.csv'",
+  "select 'tot.csv' as name where name is distinct from 'tot.csv'",
+  "from read_csv('units.csv', skip = 2, header = false)",
+  "from read_csv('units.csv', SKIP := 2, header := false)",
+])('%s gets no warning', async (sql) => {
+  expect(await warningsOf(sql)).toEqual([]);
+});
+
+test('a file that the detection refuses is read, and hides no warning about another', async () => {
+  expect(await warningsOf("from read_csv(['ragged.csv', 'tot.csv'], null_padding = true)")).toEqual([expect.stringContaining('tot.csv')]);
+});
+
+test.runIf(process.platform === 'linux')('a file that only the detection reads does not count as read', async () => {
+  await utimes('unread.csv', 0, new Date());
+  expect(await warningsOf("with unused as (from 'unread.csv') select 1")).toHaveLength(1);
+  expect((await stat('unread.csv')).atimeMs).toBe(0);
+});
