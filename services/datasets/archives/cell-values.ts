@@ -23,6 +23,7 @@ export function numberCell(stored: string, style: NumberStyle, is1904: boolean):
   const value = Number(stored);
   if (stored === '' || !Number.isFinite(value)) return textCell(stored);
   if (style.kind === 'padded' && Number.isSafeInteger(value) && value >= 0) return textCell(format(style.pattern, value));
+  if (style.kind === 'duration' && value < 0 && -value < SERIAL_MAX) return valueCell(negativeDurationText(value));
   if (style.kind !== 'number' && style.kind !== 'padded' && value >= 0 && value < SERIAL_MAX)
     return valueCell(timeText(value, style.kind === 'dateOrTime' ? kindOfSerial(value) : style.kind, is1904));
   if (/^(0|-?[1-9]\d*)$/.test(stored)) return valueCell(stored);
@@ -34,6 +35,12 @@ export function numberCell(stored: string, style: NumberStyle, is1904: boolean):
 
 /** The kind that loses no part of the value. */
 const kindOfSerial = (serial: number): TimeKind => (serial < 1 ? 'time' : Number.isInteger(serial) ? 'date' : 'datetime');
+
+function negativeDurationText(serial: number): string {
+  const text = timeText(-serial, 'duration', false);
+  // A difference of equal times may be a tiny negative number.
+  return text === '00:00:00' ? text : `-${text}`;
+}
 
 function timeText(serial: number, kind: TimeKind, is1904: boolean): string {
   const ms = Math.round(serial * DAY_MS);

@@ -43,6 +43,8 @@ export function csvColumns(
     const matching = guessed.flatMap(({ column, kinds }) => (kinds.values > 0 && matches(column, kinds) ? [column] : []));
     return matching[0] ? [`${listNames(matching.map(({ name }) => name))}: ${text(matching[0])}`] : [];
   };
+  const isSheet = found.some(({ kinds }) => kinds.valueCells > 0);
+  const thousandsHint = isSheet ? READING_HINTS.thousandsInSheet : READING_HINTS.thousands;
   const notes = joinNotes(
     noteOnColumns(
       ({ also = '', alsoWritten }) => !alsoWritten && /^(DOUBLE|DECIMAL)/.test(also),
@@ -61,7 +63,7 @@ export function csvColumns(
       noteOnColumns(
         ({ type }, { spellings, valueCells }) =>
           mayInfer && spellings.isAmbiguous && (valueCells > 0 ? type !== 'VARCHAR' : delimiters.has(';') && type.startsWith('DECIMAL')),
-        () => `read with a decimal point; if the dots separate thousands, ${READING_HINTS.thousands.job}`,
+        () => `read with a decimal point; if the dots separate thousands, ${thousandsHint.job}`,
       ),
     ),
     converted.length > 0 ? [`read in the given spelling: ${converted.join(', ')}`] : [],

@@ -62,6 +62,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
   const renamed = new Set<string>();
   const oddRows: RowFinding[] = [];
   const withPreamble = inspections.filter(({ start }) => start.titles > 0).map(({ path }) => path);
+  const withGuessedHeader = hasHeader === undefined ? inspections.filter(({ start }) => start.isHeaderGuessed).map(({ path }) => path) : [];
 
   for (const inspection of inspections) {
     const { syntax, skip, rows, width } = inspection.start;
@@ -140,6 +141,13 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
       maybeHeaded.length > 0
         ? [
             `nothing shows that the first row of ${listOf(maybeHeaded)} is a header, so it is data; if it is one, ${READING_HINTS.header.job}`,
+          ]
+        : [],
+    ),
+    asWarnings(
+      withGuessedHeader.length > 0
+        ? [
+            `the first row of ${listOf(withGuessedHeader)} is taken for a header, because its numbers look like years; if it is data, ${READING_HINTS.noHeader.job}, and otherwise set it to true`,
           ]
         : [],
     ),

@@ -7,7 +7,7 @@ import { type CellType, cellTypeOf } from './cell-types.ts';
 import { CsvCells, type CsvSyntax } from './csv-cells.ts';
 import { ROWS_COMPARED } from './header.ts';
 import { joinHeaderRows, plainTitleRows } from './header-rows.ts';
-import { type FirstRow, PREAMBLE_ROWS_MAX, preambleRows, startsWithHeader } from './preamble.ts';
+import { type FirstRow, PREAMBLE_ROWS_MAX, preambleRows, startsWithGuessedHeader, startsWithHeader } from './preamble.ts';
 
 export interface CsvStart {
   syntax: CsvSyntax;
@@ -18,6 +18,8 @@ export interface CsvStart {
   rows: string[][];
   width: number;
   header: boolean;
+  /** Only the years in the first row suggest that it is a header. */
+  isHeaderGuessed: boolean;
 }
 
 const DELIMITERS = [',', ';', '\t', '|'];
@@ -118,8 +120,9 @@ function tryDialect(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { na
   const cells = table.map((row) => row.cells);
   const fitting = cells.filter(({ length }) => length === width).length;
   const header = table.length > 0 && (headerRows > 1 || startsWithHeader(table, named));
+  const isHeaderGuessed = startsWithGuessedHeader(table, named);
   return {
-    start: { syntax, skip: table[0]?.start ?? 0, titles: preambleCount, rows: cells, width, header },
+    start: { syntax, skip: table[0]?.start ?? 0, titles: preambleCount, rows: cells, width, header, isHeaderGuessed },
     width,
     share: table.length === 0 ? 0 : fitting / table.length,
     problems,

@@ -4,7 +4,7 @@
  */
 import { isColumnName, isHeader, isText, isTextAboveValues, isTypedValue, YEAR } from './header.ts';
 import { isLocaleNumber } from './number-spellings.ts';
-import { isValueHeader, type TypedRow } from './value-header.ts';
+import { isValueHeader, type TypedRow, valueHeaderEvidence } from './value-header.ts';
 
 export const PREAMBLE_ROWS_MAX = 20;
 
@@ -20,6 +20,14 @@ export function startsWithHeader(rows: readonly TypedRow[], queryColumns: Readon
   const [first, ...below] = rows.map(({ cells }) => cells);
   if (!first) return false;
   return isHeader(first, below, queryColumns) || (rows[0]!.types !== undefined && isValueHeader(rows));
+}
+
+/** Whether only its years suggest that the first row of a sheet is a header. */
+export function startsWithGuessedHeader(rows: readonly TypedRow[], queryColumns: ReadonlySet<string>): boolean {
+  const [first, ...below] = rows;
+  if (!first?.types || valueHeaderEvidence(rows) !== 'years') return false;
+  const cellsBelow = below.map(({ cells }) => cells);
+  return !isHeader(first.cells, cellsBelow, queryColumns);
 }
 
 /** How many rows are above the header of a table with `width` columns. `queryColumns`: the column names that the query uses. */

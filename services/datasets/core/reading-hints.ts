@@ -13,6 +13,7 @@ export const READING_HINTS = {
     sql: "Read them as tables of their own, or write read_csv('…', header = …)",
   },
   thousands: { job: `set "thousands": "." in ${OPTIONS}`, sql: "write read_csv('…', thousands = '.')" },
+  thousandsInSheet: { job: `set "thousands" to "." in ${OPTIONS}`, sql: "write read_xlsx('…', thousands = '.')" },
   separators: { job: `set "decimal" and "thousands" in ${OPTIONS}`, sql: "write read_xlsx('…', decimal_separator = '…', thousands = '…')" },
   dateFormat: { job: `set "dateFormat" in ${OPTIONS}`, sql: "write read_xlsx('…', dateformat = '…')" },
   encoding: { job: `set "encoding" in ${OPTIONS}`, sql: "write read_csv('…', encoding = '…')" },
@@ -30,7 +31,9 @@ export const typesHint = ({ table, types }: TypeSuggestion) => ({
   sql: `Set its type, as in read_csv('…', types = ${JSON.stringify(types)})`,
 });
 
+/** Rewords a message's advice for SQL. A message that names a workbook advises `read_xlsx`. */
 export function withSqlHints(message: string, suggestion?: TypeSuggestion): string {
   const hints = [...Object.values(READING_HINTS), ...(suggestion ? [typesHint(suggestion)] : [])];
-  return hints.reduce((text, { job, sql }) => text.replace(job, () => sql), message);
+  const reader = /\.xls[xm]\b/i.test(message) ? 'read_xlsx' : 'read_csv';
+  return hints.reduce((text, { job, sql }) => text.replace(job, () => sql.replace('read_csv', reader)), message);
 }

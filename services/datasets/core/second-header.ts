@@ -18,5 +18,7 @@ export function isSecondHeader(cells: CsvCells, bytes: Uint8Array, { header, row
   if (!cells.isBelowBlank) return false;
   const isText = texts.every((text) => text === '' || kindsOf(Buffer.from(text), 0, Buffer.byteLength(text)) === 0);
   const names = new Set(headerNames.map((name) => name.trim().toLowerCase()));
+  // An empty cell, as beside a footnote, repeats no name.
+  names.delete('');
   return isText && (kinds.some(({ values, isText }, i) => values > 0 && !isText && Boolean(texts[i])) || isHeader(texts, [], names));
 }

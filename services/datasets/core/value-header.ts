@@ -20,13 +20,17 @@ interface Column {
 const YEARS_APART_MAX = 10;
 
 /** Whether the first row's cells have other types than their columns, or are years above other numbers. */
-export function isValueHeader([first, ...below]: readonly TypedRow[]): boolean {
-  if (!first) return false;
+export const isValueHeader = (rows: readonly TypedRow[]): boolean => valueHeaderEvidence(rows) !== undefined;
+
+/** What shows that the first row is a header. Years are only a hint, since a row of data may have such numbers too. */
+export function valueHeaderEvidence([first, ...below]: readonly TypedRow[]): 'types' | 'years' | undefined {
+  if (!first) return undefined;
   const columns = columnsOf(first, below).filter(({ type, nameType }) => type !== undefined && (type !== 'text' || nameType !== 'text'));
-  if (new Set(columns.map(({ name }) => name)).size < columns.length) return false;
+  if (new Set(columns.map(({ name }) => name)).size < columns.length) return undefined;
   const alike = columns.filter(({ type, nameType }) => type === nameType);
-  if (alike.length > 0) return areYearsAboveOthers(alike);
-  return columns.length > 1 || columns.some(({ type, nameType }) => nameType === 'date' && type === 'number');
+  if (alike.length > 0) return areYearsAboveOthers(alike) ? 'years' : undefined;
+  const hasDateAboveNumbers = columns.some(({ type, nameType }) => nameType === 'date' && type === 'number');
+  return columns.length > 1 || hasDateAboveNumbers ? 'types' : undefined;
 }
 
 /** Whether the first row may be a header although it has values, as in `size,10,20`. */

@@ -41,7 +41,7 @@ describe.skipIf(lacksOpenpyxl())('a number cell stays a number', () => {
   });
 
   test('and text that may have thousands is not guessed in silence', async () => {
-    expect((await readRows(column(1.5, '1.234'))).notes).toMatch(/^price: read with a decimal point/);
+    expect((await readRows(column(1.5, '1.234'))).notes).toMatch(/^price: read with a decimal point.* read_xlsx\(/);
     expect((await readRows(column(1.234, '1,234'))).notes).toMatch(/^price: text, because "1,234" .* can be 1\.234 or 1234/);
     expect((await readRows(column(1.234, '1.234,5', 'x'))).notes).toMatch(/to compare it, write read_xlsx\('…', decimal_separator/);
   });
@@ -64,6 +64,11 @@ test.skipIf(lacksOpenpyxl())('columns that a header further down makes text shar
   const { notes } = await readRows([...rows, ...['a', 'b', 'c'].map((name, i) => [name, i, 7, 8, 9])]);
   expect(notes).toContain('header');
   expect(notes.match(/text, because/g)).toHaveLength(1);
+});
+
+test.skipIf(lacksOpenpyxl())('a negative duration is written like a positive one', async () => {
+  const cells = [0.0625, -0.0625, -1.25, -1e-17].map((value) => ({ value, format: '[h]:mm' }));
+  expect(valuesOf(await readRows(column(...cells)))).toEqual(['01:30:00', '-01:30:00', '-30:00:00', '00:00:00']);
 });
 
 describe.skipIf(lacksOpenpyxl())('date cells', () => {
@@ -102,6 +107,33 @@ describe.skipIf(lacksOpenpyxl())('a header', () => {
   test('of other numbers gets a warning, and a first row like the others gets none', async () => {
     expect((await readRows([['size', 10, 20], ...BODY])).notes).toContain('nothing shows that the first row');
     expect(await readRows([['Water', 10, 20], ...BODY])).toMatchObject({ rows: { length: 3 }, notes: '' });
+  });
+
+  test('of years is a guess with a warning, unless a name or an option decides', async () => {
+    const rows = [['Ulm', 2010, 2020], ...BODY];
+    expect((await readRows(rows)).notes).toMatch(/taken for a header.* write read_xlsx\('…', header = false\)/);
+    expect(await readRows(rows, 'header = false')).toMatchObject({ rows: { length: 3 }, notes: '' });
+    expect(await readRows(rows, 'header = true')).toMatchObject({ rows: { length: 2 }, notes: '' });
+    expect(await readRows([['city', 2010, 2020], ...BODY])).toMatchObject({ rows: { length: 2 }, notes: '' });
+  });
+
+  test('is not a row of years above other years', async () => {
+    const rows = [
+      ['Ulm', 2010, 2020],
+      ['Bern', 1999, 2004],
+      ['Rome', 800, 77],
+    ];
+    expect(await readRows(rows)).toMatchObject({ rows: { length: 3 }, notes: '' });
+  });
+
+  test('of two rows is not repeated by a footnote, and gets advice for read_xlsx', async () => {
+    const header = [
+      ['Region', '2023', null, '2024', null],
+      [null, 'm', 'f', 'm', 'f'],
+    ];
+    const { notes } = await readRows([...header, ['North', 1, 2, 3, 4], ['South', 5, 6, 7, 8], [], ['Source: office']]);
+    expect(notes).not.toContain('second header');
+    expect(notes).toContain("write read_xlsx('…', header_rows = …)");
   });
 
   test('that the workbook marks needs no other evidence', async () => {
