@@ -9,15 +9,15 @@ import type { TaskInputs } from './task-inputs.ts';
 
 type FoundFiles = Pick<TaskInputs, 'files' | 'sideInputs' | 'tables'>;
 
-/** A name can mislead, but a read for every file would slow the skipping of large inputs. So the first files of each table stand for all. */
+/** Skipping should read no input. So only files whose names don't tell their format are opened, and the first of each table stand for all. */
 const FILES_OPENED = 8;
-const PARQUET_NAME = /\.(parquet|pq)$/i;
+const TABLE_NAME = /\.(parquet|pq|[ct]sv|txt|json|jsonl|ndjson)$/i;
 
 /** Failures: InputNotFound, InputCorrupt, StorageFailed. */
 export async function readsArchives({ sql }: InputServices, task: Task, found: FoundFiles): Promise<boolean> {
   const tables = textTablesOf(task, found);
   if (tables.flat().some(({ path }) => isArchiveName(path))) return true;
-  const mayBeArchive = ({ path, size }: PlannedFile): boolean => size > 0 && !isPackedName(path) && !PARQUET_NAME.test(path);
+  const mayBeArchive = ({ path, size }: PlannedFile): boolean => size > 0 && !isPackedName(path) && !TABLE_NAME.test(path);
   const opened = tables.flatMap((files) => files.filter(mayBeArchive).slice(0, FILES_OPENED));
   if (opened.length === 0) return false;
   return sql.hasArchive(tableInputOf(opened, 'csv')).catch((error) => {
