@@ -1,4 +1,5 @@
 """Takes the columns out of the tables of Arrow, pandas and Polars. A library that the function has not imported is not imported here either."""
+import re
 import sys
 
 import pyarrow as pa
@@ -8,6 +9,8 @@ from .metadata import with_dtypes
 
 # Tables are converted in slices of about this size, which keeps the offsets of strings and lists within 32 bits.
 SLICE_BYTES = 64 << 20
+# In the text of a nested type of Polars, where the names of fields are quoted.
+WIDE_INTEGER = re.compile(r'[( ]U?Int128[,)}]')
 
 
 def batches_of(value):
@@ -31,8 +34,11 @@ def batches_of(value):
 
 def _without_wide_integers(frame, polars):
     """Arrow has no integers of 128 bits, so they become decimals."""
-    names = [name for name, kind in frame.schema.items() if str(kind) in ('Int128', 'UInt128')]
-    for name in names:
+    for name, kind in frame.schema.items():
+        if kind.is_nested() and WIDE_INTEGER.search(str(kind)):
+            raise Refusal(f'the column "{name}" has nested integers of 128 bits; cast them to Int64 or Decimal')
+        if str(kind) not in ('Int128', 'UInt128'):
+            continue
         try:
             frame = frame.with_columns(frame[name].cast(polars.Decimal(38, 0)))
         except polars.exceptions.PolarsError:

@@ -73,6 +73,8 @@ async def fit(kind):
     const table = await tasks.tableOf(returning('10**30'));
     expect(await tasks.rows(table, 'select n::varchar as n from input')).toEqual([{ n: `1${'0'.repeat(30)}` }]);
     await expect(tasks.tableOf(returning('10**38'))).rejects.toThrow('the column "n" has integers of 39 digits');
+    const nested = python("import polars as pl\ndef fit(): return pl.DataFrame({'n': pl.Series([[1]], dtype=pl.List(pl.Int128))})");
+    await expect(tasks.tableOf(nested)).rejects.toThrow('the column "n" has nested integers of 128 bits');
   });
 
   test('keeps the times of Python and pandas, in any zone and unit', async () => {
