@@ -2,7 +2,8 @@
  * The enums of a table that a job has created follow the labels of its loads, also in a merge, an append or a partition. The files have labels as
  * text, so the column keeps its id and no file is written again. An enum that was declared in SQL stays a constraint.
  */
-import { type ColumnType, parseType, TEXT, typeSql } from '../../base/column-type.ts';
+import { type ColumnType, mapLeaves, parseType, TEXT, typeSql } from '../../base/column-type.ts';
+import { isSameLayout, type TableLayout } from './load-target.ts';
 import { findColumn, type TableColumn } from './table-columns.ts';
 
 interface LoadedColumn extends Pick<TableColumn, 'name' | 'type'> {
@@ -22,6 +23,14 @@ export function withLabelsOf(column: TableColumn, givenType: string): TableColum
   const stored = parseType(column.type);
   const type = typeSql(followLabels(stored, parseType(givenType)));
   return type === typeSql(stored) ? column : { ...column, type };
+}
+
+/** Whether two layouts differ at most by what loads have done to their enums. */
+export const isSameButForLabels = (a: TableLayout, b: TableLayout): boolean => isSameLayout(withEnumsAsText(a), withEnumsAsText(b));
+
+function withEnumsAsText({ columns, partitionedBy }: TableLayout): TableLayout {
+  const asText = (type: string): string => typeSql(mapLeaves(parseType(type), (leaf) => (leaf.kind === 'enum' ? TEXT : leaf)));
+  return { columns: columns.map((column) => ({ ...column, type: asText(column.type) })), partitionedBy };
 }
 
 function followLabels(stored: ColumnType, given: ColumnType | undefined): ColumnType {

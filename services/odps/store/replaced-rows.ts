@@ -9,7 +9,8 @@ import { jsonHash } from '../../base/json-hash.ts';
 import { BATCH_COLUMN } from '../../fuxi/tables-contract.ts';
 import type { Reversible } from '../../pangu/participant-contract.ts';
 import type { CopyState } from '../copies-contract.ts';
-import { isSameLayout, partitionColumns } from '../core/load-target.ts';
+import { isSameButForLabels } from '../core/enum-labels.ts';
+import { partitionColumns } from '../core/load-target.ts';
 import { provisionalIds } from '../core/provisional-columns.ts';
 import { pins } from '../tables.ts';
 import { sizeOfFiles } from '../tasks/table-work.ts';
@@ -62,7 +63,7 @@ async function lockDefinition(tx: Queryable, { location }: LoadedParts): Promise
 }
 
 function scopeOf({ partitions }: LoadedParts, before: Definition | undefined, after: Definition): Scope {
-  if ((before && !isSameLayout(before, after)) || partitions.some((each) => Object.keys(each).length === 0)) return 'all';
+  if ((before && !isSameButForLabels(before, after)) || partitions.some((each) => Object.keys(each).length === 0)) return 'all';
   const batch = partitions[0]![BATCH_COLUMN];
   return batch === undefined ? { partitions: partitions.map((each) => partitionColumns(after).map(({ name }) => each[name]!)) } : { batch };
 }
@@ -110,7 +111,7 @@ export const replacedRows: Reversible<LoadedParts, Definition | undefined, Saved
     if (!saved) return 'restored';
     const [{ before, after, scope }, name] = [saved, target.location];
     const table = await lockDefinition(tx, target);
-    if (table?.id !== after.id || !isSameLayout(table, after)) return 'changed';
+    if (table?.id !== after.id || !isSameButForLabels(table, after)) return 'changed';
     const current = new Set(pathsOf(await filesIn(tx, name, scope)));
     const wanted = new Set(current);
     for (const compaction of await recentCompactions(tx, name)) if (compaction.version > after.version) reverse(wanted, compaction);

@@ -205,7 +205,7 @@ describe('an enum', () => {
     ['merged', () => ({ key: ['id'] })],
     ['appended', () => ({ append: true })],
     ['parted', (id: number) => ({ partition: { part: `p${id}` } })],
-  ])('of the %s table of a job takes new labels, and an undo restores their order', async (table, modeOf) => {
+  ])('of the %s table of a job takes new labels, and keeps them in an undo', async (table, modeOf) => {
     const load = (id: number, label: string, labels: string) => ({
       t: query(rowOf(id, label, labels), { output: { table, ...modeOf(id) } }),
     });
@@ -218,7 +218,19 @@ describe('an enum', () => {
     const first = ["1,old,ENUM('old', 'z'),old,true"];
     expect(await described(`${table} at (version => 1)`)).toEqual(first);
     await jobCommand(() => test).answer('undo', second.workflowId);
-    expect(await described(table)).toEqual(["1,old,ENUM('old', 'z', 'new'),old,true"]);
+    expect(await described(table)).toEqual([`1,old,${table === 'parted' ? type : "ENUM('old', 'z', 'new')"},old,true`]);
+  });
+
+  it('does not keep a partition from being undone after another has brought a label', async () => {
+    const runs = [];
+    for (const [id, labels] of ["'a'", "'a', 'b'", "'a', 'b', 'c'"].entries()) {
+      runs.push(
+        await start({ t: query(rowOf(id, 'a', labels), { output: { table: 'days', partition: { part: `p${id}` } } }) }, { name: 'days' }),
+      );
+      await runs[id]!.result();
+    }
+    await jobCommand(() => test).answer('undo', runs[1]!.workflowId);
+    expect(await cells('select id, e from days order by id')).toEqual(['0,a', '2,a']);
   });
 
   it('takes a new order although no row changes, and becomes text for text', async () => {
