@@ -87,10 +87,10 @@ export const workbooksSuite = (cluster: () => TestCluster) =>
       const saveAs = (name: string, n: number) => cluster().pangu.writeFile(`/each/${name}`, workbook([['n'], [n]]), { parents: true });
       const all = query('from input', { input: '/each', cache: true, output: '/each-out' });
       const runAll = () => start({ all }, { name: 'each-book' });
-      await Promise.all([put('/each/a.csv', 'n\n1\n'), put('/each/b.csv', 'n\n2\n')]);
+      await Promise.all([put('/each/a.csv', 'n\n1\n'), put('/each/b', 'n\n2\n')]);
       const first = await runAll();
       await resultOf(first);
-      await saveAs('b.csv', 3);
+      await saveAs('b', 3);
       const second = await runAll();
       await resultOf(second);
       expect(JSON.stringify(await second.query('why'))).toContain("Feitian's reader of workbooks and zip files changed");
