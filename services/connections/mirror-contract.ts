@@ -3,15 +3,24 @@ import type { IncomingColumn } from './core/incoming-columns.ts';
 import type { Part, Workspace } from './database-contract.ts';
 
 export { nameOf as sourceNameOf, namesTable } from './core/choose-tables.ts';
+export { columnSettings, parseCopyType, TYPE_PROBLEM } from './core/column-settings.ts';
 export { isNumberAsText } from './core/incoming-columns.ts';
-export { patternProblem } from './core/name-patterns.ts';
+export { columnPatternProblem, patternProblem } from './core/name-patterns.ts';
 
 export const MIRRORED_TABLES_MAX = 1_000;
 /** How long an attempt waits for a table that another session has locked. Most migrations end sooner. */
 export const LOCK_WAIT_MS = 60_000;
 
+/** Both name columns by patterns such as `lines.rate`, and are absent unless the document has them. */
+export interface ColumnChoice {
+  /** The types as DuckDB spells them. */
+  types?: Record<string, string>;
+  /** In these columns, a value that the copy's type can't hold becomes null. */
+  invalid?: string[];
+}
+
 /** Patterns such as `public.*`. Those of `except` may also name a column, as in `users.password_hash`. */
-export interface TableChoice {
+export interface TableChoice extends ColumnChoice {
   tables: string[];
   except: string[];
 }

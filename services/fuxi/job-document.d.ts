@@ -191,6 +191,10 @@ export interface JobInput {
   tables?: string | string[];
   /** The tables and columns that a mirror leaves out, such as `sessions` and `users.password_hash`. */
   except?: string | string[];
+  /** For a mirror: the types of the copies by column, such as `{ lines.rate: "decimal(18,6)", "*.took": interval }`. */
+  types?: Record<string, string>;
+  /** For a mirror: the columns in which a value that the copy's type can't hold becomes null, such as `{ users.born_on: null }`. */
+  invalid?: Record<string, null | 'null'>;
   /** A query in the dialect of the connection's database. */
   query?: string;
   /** A column with the time of each row's last change. Each run reads only the rows that have changed since the last one. */

@@ -16,7 +16,16 @@ export function patternProblem(pattern: string, partsMax: number, examples: stri
   return parts && parts.length <= partsMax ? undefined : `must be like ${examples}; a name with a dot needs double quotes`;
 }
 
+export function columnPatternProblem(pattern: string): string | undefined {
+  const examples = 'lines.rate, public.lines.rate or "*.rate"';
+  return (
+    patternProblem(pattern, 3, examples) ?? (partCount(pattern) > 1 ? undefined : `must name a column with its table, like ${examples}`)
+  );
+}
+
 export const partCount = (pattern: string): number => parsePattern(pattern)!.length;
+
+export const hasWildcard = (pattern: string): boolean => parsePattern(pattern)!.some((part) => part.length > 1);
 
 export const endsWithWildcard = (pattern: string): boolean => parsePattern(pattern)!.at(-1)!.length > 1;
 

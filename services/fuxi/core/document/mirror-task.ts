@@ -1,7 +1,16 @@
 /** A task with `tables` in its input and a `schema` as its output is a mirror. It has no `run`. */
 
 import type { ReportProblem } from '../../../base/problems.ts';
-import { isUserSchema, type MirrorProgram, patternProblem, schemaOfTable } from '../../mirror-contract.ts';
+import {
+  type ColumnChoice,
+  columnPatternProblem,
+  isUserSchema,
+  type MirrorProgram,
+  parseCopyType,
+  patternProblem,
+  schemaOfTable,
+  TYPE_PROBLEM,
+} from '../../mirror-contract.ts';
 import { ATTEMPTS_DEFAULT } from '../task-master/failure-policy.ts';
 import { connectionSettings } from './connection-fields.ts';
 import type { TaskSpec } from './document-schema.ts';
@@ -19,7 +28,7 @@ export const isOfMirror = ({ input, inputs, output }: Partial<Record<'input' | '
   [input, ...Object.values(inputs ?? {})].some((each) => 'tables' in Object(each)) || 'schema' in Object(output);
 
 export function parseMirror({ input, output }: TaskSpec, at: string, refuse: ReportProblem): MirrorProgram {
-  const { connection = '', tables = [], except = [] } = typeof input === 'object' ? input : {};
+  const { connection = '', tables = [], except = [], types = {}, invalid = {} } = typeof input === 'object' ? input : {};
   const { schema = '' } = outputFieldsOf({ output })[0] ?? {};
   const program: MirrorProgram = {
     kind: 'mirror',
@@ -27,12 +36,29 @@ export function parseMirror({ input, output }: TaskSpec, at: string, refuse: Rep
     tables: [tables].flat(),
     except: [except].flat(),
     schema: schemaOfTable(`${schema}.`),
+    ...parseColumnChoice(types, Object.keys(invalid), `${at}.input`, refuse),
   };
   const check = (field: string, problem: string | undefined): void => void (problem && refuse(`${at}.${field}`, problem));
   for (const pattern of program.tables) check('input.tables', patternProblem(pattern, 2, 'orders, public.orders or public.*'));
   for (const pattern of program.except) check('input.except', patternProblem(pattern, 3, 'sessions, tmp_* or users.password_hash'));
   if (!isUserSchema(program.schema)) check('output.schema', 'is a schema of the system; choose another name');
   return program;
+}
+
+/** The entries are sorted, so that their order does not change the plan's hash. */
+function parseColumnChoice(written: Record<string, string>, invalid: string[], at: string, refuse: ReportProblem): ColumnChoice {
+  const typed = Object.keys(written).sort();
+  for (const [field, patterns] of Object.entries({ types: typed, invalid }))
+    for (const pattern of patterns) {
+      const problem = columnPatternProblem(pattern);
+      if (problem) refuse(`${at}.${field}`, `${pattern} ${problem}`);
+    }
+  const types = typed.map((pattern) => {
+    const type = parseCopyType(written[pattern]!);
+    if (!type) refuse(`${at}.types`, `the type of ${pattern} ${TYPE_PROBLEM}`);
+    return [pattern, type];
+  });
+  return { ...(types.length > 0 && { types: Object.fromEntries(types) }), ...(invalid.length > 0 && { invalid: invalid.toSorted() }) };
 }
 
 export function completeMirror(task: Task, spec: TaskSpec): void {

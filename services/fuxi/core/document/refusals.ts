@@ -143,7 +143,7 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
     [[INPUT.records], INPUT.named, 'must be that of a table; for other files, write { "files": … }'],
     [fields('since', 'overlap'), INPUT.bucket, 'is for a database; objects are compared by their versions'],
     [fields('partition', 'format', 'options'), INPUT.database, 'is not for a database; to choose rows or types, write a "query"'],
-    [fields('except'), no(field('tables')), 'needs "tables"'],
+    [fields('except', 'types', 'invalid'), no(field('tables')), 'needs "tables"'],
     [fields('tables'), INPUT.named, 'is for the "input" of a mirror'],
     [fields('overlap'), both(INPUT.database, no(field('since'))), 'needs "since"'],
     [[INPUT.database], INPUT.late, LATE_CONNECTION],

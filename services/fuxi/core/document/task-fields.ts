@@ -71,6 +71,16 @@ export const inputSchema = z.union(
         table: z.string().min(1).optional(),
         tables: optional(patternsSchema, 'For a mirror: the tables and views to copy, such as `public.*`.'),
         except: optional(patternsSchema, 'The tables and columns that a mirror leaves out, such as `sessions` and `users.password_hash`.'),
+        types: optional(
+          z.record(z.string(), z.string(), { error: 'must be types by column, such as { "lines.rate": "decimal(18,6)" }' }),
+          'For a mirror: the types of the copies by column, such as `{ lines.rate: "decimal(18,6)", "*.took": interval }`.',
+        ),
+        invalid: optional(
+          z.record(z.string(), z.literal([null, 'null'], { error: 'must be null' }), {
+            error: 'must name its columns, such as { "users.born_on": null }',
+          }),
+          "For a mirror: the columns in which a value that the copy's type can't hold becomes null, such as `{ users.born_on: null }`.",
+        ),
         query: optional(querySchema, "A query in the dialect of the connection's database."),
         since: optional(
           z.string().min(1),
