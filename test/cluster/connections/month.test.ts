@@ -20,6 +20,8 @@ it('gives the tables of the model in the first week of a generated month', { tim
 
 const run: Action = { kind: 'run' };
 const row: Action = { kind: 'row', id: 2, v: 73 };
+const labels: Action = { kind: 'edit', edit: 'labels' };
+const rebuild: Action = { kind: 'damage', side: 'inside', how: 'rebuild' };
 
 /** Shrunk failures: a job, and the events of each day. */
 const CASES: Record<string, [JobShape, ...Action[][]]> = {
@@ -87,6 +89,17 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
   'a replaced table loses a column together with its query, until the undo': [
     { reads: 'files', mode: 'replace', sides: ['inside'] },
     [run, { kind: 'edit', edit: 'column' }, run, { kind: 'undo' }],
+  ],
+  'replaceColumns gives a table of SQL the columns of its query, also in a promotion, until the undo': [
+    { reads: 'files', mode: 'replace', sides: ['inside'], replacesColumns: true, hasEnum: true },
+    [run, rebuild, labels, run, { kind: 'undo' }],
+    [rebuild, { kind: 'edit', edit: 'column' }, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, run],
+  ],
+  'an enum gains labels in a promotion and a repair, and refuses them in a table of SQL': [
+    { reads: 'files', mode: 'partition', sides: ['inside'], hasEnum: true },
+    [run],
+    [labels, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, { kind: 'repair' }, labels, rebuild, run],
+    [{ kind: 'damage', side: 'inside', how: 'drop' }, run, rebuild, labels, run],
   ],
 };
 

@@ -10,6 +10,8 @@ export async function followAdvice(job: PlayedJob, { failure, date, code }: Ende
 
   const alter = /alter table \S+ (?:add "(\w+)" ([A-Z]+)|drop (?:column )?"(\w+)")/.exec(message);
   if (alter) return target.alter(alter[0], alter[1] ?? alter[3]!, alter[2]);
+  const retype = /alter table \S+ alter "(\w+)" type ([A-Z]+)/.exec(message);
+  if (retype) return target.alter(retype[0], retype[1]!, retype[2]);
   if (message.includes('"newColumns": "add"')) {
     job.code = { ...job.code, newColumns: true };
     return;

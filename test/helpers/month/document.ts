@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { batchOf, type Code, factorOf, offsetOf, typeOf } from './model.ts';
+import { batchOf, type Code, enumOf, factorOf, labelsOf, offsetOf, typeOf } from './model.ts';
 import { type JobShape, MONTH_DAYS, STEADY_ID } from './scenario.ts';
 
 export const CONNECTION = 'shop';
@@ -42,15 +42,18 @@ function plainDocumentOf(job: JobDefinition) {
   const { id, shape, code, upstream } = job;
   // With `after`, parameters of the same name must be equal.
   const factor = `factor_${id}`;
+  const labels = labelsOf(code);
   const select = [
     `* replace ((v * {${factor}} + ${offsetOf(code)})::${typeOf(code)} as v)`,
     ...(code.column ? [] : ['id + 1 as w']),
+    ...(shape.hasEnum ? [`if(id % 2 = 0, '${labels[0]}', '${labels[1]}')::${enumOf(labels)} as label`] : []),
     ...(shape.mode === 'append' ? [`'${batchOf('{date}', code, `{${factor}}`)}' as batch`] : []),
   ];
   const mode = { replace: {}, partition: { partition: { day: '{date}' } }, key: { key: ['id'] }, append: { append: true } }[shape.mode];
   const [output, second] = shape.sides.map((side) => ({
     ...(side === 'inside' ? { table: id } : { connection: CONNECTION, table: `${id}.target` }),
     ...mode,
+    ...(shape.replacesColumns && side === 'inside' && { replaceColumns: true }),
     ...(code.newColumns && { newColumns: 'add' }),
   }));
   const { from, ...input } = inputOf(job);

@@ -13,8 +13,8 @@ import type { Servers } from './servers.ts';
 import type { Failure } from './shrink.ts';
 import { databaseSource, fileSource } from './source.ts';
 
-/** Each table of a job may refuse two columns and an append. */
-const REFUSALS_MAX = 6;
+/** Each table of a job may refuse two columns, a label and an append. */
+const REFUSALS_MAX = 7;
 const TRACE_LINES = 60;
 
 export async function play(servers: Servers, scenario: Scenario): Promise<Failure | undefined> {

@@ -4,7 +4,7 @@ import type { WorkflowHandle } from '@temporalio/client';
 import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { progressOf } from '../cluster.ts';
 import { documentOf, type JobDefinition, nameOf } from './document.ts';
-import { type Code, compute, followsProgram, isReplacedBy, type Load, type Table, totalsOf, write } from './model.ts';
+import { type Code, compute, followsProgram, isReplacedBy, type Load, lacksLabel, type Table, totalsOf, write } from './model.ts';
 import type { JobShape, Side } from './scenario.ts';
 import type { Servers } from './servers.ts';
 import type { Source } from './source.ts';
@@ -112,12 +112,13 @@ export class PlayedJob implements JobDefinition {
       if (!load || !expected || followsProgram(this.shape, side, expected)) return [];
       const hasMore = (a: Table, b: Table) => Object.keys(a.columns).some((name) => !(name in b.columns));
       const differs = hasMore(expected, load) || (hasMore(load, expected) && !code.newColumns);
+      const breaksEnum = !expected.isOfJob && lacksLabel(expected, load.rows);
       const wasAppended =
         this.shape.mode === 'append' &&
         (this.damagedAt[side] >= 0
           ? this.runs.some((run) => run.date >= date)
           : side === 'outside' && expected.rows.some((row) => isReplacedBy(load, row)));
-      return differs || wasAppended ? (side === 'inside' ? ['InvalidJob', 'StorageFailed'] : 'ConnectionRefused') : [];
+      return differs || breaksEnum || wasAppended ? (side === 'inside' ? ['InvalidJob', 'StorageFailed'] : 'ConnectionRefused') : [];
     });
   }
 

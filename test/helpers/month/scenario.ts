@@ -28,12 +28,16 @@ export interface JobShape {
   isModel?: boolean;
   /** It has `renamedFrom`, so its cursors and batches have another name than its runs. */
   isRenamed?: boolean;
+  /** Its SQL table has `replaceColumns`. */
+  replacesColumns?: boolean;
+  /** Its rows have an enum, whose labels an edit changes. */
+  hasEnum?: boolean;
   hasChecks?: boolean;
   hasAfter?: boolean;
 }
 
 /** Each of these has two states, so a second edit brings the first one back. */
-export const EDITS = ['query', 'parameter', 'column', 'type', 'jobName', 'taskName'] as const;
+export const EDITS = ['query', 'parameter', 'column', 'type', 'labels', 'jobName', 'taskName'] as const;
 export type Edit = (typeof EDITS)[number];
 
 export const DAMAGES = ['delete', 'truncate', 'drop', 'rebuild', 'restore', 'restoreDatabase'] as const;
@@ -98,16 +102,21 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
   const [isModel, isRenamed] = [!pipeline && sides.includes('inside') && random.int(2) === 0, !pipeline && random.int(3) === 0];
   const hasCacheKey = reads === 'files' && !pipeline && !hasScript && random.int(3) > 0;
   const programs = { hasMirror, hasScript, hasFunction, hasCacheKey };
-  return { reads, mode, isModel, isRenamed, sides, exportsIds, ...programs, isLarge, pipeline, hasChecks, hasAfter };
+  const replacesColumns = mode === 'replace' && sides.includes('inside') && random.int(2) === 0;
+  const hasEnum = !sides.includes('outside') && random.int(3) > 0;
+  const columns = { replacesColumns, hasEnum };
+  return { reads, mode, isModel, isRenamed, sides, exportsIds, ...programs, ...columns, isLarge, pipeline, hasChecks, hasAfter };
 }
 
 /** Independent events would seldom meet: a retry needs a failure, and a restore needs a change. */
-function generateStory(random: Random, { reads, sides, hasChecks, pipeline }: JobShape): Action[] {
+function generateStory(random: Random, { reads, sides, hasChecks, hasEnum, pipeline }: JobShape): Action[] {
   const run: Action = { kind: 'run' };
   const chance = () => random.int(2) === 0;
   const maybe = (...actions: Action[]) => (chance() ? actions : []);
   const row = (ago = 0): Action => ({ kind: 'row', id: random.int(STEADY_ID), ...(random.int(5) > 0 && { v: random.int(100) }), ago });
-  const edit = (): Action => ({ kind: 'edit', edit: pick(random, [...EDITS, 'query', 'parameter', 'column']) });
+  const edits: Edit[] = [...EDITS, 'query', 'parameter', 'column'];
+  const ownEdits: Edit[] = hasEnum ? [...edits, 'labels', 'labels'] : edits.filter((each) => each !== 'labels');
+  const edit = (): Action => ({ kind: 'edit', edit: pick(random, ownEdits) });
   const damage = (): Action => ({ kind: 'damage', side: pick(random, sides), how: pick(random, DAMAGES) });
   const source = (): Action => ({ kind: pick(random, ['sourceColumn', 'sourceView']) });
   const change = () => pick(random, [row, row, edit, edit, damage, ...(reads === 'database' || reads === 'changes' ? [source] : [])])();

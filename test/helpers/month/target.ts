@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { quoted } from '../../../services/base/sql-quote.ts';
 import type { JobDefinition } from './document.ts';
-import { followsProgram, linesOf, type Row, type Table, withColumns } from './model.ts';
+import { followsProgram, lacksLabel, linesOf, type Row, type Table, withColumns } from './model.ts';
 import type { Damage, Side } from './scenario.ts';
 import type { Servers } from './servers.ts';
 
@@ -70,10 +70,11 @@ export class Target {
     await run(`create table ${name} (${columns}) ${this.#job.shape.mode === 'partition' ? 'partitioned by (day)' : ''}`);
   }
 
-  /** Brings back the latest backup that has other rows. */
+  /** Brings back the latest backup that has other rows, which fit the table. */
   async #restore(present: Table, how: Damage): Promise<void> {
     const backup = this.#backups.findLast(
-      ({ table }) => table.rows.length > 0 && !isDeepStrictEqual(linesOf(table.rows), linesOf(present.rows)),
+      ({ table }) =>
+        table.rows.length > 0 && !lacksLabel(present, table.rows) && !isDeepStrictEqual(linesOf(table.rows), linesOf(present.rows)),
     );
     if (!backup) return;
     const { columns, rows } = withColumns(backup.table, present.columns);
@@ -85,7 +86,7 @@ export class Target {
     this.expected = { ...present, rows };
   }
 
-  /** Runs a statement that adds or drops a column. */
+  /** Runs a statement that adds, retypes or drops a column. */
   async alter(statement: string, column: string, type?: string): Promise<void> {
     await this.run(statement);
     const { [column]: _, ...columns } = this.expected!.columns;
