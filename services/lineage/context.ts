@@ -52,6 +52,8 @@ export function publicRecord(record: StoredRecord): LineageRecord {
     version,
     publishedAtMs: publishedAt.getTime(),
     task,
+    ...(record.mode && { mode: record.mode }),
+    ...(record.key && { key: record.key }),
     programs,
     ...(record.description && { description: record.description }),
   };

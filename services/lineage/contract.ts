@@ -77,12 +77,20 @@ export const runSchema = z.object({
 });
 export type Run = z.output<typeof runSchema>;
 
+/** `copy`: a mirror keeps the table equal to its source. Directories and objects are always replaced. */
+export const WRITE_MODES = ['replace', 'merge', 'append', 'copy'] as const;
+export type WriteMode = (typeof WRITE_MODES)[number];
+
 export const recordSchema = runSchema.extend({
   output: outputSchema,
   /** A hash of the names and versions of the output's files, as they were published. */
   version: z.string(),
   publishedAtMs: z.number(),
   task: z.string(),
+  /** How the run has written the output. The records of releases before 0.5 lack it. */
+  mode: z.enum(WRITE_MODES).optional(),
+  /** The columns by which a merge or a copy has matched rows. */
+  key: z.array(z.string()).optional(),
   description: z.string().optional(),
   /** `PlannedTask.programs` of the task and of its ancestors, by task. */
   programs: z.record(z.string(), textsSchema),

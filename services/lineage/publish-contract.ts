@@ -20,7 +20,7 @@ export interface PartNames {
   isTree?: true | undefined;
 }
 
-export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' | 'programs' | 'description'> {
+export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' | 'mode' | 'key' | 'programs' | 'description'> {
   /** The other outputs of the publication that it is directly made from. */
   madeFrom?: Output[];
   /** The inputs of the task and of its ancestors. */

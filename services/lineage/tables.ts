@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { bigserial, boolean, index, integer, jsonb, pgSchema, primaryKey, text } from 'drizzle-orm/pg-core';
 import { count, time } from '../base/sql-columns.ts';
-import type { LineageRecord, Output, Run } from './contract.ts';
+import type { LineageRecord, Output, Run, WriteMode } from './contract.ts';
 import type { JournalEntry, LineageChange, PartNames, ReadInput, StepFailure } from './publish-contract.ts';
 import type { InputSource } from './storage-contract.ts';
 
@@ -36,6 +36,8 @@ export const records = lineage.table(
     isDated: boolean('is_dated').notNull(),
     parameters: jsonb('parameters').$type<Record<string, string>>().notNull(),
     task: text('task').notNull(),
+    mode: text('mode').$type<WriteMode>(),
+    key: jsonb('key').$type<string[]>(),
     programs: jsonb('programs').$type<LineageRecord['programs']>().notNull(),
     untracked: jsonb('untracked').$type<string[]>().notNull(),
     description: text('description'),

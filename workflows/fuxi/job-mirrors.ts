@@ -47,8 +47,8 @@ export function mirrorLoadsOf({ linkedJob: { tasks, quotaGroup }, state }: JobRu
   const [compared, tables]: [ComparedLoads, LoadedTable[]] = [[], []];
   for (const { name: task, program } of Object.values(tasks)) {
     if (program.kind !== 'mirror') continue;
-    for (const { source } of state.reportOf(task).mirrored!)
-      compared.push({ task, source: databasePath(quotaGroup, program.connection, source) });
+    for (const { source, key } of state.reportOf(task).mirrored!)
+      compared.push({ task, mode: 'copy', key, source: databasePath(quotaGroup, program.connection, source) });
     tables.push({ table: program.schema, rows: 0, directory: mirrorDirectory(workflowInfo().runId, task), isMirror: true });
   }
   return [compared, tables];

@@ -1,6 +1,7 @@
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
-import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
+import { modeOf, type TableDestination } from '../../../services/fuxi/tables-contract.ts';
+import type { LineageRecord } from '../../../services/lineage/contract.ts';
 import type { UnchangedLoad } from '../../../services/lineage/publish-contract.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -12,7 +13,8 @@ import { hasReplicas } from '../inputs/has-replicas.ts';
 import { contentHashOf, tableFiles } from '../inputs/output-files.ts';
 import type { FuxiServices } from '../services.ts';
 
-export interface ComparedLoad {
+/** `mode` and `key` are absent if a release before 0.5 has compared the load. */
+export interface ComparedLoad extends Pick<LineageRecord, 'mode' | 'key'> {
   task: string;
   /** A hash of the destination, the task's files and the defaults that the rows get. Absent if these don't determine the result. */
   content?: string;
@@ -36,10 +38,10 @@ type Services = Pick<FuxiServices, 'pangu' | 'findUnchangedLoad' | 'sql' | 'sqlT
 export function createCompareLoads(services: Services) {
   async function compare(runId: string, load: Load): Promise<ComparedLoad> {
     const { table, destination } = load;
-    const { task } = table;
-    if (destination.supersedes || (destination.append && destination.batch === undefined)) return { task };
+    const write = { task: table.task, mode: modeOf(destination), key: destination.key };
+    if (destination.supersedes || (destination.append && destination.batch === undefined)) return write;
     const { content, found } = await findLoaded(services, runId, load, contentHashOf(await tableFiles(services.pangu, runId, table)));
-    return { task, ...(content && { content }), ...(found && { unchanged: { output: found.output, version: found.version } }) };
+    return { ...write, ...(content && { content }), ...(found && { unchanged: { output: found.output, version: found.version } }) };
   }
 
   return ({ runId, loads }: { runId: string; loads: Load[] }): Promise<ComparedLoad[]> =>

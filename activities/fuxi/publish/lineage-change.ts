@@ -132,6 +132,7 @@ export const writtenFiles = (publications: readonly ComparedPublication[]): Writ
     .map(({ task, directory, winners, ending = '', isTree, keptVersion }) => ({
       keptVersion,
       task,
+      mode: 'replace' as const,
       output: { location: plainPath(directory) },
       names: { parts: winners.instances, ending, isTree },
     }))
@@ -139,12 +140,10 @@ export const writtenFiles = (publications: readonly ComparedPublication[]): Writ
 
 export function writtenTables(loads: readonly ComparedLoad[], destinations: readonly (TableDestination | undefined)[]): Written[] {
   const remaining = [...destinations];
-  return loads.flatMap(({ task, content, unchanged, source }): Written[] => {
-    if (unchanged) return [{ task, content, output: unchanged.output, keptVersion: unchanged.version }];
+  return loads.flatMap(({ unchanged, ...load }): Written[] => {
+    if (unchanged) return [{ ...load, output: unchanged.output, keptVersion: unchanged.version }];
     const destination = remaining.shift();
-    return destination
-      ? [{ task, content, source, output: { location: destination.table, partition: recordedPartition(destination) } }]
-      : [];
+    return destination ? [{ ...load, output: { location: destination.table, partition: recordedPartition(destination) } }] : [];
   });
 }
 

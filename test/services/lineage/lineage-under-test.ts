@@ -9,6 +9,7 @@ import { lineageStorage } from '../../../infra/roles/lineage-storage.ts';
 import { newId } from '../../../services/base/ids.ts';
 import { attemptPath, taskDirectory } from '../../../services/fuxi/contract.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
 import type { LineageClient } from '../../../services/lineage/client.ts';
 import type { Output, Run } from '../../../services/lineage/contract.ts';
 import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
@@ -19,9 +20,10 @@ import { filesHandlers } from '../../../services/oss/files/handlers.ts';
 import { startPublishing } from '../../activities/fuxi/publishing-under-test.ts';
 
 export type LineageUnderTest = Awaited<ReturnType<typeof startLineage>>;
-type Location = Output | string;
+type Target = Output & Pick<TableDestination, 'key' | 'append'>;
+type Location = Target | string;
 
-const asOutput = (given: Location): Output => (typeof given === 'string' ? { location: given } : given);
+const asOutput = (given: Location): Target => (typeof given === 'string' ? { location: given } : given);
 
 /** Lineage with the real activities that plan and publish. The test takes the part of the workflow and of the tasks. */
 export async function startLineage() {
@@ -81,7 +83,7 @@ export async function startLineage() {
       tables: [],
       lineage: { run, startedAtMs, tasks, loads: [] },
     };
-    for (const { location, partition } of outputs.map(asOutput)) {
+    for (const { location, ...how } of outputs.map(asOutput)) {
       const [task, winners] = [newId(), { instances: 1, first: 1, exceptions: {} }];
       request.lineage.tasks[task] = { predecessors: ['read'] };
       const file = await pangu.open(attemptPath(taskDirectory(runId, task), 0, 1), 'w', { parents: true });
@@ -91,11 +93,14 @@ export async function startLineage() {
         request.publications.push({ task, directory: location, overwrite: true, winners });
         continue;
       }
-      const destination = { table: location, partition };
+      const destination = { table: location, ...how };
       const loads = [{ table: { task, position: 0, winners }, destination }];
       const [load] = (await new MockActivityEnvironment().run(compareLoads, { runId, loads })) as ComparedLoad[];
       request.lineage.loads.push(load!);
-      if (!load!.unchanged) request.tables.push(await jobs.load(runId, destination, `select ${value} as n where n >= 0`));
+      if (load!.unchanged) continue;
+      const loaded = await jobs.load(runId, destination, `select ${value} as n where n >= 0`);
+      // No task removes the replaced rows, so only a merge into a new table works here.
+      request.tables.push(how.key ? await sqlTables.beginMerge(loaded, () => 1) : loaded);
     }
     return request;
   }

@@ -49,6 +49,20 @@ test.each([
   expect((await jobs.service.recordsOfJob({ job })).records).toMatchObject(Array(3).fill({ workflowId: 'later', freshness: 'fresh' }));
 });
 
+test('a record has the mode and the key of its write, also if the load is left out', async () => {
+  const outputs = ['/modes', 'modes_a', { location: 'modes_b', key: ['n'] }, { location: 'modes_c', append: true as const }];
+  for (const _ of ['loaded', 'left out']) {
+    await jobs.run('modes', [], outputs, 1);
+    const { records } = await jobs.service.recordsOfJob({ job: 'modes' });
+    expect(records.map(({ mode, key }) => [mode, key])).toEqual([
+      ['replace', undefined],
+      ['replace', undefined],
+      ['merge', ['n']],
+      ['append', undefined],
+    ]);
+  }
+});
+
 test('freshness and readers are those of a model, in a random graph with random changes', async () => {
   interface Node {
     output: Output;
