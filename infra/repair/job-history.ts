@@ -2,7 +2,7 @@
 
 import type { Client } from '@temporalio/client';
 import { parseCron } from '../../services/base/cron.ts';
-import { Timetable, timetableOf } from '../../services/base/timetable.ts';
+import { addDays, Timetable, timetableOf } from '../../services/base/timetable.ts';
 import { formatCount } from '../../services/base/units.ts';
 import { type JsonObject, mentionsDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { identityOf } from '../../services/fuxi/core/schedule/run-identity.ts';
@@ -13,7 +13,7 @@ import type { Shennong } from '../connect/shennong.ts';
 import { parameterTimeline } from '../temporal/parameter-timeline.ts';
 import { findVisibleSchedule } from '../temporal/visible-schedule.ts';
 import { UsageError } from '../terminal/action.ts';
-import { addDays, type DateRange, dailyUnlessTimed, PERIODS_MAX, type Period, periodsOf } from './periods.ts';
+import { type DateRange, dailyUnlessTimed, PERIODS_MAX, type Period, periodsOf } from './periods.ts';
 
 export interface JobHistory {
   name: string;

@@ -1,8 +1,7 @@
 /** Divides the time of a job into *periods*, such as days, and tells from its runs how each has gone. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { dateOf, localMsOf, type Timetable, timetableOf } from '../../services/base/timetable.ts';
-import { DAY_MS } from '../../services/base/units.ts';
+import { type Timetable, timetableOf } from '../../services/base/timetable.ts';
 import { describeParameters } from '../../services/fuxi/core/document/run-fields.ts';
 import { makesUpFor } from '../../services/shennong/core/made-up.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
@@ -38,7 +37,6 @@ export interface DateRange {
 }
 
 export const isInRange = (date: string, { from, to }: DateRange): boolean => date >= from && date.slice(0, to.length) <= to;
-export const addDays = (date: string, days: number): string => dateOf(localMsOf(date) + days * DAY_MS).slice(0, 10);
 
 /** More than a year of an hourly job. */
 export const PERIODS_MAX = 10_000;

@@ -1,6 +1,7 @@
 /**
- * Finds the tables that a job reads without regard to its date, and so in their *present* state. It compares the job for two dates: an input is read
- * by day if its name or partition differs, if the date bounds its rows on both sides (date-bounds.ts), or if the date chooses its partitions.
+ * Finds what a job reads in its *present* state: databases, the live outputs that follow them (lineage's core/live-outputs.ts), and the tables that
+ * it reads without regard to its date. It compares the job for two dates: an input is read by day
+ * if its name or partition differs, if the date bounds its rows on both sides (date-bounds.ts), or if the date chooses its partitions.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -9,25 +10,30 @@ import { ignoreCodes } from '../../services/base/errors.ts';
 import { quotedName } from '../../services/base/sql-quote.ts';
 import { openDatabase } from '../../services/datasets/duckdb/database.ts';
 import { parseSql } from '../../services/datasets/duckdb/syntax-tree.ts';
-import { type DeclaredInput, declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
+import { type DeclaredInput, declaredInputs, declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
 import { isExtract, type Job, readsDatabase, type Task } from '../../services/fuxi/core/document/job.ts';
+import { mirrorsOf } from '../../services/fuxi/core/document/mirror-task.ts';
 import { sourcesOf, upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { mayReadDate } from '../../services/fuxi/core/schedule/run-writes.ts';
+import type { LineageReader } from '../../services/lineage/client.ts';
+import { rootOf } from '../../services/lineage/core/locations.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
 import { conditionBounds, type DateBounds, queryBounds } from './date-bounds.ts';
 import { mergedOutputs, outputsOfTask, writtenOutputs } from './job-outputs.ts';
 import type { PlannerSources } from './planner-sources.ts';
 
 export interface PresentRead {
-  kind: 'database' | 'table';
-  /** The connection, or the SQL table. */
+  kind: 'database' | 'table' | 'directory';
+  /** The connection, or the location of the table or directory. */
   name: string;
   /** The output has no input that is read by day, so it is a snapshot. */
   isSnapshot: boolean;
-  /** Only the period's rows of a database are read. They are no history, but may have changed too. */
+  /** Only the period's rows are read. A first run may do that later, but the rows can change or expire. */
   isByDay?: boolean;
+  /** The table or directory follows a database. */
+  isLive?: boolean;
 }
 
 type Read = Omit<PresentRead, 'isSnapshot'> | 'byDay';
@@ -37,7 +43,13 @@ type ReadTable = PlannerSources['readTable'];
 const UNBOUNDED: DateBounds = { isClosed: false, columns: [] };
 
 /** Returns the present reads behind the outputs of which each period has its own. @param job and `other` are resolved, for two dates */
-export async function findPresentReads(document: JsonObject, job: Job, other: Job, readTable: ReadTable): Promise<PresentRead[]> {
+export async function findPresentReads(
+  document: JsonObject,
+  job: Job,
+  other: Job,
+  { readTable, lineage }: { readTable: ReadTable; lineage: Pick<LineageReader, 'liveOutputs'> },
+): Promise<PresentRead[]> {
+  const { outputs: liveOutputs } = await lineage.liveOutputs({ locations: [...new Set(declaredInputs(job).map(locationOf))] });
   const boundsByTask = await boundsOfTasks(job, other);
   const written = writtenOutputs(job).map(({ location }) => location);
 
@@ -55,8 +67,11 @@ export async function findPresentReads(document: JsonObject, job: Job, other: Jo
     const passed = { ...bounds, isClosed: bounds.isClosed && inputs.length + sources.length === 1 };
     for (const [i, input] of inputs.entries()) {
       const table = 'sqlTable' in input && jobTableName(input.sqlTable);
-      if (await isReadByDay(input, twins[i], passed, readTable)) reads.push('byDay');
-      else if (table && !written.includes(table)) reads.push({ kind: 'table', name: table });
+      const isByDay = await isReadByDay(input, twins[i], passed, readTable);
+      if (isByDay) reads.push('byDay');
+      const live = liveOutputs.filter((output) => mayRead(input, output));
+      for (const { location } of live) reads.push({ kind: table ? 'table' : 'directory', name: location, isByDay, isLive: true });
+      if (table && !isByDay && live.length === 0 && !written.includes(table)) reads.push({ kind: 'table', name: table });
     }
     for (const source of sources) reads.push(...(await readsOf(source, passed, visited)));
     return reads;
@@ -77,6 +92,9 @@ export async function findPresentReads(document: JsonObject, job: Job, other: Jo
   }
   return found;
 }
+
+const locationOf = (input: DeclaredInput): string =>
+  'sqlTable' in input ? jobTableName(input.sqlTable) : rootOf({ pattern: input.filePattern });
 
 async function isReadByDay(
   input: DeclaredInput,
@@ -115,7 +133,7 @@ function dataOf(job: Job, task: Task): { inputs: DeclaredInput[]; sources: strin
   const stepOf = (input: DeclaredInput): string | undefined => steps.find((output) => mayRead(input, outputOf(output)))?.task;
   return {
     inputs: all.filter((input) => !stepOf(input)),
-    sources: [...new Set([...sourcesOf(task), ...all.flatMap((input) => stepOf(input) ?? [])])],
+    sources: [...new Set([...sourcesOf(task), ...mirrorsOf(job, task), ...all.flatMap((input) => stepOf(input) ?? [])])],
   };
 }
 

@@ -3,7 +3,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { outputKey } from '../../activities/fuxi/schedule/match-outputs.ts';
-import { dateOf, localMsOf, timetableOf } from '../../services/base/timetable.ts';
+import { addDays, dateOf, localMsOf, timetableOf } from '../../services/base/timetable.ts';
 import type { Backfill } from '../../services/fuxi/backfill-contract.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
@@ -11,7 +11,7 @@ import { readRecords } from './check-periods.ts';
 import { type JobHistory, readHistory } from './job-history.ts';
 import { writtenOutputs } from './job-outputs.ts';
 import { linkPeriods } from './link-periods.ts';
-import { addDays, hasData, type Period, periodsOf } from './periods.ts';
+import { hasData, type Period, periodsOf } from './periods.ts';
 import type { PeriodNode } from './plan-repair.ts';
 import type { PlannerSources } from './planner-sources.ts';
 import { FAR_FUTURE, readPeriods } from './read-periods.ts';

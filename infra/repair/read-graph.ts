@@ -1,6 +1,7 @@
 /** Reads the periods of a job and of the scheduled jobs that may depend on it, as the graph that a repair is planned on. */
 
 import { mayRead, outputKey } from '../../activities/fuxi/schedule/match-outputs.ts';
+import { addDays } from '../../services/base/timetable.ts';
 import type { DeclaredInput } from '../../services/fuxi/core/document/declared-data.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import type { LineageRecord, Output } from '../../services/lineage/contract.ts';
@@ -8,7 +9,7 @@ import type { JobSchedule } from '../temporal/job-schedules.ts';
 import { checkPeriod, readRecords } from './check-periods.ts';
 import { type JobHistory, periodsIn, rangeOf, readHistory } from './job-history.ts';
 import { type DeclaredPeriod, linkPeriods } from './link-periods.ts';
-import { addDays, type DateRange, isInRange } from './periods.ts';
+import { type DateRange, isInRange } from './periods.ts';
 import type { PeriodNode } from './plan-repair.ts';
 import type { PlannerSources } from './planner-sources.ts';
 import { distinctOutputs, FAR_FUTURE, inputsOf, readersOf, readPeriods } from './read-periods.ts';

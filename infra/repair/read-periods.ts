@@ -10,6 +10,7 @@ import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts'
 import { watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
 import type { CheckedRecord, LineageRecord, Output } from '../../services/lineage/contract.ts';
 import { isDatabasePath } from '../../services/lineage/core/locations.ts';
+import { datesSharing } from '../../services/lineage/core/output-dates.ts';
 import { areSameParameters } from '../../services/shennong/core/schedule-parameters.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { workflowInputOf } from '../temporal/running-workflows.ts';
@@ -20,7 +21,6 @@ import { formerJobsOf } from './former-names.ts';
 import type { JobHistory } from './job-history.ts';
 import { exportedOutputs, mergedOutputs, rereadExports, writtenOutputs } from './job-outputs.ts';
 import type { DeclaredPeriod } from './link-periods.ts';
-import { datesSharing } from './output-dates.ts';
 import type { Period } from './periods.ts';
 import { readSteps } from './pipeline-steps.ts';
 import type { PlannerSources } from './planner-sources.ts';
@@ -62,8 +62,8 @@ export async function readPeriods(
   const mergedBySteps = new Set(latest && mergedOutputs(document, latest.steps).map(({ location }) => location));
   const stepOutputs = latest?.isCurrent ? writtenOutputs(latest.steps).map(outputKey) : undefined;
   const presentReads = latest
-    ? await findPresentReads(document, latest.linked, withOtherDates(latest.linked), sources.readTable)
-    : await findPresentReads(document, farFutureJob, await resolvedAt(OTHER_DATE), sources.readTable);
+    ? await findPresentReads(document, latest.linked, withOtherDates(latest.linked), sources)
+    : await findPresentReads(document, farFutureJob, await resolvedAt(OTHER_DATE), sources);
   const former = formerJobsOf(sources, history);
   const runsByPeriod = new Map<string, LedgerRun[]>();
   for (const run of history.runs.toSorted((a, b) => b.atMs - a.atMs)) append(runsByPeriod, timetable.periodOf(run.date), run);

@@ -13,7 +13,7 @@ import { outputName } from '../../services/lineage/core/locations.ts';
 import { ignoreNotFound } from '../temporal/paused-work.ts';
 import { findKeptRows, outsideAppendRisk, type PeriodWrites, parameterOrigin, supersededRecords } from './earlier-rows.ts';
 import type { JobHistory } from './job-history.ts';
-import { pastStateRisk, presentStateCaveat, rereadCaveat } from './past-state.ts';
+import { pastStateRisk, presentStateCaveat } from './past-state.ts';
 import { hasData, type Period } from './periods.ts';
 import type { PresentRead } from './present-reads.ts';
 
@@ -54,23 +54,23 @@ export async function assessRerun(client: Client, period: Period, facts: PeriodF
   const records = facts.records.filter((record) => ['current', 'superseded'].includes(parameterOrigin(history, record)));
   const evidence = { records, ownInputs, isPipeline: job.pipeline !== undefined };
   const pastReads = facts.presentReads.length > 0 && isPast(history, period) ? facts.presentReads : [];
-  const presentReads = pastReads.filter(({ isByDay }) => !isByDay);
+  const undatedReads = pastReads.filter(({ isByDay }) => !isByDay);
   const hasPublished = hasData(period) || records.length > 0;
   const [harm, pastState, keptRows] = [
     await rerunRisk(client, period, evidence),
-    pastStateRisk(period, presentReads, records),
+    pastStateRisk(period, pastReads, records),
     await findKeptRows(facts),
   ];
+  // The period's own rows may have been corrected in the database, so naming the period is enough to read them again.
+  const isLost = hasPublished && pastStateRisk(period, undatedReads, records) !== undefined;
   const superseded = new Map(supersededRecords(history, job, records).map(({ parameters }) => [JSON.stringify(parameters), parameters]));
   return {
     risk:
       [harm ?? pastState, keptRows].filter(Boolean).join(', and ') ||
       (outsideAppendRisk(facts) ?? unknownStepsRisk(period, { ...facts, records })),
-    riskKind: keptRows ? 'keptRows' : pastState && hasPublished ? 'history' : undefined,
+    riskKind: keptRows ? 'keptRows' : isLost ? 'history' : undefined,
     doubt: await possibleDeletion(client, period, evidence),
-    ...(hasPublished
-      ? { presentReads, caveat: rereadCaveat(history.name, pastReads) }
-      : { caveat: presentStateCaveat(history.name, presentReads) }),
+    ...(hasPublished ? { presentReads: pastReads } : { caveat: presentStateCaveat(history.name, undatedReads) }),
     ...(superseded.size > 0 && { supersedes: [...superseded.values()] }),
   };
 }

@@ -18,6 +18,8 @@ export function localMsOf(date: string): number {
 
 export const dateOf = (localMs: number): string => new Date(localMs).toISOString().slice(0, 16);
 
+export const addDays = (date: string, days: number): string => dateOf(localMsOf(date) + days * DAY_MS).slice(0, 10);
+
 /** Accepts an unvalidated job document: an invalid time zone counts as UTC, and an invalid schedule as no schedule. */
 export function timetableOf({ timezone, schedule }: { timezone?: unknown; schedule?: unknown }): Timetable {
   const zone = typeof timezone === 'string' && isTimeZone(timezone) ? timezone : 'UTC';

@@ -182,6 +182,12 @@ export const lineageService = defineService('lineage', {
       response: z.object({ publishers: z.array(z.object({ location: z.string(), job: z.string(), quotaGroup: z.string() })) }),
       access: 'identified',
     }),
+    /** The outputs at, above or below these locations that follow the present state of a database (core/live-outputs.ts). */
+    liveOutputs: idempotentMethod({
+      request: z.object({ locations: z.array(outputSchema.shape.location).max(10_000) }),
+      response: z.object({ outputs: z.array(outputSchema) }),
+      access: 'identified',
+    }),
     /** For each output, the records whose inputs select it, even if it does not exist yet. They are not checked for freshness. */
     readersOf: idempotentMethod({
       request: z.object({ outputs: z.array(outputSchema).max(10_000) }),

@@ -8,6 +8,7 @@ import { locationRights } from './context.ts';
 import { LineageError, lineageService } from './contract.ts';
 import { checkExamples } from './ops/check-examples.ts';
 import { describe } from './ops/describe.ts';
+import { liveOutputs } from './ops/live-outputs.ts';
 import { publishersOf } from './ops/publishers-of.ts';
 import { readersOf } from './ops/readers-of.ts';
 import { recordsOfJob } from './ops/records-of-job.ts';
@@ -33,6 +34,7 @@ export function implementLineage(db: Database, storage: Storage, cluster: string
     describe: handle(describe),
     recordsOfJob: handle(recordsOfJob),
     readersOf: handle(readersOf),
+    liveOutputs: handle(liveOutputs),
     checkExamples: handle(checkExamples),
     publishersOf: handle(publishersOf),
     tablePublishers: handle(tablePublishers),

@@ -2,6 +2,7 @@ import type { Database } from '../base/database.ts';
 import type { LineageClient, LineageReader } from './client.ts';
 import type { LineageContext, LocationRights } from './context.ts';
 import { ALL_RIGHTS } from './context.ts';
+import { liveOutputs } from './ops/live-outputs.ts';
 import { publishersOf } from './ops/publishers-of.ts';
 import { readersOf } from './ops/readers-of.ts';
 import { recordsOfJob } from './ops/records-of-job.ts';
@@ -20,6 +21,7 @@ export function localLineage(
   return {
     recordsOfJob: (request) => read((context) => recordsOfJob(context, request)),
     readersOf: (request) => read((context) => readersOf(context, request)),
+    liveOutputs: (request) => read((context) => liveOutputs(context, request)),
     publishersOf: (request) => read((context) => publishersOf(context, request)),
   };
 }

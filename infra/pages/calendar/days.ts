@@ -1,8 +1,9 @@
 /** Draws a month as a row of days. */
 import { pageUrl } from '../../../services/base/page-links.ts';
+import { addDays } from '../../../services/base/timetable.ts';
 import { append } from '../../repair/append.ts';
 import type { JobHistory } from '../../repair/job-history.ts';
-import { addDays, type DateRange, type Period, type PeriodState } from '../../repair/periods.ts';
+import type { DateRange, Period, PeriodState } from '../../repair/periods.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { type Content, type Html, html } from '../html.ts';
 import { badge, hint, inRow, SYMBOLS } from '../widgets.ts';

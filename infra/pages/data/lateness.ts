@@ -1,11 +1,11 @@
 /** A scheduled job is *late* if its latest period has failed, has no run, or is past its `due` time. */
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { memoize } from '../../../services/base/memoize.ts';
+import { addDays } from '../../../services/base/timetable.ts';
 import { dueMsOf } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { DEFAULT_GROUP } from '../../../services/fuxi/groups-contract.ts';
 import type { LedgerRun } from '../../../services/shennong/jobs-contract.ts';
 import { periodsIn } from '../../repair/job-history.ts';
-import { addDays } from '../../repair/periods.ts';
 import { findVisibleSchedule } from '../../temporal/visible-schedule.ts';
 import { type History, historyOf } from '../calendar/read-days.ts';
 import type { Viewer } from '../contract.ts';

@@ -150,6 +150,35 @@ test('a repair spares the snapshots of a database, and a backfill of one date re
   expect(await all('stock')).toEqual([[1, 30]]);
 });
 
+test('a repair keeps the past days that were counted in a live source, also through a mirror and a further job', async () => {
+  await database.query("create table sessions as select id, date '2026-01-01' as day from generate_series(1, 10) id");
+  const copyTo = (schema: string) => ({ input: { connection: 'shop', tables: 'sessions' }, output: { schema } });
+  const sources = { direct: 'input', mirrored: 'app.sessions', rebuilt: 'visits', combined: 'own.sessions' };
+  const counters = Object.entries(sources).map(([name, source]) =>
+    jobOf(name, { table: name, partition: { day: '{date}' } }, `select 1 as id, count(*) as v from ${source} where day = '{date}'`),
+  );
+  Object.assign(counters[0]!.tasks.t, { input: { connection: 'shop', table: 'sessions' } });
+  Object.assign(counters[3]!.tasks, { copy: copyTo('own') });
+  async function followSource(): Promise<void> {
+    await run({ copy: copyTo('app') });
+    await run({ t: { run: { sql: 'from app.sessions' }, output: { table: 'visits' } } });
+  }
+  await followSource();
+  await answer('apply', ...(await Promise.all(counters.map((each) => saved(each)))));
+  await Promise.all(counters.map(({ name }) => backfill(name, ...range(1, 1))));
+
+  await database.query('delete from sessions where id > 2');
+  await followSource();
+  for (const { tasks } of counters) tasks.t.run.sql += ' and id > 0';
+  await answer('apply', ...(await Promise.all(counters.map((each) => saved(each)))));
+  for (const { name } of counters) {
+    expect.soft(await backfill(name, '--only', 'stale')).toMatch(/2026-01-01 is left out: it was made from .* as it was then/);
+    expect.soft(await all(name), name).toEqual([[1, 10]]);
+  }
+  expect(await backfill('mirrored', ...range(1, 1))).toContain('warning: mirrored 2026-01-01 runs as asked');
+  expect(await all('mirrored')).toEqual([[1, 2]]);
+});
+
 test('a repair spares the snapshots of a pipeline', async () => {
   await sql('create table shelf as select 1 as id, 10 as v');
   await mkdir(local('shelves'));

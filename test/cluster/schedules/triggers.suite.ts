@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import { addDays } from '../../../infra/repair/periods.ts';
 import { runStatus } from '../../../infra/temporal/running-workflows.ts';
+import { addDays } from '../../../services/base/timetable.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { jobCommand } from '../../helpers/job-command.ts';

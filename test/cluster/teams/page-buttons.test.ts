@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { jobDocumentOf } from '../../../infra/operations/existing-job.ts';
-import { addDays } from '../../../infra/repair/periods.ts';
 import { applySchedule } from '../../../infra/temporal/job-schedules.ts';
+import { addDays } from '../../../services/base/timetable.ts';
 import { failureOf } from '../../helpers/cluster.ts';
 import { type Visit, visitPages } from '../../helpers/pages.ts';
 import { lacks } from '../../helpers/requirements.ts';

@@ -5,11 +5,15 @@ import { dailyJob, openJobAt } from './linked-job.ts';
 const jobAt = await openJobAt();
 const PARTITIONS: Record<string, string[]> = { daily: ['day'], regional: ['region'] };
 const readTable = async (name: string) => ({ files: [], columns: [], partitionedBy: PARTITIONS[name] ?? [] });
+const lineage = { liveOutputs: async () => ({ outputs: [{ location: 'app.sessions' }, { location: '/latest' }] }) };
 const shop = (source: object) => ({ input: { connection: 'shop', ...source } });
 
 async function describeReads(sql: string, more: object): Promise<string> {
   const document = dailyJob(sql, { output: { table: 'o', partition: { day: '{date}' } }, ...more });
-  const reads = await findPresentReads(document, await jobAt(document, '2026-01-01'), await jobAt(document, '2027-02-02'), readTable);
+  const reads = await findPresentReads(document, await jobAt(document, '2026-01-01'), await jobAt(document, '2027-02-02'), {
+    readTable,
+    lineage,
+  });
   return reads.map(({ name, isSnapshot, isByDay }) => (isSnapshot ? `snapshot of ${name}` : isByDay ? `day of ${name}` : name)).join();
 }
 
@@ -27,6 +31,9 @@ test.each<[string, object, string]>([
   ["from orders o join prices using (id) where o.d = '{date}'", {}, 'prices'],
   ["from '/orders/{date}.csv' join prices using (id)", {}, 'prices'],
   ["from '/prices.csv'", {}, ''],
+  ["from app.sessions where day = '{date}'", {}, 'day of app.sessions'],
+  ["from '/latest/*.csv' where day = '{date}'", {}, 'day of /latest'],
+  ["from '/latest/*.csv'", {}, 'snapshot of /latest'],
   ["select sum(n) from daily where day <= '{date}'", {}, ''],
   ["select sum(n) from daily where day::date <= date '{date}' - 1", {}, ''],
   ["from daily join prices using (id) where daily.day <= '{date}'", {}, 'prices'],

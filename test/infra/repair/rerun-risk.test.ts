@@ -125,15 +125,20 @@ async function assessedNode(fields: Partial<PeriodNode>, more: { presentReads?: 
   return { ...node, ...(await assessRerun(client, node, { ...facts, job: await jobAt(document, node.date) })) };
 }
 
-test('a repair warns once that it reads past days from a database again', async () => {
+test('a repair spares the past days that were read from a database by day, unless it names them or they are missing', async () => {
   const presentReads: PresentRead[] = [{ kind: 'database', name: 'shop', isSnapshot: false, isByDay: true }];
+  const states = { [DAY]: 'stale', '2026-01-06': 'missing', '2026-01-09': 'stale' } as const;
   const nodes: PeriodNode[] = [];
-  for (const period of [DAY, '2026-01-06', '2026-01-09'])
-    nodes.push(await assessedNode({ period, date: `${period}T00:00` }, { presentReads }));
-  const { runs, warnings } = planRepair(nodes, { job: 'a', only: ['stale'] });
-  expect(runs).toHaveLength(3);
-  expect(warnings).toEqual([expect.stringContaining('read again from the database shop')]);
-  expect(nodes.at(-1)!.caveat).toBeUndefined();
+  for (const [period, state] of Object.entries(states))
+    nodes.push(await assessedNode({ period, state, date: `${period}T00:00` }, { presentReads }));
+  expect(planRepair(nodes, { job: 'a', only: ['stale', 'missing'] })).toMatchObject({
+    runs: [{ period: '2026-01-06' }, { period: '2026-01-09' }],
+    notes: [expect.stringContaining(`a ${DAY} is left out: it was made from the database shop as it was then`)],
+  });
+  expect(planRepair(nodes, { job: 'a', downstream: true })).toMatchObject({
+    runs: { length: 3 },
+    warnings: [expect.stringContaining(`a ${DAY} runs as asked, although it was made from the database shop`)],
+  });
 });
 
 test('a repair spares a day that was appended under a former name, and a plain backfill warns', async () => {

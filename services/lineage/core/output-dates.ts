@@ -1,8 +1,8 @@
 /**
- * A pipeline declares no outputs, and lineage knows only the last run that wrote each. So the other dates that write an output are inferred from its
+ * Lineage knows only the last run that wrote an output, and a pipeline declares none. So the other dates that write an output are inferred from its
  * name: `/latest` is written by all dates, and `/months/2026-01` by those of one month.
  */
-import { addDays } from './periods.ts';
+import { addDays } from '../../base/timetable.ts';
 
 /** A run may write the output of an earlier date. */
 const OFFSET_DAYS_MAX = 62;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { datesSharing } from '../../../infra/repair/output-dates.ts';
+import { datesSharing } from '../../../../services/lineage/core/output-dates.ts';
 
 const DATES = ['2025-12-15T02:00', '2026-01-15T02:00', '2026-02-01T01:00'];
 
