@@ -289,6 +289,26 @@ test('keys are generated in one place, which avoids a deadlock of Node', () => {
   expect(generating).toEqual(['services/zhongkui/keys/generate-key.ts']);
 });
 
+describe('whether something has changed', () => {
+  const product = sources.filter((path) => layerOf(path) !== 'test');
+  const codeOf = (path: string): string => withoutComments(readSource(ROOT, path));
+  const having = (pattern: RegExp): string[] => product.filter((path) => pattern.test(codeOf(path))).sort();
+
+  test('is decided by one comparison', () => {
+    const comparers =
+      /\/(program-hashes|cursor-code|finished-tasks|load-program|job-changes|compare-programs|task-inputs|input-versions|input-changes)\.ts$/;
+    expect(product.filter((path) => comparers.test(path))).toEqual([]);
+    expect(having(/\b(changedNames|isSameVersion|compareRecorded)/)).toEqual([]);
+    expect(having(/\bPOLICIES\b/)).toEqual(['infra/manual/policies.ts', 'services/fuxi/core/record/policies.ts']);
+  });
+
+  test('is not stored in words, except by earlier releases', () => {
+    expect(having(/['"`]its (definition|hour|image digest|date or parameters)['"`]/)).toEqual([
+      'services/fuxi/core/record/released.ts',
+    ]);
+  });
+});
+
 test('commands that messages advise quote workflow ids and directories for the shell', () => {
   const unquoted = /(feitian (job|work|restored) [a-z-]+|--dir) \$\{[\w.]*\b(id|workflowId|dir|directory)\}/;
   expect(sources.filter((path) => !path.startsWith('test/') && unquoted.test(readSource(ROOT, path)))).toEqual([]);

@@ -7,6 +7,7 @@ import { REFUSALS } from '../../services/fuxi/core/document/refusals.ts';
 import { HOST_VARIABLES } from '../hosts/environment.ts';
 import { describeCommands, type PagesByGroup } from './commands.ts';
 import { documentTypes } from './document-types.ts';
+import { describePolicies } from './policies.ts';
 import { describeRefusals } from './refusals.ts';
 import { describeHostVariables, describeRoles, describeSettings } from './settings.ts';
 import { loadProgram, ROLE_FACTS, SETTINGS } from './sources.ts';
@@ -64,6 +65,7 @@ export async function generatedPages(): Promise<Page[]> {
   const parts: Record<string, Record<string, string>> = {
     'docs/command-line.md': { commands: describeCommands(program, PAGES_BY_GROUP) },
     'docs/reference/refusals.md': Object.fromEntries(Object.entries(REFUSALS).map(([scope, rules]) => [scope, describeRefusals(rules)])),
+    'docs/reference/changes.md': { policies: describePolicies() },
     'docs/configuration.md': {
       hosts: describeHostVariables(HOST_VARIABLES),
       roles: describeRoles(ROLE_FACTS),

@@ -1,13 +1,14 @@
 /** Compares what has made an output with what its job's schedule would run now. The calendar, `lineage` and `plan` share these rules. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { withFileNames } from '../../activities/fuxi/reuse/program-hashes.ts';
-import { compareRecorded } from '../../activities/fuxi/reuse/recorded-programs.ts';
+import { comparableWith } from '../../activities/fuxi/record/before-manifests.ts';
+import { withFileNames } from '../../activities/fuxi/record/explain-files.ts';
 import { ignoreCodes } from '../../services/base/errors.ts';
 import { mapInParallel } from '../../services/base/in-parallel.ts';
 import { onDemand } from '../../services/base/on-demand.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
-import { IMAGE_DIGEST } from '../../services/fuxi/core/reuse/task-definition.ts';
+import { compareRecord } from '../../services/fuxi/core/record/compare.ts';
+import { nameOf } from '../../services/fuxi/core/record/describe-changes.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { isManifest } from '../../services/fuxi/project-contract.ts';
 import type { CheckedRecord, LineageRecord } from '../../services/lineage/contract.ts';
@@ -58,14 +59,15 @@ export function recordComparer(sources: Sources, job: Job): (record: LineageReco
     if (record.task !== maker) return [stale(`${outputName(record.output)} now comes from the task ${maker}`)];
     const present = await programs.get();
     if (!present) return [unknown('you may not read its programs')];
-    const findings = await mapInParallel(Object.entries(record.programs), 1, async ([task, { [IMAGE_DIGEST]: _, ...recorded }]) => {
+    const findings = await mapInParallel(Object.entries(record.programs), 1, async ([task, recorded]) => {
       if (!present[task]) return [stale(`the task ${task} was removed`)];
-      const { changed: changes, unrecorded } = compareRecorded(recorded, present[task]);
+      const { unrecorded, ...comparable } = comparableWith(recorded, present[task]);
+      const changes = compareRecord('freshness', recorded, comparable);
       const changed = await withFileNames(changes, recorded, present[task], sources.programFiles);
       // Only a schedule that was applied after the upgrade has a manifest.
       const isInDoubt = unrecorded.length > 0 && isManifest(job.tasks[task]!.programs);
       const doubts = isInDoubt ? [unknown(`task ${task}: an older version of Feitian has not recorded which files it read`)] : [];
-      return [...changed.map((name) => stale(`task ${task}: ${name} changed`)), ...doubts];
+      return [...changed.map((change) => stale(`task ${task}: ${nameOf(change)} changed`)), ...doubts];
     });
     return findings.flat();
   };

@@ -1,5 +1,9 @@
 /** Tells whether a run of a pipeline is current although another version is deployed, because only files have changed that none of its steps has read. */
-import { FILES, hadOtherTimes } from '../../activities/fuxi/reuse/program-hashes.ts';
+
+import type { ProgramFiles } from '../../activities/fuxi/reuse/program-files.ts';
+import { compareRecord, FILE_TIMES, FILES } from '../../services/fuxi/core/record/compare.ts';
+import type { Versions } from '../../services/fuxi/core/record/dependency.ts';
+import { readVersions } from '../../services/fuxi/core/record/released.ts';
 import { isSameCheckout, stampIn } from '../../services/fuxi/core/reuse/file-order.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { CheckedRecord } from '../../services/lineage/contract.ts';
@@ -29,8 +33,14 @@ export async function hasSamePrograms(
   return jobs
     .flatMap(({ input }) => Object.keys((input as { tasks?: object } | undefined)?.tasks ?? { unknown: true }))
     .every((step) => {
-      const hashes = recorded.get(step);
-      if (hashes?.[FILES] === undefined) return hashes !== undefined;
-      return files.changedSince(hashes[FILES]).length === 0 && !hadOtherTimes(hashes, files, stamp);
+      const stored = recorded.get(step);
+      return stored !== undefined && hasSameFiles(readVersions(stored), files, stamp);
     });
+}
+
+/** The pipeline's code is the same, so its step would be the same but for the files. */
+function hasSameFiles(recorded: Versions, files: ProgramFiles, stamp: string | undefined): boolean {
+  if (!(FILES in recorded)) return true;
+  const versions = { ...recorded, [FILES]: files.fingerprint(), [FILE_TIMES]: stamp };
+  return compareRecord('freshness', recorded, { versions, files }).length === 0;
 }

@@ -1,7 +1,7 @@
 /** What the planner of backfills reads in a worker. The worker may see everything, so these show only what the workflow's author may see. */
 
 import { resolveJob } from '../../activities/fuxi/inputs/resolve-task.ts';
-import { jobPrograms } from '../../activities/fuxi/reuse/program-hashes.ts';
+import { jobPrograms } from '../../activities/fuxi/record/observe-program.ts';
 import { readProgramFiles } from '../../activities/fuxi/reuse/read-program-files.ts';
 import type { FuxiServices } from '../../activities/fuxi/services.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';

@@ -1,8 +1,8 @@
 /** The clients and helpers with which `job days` and repairs read the state of a job's periods. */
 
 import type { Client } from '@temporalio/client';
+import type { TaskPrograms } from '../../activities/fuxi/record/observe-program.ts';
 import type { ProgramFiles } from '../../activities/fuxi/reuse/program-files.ts';
-import type { TaskPrograms } from '../../activities/fuxi/reuse/program-hashes.ts';
 import { describeProblems } from '../../services/base/problems.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
 import type { Job } from '../../services/fuxi/core/document/job.ts';
@@ -29,7 +29,7 @@ export const withSources = <T>(client: Client, dir: string, use: (sources: Sourc
 
 export async function useSources<T>(client: Client, connection: ClusterConnection, use: (sources: Sources) => Promise<T>): Promise<T> {
   // Imported lazily, since the other verbs of `job` need none of these.
-  const { jobPrograms } = await import('../../activities/fuxi/reuse/program-hashes.ts');
+  const { jobPrograms } = await import('../../activities/fuxi/record/observe-program.ts');
   const { readProgramFiles } = await import('../../activities/fuxi/reuse/read-program-files.ts');
   const { openDatabase } = await import('../../services/datasets/duckdb/database.ts');
   const { linkQueries } = await import('../../services/fuxi/sql/link-queries.ts');

@@ -20,10 +20,10 @@ import { findWatchProblem } from '../repair/watch-problem.ts';
 import { revisionOf } from '../temporal/job-schedules.ts';
 import { CONTROL, START } from '../temporal/workflow-access.ts';
 import type { RepositoryContext } from './context.ts';
-import type { Comparison } from './job-changes.ts';
-import { isOfRepository } from './job-changes.ts';
 import type { JobNode } from './job-graph.ts';
 import { compileJob, mentionOf, nodeOf } from './job-graph.ts';
+import type { Comparison } from './match-schedules.ts';
+import { isOfRepository } from './match-schedules.ts';
 
 /** A schedule is one payload, which also has its times. */
 const DOCUMENT_BYTES_MAX = 1_900_000;

@@ -11,7 +11,7 @@ import { writerProblems } from './check-writers.ts';
 import type { RepositoryContext } from './context.ts';
 import { maySee } from './context.ts';
 import { findStale } from './find-stale.ts';
-import { compareJobs, isOfRepository, publicChange } from './job-changes.ts';
+import { compareJobs, isOfRepository, publicChange } from './match-schedules.ts';
 import type { Planning } from './planning.ts';
 import { beginPlanning, lastDateOf } from './planning.ts';
 

@@ -11,9 +11,9 @@ import { clientSchedules } from '../temporal/job-schedules.ts';
 import { nextTimeline } from '../temporal/parameter-timeline.ts';
 import type { RepositoryContext } from './context.ts';
 import { groupOf, maySee } from './context.ts';
-import type { Comparison } from './job-changes.ts';
 import type { JobNode } from './job-graph.ts';
 import { compileSchedules, JobGraph } from './job-graph.ts';
+import type { Comparison } from './match-schedules.ts';
 
 export interface Planning extends RepositoryContext, Comparison {
   /** The scheduled jobs after the apply, and the request's other documents. */

@@ -1,7 +1,7 @@
 /** Gives a job's new name its days: the records of its runs and outputs, and the input versions that it has run for. All else has its first name. */
 
 import { sql } from 'drizzle-orm';
-import { versionsPath } from '../../activities/fuxi/schedule/input-changes.ts';
+import { versionsPath } from '../../activities/fuxi/schedule/watch-inputs.ts';
 import type { Database } from '../../services/base/database.ts';
 import { inTransaction } from '../../services/base/database.ts';
 import { ignoreCodes } from '../../services/base/errors.ts';
@@ -12,7 +12,7 @@ import type { Sources } from '../repair/sources.ts';
 import { findSchedule } from '../temporal/job-schedules.ts';
 import type { RepositoryContext } from './context.ts';
 import { groupOf } from './context.ts';
-import type { Change } from './job-changes.ts';
+import type { Change } from './match-schedules.ts';
 
 /** Undefined if the job's schedule knows all of its former names already. */
 export function renameOf({ job, document = {}, stored, former }: Change): Rename | undefined {

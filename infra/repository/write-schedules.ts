@@ -16,8 +16,8 @@ import { describeLeftOutRuns, describePausedRuns, describeRepeatedRun, planSched
 import { START } from '../temporal/workflow-access.ts';
 import { admitJobs, ownerProblems } from './admit-jobs.ts';
 import type { RepositoryContext } from './context.ts';
-import type { Change } from './job-changes.ts';
-import { compareJobs, publicChange } from './job-changes.ts';
+import type { Change } from './match-schedules.ts';
+import { compareJobs, publicChange } from './match-schedules.ts';
 import { beginRename, renameOf } from './rename-job.ts';
 
 const SCHEDULES_AT_ONCE = 4;

@@ -1,4 +1,5 @@
 /** What a cursor relies on: the code that its rows pass through, and the SQL tables that have them. */
+import type { StoredVersions } from './core/record/dependency.ts';
 
 /** A SQL table that gets the rows of a cursor. */
 export interface CursorTarget {
@@ -15,8 +16,8 @@ export interface CursorTarget {
 export const APPENDER_PREFIX = 'append ';
 
 export interface CursorCode {
-  /** Hashes by display name, such as `the query of orders`. */
-  programs: Record<string, string>;
+  /** The versions of the programs, views and functions. `readCursorVersions` opens them. */
+  programs: StoredVersions;
   /** Hashes by path, of the files that the programs have read. */
   files: Record<string, string>;
 }

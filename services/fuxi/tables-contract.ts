@@ -45,6 +45,10 @@ export const replacesAll = (load: TableDestination): boolean => !keepsRows(load)
 export interface LoadProgram {
   /** Changes with the program and with the columns of its typed sources, but not with the date or the data. */
   hash: string;
+  /** What release 0.4 has stored for the same program, if that differs. It left out every date. */
+  releasedHash?: string;
+  /** The dates in the document that `hash` leaves out. They count only if they name a column. */
+  dates?: string[];
   /** No column or type is inferred from data. */
   isTyped: boolean;
 }

@@ -92,7 +92,7 @@ export const recordSchema = runSchema.extend({
   /** The columns by which a merge or a copy has matched rows. */
   key: z.array(z.string()).optional(),
   description: z.string().optional(),
-  /** `PlannedTask.programs` of the task and of its ancestors, by task. */
+  /** The versions of the programs of the task and of its ancestors, by task. Clients of all releases compare them, so they have released names. */
   programs: z.record(z.string(), textsSchema),
 });
 export type LineageRecord = z.output<typeof recordSchema>;

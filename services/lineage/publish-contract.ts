@@ -1,5 +1,7 @@
 /** What a job's publication sends to the participant `lineage` of Pangu's `publish`. */
+
 import type { InputVersions } from '../fuxi/inputs-contract.ts';
+import type { StoredVersions } from '../fuxi/record-contract.ts';
 import type { LineageRecord, Output, Run } from './contract.ts';
 
 /** One file pattern or SQL table, as a task has read it. */
@@ -20,7 +22,9 @@ export interface PartNames {
   isTree?: true | undefined;
 }
 
-export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' | 'mode' | 'key' | 'programs' | 'description'> {
+export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' | 'mode' | 'key' | 'description'> {
+  /** `PlannedTask.programs` of the task and of its ancestors, by task. */
+  programs: Record<string, StoredVersions>;
   /** The other outputs of the publication that it is directly made from. */
   madeFrom?: Output[];
   /** The inputs of the task and of its ancestors. */

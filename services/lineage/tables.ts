@@ -1,8 +1,8 @@
 import { sql } from 'drizzle-orm';
 import { bigserial, boolean, index, integer, jsonb, pgSchema, primaryKey, text } from 'drizzle-orm/pg-core';
 import { count, time } from '../base/sql-columns.ts';
-import type { LineageRecord, Output, Run, WriteMode } from './contract.ts';
-import type { JournalEntry, LineageChange, PartNames, ReadInput, StepFailure } from './publish-contract.ts';
+import type { Output, Run, WriteMode } from './contract.ts';
+import type { JournalEntry, LineageChange, PartNames, PublishedOutput, ReadInput, StepFailure } from './publish-contract.ts';
 import type { InputSource } from './storage-contract.ts';
 
 /**
@@ -38,7 +38,7 @@ export const records = lineage.table(
     task: text('task').notNull(),
     mode: text('mode').$type<WriteMode>(),
     key: jsonb('key').$type<string[]>(),
-    programs: jsonb('programs').$type<LineageRecord['programs']>().notNull(),
+    programs: jsonb('programs').$type<PublishedOutput['programs']>().notNull(),
     untracked: jsonb('untracked').$type<string[]>().notNull(),
     description: text('description'),
     /** The versions of the publication's other outputs that it is directly made from, by the ids of their records. */

@@ -11,6 +11,7 @@ import type { TypeSuggestion } from '../../services/datasets/contract.ts';
 import { withPipeTypes, withTaskTypes } from '../../services/datasets/core/type-mismatch.ts';
 import { ownerOf } from '../../services/fuxi/core/document/job.ts';
 import { tableSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { readVersions } from '../../services/fuxi/core/record/released.ts';
 import { DEFINITION } from '../../services/fuxi/core/reuse/task-definition.ts';
 import { factsOfOldFailure } from '../../services/fuxi/core/task-master/old-failure-messages.ts';
 import { rootCauseOf } from '../root-cause.ts';
@@ -50,7 +51,7 @@ function mayHaveLostTable({ linkedJob: { tasks }, state }: JobRun, reader: strin
 
 function withCorrectedTypes({ planned, state }: JobRun, document: unknown, task: string, suggestion: TypeSuggestion): unknown {
   const corrected = withPipeTypes(document, task, suggestion) ?? withTaskTypes(document, task, suggestion);
-  const definition = planned?.tasks[task]?.programs?.[DEFINITION];
+  const definition = readVersions(planned?.tasks[task]?.programs)[DEFINITION];
   if (corrected && definition) state.definitions = { ...state.definitions, [task]: definition };
   return corrected;
 }

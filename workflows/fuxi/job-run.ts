@@ -10,13 +10,13 @@ import type { JobOrigin } from '../../services/fuxi/core/document/origin.ts';
 import { jobDetails } from '../../services/fuxi/core/job-master/details.ts';
 import { FinishedInstances } from '../../services/fuxi/core/job-master/finished-instances.ts';
 import { JobState } from '../../services/fuxi/core/job-master/job-state.ts';
-import { loadPrograms } from '../../services/fuxi/core/plan/load-program.ts';
 import { needsNewNodes } from '../../services/fuxi/core/plan/node-version.ts';
 import type { JobSecrets, PlannedJob, TaskPlan, TaskTable } from '../../services/fuxi/core/plan/planned-job.ts';
 import { historyWeightOf, INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/plan/shards.ts';
 import type { NeededMemory } from '../../services/fuxi/core/plan/start-resources.ts';
 import { type SharedFiles, sharedFilesOf } from '../../services/fuxi/core/plan/task-settings.ts';
 import { withStages } from '../../services/fuxi/core/plan/task-stages.ts';
+import { loadPrograms } from '../../services/fuxi/core/record/load-digest.ts';
 import type { IndexedOutputs, IndexRequest } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { withFresh } from '../../services/fuxi/core/reuse/skipping.ts';
 import { withoutUnaskedBackups } from '../../services/fuxi/core/task-master/backup.ts';
@@ -124,7 +124,7 @@ export class JobRun {
     this.#recordPlan(planned);
     this.secrets = jobSecretsOf(this.linkedJob, planned);
     this.needsNewNodes = needsNewNodes(this.linkedJob);
-    this.loadProgramOf = loadPrograms(this.origin.programs, this.linkedJob, planned.tasks);
+    this.loadProgramOf = loadPrograms(this.origin, this.linkedJob, planned.tasks);
     this.hasInlineTaskMasters = has('tasks-in-job') && this.#inlineInstances() <= INSTANCES_IN_JOB_MAX;
   }
 

@@ -13,7 +13,8 @@ import { linkTotalsChecks } from '../cursors/partial-input.ts';
 import { refuse } from '../failures.ts';
 import { pendingLoadsOf, selfAppendProblems } from '../inputs/pending-tables.ts';
 import { needsViewTask, resolveJob } from '../inputs/resolve-task.ts';
-import { jobPrograms, type TaskPrograms } from '../reuse/program-hashes.ts';
+import type { TaskPrograms } from '../record/observe-program.ts';
+import { jobPrograms } from '../record/observe-program.ts';
 import { NO_FILES } from '../reuse/read-program-files.ts';
 import type { FuxiServices } from '../services.ts';
 import { checkCaller, checkSubmitter, inputNamesOf } from './check-submitter.ts';
@@ -75,7 +76,7 @@ export function assertNoProblems(problems: Problem[]): void {
 /** The programs of each task. A task that only reads a view for another one has none of its own. */
 export async function admittedPrograms(pangu: PanguClient, { job, declared }: AdmittedJob): Promise<Record<string, TaskPrograms>> {
   return {
-    ...Object.fromEntries(job.order.map((name) => [name, { hashes: {}, files: NO_FILES }])),
+    ...Object.fromEntries(job.order.map((name) => [name, { versions: {}, files: NO_FILES }])),
     ...(await jobPrograms(pangu, declared)),
   };
 }

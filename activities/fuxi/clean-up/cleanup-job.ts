@@ -7,7 +7,7 @@ import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { PanguError } from '../../../services/pangu/contract.ts';
 import type { JobRecord } from '../../../services/shennong/jobs-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
-import { keepFinished } from '../reuse/finished-tasks.ts';
+import { keepFinished } from '../reuse/failed-run.ts';
 import { keepDirectories } from '../reuse/keep-outputs.ts';
 import { type MemoryRecord, writeNeededMemory } from '../reuse/needed-memory.ts';
 import { keepSavedWork } from '../reuse/saved-work.ts';

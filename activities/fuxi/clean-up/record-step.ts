@@ -10,8 +10,7 @@ import { withoutCluster } from '../../../services/lineage/core/locations.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { runAs } from '../../caller.ts';
 import { admitJob } from '../admit/admit-job.ts';
-import { inputVersionsOf } from '../inputs/input-versions.ts';
-import { findTaskInputs } from '../inputs/task-inputs.ts';
+import { findTaskInputs } from '../inputs/find-task-inputs.ts';
 import { type JobLineage, readsChange } from '../publish/lineage-change.ts';
 import type { FuxiServices } from '../services.ts';
 
@@ -54,7 +53,7 @@ async function presentInputs(services: FuxiServices, job: Job, planned: readonly
       );
       const source =
         'files' in table ? { pattern: withoutCluster(table.files[0]!.filePattern) } : { sqlTable: jobTableName(table.sqlTable) };
-      inputs.push(...(found ? inputVersionsOf(found) : [{ source, files: [] }]));
+      inputs.push(...(found ? found.observed.reads : [{ source, files: [] }]));
     }
     origins[task.name] = { predecessors: [], inputs };
   }

@@ -9,8 +9,9 @@ import type { StoredCursor } from '../../../services/fuxi/cursors-contract.ts';
 import { refuse } from '../failures.ts';
 import type { TaskToPlan } from '../plan/plan-task.ts';
 import { readStored } from '../plan/store-plan.ts';
+import type { PlannedCode } from '../record/observe-cursor.ts';
+import { changedCode, definitionsOf, readCode, writeCode } from '../record/observe-cursor.ts';
 import type { FuxiServices } from '../services.ts';
-import { changedCode, definitionsOf, type PlannedCode, readCode, writeCode } from './cursor-code.ts';
 
 type Services = Pick<FuxiServices, 'pangu' | 'sqlTables'>;
 

@@ -5,7 +5,7 @@ import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { asReadFailure } from '../failures.ts';
 import type { InputServices, PlannedFile } from './find-input.ts';
 import { tableInputOf } from './find-tables.ts';
-import type { TaskInputs } from './task-inputs.ts';
+import type { TaskInputs } from './find-task-inputs.ts';
 
 type FoundFiles = Pick<TaskInputs, 'files' | 'sideInputs' | 'tables'>;
 

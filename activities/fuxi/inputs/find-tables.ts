@@ -12,6 +12,7 @@ import { isUploadedTable } from '../../../services/fuxi/core/document/uploaded-t
 import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
+import { withDatedColumns } from '../../../services/fuxi/core/record/load-digest.ts';
 import { REJECTED_COLUMNS } from '../../../services/fuxi/files-contract.ts';
 import type { TableInput } from '../../../services/fuxi/sql-contract.ts';
 import { replacesAll, type StoredRows, type TableRows } from '../../../services/fuxi/tables-contract.ts';
@@ -117,7 +118,7 @@ export const rowsToLoad = ({ files, reading: { columns, isEmpty }, program }: Fo
   files: files.map(({ path, size }) => ({ path, size })),
   columns,
   isEmpty,
-  program,
+  program: program && withDatedColumns(program, columns),
 });
 
 export async function findRejectedTable({ pangu }: Pick<FuxiServices, 'pangu'>, runId: string, table: TaskTable): Promise<FoundTable> {

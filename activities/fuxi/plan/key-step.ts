@@ -17,24 +17,27 @@ import {
   stageNameOf,
 } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { StoredVersions } from '../../../services/fuxi/core/record/dependency.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { asReadFailure, refuse } from '../failures.ts';
 import { type ListedFile, LOCATE_CONCURRENCY, locateFiles, plannedFileOf } from '../inputs/find-input.ts';
 import { type FoundTable, tableInputOf } from '../inputs/find-tables.ts';
+import type { TaskInputs } from '../inputs/find-task-inputs.ts';
 import { tableFiles } from '../inputs/output-files.ts';
-import type { TaskInputs } from '../inputs/task-inputs.ts';
+import type { ObservedInputs } from '../record/observe-inputs.ts';
+import type { TaskPrograms } from '../record/observe-program.ts';
+import type { ExaminedTask } from '../record/observe-task.ts';
 import type { EarlierKeys } from '../reuse/earlier-keys.ts';
-import type { TaskPrograms } from '../reuse/program-hashes.ts';
 import type { WorkRequest } from '../reuse/saved-work.ts';
-import type { ExaminedTask } from '../reuse/task-key.ts';
 import type { FuxiServices } from '../services.ts';
 import { planTask, type TaskToPlan } from './plan-task.ts';
 import { writeUniqueFile } from './store-plan.ts';
 
 /** What the first planning has found. All stages read these versions, whatever changes in between. */
-export interface FixedInputs extends Pick<ExaminedTask, 'found' | 'versions'> {
+export interface FixedInputs extends Pick<ExaminedTask, 'found'> {
+  versions: StoredVersions;
   tables: Record<string, FoundTable>;
   key: KeyColumns;
   earlier: EarlierKeys | undefined;
@@ -93,6 +96,9 @@ export const digestTable = async (pangu: PanguClient, files: readonly ListedFile
   reading: { columns: DIGEST_COLUMNS },
 });
 
+/** A stage has no record of its own. */
+export const NOTHING_OBSERVED: ObservedInputs = { versions: {}, unversioned: [], reads: [] };
+
 const NOTHING_FOUND = {
   files: [],
   sideInputs: {},
@@ -100,8 +106,7 @@ const NOTHING_FOUND = {
   tables: {},
   stored: {},
   definitions: {},
-  fingerprints: {},
-  unversioned: [],
+  observed: NOTHING_OBSERVED,
 };
 
 export async function planStage(

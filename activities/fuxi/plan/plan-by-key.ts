@@ -10,19 +10,23 @@ import {
 } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts';
+import { filterVersions, isAmong, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
+import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
+import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { checkAdmitted } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
 import { type FoundTable, findRejectedTable, findTaskTable } from '../inputs/find-tables.ts';
-import { storeInputVersions } from '../inputs/input-versions.ts';
+import { hiddenFileNotes } from '../inputs/find-task-inputs.ts';
 import { contentHashOf, tableFiles } from '../inputs/output-files.ts';
-import { hiddenFileNotes } from '../inputs/task-inputs.ts';
-import { callsHashOf, columnsHashOf, findEarlierKeys, withSameCalls } from '../reuse/earlier-keys.ts';
+import { callsHashOf } from '../record/digests.ts';
+import { recordInputs } from '../record/observe-inputs.ts';
+import type { ExaminedTask } from '../record/observe-task.ts';
+import { columnsHashOf, findEarlierKeys, withSameCalls } from '../reuse/earlier-keys.ts';
 import { describeSavedWork, GOES_ON, takeSavedWork } from '../reuse/saved-work.ts';
-import { type ExaminedTask, ownInputNames } from '../reuse/task-key.ts';
 import type { FuxiServices } from '../services.ts';
-import { digestTable, type FixedInputs, lastStep, planJoin, planStage, type StepToPlan, storeFixed } from './key-step.ts';
+import { digestTable, type FixedInputs, lastStep, NOTHING_OBSERVED, planJoin, planStage, type StepToPlan, storeFixed } from './key-step.ts';
 import { planMark, planRest } from './plan-carried.ts';
 import { planLastStage } from './plan-keyed-table.ts';
 import { NO_INPUT, openTables, type TaskToPlan } from './plan-task.ts';
@@ -49,13 +53,18 @@ export async function beginByKey(
   const earlier = await findEarlierKeys(pangu, sameColumns, examined);
   const loss = sameColumns.length > 0 ? 'its earlier output is gone' : 'the columns of its input have changed';
   const tables = Object.entries(opened).map(([name, { files, format, reading }]) => [name, { files, format, reading }]);
-  const fixed: FixedInputs = { found: { ...found, tables: {}, stored: {} }, versions, tables: Object.fromEntries(tables), key, earlier };
+  const fixed: FixedInputs = {
+    found: { ...found, tables: {}, stored: {}, observed: NOTHING_OBSERVED },
+    versions,
+    tables: Object.fromEntries(tables),
+    key,
+    earlier,
+  };
   const [notes, sourceTypes] = [joinNotes(...Object.values(opened)), sourceTypesOf(found.task, opened, found.definitions)];
   return {
     ...NO_INPUT,
     instances: 1,
-    fingerprints: found.fingerprints,
-    inputs: await storeInputVersions(pangu, runId, found),
+    ...(await recordInputs(pangu, runId, found)),
     sourceTypes,
     byKey: await storeFixed(pangu, request, fixed),
     ...(task.output.kind === 'table' && filesToCarry(earlier?.table ?? []).length > 0 && { mayCarry: true }),
@@ -114,10 +123,11 @@ async function planCalls(services: FuxiServices, request: StepToPlan, { found, v
   if (!skipping!.key) return plan;
   // A journal names rows by their positions.
   const rows = contentHashOf(await tableFiles(pangu, runId, done.changes!)) ?? runId;
-  const others = Object.entries(versions).filter(([name]) => !ownInputNames(task).includes(name));
+  const isOwnInput = isAmong(ownInputKeys(task));
+  const others = filterVersions(readVersions(versions), (dependency) => !isOwnInput(dependency));
   const examined = {
     programs: await programs(),
-    versions: { ...Object.fromEntries(others), [DEFINITION]: callsHashOf(task), 'its new and changed rows': rows },
+    versions: { ...others, [DEFINITION]: callsHashOf(task), [keyOf('changedRows')]: rows },
   };
   const work = { runId, task: stage, examined, isFresh: skipping!.isFresh, saving };
   const saved = await takeSavedWork(pangu, work);

@@ -6,15 +6,18 @@ import { shuffleBetween, type Task } from '../../../services/fuxi/core/document/
 import type { KeyStepRequest } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import { FILES } from '../../../services/fuxi/core/record/compare.ts';
+import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import type { KeptIndex, KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
 import { withMirroredTables } from '../inputs/resolve-task.ts';
+import type { TaskPrograms } from '../record/observe-program.ts';
+import type { Predecessors } from '../record/observe-task.ts';
+import { examineTask } from '../record/observe-task.ts';
 import { keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts';
 import { planOrSkip } from '../reuse/plan-or-skip.ts';
-import { FILES, type TaskPrograms } from '../reuse/program-hashes.ts';
 import { NO_FILES, readProgramFiles } from '../reuse/read-program-files.ts';
-import { examineTask, type Predecessors } from '../reuse/task-key.ts';
 import type { JobSecrets } from '../run/read-rows.ts';
 import type { FuxiServices } from '../services.ts';
 import { withTrials } from '../trials/read-trials.ts';
@@ -41,15 +44,11 @@ interface DeferredTask {
   kept?: KeptScope & Pick<Predecessors, 'ranIn'>;
 }
 
-async function programsOf(
-  { pangu }: FuxiServices,
-  task: Task,
-  { programs: hashes }: PlannedTask,
-  shared: SharedFiles,
-): Promise<TaskPrograms> {
-  const files = FILES in hashes! ? await readProgramFiles(pangu, { programs: task.programs, inline: shared.inline }) : undefined;
+async function programsOf({ pangu }: FuxiServices, task: Task, { programs }: PlannedTask, shared: SharedFiles): Promise<TaskPrograms> {
+  const versions = readVersions(programs);
+  const files = FILES in versions ? await readProgramFiles(pangu, { programs: task.programs, inline: shared.inline }) : undefined;
   // Files other than the planned ones match no earlier run.
-  return { hashes: hashes!, files: files && files.fingerprint() === hashes![FILES] ? files : NO_FILES };
+  return { versions, files: files && files.fingerprint() === versions[FILES] ? files : NO_FILES };
 }
 
 /** Plans a task whose predecessors are done. `planJob` has checked the submitter's rights. Idempotent. Failures: those of `planTask`. */

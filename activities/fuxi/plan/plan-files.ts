@@ -13,7 +13,7 @@ import { bytesOfFiles, fileRowsPath, type NamedFile, type PlannedFiles } from '.
 import { refuse } from '../failures.ts';
 import { hashOf } from '../hash.ts';
 import type { PlannedFile } from '../inputs/find-input.ts';
-import type { TaskInputs } from '../inputs/task-inputs.ts';
+import type { TaskInputs } from '../inputs/find-task-inputs.ts';
 import { treeFiles } from '../inputs/tree-files.ts';
 import type { FuxiServices } from '../services.ts';
 import type { TaskToPlan } from './plan-task.ts';

@@ -25,17 +25,17 @@ import { admitJob, admittedInputs, admittedPrograms, assertNoProblems, assertQue
 import { columnProblems } from '../admit/check-columns.ts';
 import { assertDestinationIsFree } from '../admit/check-destination.ts';
 import { planInputRights } from '../admit/input-rights.ts';
-import { planCode, writeCode } from '../cursors/cursor-code.ts';
 import { partialInputNotes } from '../cursors/partial-input.ts';
 import { asJobFailure } from '../failures.ts';
 import { withCachedFunctions } from '../inputs/resolve-task.ts';
-import { continueFailedRun } from '../reuse/finished-tasks.ts';
+import { planCode, writeCode } from '../record/observe-cursor.ts';
+import type { TaskPrograms } from '../record/observe-program.ts';
+import { examineTask } from '../record/observe-task.ts';
+import { continueFailedRun } from '../reuse/failed-run.ts';
 import { findKeptScope, keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts';
 import { readNeededMemory } from '../reuse/needed-memory.ts';
 import { planOrSkip, type SkippableTask } from '../reuse/plan-or-skip.ts';
-import type { TaskPrograms } from '../reuse/program-hashes.ts';
 import { skipTasks, type Verdict } from '../reuse/skip-tasks.ts';
-import { examineTask } from '../reuse/task-key.ts';
 import { ownOutputNotes } from '../schedule/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
@@ -90,7 +90,7 @@ async function planJob(
   try {
     const programs = await admittedPrograms(pangu, admitted);
     for (const [name, hash] of Object.entries({ ...job.selection, ...definitions }))
-      if (Object.hasOwn(programs, name)) programs[name]!.hashes[DEFINITION] = hash;
+      if (Object.hasOwn(programs, name)) programs[name]!.versions[DEFINITION] = hash;
     const scope = await findKeptScope(services, job, linked.fresh === true && skips !== 'nothing' ? job.retryOf : undefined);
     const saving = { ...scope.saving!, shared: sharedFilesOf(runId, job) };
     const indexes = skips ? await readIndexes(pangu, scope) : [];
@@ -146,7 +146,7 @@ async function planJob(
         await partialInputNotes(services, job, task),
         outdatedNotes(name, finished),
       );
-      tasks[name] = { ...tasks[name]!, programs: programs[name]!.hashes, ...secrets, ...signed, ...notes };
+      tasks[name] = { ...tasks[name]!, programs: programs[name]!.versions, ...secrets, ...signed, ...notes };
       if (toRun.includes(name)) Object.assign(tasks[name], await planInputRights(pangu, runId, resolved, name));
     }
     const steps = toRun.filter((name) => tasks[name]!.stepAfter !== undefined);

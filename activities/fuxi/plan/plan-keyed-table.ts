@@ -5,13 +5,14 @@ import { joinNotes } from '../../../services/base/notes.ts';
 import { formatCount, quantity } from '../../../services/base/units.ts';
 import { attemptPath } from '../../../services/fuxi/contract.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
 import type { Skipping } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { attachmentsIn, rejectedDirectory, savedDirectory } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { FINAL_ATTEMPT, rejectedFiles } from '../inputs/output-files.ts';
-import { callsHashOf, columnsHashOf, digestsHashOf } from '../reuse/earlier-keys.ts';
-import { ownInputNames } from '../reuse/task-key.ts';
+import { callsHashOf } from '../record/digests.ts';
+import { columnsHashOf, digestsHashOf } from '../reuse/earlier-keys.ts';
 import type { FuxiServices } from '../services.ts';
 import { type FixedInputs, moveFiles, planJoin, type StepToPlan } from './key-step.ts';
 import { planAssembly } from './plan-carried.ts';
@@ -31,7 +32,7 @@ export async function planLastStage(services: FuxiServices, request: StepToPlan,
   const { because, key } = planned.skipping!;
   const byKey = {
     calls: callsHashOf(task),
-    inputNames: ownInputNames(task),
+    inputNames: ownInputKeys(task),
     columns: columnsHashOf(fixed.tables.input!.reading),
     digests: digestsHashOf(digests),
   };

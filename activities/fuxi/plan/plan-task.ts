@@ -30,9 +30,9 @@ import { giveCursor } from '../cursors/give-cursor.ts';
 import { refuse } from '../failures.ts';
 import { type PlannedFile, versionsOf } from '../inputs/find-input.ts';
 import { type FoundTable, findRejectedTable, findTaskTable, optionsOf, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
-import { storeInputVersions } from '../inputs/input-versions.ts';
+import { allFilesOf, findTaskInputs, hiddenFileNotes, type TaskInputs } from '../inputs/find-task-inputs.ts';
 import { withPendingLoads } from '../inputs/pending-tables.ts';
-import { allFilesOf, findTaskInputs, hiddenFileNotes, type TaskInputs } from '../inputs/task-inputs.ts';
+import { recordInputs } from '../record/observe-inputs.ts';
 import type { KeptCalls } from '../reuse/kept-calls.ts';
 import type { JobSecrets } from '../run/read-rows.ts';
 import type { FuxiServices } from '../services.ts';
@@ -78,7 +78,7 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   const directory = taskDirectory(runId, name);
   const found = request.found ?? (await findTaskInputs(services, request.task));
   checkAdmitted(found, request.admitted);
-  const versions = request.opened ? {} : { fingerprints: found.fingerprints, inputs: await storeInputVersions(pangu, runId, found) };
+  const versions = request.opened ? {} : await recordInputs(pangu, runId, found);
   const passed: TaskPlan = { tasks: { [name]: { ...NO_INPUT, instances: 1, hasPassed: true, ...versions } } };
   // The attempt has run the query without the catalogue's functions.
   if (request.hasPassedInAttempt && isDeepStrictEqual(found.task.program, request.task.program)) return passed;

@@ -6,8 +6,9 @@ import { memoize } from '../../../services/base/memoize.ts';
 import { findFiles } from '../../../services/datasets/client.ts';
 import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import type { TaskOrigin } from '../../../services/fuxi/core/job-master/task-origins.ts';
-import type { Fingerprints, TaskPublication } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { TaskPublication } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import type { InputVersions } from '../../../services/fuxi/inputs-contract.ts';
 import { QUERIES_DIRECTORY } from '../../../services/fuxi/query-contract.ts';
 import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
@@ -25,7 +26,7 @@ import {
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { readStored } from '../plan/store-plan.ts';
-import { withUsedFiles } from '../reuse/program-hashes.ts';
+import { withUsedFiles } from '../record/observe-program.ts';
 import type { ComparedLoad } from './compare-loads.ts';
 
 export interface JobLineage extends Pick<LineageChange, 'undoable' | 'expected'> {
@@ -59,7 +60,7 @@ export async function lineageChange(
   const written = [...writtenFiles(publications), ...writtenTables(loads, destinations), ...removedBatches(loads, destinations)];
   if (written.length === 0 && !undoable?.cursors.length) return undefined;
   const { inputs, fileLists } = await readInputs(pangu, tasks, valuesFrom);
-  const programs = new Map<string, Fingerprints>();
+  const programs = new Map<string, Versions>();
   for (const [name, { programs: hashes, used }] of Object.entries(tasks))
     if (hashes) programs.set(name, await withUsedFiles(pangu, shared, hashes, used));
   const madeFrom = nearestOutputs(tasks, written);

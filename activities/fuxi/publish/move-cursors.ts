@@ -1,9 +1,9 @@
 import { type CursorChange, type CursorFile, cursorPath, type TaskCursor } from '../../../services/fuxi/connections-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
-import { codeToStore, readCode } from '../cursors/cursor-code.ts';
 import { asJobFailure, participantCode } from '../failures.ts';
 import { hashOf } from '../hash.ts';
 import { readStored } from '../plan/store-plan.ts';
+import { codeToStore, readCode } from '../record/observe-cursor.ts';
 import type { FuxiServices } from '../services.ts';
 import type { JobLineage } from './lineage-change.ts';
 /** Builds the part of a publication that moves the job's cursors. */

@@ -7,9 +7,11 @@ import type { TableReading } from '../../../services/datasets/contract.ts';
 import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import { tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
-import { callsStage } from '../../../services/fuxi/core/plan/key-stages.ts';
+import { isAmong, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
+import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
+import { readKey } from '../../../services/fuxi/core/record/released.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
-import { ARCHIVES_FINGERPRINT, DEFINITION, definitionOf } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { attachmentsIn } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
@@ -17,9 +19,11 @@ import { hashOf } from '../hash.ts';
 import { type ListedFile, LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
 import { hasReplicas } from '../inputs/has-replicas.ts';
 import { contentHashOf, findKeptFiles } from '../inputs/output-files.ts';
+import { callsHashOf } from '../record/digests.ts';
+import { usedFilesOf } from '../record/observe-program.ts';
+import type { ExaminedTask } from '../record/observe-task.ts';
+import { changesOf } from '../record/observe-task.ts';
 import type { FuxiServices } from '../services.ts';
-import { FILES } from './program-hashes.ts';
-import { changesOf, type ExaminedTask, ownInputNames } from './task-key.ts';
 
 export interface EarlierKeys {
   table: ListedFile[];
@@ -28,9 +32,6 @@ export interface EarlierKeys {
   digests: ListedFile[];
   used: UsedFiles | undefined;
 }
-
-/** Hashes the definition of the calls, which leaves out where the rows come from and where they go. */
-export const callsHashOf = (task: Task): string => hashOf(definitionOf(callsStage(task, task.cacheKey!, 0), false));
 
 export const columnsHashOf = ({ columns }: TableReading): string => hashOf(columns.map(({ name, type }) => [name, type]));
 
@@ -43,11 +44,12 @@ export const digestsHashOf = (files: readonly ListedFile[]): string => hashOf(fi
 
 /** The rows of the main input are compared one by one, so it needs no version. */
 export function withComparedInput(examined: ExaminedTask, runId: string): ExaminedTask {
-  const own = examined.unversioned.filter((name) => ownInputNames(examined.found.task).includes(name));
+  const isOwn = isAmong(ownInputKeys(examined.found.task));
+  const own = examined.unversioned.filter(isOwn);
   return {
     ...examined,
-    versions: { ...examined.versions, ...Object.fromEntries(own.map((name) => [name, runId])) },
-    unversioned: examined.unversioned.filter((name) => !own.includes(name)),
+    versions: { ...examined.versions, ...Object.fromEntries(own.map(({ kind, id }) => [keyOf(kind, id), runId])) },
+    unversioned: examined.unversioned.filter((dependency) => !isOwn(dependency)),
   };
 }
 
@@ -55,11 +57,13 @@ export function withComparedInput(examined: ExaminedTask, runId: string): Examin
 export function withSameCalls(keptRuns: readonly KeptTask[], task: Task, examined: ExaminedTask): KeptTask[] {
   const calls = callsHashOf(task);
   // Another reader of workbooks may give other rows, which the digests show. Those of a further input have no digests.
-  const ofReader = Object.keys(task.inputs).length === 1 ? Object.keys(ARCHIVES_FINGERPRINT) : [];
-  const own = [DEFINITION, ...ofReader, ...ownInputNames(task)];
+  const ofReader = Object.keys(task.inputs).length === 1 ? [keyOf('reader')] : [];
+  const own = [DEFINITION, ...ofReader, ...ownInputKeys(task)];
   return keptRuns.filter((kept) => {
     const { byKey } = kept.key;
-    return byKey?.calls === calls && changesOf(examined, kept).every((name) => own.includes(name) || byKey.inputNames.includes(name));
+    if (byKey?.calls !== calls) return false;
+    const formerInput = byKey.inputNames.map((name) => readKey(name));
+    return changesOf(examined, kept).every(isAmong([...own, ...formerInput]));
   });
 }
 
@@ -79,7 +83,7 @@ export async function findEarlierKeys(
       LOCATE_CONCURRENCY,
       async ({ path, size }) => size === 0 || hasReplicas(pangu, path),
     );
-    if (readable.every(Boolean)) return { table, content: contentHashOf(table), digests, used: programs.files.usedBy(key.versions[FILES]) };
+    if (readable.every(Boolean)) return { table, content: contentHashOf(table), digests, used: usedFilesOf(programs, key.versions) };
   }
   return undefined;
 }

@@ -4,6 +4,7 @@ import { heartbeat } from '@temporalio/activity';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import { rangesOf } from '../../../services/fuxi/core/plan/instance-ranges.ts';
+import { compareRecord, dependsOnReads } from '../../../services/fuxi/core/record/compare.ts';
 import {
   type KeptFiles,
   type KeptTask,
@@ -19,10 +20,12 @@ import { hasReplicas } from '../inputs/has-replicas.ts';
 import { findKeptFiles } from '../inputs/output-files.ts';
 import { TreeStock } from '../inputs/tree-files.ts';
 import { readStored, storeIfLarge } from '../plan/store-plan.ts';
+import type { TaskPrograms } from '../record/observe-program.ts';
+import { usedFilesOf } from '../record/observe-program.ts';
+import type { ExaminedTask } from '../record/observe-task.ts';
+import { changesOf } from '../record/observe-task.ts';
 import type { FuxiServices } from '../services.ts';
 import { keptObjectsVersion } from './kept-objects.ts';
-import { changedFiles, FILES, type TaskPrograms } from './program-hashes.ts';
-import { changesOf, type ExaminedTask } from './task-key.ts';
 
 /** The first of the `earlier` runs that did the same work, and whose whole output still exists. */
 export async function findUnchanged(
@@ -43,9 +46,9 @@ export async function findUnchanged(
 export const reuseAll = (pangu: PanguClient, runId: string, task: string, kept: KeptTask, programs: TaskPrograms): Promise<Reuse> =>
   storeReuse(pangu, runId, task, kept.files, { ...originOf(kept, programs), counts: kept.counts, toRun: [] });
 
-const originOf = ({ madeBy, key }: KeptTask, { files }: TaskPrograms): Pick<Reuse, 'madeBy' | 'used'> => ({
+const originOf = ({ madeBy, key }: KeptTask, programs: TaskPrograms): Pick<Reuse, 'madeBy' | 'used'> => ({
   madeBy,
-  used: files.usedBy(key.versions[FILES]),
+  used: usedFilesOf(programs, key.versions),
 });
 
 /** Reuses the instances of the earlier run that has the most of these `keys`. Undefined if there are none. */
@@ -60,7 +63,7 @@ export async function reuseInstances(
   const wanted = new Set(keys);
   const matchCount = ({ key }: KeptTask): number => (key.instances ?? []).filter((each) => wanted.has(each)).length;
   const [kept] = earlier
-    .filter((each) => matchCount(each) > 0 && changedFiles(each.key.versions, programs).length === 0)
+    .filter((each) => matchCount(each) > 0 && !compareRecord('skip', each.key.versions, programs).some(dependsOnReads))
     .sort((a, b) => matchCount(b) - matchCount(a));
   if (!kept) return undefined;
   const readable = await readableInstances(pangu, kept);

@@ -2,20 +2,24 @@ import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import { decodeJob, type EncodedJob } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
-import { describeChanges, FRESH_RUN, hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
+import { filterVersions, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
+import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
+import { readVersions } from '../../../services/fuxi/core/record/released.ts';
+import { FRESH_RUN, hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { FORECAST_SIGNED_ID, type JobForecast, type TaskForecast } from '../../../services/fuxi/forecast-contract.ts';
 import { admitJob, admittedPrograms } from '../admit/admit-job.ts';
 import { asJobFailure } from '../failures.ts';
 import { pinImages } from '../plan/pin-images.ts';
+import { uploadsIn, withFileNames } from '../record/explain-files.ts';
+import { examineTask } from '../record/observe-task.ts';
 import type { FuxiServices } from '../services.ts';
 import { forecastKeys, IF_SAME_COLUMNS } from './earlier-keys.ts';
 import { forecastTaskWarnings } from './forecast-warnings.ts';
 import { keptRunsOf, keptScopeOf, readIndexes, savingPrefixOf } from './kept-indexes.ts';
 import { planOrSkip, whyRuns } from './plan-or-skip.ts';
-import { changesSince, uploadsIn, withFileNames } from './program-hashes.ts';
 import { describeSavedWork, type WorkRequest } from './saved-work.ts';
 import { type SkipRequest, skipTasks, type Verdict } from './skip-tasks.ts';
-import { examineTask } from './task-key.ts';
 
 /** The activity that tells which tasks `planJob` would skip, and what it would warn of. It changes nothing. Failures: those of `planJob`. */
 export function createForecastJob(services: FuxiServices) {
@@ -72,12 +76,12 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
   }
   // A task in `needs` may still create the files that this one reads.
   const own = programs[task.name]!;
-  const known = task.needs || task.mirrors ? own.hashes : (await examineTask(services, runId, task, own)).versions;
+  const known = task.needs || task.mirrors ? own.versions : (await examineTask(services, runId, task, own)).versions;
   const changes = keptRuns.map(({ key }) => {
-    const comparable = Object.entries(key.versions).filter(([name]) => Object.hasOwn(known, name));
-    return changesSince(Object.fromEntries(comparable), { ...own, hashes: known });
+    const comparable = filterVersions(readVersions(key.versions), ({ kind, id }) => keyOf(kind, id) in known);
+    return compareRecord('skip', comparable, { ...own, versions: known });
   });
-  if (changes.every((names) => names.length > 0))
+  if (changes.every((each) => each.length > 0))
     return runs(
       `runs again: ${describeChanges(await withFileNames(changes[0]!, keptRuns[0]!.key.versions, own, uploadsIn(services.pangu)))}`,
     );

@@ -7,7 +7,7 @@ import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import { admittedInputs } from '../admit/admit-job.ts';
 import { partialInputNotes } from '../cursors/partial-input.ts';
-import { assertNoNamedView } from '../inputs/task-inputs.ts';
+import { assertNoNamedView } from '../inputs/find-task-inputs.ts';
 import { planTask, type TaskToPlan } from '../plan/plan-task.ts';
 import { ownOutputNotes } from '../schedule/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';

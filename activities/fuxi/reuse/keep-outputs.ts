@@ -24,9 +24,9 @@ import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
 import { tableFiles } from '../inputs/output-files.ts';
 import { readStored, storeIfLarge } from '../plan/store-plan.ts';
+import { withUsedFiles } from '../record/observe-program.ts';
 import { type FuxiServices, TASKS_AT_ONCE } from '../services.ts';
 import { updateIndexes } from './kept-indexes.ts';
-import { withUsedFiles } from './program-hashes.ts';
 
 /**
  * The activity that lists the versions of the tasks' files in the job's indexes. It runs before publishing, because afterwards another job could have

@@ -4,6 +4,8 @@ import { ignoreCodes } from '../../../services/base/errors.ts';
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import { listJournal, readJournalIndex } from '../../../services/fuxi/client.ts';
+import { isAmong } from '../../../services/fuxi/core/record/dependency.ts';
+import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
 import type { KeptTask, Skipping } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { joinUsedFiles } from '../../../services/fuxi/core/reuse/used-files.ts';
 import { attachmentsIn, type SavedCall } from '../../../services/fuxi/files-contract.ts';
@@ -11,8 +13,9 @@ import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
 import { TreeStock } from '../inputs/tree-files.ts';
-import { FILES } from './program-hashes.ts';
-import { changesOf, type ExaminedTask, ownInputNames } from './task-key.ts';
+import { usedFilesOf } from '../record/observe-program.ts';
+import type { ExaminedTask } from '../record/observe-task.ts';
+import { changesOf } from '../record/observe-task.ts';
 export interface KeptCalls {
   all: SavedCall[];
   /** Takes a call, unless its output files are gone. */
@@ -28,8 +31,8 @@ export async function findKeptCalls(
   examined: ExaminedTask,
   saved?: { directory: string; used: UsedFiles | undefined },
 ): Promise<KeptCalls> {
-  const own = ownInputNames(examined.found.task);
-  const kept = keptRuns.find((each) => changesOf(examined, each).every((name) => own.includes(name)));
+  const isOwnInput = isAmong(ownInputKeys(examined.found.task));
+  const kept = keptRuns.find((each) => changesOf(examined, each).every(isOwnInput));
   const { directories = [], outputs = [] } = kept?.files ?? {};
   const destination = outputs[0]?.tree;
   const [all, stock] = await Promise.all([
@@ -38,7 +41,7 @@ export async function findKeptCalls(
   ]);
   const instances = saved ? (await entriesOf(pangu, saved.directory)).filter(({ type }) => type === 'directory') : [];
   const unfinished = new Set((await mapInParallel(instances, 1, ({ path }) => readCalls(pangu, path))).flat());
-  const reads = [...(kept ? [examined.programs.files.usedBy(kept.key.versions[FILES])] : []), ...(saved ? [saved.used] : [])];
+  const reads = [...(kept ? [usedFilesOf(examined.programs, kept.key.versions)] : []), ...(saved ? [saved.used] : [])];
   const claimed = { files: 0, directories: [] as string[], used: joinUsedFiles(reads) };
   const claim = (call: SavedCall): boolean => {
     const { tree, from, to } = call;

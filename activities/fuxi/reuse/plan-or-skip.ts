@@ -8,23 +8,26 @@ import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
 import type { PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts';
+import { nameOf } from '../../../services/fuxi/core/record/describe-changes.ts';
 import { type KeptTask, type Skipping, VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { FRESH_RUN, hasShuffle, skipsByInstance, whyRunsAgain } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { keptWorkDirectory } from '../../../services/fuxi/files-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
-import { storeInputVersions } from '../inputs/input-versions.ts';
+import { hiddenFileNotes } from '../inputs/find-task-inputs.ts';
 import { isRepeatableQuery } from '../inputs/resolve-task.ts';
-import { hiddenFileNotes } from '../inputs/task-inputs.ts';
 import { beginByKey } from '../plan/plan-by-key.ts';
 import { NO_INPUT, planTask, type TaskToPlan } from '../plan/plan-task.ts';
 import { storeIfLarge } from '../plan/store-plan.ts';
+import { instanceKeys } from '../record/digests.ts';
+import { notesOnTimes, uploadsIn, withFileNames } from '../record/explain-files.ts';
+import { recordInputs } from '../record/observe-inputs.ts';
+import type { ExaminedTask } from '../record/observe-task.ts';
+import { changesOf } from '../record/observe-task.ts';
 import type { FuxiServices } from '../services.ts';
 import { withComparedInput } from './earlier-keys.ts';
 import { findUnchanged, reuseAll, reuseInstances } from './find-reusable.ts';
 import { findKeptCalls } from './kept-calls.ts';
-import { notesOnTimes, uploadsIn, withFileNames } from './program-hashes.ts';
 import { describeSavedWork, GOES_ON, takeSavedWork, type WorkRequest } from './saved-work.ts';
-import { changesOf, type ExaminedTask, instanceKeys } from './task-key.ts';
 
 export interface SkippableTask extends TaskToPlan {
   examined: ExaminedTask;
@@ -96,7 +99,7 @@ export async function whyRuns(
   { task, examined, keptRuns, isFresh }: Pick<SkippableTask, 'task' | 'examined' | 'keptRuns' | 'isFresh'>,
 ): Promise<string | undefined> {
   if (isFresh) return FRESH_RUN;
-  if (examined.unversioned.length > 0) return `runs: it is not known whether ${examined.unversioned.join(', ')} changed`;
+  if (examined.unversioned.length > 0) return `runs: it is not known whether ${examined.unversioned.map(nameOf).join(', ')} changed`;
   const changes = keptRuns.map((kept) => changesOf(examined, kept));
   if (changes[0]) changes[0] = await withFileNames(changes[0], keptRuns[0]!.key.versions, examined.programs, uploadsIn(pangu));
   const reason = whyRunsAgain(keptRuns, changes, hasShuffle(task));
@@ -118,8 +121,7 @@ export async function planSkipped(
   return {
     ...NO_INPUT,
     instances: kept.counts.instances,
-    fingerprints: found.fingerprints,
-    inputs: await storeInputVersions(pangu, runId, found),
+    ...(await recordInputs(pangu, runId, found)),
     sourceTypes,
     skipping: { key, reuse, because: `skipped: unchanged since ${kept.madeBy.workflowId}`, ...notes },
     ...joinNotes(notes, hiddenFileNotes(found)),

@@ -3,11 +3,12 @@
  * it covers what a program can learn without opening them: their names, the targets of links, and the sizes of data files. It leaves out each
  * `FileKind` of which the task has read no file.
  */
+
 import { createHash } from 'node:crypto';
 import { memoize } from '../../../services/base/memoize.ts';
 import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
-import { briefly } from '../../../services/fuxi/core/job-master/warnings.ts';
 import { numbersIn, rangesOf } from '../../../services/fuxi/core/plan/instance-ranges.ts';
+import type { Change, PresentFiles } from '../../../services/fuxi/core/record/compare.ts';
 import { BUILD_RECORD } from '../../../services/fuxi/core/reuse/file-order.ts';
 import { comparePaths, kindOf, SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
 import type { ProjectFile } from '../../../services/fuxi/project-contract.ts';
@@ -56,15 +57,7 @@ function parseFingerprint(text: string): Fingerprint {
 
 export const uploadOf = (fingerprint: string): string | undefined => parseFingerprint(fingerprint).upload || undefined;
 
-/** What `changedSince` says if the fingerprint can't name the file. */
-const UNNAMED = {
-  list: 'the list of its program files',
-  metadata: 'the size, mode or link target of one of its files',
-  content: 'one of its files',
-};
-export const isUnnamedChange = (change: string): boolean => Object.values(UNNAMED).includes(change);
-
-export class ProgramFiles {
+export class ProgramFiles implements PresentFiles {
   /** In the order that `UsedFiles` refers to. */
   readonly all: readonly ProjectFile[];
   /** By kinds and ranges. A calendar asks for the same ones for each day. */
@@ -95,35 +88,35 @@ export class ProgramFiles {
     return { count: this.all.length, ranges: rangesOf(this.all.flatMap((file, i) => (chosen.has(file) ? i : []))) };
   }
 
-  /** @returns names for a message such as "… changed", or none if the task would see the same files */
-  changedSince(earlier: string): string[] {
+  /** @returns nothing if the task would see the same files */
+  changedSince(earlier: string): Change[] {
     const [read, before] = [this.#usedFiles(earlier), parseFingerprint(earlier)];
-    if (!read) return [UNNAMED.list];
+    if (!read) return [{ kind: 'fileList', id: '' }];
     if (this.#hashesOf(before).rest === before.rest) return [];
     const { shortHashes } = before;
     const changed = read.filter((file, i) => shortHashes && !shortHashes.startsWith(shortHashOf(file), i * SHORT_HASH_LENGTH));
-    if (changed.length > 0) return changed.map(({ path }) => path);
-    return [shortHashes || read.length === 0 ? UNNAMED.metadata : UNNAMED.content];
+    if (changed.length > 0) return changed.map(({ path }) => ({ kind: 'programFile', id: path }));
+    const hasSameContent = shortHashes !== '' || read.length === 0;
+    return [{ kind: 'programFile', id: '', ...(hasSameContent && { aspect: 'metadata' }) }];
   }
 
   /** Like `changedSince`, but it names each file. @param former the files that the fingerprint was made of */
-  differencesTo(former: ProgramFiles, earlier: string): string[] {
+  differencesTo(former: ProgramFiles, earlier: string): Change[] {
     const read = former.#usedFiles(earlier);
     if (!read) return this.changedSince(earlier);
     const [before, now] = [former, this].map(
       (each) => new Map(each.#covered(parseFingerprint(earlier).kinds).files.map((file) => [file.path, file])),
     ) as [Map<string, ProjectFile>, Map<string, ProjectFile>];
-    const list = Object.entries({
-      adds: [...now.keys()].filter((path) => !before.has(path)),
-      removes: [...before.keys()].filter((path) => !now.has(path)),
-    }).flatMap(([verb, paths]) => (paths.length > 0 ? `${verb} ${briefly(paths)}` : []));
+    const added = [...now.keys()].filter((path) => !before.has(path));
+    const removed = [...before.keys()].filter((path) => !now.has(path));
     const wasRead = new Set(read);
-    const edited = [...before.values()].flatMap((old) => {
+    const edited = [...before.values()].flatMap((old): Change[] => {
       const file = now.get(old.path) ?? old;
-      if (wasRead.has(old) && fileHashOf(file) !== fileHashOf(old)) return old.path;
-      return metadataOf(file) === metadataOf(old) ? [] : `the ${file.bytes === old.bytes ? 'mode or link target' : 'size'} of ${old.path}`;
+      if (wasRead.has(old) && fileHashOf(file) !== fileHashOf(old)) return [{ kind: 'programFile', id: old.path }];
+      if (metadataOf(file) === metadataOf(old)) return [];
+      return [{ kind: 'programFile', id: old.path, aspect: file.bytes === old.bytes ? 'mode' : 'size' }];
     });
-    return [...edited, ...(list.length > 0 ? [`${UNNAMED.list} (${list.join('; ')})`] : [])];
+    return added.length + removed.length > 0 ? [...edited, { kind: 'fileList', id: '', added, removed }] : edited;
   }
 
   /** Without any source file, the program is one of the node, of which nothing is known. */

@@ -11,18 +11,25 @@ import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import { readsIn, recordedReads, recordReads } from '../../../services/fuxi/client.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
-import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import type { Change } from '../../../services/fuxi/core/record/compare.ts';
+import { compareRecord, dependsOnReads, HOUR } from '../../../services/fuxi/core/record/compare.ts';
+import type { DependencyKey, StoredVersions } from '../../../services/fuxi/core/record/dependency.ts';
+import { isAmong } from '../../../services/fuxi/core/record/dependency.ts';
+import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
+import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
 import type { KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
-import { describeChanges, versionOfPaths } from '../../../services/fuxi/core/reuse/skipping.ts';
-import { HOUR, VARIABLES } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import { VARIABLES } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { attachmentsIn, keptWorkDirectory, SAVED_DIRECTORY, savedDirectory } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import { type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
+import { hashableEntries } from '../record/digests.ts';
+import { uploadsIn, withFileNames } from '../record/explain-files.ts';
+import { usedFilesOf, withUsedFiles } from '../record/observe-program.ts';
+import type { ExaminedTask } from '../record/observe-task.ts';
+import { presentOf } from '../record/observe-task.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
-import { changedFiles, changesSince, FILES, uploadsIn, withFileNames, withoutFiles, withUsedFiles } from './program-hashes.ts';
-import { type ExaminedTask, ownInputNames } from './task-key.ts';
 
 /** The file `description.json` among the saved work. */
 interface Description {
@@ -30,7 +37,7 @@ interface Description {
   runId: string;
   /** Where it is kept between runs. */
   keptAt: string;
-  versions: Fingerprints;
+  versions: StoredVersions;
   shared: SharedFiles;
   /** The hour that the program was told. */
   date?: string | undefined;
@@ -69,12 +76,14 @@ const hasWork = async (pangu: PanguClient, directory: string): Promise<boolean> 
   (await entriesOf(pangu, directory)).some(({ path }) => /\/\d+$/.test(path));
 
 // A call on files names its own inputs.
-const withoutOwnFiles = (task: Task, names: string[]): string[] =>
-  task.batchFiles ? names.filter((name) => !ownInputNames(task).includes(name)) : names;
+const ownFileKeys = (task: Task): DependencyKey[] => (task.batchFiles ? ownInputKeys(task) : []);
 
-function keptPathOf({ task, examined: { versions }, saving }: WorkRequest): string {
-  const names = withoutOwnFiles(task, Object.keys(withoutFiles(versions)));
-  return `${saving.prefix}.${task.name}.${hashOf(names.map((name) => [name, versionOfPaths(versions[name]!)]).sort())}`;
+const keptPathOf = ({ task, examined, saving }: WorkRequest): string =>
+  `${saving.prefix}.${task.name}.${hashOf(hashableEntries(examined.versions, ownFileKeys(task)).sort())}`;
+
+function changesSince({ versions }: Description, { task, examined }: WorkRequest): Change[] {
+  const isOwnFile = isAmong(ownFileKeys(task));
+  return compareRecord('savedWork', versions, presentOf(examined)).filter((change) => !isOwnFile(change));
 }
 
 const dateOf = ({ variables: { FEITIAN_DATE: date, FEITIAN_HOUR: hour } = {} }: Task): string | undefined => date && `${date}T${hour}:00`;
@@ -88,10 +97,10 @@ export async function describeSavedWork(pangu: PanguClient, request: WorkRequest
   const closest = own.find(({ path }) => path === keptAt) ?? own.find(({ modifiedAtMs }) => Date.now() - modifiedAtMs < MENTIONED_MS);
   const found = closest && (await readDescription(pangu, closest.path));
   if (!found) return undefined;
-  const changes = withoutOwnFiles(task, changesSince(found.versions, { ...examined.programs, hashes: examined.versions }));
+  const changes = changesSince(found, request);
   if (changes.length === 0) return closest.path === keptAt ? GOES_ON : undefined;
   const named = await withFileNames(changes, found.versions, examined.programs, uploadsIn(pangu));
-  const hasOtherDate = found.date !== dateOf(task) && changes.every((name) => [VARIABLES, HOUR].includes(name));
+  const hasOtherDate = found.date !== dateOf(task) && changes.every(isAmong([VARIABLES, HOUR]));
   const advice = hasOtherDate && found.date ? `; that work is for --date ${found.date}` : '';
   return `it does not go on from the saved work of an earlier run, because ${describeChanges(named)}${advice}`;
 }
@@ -103,7 +112,7 @@ export async function takeSavedWork(pangu: PanguClient, request: WorkRequest): P
   const own = keptWorkDirectory(runId, task.name);
   const findValid = async (directory: string): Promise<Description | undefined> => {
     const found = await readDescription(pangu, directory);
-    const isSame = found?.keptAt === keptAt && changedFiles(found.versions, examined.programs).length === 0;
+    const isSame = found?.keptAt === keptAt && !changesSince(found, request).some(dependsOnReads);
     return isSame && (!isFresh || [runId, saving.continues].includes(found.runId)) ? found : undefined;
   };
   let found = await findValid(own);
@@ -119,7 +128,7 @@ export async function takeSavedWork(pangu: PanguClient, request: WorkRequest): P
     await move(pangu, treeIn(own), attachmentsIn(savedDirectory(runId, task.name), 'files'));
     // The positions of the files may be others now.
     await remove(pangu, readsIn(own));
-    await recordReads(pangu, own, examined.programs.files.usedBy(found!.versions[FILES]));
+    await recordReads(pangu, own, usedFilesOf(examined.programs, found!.versions));
   }
   const description: Description = { runId, keptAt, versions: examined.versions, shared: saving.shared, date: dateOf(task) };
   if (found?.runId !== runId) await pangu.writeFile(descriptionIn(own), JSON.stringify(description), { parents: true });

@@ -12,13 +12,14 @@ import type { FinishedTasks, PlannedTask, TaskTable } from '../../../services/fu
 import { type KeptIndex, type KeptTask, lastRunOf, winnersOfReuse } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isFresh, shuffleGroupOf, whyNeverSkipped } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { isRepeatableQuery, tryResolveTask } from '../inputs/resolve-task.ts';
+import type { TaskPrograms } from '../record/observe-program.ts';
+import type { ExaminedTask, Predecessors } from '../record/observe-task.ts';
+import { examineTask } from '../record/observe-task.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
 import { findUnchanged } from './find-reusable.ts';
 import { keptRunsOf } from './kept-indexes.ts';
 import { planSkipped } from './plan-or-skip.ts';
-import type { TaskPrograms } from './program-hashes.ts';
-import { type ExaminedTask, examineTask, type Predecessors } from './task-key.ts';
 
 export type Verdict =
   | { kind: 'skipped'; plan: PlannedTask }

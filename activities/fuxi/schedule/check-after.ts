@@ -12,7 +12,7 @@ import { withHeartbeats } from '../../heartbeats.ts';
 import { checkCaller, checkSubmitter } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
-import { findChange, watchedJobs } from './input-changes.ts';
+import { findChange, watchedJobs } from './watch-inputs.ts';
 
 /**
  * Creates the activity that checks once for a job's dependencies (`after`): successful earlier jobs, and files. If one is missing, it fails with the

@@ -1,12 +1,15 @@
 /** A trial is outdated when something that it has read or would replace has changed. */
 
 import { ApplicationFailure } from '@temporalio/activity';
-import { isExport, type Job, programFiles } from '../../../services/fuxi/core/document/job.ts';
+import { isExport, type Job } from '../../../services/fuxi/core/document/job.ts';
 import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
-import { changedNames, describeChanges } from '../../../services/fuxi/core/reuse/skipping.ts';
+import type { Change } from '../../../services/fuxi/core/record/compare.ts';
+import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
+import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
 import { asJobFailure, refuse } from '../failures.ts';
+import { findTaskInputs } from '../inputs/find-task-inputs.ts';
 import { withMirroredTables } from '../inputs/resolve-task.ts';
-import { findTaskInputs } from '../inputs/task-inputs.ts';
+import { dataVersions } from '../record/observe-task.ts';
 import type { FuxiServices } from '../services.ts';
 import { changedTargets, otherRunsOf, type StoredTrial } from './stored-trial.ts';
 
@@ -17,21 +20,20 @@ const outdated = (reason: string): Error =>
   );
 
 /** A database has no versions, and counts as of the trial's snapshot. */
-async function changedInputs(services: FuxiServices, job: Job, { runId, planned, done }: FinishedTasks): Promise<string[]> {
-  const changed: string[] = [];
+async function changedInputs(services: FuxiServices, job: Job, { runId, planned, done }: FinishedTasks): Promise<Change[]> {
+  const changed: Change[] = [];
   for (const task of Object.keys(done).map((name) => job.tasks[name]!)) {
-    const { fingerprints } = await findTaskInputs(withMirroredTables(services, runId, task), task);
-    changed.push(
-      ...changedNames(planned[task.name]!.fingerprints ?? {}, fingerprints).filter((name) => !programFiles(task).includes(name)),
-    );
+    const { observed } = await findTaskInputs(withMirroredTables(services, runId, task), task);
+    const recorded = dataVersions(task, planned[task.name]!.fingerprints);
+    changed.push(...compareRecord('trial', recorded, { versions: dataVersions(task, observed.versions) }));
   }
   return changed;
 }
 
 /** Failures: TrialOutdated, and InputNotFound, which `asOutdated` converts. @param job as `admitJob` returns it */
 export async function assertUpToDate(services: FuxiServices, job: Job, trial: StoredTrial): Promise<void> {
-  const changed = new Set([...(await changedTargets(services, trial)), ...(await changedInputs(services, job, trial.cleanup.finished!))]);
-  if (changed.size > 0) throw outdated(`${describeChanges([...changed])} since the trial`);
+  const changed = [...(await changedTargets(services, trial)), ...(await changedInputs(services, job, trial.cleanup.finished!))];
+  if (changed.length > 0) throw outdated(`${describeChanges(changed)} since the trial`);
   // An outside target has no version.
   const last = Object.values(job.tasks).some(({ program }) => isExport(program)) && (await otherRunsOf(services).lastSuccessOf(job));
   if (last && last.atMs > trial.publish.lineage.startedAtMs!) throw outdated(`${last.workflowId} has exported since the trial began`);

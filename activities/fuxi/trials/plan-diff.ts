@@ -7,7 +7,7 @@ import { changedColumns, type DiffSide, diffQuery, rowChanges, usableKey } from 
 import { describeExport } from '../../../services/fuxi/core/document/connection-fields.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import { isExport } from '../../../services/fuxi/core/document/job.ts';
-import { describeChanges } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
 import { isDated } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import type { TriedTable } from '../../../services/fuxi/tables-contract.ts';
 import { type OutputDiff, type RunRequest, type TrialDiff, whyNoTrial } from '../../../services/fuxi/trials-contract.ts';

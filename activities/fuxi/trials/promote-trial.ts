@@ -11,7 +11,7 @@ import { removePrivateFiles } from '../clean-up/cleanup-job.ts';
 import { refuse } from '../failures.ts';
 import { planSecrets } from '../plan/plan-secrets.ts';
 import { createPublishJob } from '../publish/publish-job.ts';
-import { tasksDigests } from '../reuse/finished-tasks.ts';
+import { tasksDigests } from '../record/digests.ts';
 import { createIndexOutputs } from '../reuse/keep-outputs.ts';
 import { keptScopeOf } from '../reuse/kept-indexes.ts';
 import type { FuxiServices } from '../services.ts';

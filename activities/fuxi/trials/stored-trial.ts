@@ -3,6 +3,10 @@
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import type { TableFormat } from '../../../services/datasets/contract.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
+import type { Change } from '../../../services/fuxi/core/record/compare.ts';
+import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
+import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
+import { keyOf } from '../../../services/fuxi/core/record/dependency.ts';
 import { type IndexRequest, TRIALS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { TriedTable } from '../../../services/fuxi/tables-contract.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
@@ -44,9 +48,12 @@ export function otherRunsOf({ otherRuns }: FuxiServices): OtherRuns {
   return otherRuns;
 }
 
-export async function changedTargets(services: FuxiServices, { targets }: StoredTrial): Promise<string[]> {
+const targetVersions = (targets: readonly OutputVersion[]): Versions =>
+  Object.fromEntries(targets.map(({ output, version }) => [keyOf('target', outputName(output)), version]));
+
+export async function changedTargets(services: FuxiServices, { targets }: StoredTrial): Promise<Change[]> {
   const present = await otherRunsOf(services).outputVersions(targets.map(({ output }) => output));
-  return present.filter(({ version }, i) => version !== targets[i]!.version).map(({ output }) => outputName(output));
+  return compareRecord('trial', targetVersions(targets), { versions: targetVersions(present) });
 }
 
 /** Idempotent. */

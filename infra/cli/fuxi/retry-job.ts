@@ -1,4 +1,3 @@
-/** Builds the document that reruns a job, for `job retry` and `job run-again`. `present` compares the job's local programs with the uploaded ones. */
 import type { WorkflowExecutionDescription } from '@temporalio/client';
 import type { Temporal } from '../../connect/temporal.ts';
 import { requireJob } from '../../operations/existing-job.ts';
@@ -6,8 +5,8 @@ import { forNewRun, notEnded, submittedJob, whyNoRetry } from '../../operations/
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { ask } from '../../terminal/ask.ts';
-import { comparePrograms, type ProgramComparison } from './compare-programs.ts';
 import type { JsonObject } from './job-values.ts';
+import { findLocalEdits, type LocalEdits } from './local-edits.ts';
 import { assertMayControl } from './may-control.ts';
 import type { PackedPrograms } from './packing.ts';
 import { type Limit, withLimits } from './retry-limits.ts';
@@ -77,11 +76,11 @@ const noPrograms = (why: string): Error =>
 async function loadSubmittedJob(
   { client, cluster }: Temporal,
   run: WorkflowExecutionDescription,
-): Promise<{ job: PreparedJob; present: ProgramComparison; wasFresh: boolean }> {
+): Promise<{ job: PreparedJob; present: LocalEdits; wasFresh: boolean }> {
   const { document, wasFresh } = await submittedJob(client, run);
   await assertMayControl(cluster, run.workflowId, document);
   const job = { document, source: run.memo?.source as JobSource | undefined };
-  const present = await comparePrograms(job, cluster.name);
+  const present = await findLocalEdits(job, cluster.name);
   const { date } = job.document;
   if (present.isEdited)
     say(

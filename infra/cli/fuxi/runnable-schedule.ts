@@ -2,7 +2,7 @@ import type { Temporal } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
 import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
-import { comparePrograms } from './compare-programs.ts';
+import { findLocalEdits } from './local-edits.ts';
 import { controllableSchedule } from './may-control.ts';
 import { APPLY_AGAIN, type JobSource } from './send-job.ts';
 
@@ -18,7 +18,7 @@ export async function runnableSchedule(temporal: Temporal, name: string): Promis
   assertSchedulesAllowed(temporal.cluster);
   const schedule = await controllableSchedule(temporal, name);
   const source = schedule.described.action.memo?.source as JobSource | undefined;
-  const { state, isEdited } = await comparePrograms({ document: schedule.document, source }, temporal.cluster.name);
+  const { state, isEdited } = await findLocalEdits({ document: schedule.document, source }, temporal.cluster.name);
   if (state === 'changed' || isEdited) {
     process.stderr.write(
       withNpxPrefix(`feitian: the files of ${name} have changed, but its schedule has them as they were; ${APPLY_AGAIN}\n`),

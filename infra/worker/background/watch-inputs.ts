@@ -5,7 +5,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { ApplicationFailure, type Client, WorkflowClient } from '@temporalio/client';
-import { findChange, inputsOfViews, type WatchServices, watchedJobs } from '../../../activities/fuxi/schedule/input-changes.ts';
+import { findChange, inputsOfViews, type WatchServices, watchedJobs } from '../../../activities/fuxi/schedule/watch-inputs.ts';
 import { systemClock } from '../../../services/base/clock.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';

@@ -28,7 +28,8 @@ export function followsLoad(existing: ExistingLayout, destination: TableDestinat
   const [{ program }, { programs = [] }] = [rows, existing];
   if (!program || !mayFollow(existing, destination) || !showsColumns(rows)) return false;
   if (destination.replacesColumns) return true;
-  return program.isTyped || (programs.length > 0 && !programs.includes(program.hash));
+  const isKnown = programs.some((hash) => hash === program.hash || hash === program.releasedHash);
+  return program.isTyped || (programs.length > 0 && !isKnown);
 }
 
 /** Numbers the `wanted` columns. A changed column gets a new id, because an id has one stored type in all versions of a table. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { MockActivityEnvironment } from '@temporalio/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createPlanJob } from '../../../activities/fuxi/plan/plan-job.ts';
-import { keepFinished } from '../../../activities/fuxi/reuse/finished-tasks.ts';
+import { keepFinished } from '../../../activities/fuxi/reuse/failed-run.ts';
 import type { FuxiServices } from '../../../activities/fuxi/services.ts';
 import { newId } from '../../../services/base/ids.ts';
 import type { SplitsFile } from '../../../services/datasets/contract.ts';

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { MockActivityEnvironment } from '@temporalio/testing';
 import type { InputServices } from '../../../activities/fuxi/inputs/find-input.ts';
-import { storeInputVersions } from '../../../activities/fuxi/inputs/input-versions.ts';
-import { findTaskInputs, type TaskInputs } from '../../../activities/fuxi/inputs/task-inputs.ts';
+import { findTaskInputs, type TaskInputs } from '../../../activities/fuxi/inputs/find-task-inputs.ts';
 import { type ComparedLoad, createCompareLoads } from '../../../activities/fuxi/publish/compare-loads.ts';
 import type { PublishRequest } from '../../../activities/fuxi/publish/publish-job.ts';
+import { recordInputs } from '../../../activities/fuxi/record/observe-inputs.ts';
 import { lineageStorage } from '../../../infra/roles/lineage-storage.ts';
 import { newId } from '../../../services/base/ids.ts';
 import { attemptPath, taskDirectory } from '../../../services/fuxi/contract.ts';
@@ -29,7 +29,8 @@ const asOutput = (given: Location): Target => (typeof given === 'string' ? { loc
 export async function startLineage() {
   const jobs = await startPublishing({ processes: ['pangu-master'] });
   const { pangu, db, sqlTables } = jobs;
-  const services = { pangu, sqlTables, ossFiles: filesHandlers({ store: jobs.objects }) } as unknown as InputServices;
+  const sql = { hasArchive: async () => false };
+  const services = { pangu, sql, sqlTables, ossFiles: filesHandlers({ store: jobs.objects }) } as unknown as InputServices;
   const compareLoads = createCompareLoads({
     pangu,
     sqlTables,
@@ -76,7 +77,7 @@ export async function startLineage() {
       parameters: {},
       ...more,
     };
-    const tasks = { read: { predecessors: [], inputs: await storeInputVersions(pangu, runId, found) } };
+    const tasks = { read: { predecessors: [], inputs: (await recordInputs(pangu, runId, found)).inputs } };
     const request: Required<Omit<PublishRequest, 'cursors'>> = {
       runId,
       publications: [],

@@ -7,7 +7,7 @@ import { attemptPath, outputDirectory } from '../../contract.ts';
 import { refusedColumn } from '../columns/column-support.ts';
 import { hasInput, inputsOf, tablesOf } from '../document/inputs.ts';
 import { hasCursor, programFiles, readsDatabase, type Task } from '../document/job.ts';
-import { engineFingerprint } from '../reuse/task-definition.ts';
+import { engineVersions } from '../reuse/task-definition.ts';
 import { winningAttempt } from '../task-master/winners.ts';
 import type { PlannedTask, TaskTable } from './planned-job.ts';
 import { sourceTypesOf } from './source-types.ts';
@@ -49,7 +49,7 @@ export function planStep(task: Task, deferred: PlannedTask, path: string, table:
     ...joinNotes(reading, planned),
     inputBytes: size,
     inputFiles: 1,
-    fingerprints: engineFingerprint(task),
+    fingerprints: engineVersions(task),
     inputs: [],
     sourceTypes: sourceTypesOf(task, { input: { reading } }),
   };

@@ -12,6 +12,7 @@ import type { ContainerSize } from '../../sql-contract.ts';
 import type { LoadProgram } from '../../tables-contract.ts';
 import type { EncodedProgram, EncodedTask } from '../document/encoding.ts';
 import type { JobLinks } from '../document/link-tables.ts';
+import type { StoredVersions } from '../record/dependency.ts';
 import type { KeptScope, Skipping, StoredFiles } from '../reuse/kept-outputs.ts';
 import type { SourceTypes } from './source-types.ts';
 import type { NeededMemory } from './start-resources.ts';
@@ -23,9 +24,6 @@ export interface InstanceInputs {
   preferred: number[][];
   nodes: string[];
 }
-
-/** For each file pattern or program file of a task: a hash of the names and versions of its files. */
-export type Fingerprints = Record<string, string>;
 
 export interface PlannedTask extends InstanceInputs, Notes {
   instances: number;
@@ -68,12 +66,12 @@ export interface PlannedTask extends InstanceInputs, Notes {
   inputFiles: number;
   /** The size of the main input together with the other tables. */
   tableBytes?: number;
-  /** Identify the inputs as they were when the job was planned. Plans of older versions have none. */
-  fingerprints?: Fingerprints;
+  /** The versions of its stored inputs when the job was planned. Plans of older versions have none. */
+  fingerprints?: StoredVersions;
   /** The versions of the files and SQL tables that the task reads, for lineage. Plans of older versions have none. */
   inputs?: StoredInputs;
-  /** Hashes of the task's definition, libraries and program files (`programHashes`). Plans of older versions have none. */
-  programs?: Fingerprints;
+  /** The versions of the task's definition, libraries and program files. Plans of older versions have none. */
+  programs?: StoredVersions;
   /** Plans of releases before 0.4 have none. */
   sourceTypes?: SourceTypes;
   skipping?: Skipping;

@@ -1,4 +1,4 @@
-/** Summarises the columns of the tables that a task reads, for load-program.ts. */
+/** Summarises the columns of the tables that a task reads, for load-digest.ts. */
 
 import { textHash } from '../../../base/text-hash.ts';
 import type { TableFormat, TableReading } from '../../../datasets/contract.ts';

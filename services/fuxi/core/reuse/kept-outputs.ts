@@ -14,9 +14,10 @@ import type { LoadedTable } from '../../tables-contract.ts';
 import type { Job } from '../document/job.ts';
 import { firstNameOf } from '../document/job-names.ts';
 import { numbersIn } from '../plan/instance-ranges.ts';
-import type { Fingerprints, PlannedTask, TaskOutcome, TaskTable } from '../plan/planned-job.ts';
+import type { PlannedTask, TaskOutcome, TaskTable } from '../plan/planned-job.ts';
 import type { SourceTypes } from '../plan/source-types.ts';
 import type { SharedFiles } from '../plan/task-settings.ts';
+import type { StoredVersions } from '../record/dependency.ts';
 
 export const KEPT_DIRECTORY = `${JOBS_DIRECTORY}/kept`;
 /** Days after its last use until a kept output expires. Long enough for a weekly job to miss one run. */
@@ -72,13 +73,13 @@ export type StoredFiles = KeptFiles | string;
 
 /** What identifies a task's work: if all of it is equal, so is the output. */
 export interface TaskKey {
-  /** Hashes of its definition, programs and inputs. */
-  versions: Fingerprints;
+  /** Its record: the versions of its definition, programs and inputs. */
+  versions: StoredVersions;
   /** For a task whose instances can be skipped one by one: a hash for each, or the Pangu path of a JSON file with them. */
   instances?: string[] | string;
   /** Follows from `versions`. It is kept because a skipped task does not open its files. */
   sourceTypes?: SourceTypes | undefined;
-  /** With `cache.by`: hashes of the calls' definition, the input's columns and the files of digests, and the input's names in `versions`. */
+  /** With `cache.by`: hashes of the calls' definition, the input's columns and the files of digests, and the input's keys in `versions`. */
   byKey?: { calls: string; columns: string; digests: string; inputNames: string[] } | undefined;
 }
 

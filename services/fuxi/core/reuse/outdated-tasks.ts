@@ -1,13 +1,16 @@
 /**
- * The rule of reuse for a retry. It compares the same versions as skipping does (skipping.ts), but takes any finished task of the failed run, also one
+ * The rule of reuse for a retry. Unlike skipping, it takes any finished task of the failed run, also one
  * that is never skipped.
  */
+
 import type { Job } from '../document/job.ts';
 import { predecessorsOf, sourcesOf } from '../document/task-graph.ts';
-import { describeChanges, isFresh } from './skipping.ts';
+import type { Change } from '../record/compare.ts';
+import { describeChanges } from '../record/describe-changes.ts';
+import { isFresh } from './skipping.ts';
 
 /** @param changes for each finished task, what has changed since, or undefined if that is not known @returns the tasks that run again, and why */
-export function outdatedTasks(job: Job, changes: ReadonlyMap<string, string[] | undefined>): Map<string, string> {
+export function outdatedTasks(job: Job, changes: ReadonlyMap<string, Change[] | undefined>): Map<string, string> {
   const outdated = new Map<string, string>();
   for (const name of job.order.filter((each) => changes.has(each))) {
     const [task, changed] = [job.tasks[name]!, changes.get(name)];

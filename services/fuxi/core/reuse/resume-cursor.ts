@@ -3,13 +3,14 @@
 import { asWarnings, type Notes } from '../../../base/notes.ts';
 import { KEPT_ROWS_ADVICE, type TaskCursor } from '../../connections-contract.ts';
 import type { StoredCursor } from '../../cursors-contract.ts';
-import { describeChanges } from './skipping.ts';
+import type { Change } from '../record/compare.ts';
+import { describeChanges } from '../record/describe-changes.ts';
 
-/** @param changedCode the names of what has changed, or undefined if that is not known @returns no `value` if the run reads everything */
+/** @param changedCode what has changed, or undefined if that is not known @returns no `value` if the run reads everything */
 export function resumeCursor(
   { isAppended, tables, isExported }: TaskCursor,
   { version, value, targetChange, hasEnded, predecessor }: StoredCursor,
-  changedCode: string[] | undefined,
+  changedCode: Change[] | undefined,
 ): Notes & { value?: string } {
   if (predecessor === 'otherParameters')
     return asWarnings([

@@ -4,10 +4,9 @@ import { isOperator, outputsOf, usesConnection } from '../../contract.ts';
 import { shuffleSourcesOf } from '../document/inputs.ts';
 import { hasCursor, type Job, type OneDestination, ownerOf, type Task } from '../document/job.ts';
 import { ancestorsOf } from '../document/task-graph.ts';
-import type { Fingerprints } from '../plan/planned-job.ts';
+import type { Change } from '../record/compare.ts';
+import { describeChanges } from '../record/describe-changes.ts';
 import type { KeptTask } from './kept-outputs.ts';
-
-const NAMED_MAX = 5;
 
 export const FRESH_RUN = 'runs again: a fresh run was asked for';
 
@@ -62,23 +61,8 @@ export const skipsByInstance = (task: Task): boolean =>
   task.instances === 'auto' &&
   (task.cache === true || (task.program.kind === 'sql' && Boolean(task.forEach)));
 
-export const changedNames = (before: Fingerprints, now: Fingerprints): string[] =>
-  [...new Set([...Object.keys(now), ...Object.keys(before)])].filter((name) => !isSameVersion(before[name], now[name]));
-
-/** Earlier releases have recorded a hash of a SQL table's paths, which a compaction changes. So a table has that hash, and one of its rows' version. */
-export const eitherVersion = (ofPaths: string, ofRows: string): string => (ofPaths === ofRows ? ofPaths : `${ofPaths}|${ofRows}`);
-export const versionOfPaths = (version: string): string => version.split('|', 1)[0]!;
-
-export const isSameVersion = (a: string | undefined, b: string | undefined): boolean =>
-  a === b || (a ?? '').split('|').some((hash, i) => hash !== '' && hash === b?.split('|')[i]);
-
-export function describeChanges(names: readonly string[]): string {
-  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
-  return `${names.slice(0, NAMED_MAX).join(', ')}${more} changed`;
-}
-
 /** @param earlier the kept runs of the task, the closest one first, none of which could be reused @param changes those since each */
-export function whyRunsAgain(earlier: readonly KeptTask[], changes: readonly string[][], hasShuffle: boolean): string | undefined {
+export function whyRunsAgain(earlier: readonly KeptTask[], changes: readonly Change[][], hasShuffle: boolean): string | undefined {
   const unchanged = earlier.find((_, i) => changes[i]!.length === 0);
   if (unchanged && hasShuffle) return 'it is skipped only with the tasks that shuffles connect it with, before anything has run';
   if (unchanged) return unchanged.failed ? 'some of its work has failed' : 'its earlier output is gone or was changed';

@@ -6,21 +6,14 @@ import { encodeTask } from '../document/encoding.ts';
 import { type OneDestination, readsTables, type Task, writesTable } from '../document/job.ts';
 import { runsUserCode } from '../document/task-options.ts';
 import { isInRegistry } from '../images/reference.ts';
-import type { Fingerprints } from '../plan/planned-job.ts';
+import { HOUR } from '../record/compare.ts';
+import type { DependencyKey, Versions } from '../record/dependency.ts';
+import { keyOf } from '../record/dependency.ts';
 
-/** The name under which the fields without a name of their own are hashed, such as `types`. */
-export const DEFINITION = 'its definition';
-
-/** The name under which the values of `forEach` are hashed. Each instance depends only on its own. */
-export const EACH_VALUES = 'its "forEach"';
-
-/** The name under which the digest of an image from a registry is hashed. Only a planned task has one. */
-export const IMAGE_DIGEST = 'its image digest';
-
-export const VARIABLES = 'its date or parameters';
-
-/** The name under which the variables are hashed with the hour, if that counts only for some of the task's files. */
-export const HOUR = 'its hour';
+/** The fields without a kind of their own, such as `types`. */
+export const DEFINITION = keyOf('definition');
+/** The date and the parameters. */
+export const VARIABLES = keyOf('variables');
 
 const LIMITS = ['resources', 'labels', 'backup', 'maxAttempts', 'memoryMiBMax', 'atOnce', 'timeoutMs', 'graceMs', 'retryDelayMs'] as const;
 
@@ -30,9 +23,9 @@ export const withoutLimits = <Fields extends object>(task: Fields): Omit<Fields,
 
 /**
  * @param readsHour whether FEITIAN_HOUR counts in any case. Otherwise a daily job can skip the task in a run at another hour.
- * @returns values by the names that messages use, as in "its query changed"
+ * @returns the values to hash, by the keys that they have in a record
  */
-export function definitionOf(task: Task, readsHour: boolean): Record<string, unknown> {
+export function definitionOf(task: Task, readsHour: boolean): { [Key in DependencyKey]?: unknown } {
   const {
     name: _name,
     programs: _programs,
@@ -60,11 +53,12 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
     ...(task.cursor && { cursor: { ...task.cursor, targets: undefined } }),
   };
   const parts = {
-    [task.program.kind === 'sql' ? 'its query' : 'its "run"']: program,
+    [keyOf(task.program.kind === 'sql' ? 'query' : 'run')]: program,
     [DEFINITION]: { ...others, ...derived, outputs },
-    [EACH_VALUES]: forEach,
-    'its "requirements"': libraries,
-    ...(isInRegistry(task.image) && { 'its image': task.image, [IMAGE_DIGEST]: task.imageDigest }),
+    [keyOf('forEach')]: forEach,
+    [keyOf('requirements')]: libraries,
+    // Only a planned task has a digest.
+    ...(isInRegistry(task.image) && { [keyOf('image')]: task.image, [keyOf('imageDigest')]: task.imageDigest }),
     // A query has no environment. Its text has the date and parameters that it uses.
     ...(variables && runsUserCode(task.program) && (readsHour ? { [VARIABLES]: variables } : { [VARIABLES]: daily, [HOUR]: variables })),
   };
@@ -72,14 +66,13 @@ export function definitionOf(task: Task, readsHour: boolean): Record<string, unk
 }
 
 /** Counts as an input of each task whose rows pass through DuckDB. Raise it when a correction changes results, so that no older output is reused. */
-export const engineFingerprint = ({ program }: Task): Fingerprints =>
-  readsTables(program) || writesTable(program) ? { "Feitian's SQL engine": '2' } : {};
+export const engineVersions = ({ program }: Task): Versions =>
+  readsTables(program) || writesTable(program) ? { [keyOf('engine')]: '2' } : {};
 
 /** The same for a task that reads a workbook or a zip file as a table. Release 0.4 got some of their cells wrong, and left out some files. */
-export const ARCHIVES_FINGERPRINT: Fingerprints = { "Feitian's reader of workbooks and zip files": '2' };
+export const READER_VERSIONS: Versions = { [keyOf('reader')]: '2' };
 
 export const isPythonFunction = (program: Task['program']): boolean => program.kind === 'function' && program.language === 'python';
 
-/** Outdates kept outputs, but no cursor, trial or retry. A Python function's table of version 0.3 lacks its original types. */
-export const formatFingerprint = ({ program }: Task): Fingerprints =>
-  isPythonFunction(program) ? { "Feitian's format of Python tables": '2' } : {};
+/** A Python function's table of version 0.3 lacks its original types. */
+export const formatVersions = ({ program }: Task): Versions => (isPythonFunction(program) ? { [keyOf('format', 'python')]: '2' } : {});

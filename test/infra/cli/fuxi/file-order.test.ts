@@ -1,4 +1,5 @@
 /** Takes a checkout through the real packing, hashes and node's copy, and compares with the build tool in the checkout. */
+
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, utimesSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,10 +7,12 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
-import { changesSince, jobPrograms, notesOnTimes, withUsedFiles } from '../../../../activities/fuxi/reuse/program-hashes.ts';
+import { notesOnTimes } from '../../../../activities/fuxi/record/explain-files.ts';
+import { jobPrograms, withUsedFiles } from '../../../../activities/fuxi/record/observe-program.ts';
 import { packPrograms } from '../../../../infra/cli/fuxi/local-programs.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
-import type { Fingerprints } from '../../../../services/fuxi/core/plan/planned-job.ts';
+import { compareRecord } from '../../../../services/fuxi/core/record/compare.ts';
+import type { Versions } from '../../../../services/fuxi/core/record/dependency.ts';
 import { restoreLinks } from '../../../../services/fuxi/files/project-links.ts';
 import { contentPath } from '../../../../services/fuxi/project-contract.ts';
 import { InitialFiles } from '../../../../services/fuxi/runner/isolation/initial-files.ts';
@@ -50,7 +53,7 @@ function cloneOf(directory: string): string {
 
 /** @returns a function that submits a checkout */
 function jobOf(script: string, kind = 'project') {
-  const kept: { hashes: Fingerprints; output: string }[] = [];
+  const kept: { versions: Versions; output: string }[] = [];
   const task = { run: { command: ['sh', '-ec', script] }, ...(kind === 'package' && { package: '.' }) };
   const written = { name: 'build', tasks: { task }, ...(kind === 'project' && { project: '.' }) };
   return async (directory: string): Promise<{ output: string; isSkipped: boolean }> => {
@@ -62,8 +65,8 @@ function jobOf(script: string, kind = 'project') {
     const parsed = parseJob(document);
     if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
     const programs = (await jobPrograms(pangu, parsed.job)).task!;
-    const same = kept.findLast(({ hashes }) => changesSince(hashes, programs).length === 0);
-    if (same) return { output: same.output, isSkipped: true, ...notesOnTimes(parsed.job.tasks.task!, same.hashes, programs) };
+    const same = kept.findLast(({ versions }) => compareRecord('skip', versions, programs).length === 0);
+    if (same) return { output: same.output, isSkipped: true, ...notesOnTimes(parsed.job.tasks.task!, same.versions, programs) };
     const work = directoryWith();
     await (project ? packages.copyProject(project.path, work) : packages.unpack(archives[0]!.path, work));
     const reads = new FileReads(work, accessTimes);
@@ -71,7 +74,7 @@ function jobOf(script: string, kind = 'project') {
     const output = shell(work, script);
     kept.push({
       output,
-      hashes: await withUsedFiles(pangu, { programs: project?.path }, programs.hashes, reads.usedBy({ kind: 'command', ...task.run })),
+      versions: await withUsedFiles(pangu, { programs: project?.path }, programs.versions, reads.usedBy({ kind: 'command', ...task.run })),
     });
     return { output, isSkipped: false };
   };

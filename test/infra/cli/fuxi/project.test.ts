@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { list } from 'tar';
 import { afterAll, describe, expect, test } from 'vitest';
-import { comparePrograms } from '../../../../infra/cli/fuxi/compare-programs.ts';
 import type { JsonObject } from '../../../../infra/cli/fuxi/job-values.ts';
+import { findLocalEdits } from '../../../../infra/cli/fuxi/local-edits.ts';
 import { packPrograms } from '../../../../infra/cli/fuxi/local-programs.ts';
 import type { PackedPrograms } from '../../../../infra/cli/fuxi/packing.ts';
 import { listProject } from '../../../../infra/cli/fuxi/project/list-project.ts';
@@ -203,7 +203,7 @@ describe('before a job runs again', () => {
     'b.sql': 'select 1',
   };
   const compare = (directory: string, document: unknown) =>
-    comparePrograms({ document: document as JsonObject, source: { directory, file: join(directory, 'job.json') } }, 'local');
+    findLocalEdits({ document: document as JsonObject, source: { directory, file: join(directory, 'job.json') } }, 'local');
 
   test('an edited query file is a change of its programs', async () => {
     const directory = directoryWith(files);

@@ -4,6 +4,8 @@ import { hashOf } from '../../../../../activities/fuxi/hash.ts';
 import { parseJob } from '../../../../../services/fuxi/core/document/document.ts';
 import { decodeJob, encodeJob } from '../../../../../services/fuxi/core/document/encoding.ts';
 import { linkTables } from '../../../../../services/fuxi/core/document/link-tables.ts';
+import type { Versions } from '../../../../../services/fuxi/core/record/dependency.ts';
+import { withReleasedNames } from '../../../../../services/fuxi/core/record/released.ts';
 import { definitionOf } from '../../../../../services/fuxi/core/reuse/task-definition.ts';
 import { randomJob } from './random-job.ts';
 
@@ -18,7 +20,7 @@ it('gives the bytes that release 0.3 signs and hashes, also after a payload', ()
     for (const job of [parsed.job, decodeJob(JSON.parse(JSON.stringify(encodeJob(parsed.job))))]) {
       const linked = linkTables(job, links);
       assert(linked.ok, `seed ${seed}`);
-      const definitions = Object.values(linked.job.tasks).map((task) => definitionOf(task, false));
+      const definitions = Object.values(linked.job.tasks).map((task) => withReleasedNames(definitionOf(task, false) as Versions));
       expect(hashOf([encodeJob(job), definitions]), `seed ${seed}`).toBe(hash);
     }
   }

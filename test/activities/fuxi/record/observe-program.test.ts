@@ -1,14 +1,19 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { hashOf } from '../../../../activities/fuxi/hash.ts';
-import { changesSince, FILES as FILES_HASH, jobPrograms, withFileNames } from '../../../../activities/fuxi/reuse/program-hashes.ts';
+import { comparableWith } from '../../../../activities/fuxi/record/before-manifests.ts';
+import { withFileNames } from '../../../../activities/fuxi/record/explain-files.ts';
+import { jobPrograms } from '../../../../activities/fuxi/record/observe-program.ts';
 import { inlineFiles } from '../../../../activities/fuxi/reuse/read-program-files.ts';
-import { compareRecorded } from '../../../../activities/fuxi/reuse/recorded-programs.ts';
 import { newId } from '../../../../services/base/ids.ts';
 import { makeArchive } from '../../../../services/dayu/client.ts';
 import { parseJob } from '../../../../services/fuxi/core/document/document.ts';
 import { numbersIn, rangesOf } from '../../../../services/fuxi/core/plan/instance-ranges.ts';
-import { HOUR, VARIABLES } from '../../../../services/fuxi/core/reuse/task-definition.ts';
+import type { Present } from '../../../../services/fuxi/core/record/compare.ts';
+import { compareRecord, FILES as FILES_HASH, HOUR } from '../../../../services/fuxi/core/record/compare.ts';
+import type { Versions } from '../../../../services/fuxi/core/record/dependency.ts';
+import { nameOf } from '../../../../services/fuxi/core/record/describe-changes.ts';
+import { VARIABLES } from '../../../../services/fuxi/core/reuse/task-definition.ts';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 
@@ -37,12 +42,14 @@ function hashesOf(archive: Buffer, tasks: object = TASKS, more = {}) {
 
 /** The hashes of `clean` after it has read these files. */
 async function recordedAfter(read: string[], files: Record<string, string> = FILES, more = {}) {
-  const { hashes, files: list } = (await hashesOf(await pack(files), TASKS, more)).clean!;
+  const { versions, files: list } = (await hashesOf(await pack(files), TASKS, more)).clean!;
   const positions = list.all.flatMap(({ path }, i) => (read.includes(path) ? i : []));
-  return { ...hashes, [FILES_HASH]: list.fingerprint({ count: list.all.length, ranges: rangesOf(positions) }) };
+  return { ...versions, [FILES_HASH]: list.fingerprint({ count: list.all.length, ranges: rangesOf(positions) }) };
 }
 
-describe('the hashes of programs', () => {
+const changesSince = (recorded: Versions, present: Present) => compareRecord('skip', recorded, present).map(nameOf);
+
+describe('the record of a program', () => {
   it.each([
     [{ 'clean.py': 'edited' }, ['clean.py']],
     [{ 'other.py': 'edited', 'README.md': 'edited' }, []],
@@ -84,10 +91,10 @@ describe('the hashes of programs', () => {
       const used = { count: former.all.length, ranges: rangesOf(former.all.flatMap((file, i) => (read.includes(file.path) ? i : []))) };
       const [recorded, programs] = [
         { [FILES_HASH]: former.fingerprint(used, '/sent') },
-        { files: present, hashes: { [FILES_HASH]: present.fingerprint() } },
+        { files: present, versions: { [FILES_HASH]: present.fingerprint() } },
       ];
-      const named = await withFileNames(changesSince(recorded, programs), recorded, programs, async () => former);
-      expect(named).toEqual(isChanged ? [expect.stringContaining(path)] : []);
+      const named = await withFileNames(compareRecord('skip', recorded, programs), recorded, programs, async () => former);
+      expect(named.map(nameOf)).toEqual(isChanged ? [expect.stringContaining(path)] : []);
       if (!isChanged) expect(numbersIn(present.usedBy(recorded[FILES_HASH])!.ranges).map((i) => present.all[i]!.path)).toEqual(read.sort());
     }
   });
@@ -99,12 +106,12 @@ describe('the hashes of programs', () => {
 
   it('every file counts for a task that was not observed', async () => {
     const [before, after] = [await hashesOf(await pack(FILES)), await hashesOf(await pack({ ...FILES, 'README.md': '!' }))];
-    expect(changesSince(before.clean!.hashes, after.clean!)).toEqual(['README.md']);
+    expect(changesSince(before.clean!.versions, after.clean!)).toEqual(['README.md']);
   });
 
   it.each([
     [['clean.py'], []],
-    [['clean.py', 'other.py'], [HOUR]],
+    [['clean.py', 'other.py'], ['its hour']],
   ])('after a task has read %j, another hour changes %j', async (read, expected) => {
     const files = { ...FILES, 'other.py': "os.environ['FEITIAN_HOUR']" };
     const present = await hashesOf(await pack(files), TASKS, { date: '2026-01-01T03:00' });
@@ -119,8 +126,10 @@ describe('the hashes of programs', () => {
       [VARIABLES]: withHour!,
       'clean.py': hashOf([createHash('sha256').update(FILES['clean.py']).digest('hex'), false]),
     };
-    const compare = async (edits: object) =>
-      compareRecorded(recorded, (await hashesOf(await pack({ ...FILES, ...edits }), TASKS, dated)).clean!);
+    const compare = async (edits: object) => {
+      const present = comparableWith(recorded, (await hashesOf(await pack({ ...FILES, ...edits }), TASKS, dated)).clean!);
+      return { changed: changesSince(recorded, present), unrecorded: present.unrecorded.map(nameOf) };
+    };
     expect(await compare({})).toEqual({ changed: [], unrecorded: ['other.py', 'pull.py', 'shop.py'] });
     expect((await compare({ 'clean.py': '' })).changed).toEqual(['clean.py']);
   });
@@ -132,12 +141,12 @@ describe('the hashes of programs', () => {
   ])('the fields %j change %j', async (fields, expected) => {
     const archive = await pack(FILES);
     const after = await hashesOf(archive, { ...TASKS, pull: { ...TASKS.pull, ...fields } });
-    expect(changesSince((await hashesOf(archive)).pull!.hashes, after.pull!)).toEqual(expected);
+    expect(changesSince((await hashesOf(archive)).pull!.versions, after.pull!)).toEqual(expected);
   });
 
   it('an archive that is cut anywhere counts as one file', async () => {
     const archive = await pack(FILES);
     for (let length = 0; length < archive.length; length++)
-      expect((await hashesOf(archive.subarray(0, length))).pull!.hashes, `${length} bytes`).toHaveProperty(['its programs']);
+      expect((await hashesOf(archive.subarray(0, length))).pull!.versions, `${length} bytes`).toHaveProperty(['archive:']);
   }, 10_000);
 });

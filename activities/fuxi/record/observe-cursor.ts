@@ -9,10 +9,14 @@ import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import { tasksOfCursor } from '../../../services/fuxi/core/document/link-cursors.ts';
 import type { TaskOrigin } from '../../../services/fuxi/core/job-master/task-origins.ts';
 import { numbersIn } from '../../../services/fuxi/core/plan/instance-ranges.ts';
-import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { Change } from '../../../services/fuxi/core/record/compare.ts';
+import { alwaysComparesTimes, compareRecord } from '../../../services/fuxi/core/record/compare.ts';
+import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
+import { dependencyOf, filterVersions, keyOf, versionEntries } from '../../../services/fuxi/core/record/dependency.ts';
+import { counts } from '../../../services/fuxi/core/record/policies.ts';
+import { readCursorVersions } from '../../../services/fuxi/core/record/released.ts';
 import { VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
-import { changedNames } from '../../../services/fuxi/core/reuse/skipping.ts';
-import { DEFINITION, definitionOf, engineFingerprint, VARIABLES } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import { DEFINITION, definitionOf, engineVersions } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { joinUsedFiles, kindOf } from '../../../services/fuxi/core/reuse/used-files.ts';
 import type { CursorCode } from '../../../services/fuxi/cursors-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
@@ -20,15 +24,15 @@ import { hashOf } from '../hash.ts';
 import { tryResolveTask } from '../inputs/resolve-task.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { fileHashOf } from '../reuse/program-files.ts';
-import { alwaysComparesTimes, type TaskPrograms, withoutFiles } from '../reuse/program-hashes.ts';
 import { joinFiles, NO_FILES } from '../reuse/read-program-files.ts';
 import type { FuxiServices } from '../services.ts';
+import type { TaskPrograms } from './observe-program.ts';
 
 export interface PlannedCode {
   tasks: Task[];
-  programs: Fingerprints;
-  /** The hashes of the views and SQL functions that the tasks use. */
-  definitions: Fingerprints;
+  programs: Versions;
+  /** The versions of the views and SQL functions that the tasks use. */
+  definitions: Versions;
   /** All of the job's files, in the order that `UsedFiles` refers to. */
   files: [path: string, hash: string][];
   /** The tasks that can read them. */
@@ -39,26 +43,25 @@ export interface PlannedCode {
 
 type Services = Pick<FuxiServices, 'sqlTables'>;
 
-/** The date in a program's environment does not count, or no scheduled function could have a cursor. One that is filled into a field does. */
-function hashesOf(task: Task, { hashes }: TaskPrograms): Fingerprints {
+/** The task's versions, under its name. A date that is filled into a field counts, but not the place to which the rows go. */
+function versionsOf(task: Task, { versions }: TaskPrograms): Versions {
   const { load, needs: _needs, isResult: _result, cursor: _cursor, ...fields } = task;
-  const { [VARIABLES]: _variables, ...others } = withoutFiles(hashes);
-  const own: Fingerprints = {
-    ...others,
+  const own: Versions = {
+    ...filterVersions(versions, ({ kind }) => counts('cursor', kind)),
     [DEFINITION]: hashOf(definitionOf(fields, false)[DEFINITION]),
-    ...(load?.key && { 'its "key"': hashOf(load.key) }),
-    ...(load?.key && load.partition && { 'its "partition"': hashOf(load.partition) }),
+    ...(load?.key && { [keyOf('mergeKey')]: hashOf(load.key) }),
+    ...(load?.key && load.partition && { [keyOf('mergePartition')]: hashOf(load.partition) }),
   };
-  const named = Object.entries(own).map(([name, hash]) => [`${name.replace(/^its/, 'the')} of ${task.name}`, hash]);
-  return { ...Object.fromEntries(named), ...engineFingerprint(task) };
+  const named = versionEntries(own).map(([key, version]) => [keyOf(dependencyOf(key).kind, task.name), version]);
+  return { ...Object.fromEntries(named), ...engineVersions(task) };
 }
 
-export async function definitionsOf(services: Services, tasks: readonly Task[]): Promise<Fingerprints> {
-  const hashes: Fingerprints = {};
+export async function definitionsOf(services: Services, tasks: readonly Task[]): Promise<Versions> {
+  const versions: Versions = {};
   for (const task of tasks)
     for (const [name, text] of Object.entries((await tryResolveTask(services, task)).definitions))
-      hashes[`the text of ${name}`] = hashOf(text);
-  return hashes;
+      versions[keyOf('view', name)] = hashOf(text);
+  return versions;
 }
 
 /** @param source a task of `job` that has a cursor */
@@ -66,10 +69,10 @@ export async function planCode(services: Services, job: Job, source: Task, byTas
   const tasks = tasksOfCursor(job, source);
   const readers = tasks.map(({ name }) => name).filter((name) => byTask[name]!.files.all.length > 0);
   const { all } = [...new Set(readers.map((name) => byTask[name]!.files))].reduce(joinFiles, NO_FILES);
-  const programs: Fingerprints = Object.assign({}, ...tasks.map((task) => hashesOf(task, byTask[task.name]!)));
+  const programs: Versions = Object.assign({}, ...tasks.map((task) => versionsOf(task, byTask[task.name]!)));
   // A program may have listed a directory, or looked for a file that was missing.
-  programs['the list of source and data files'] = hashOf(all.flatMap((file) => (kindOf(file) ? [] : file.path)));
-  const isBuild = readers.some((name) => alwaysComparesTimes(byTask[name]!.hashes));
+  programs[keyOf('fileList')] = hashOf(all.flatMap((file) => (kindOf(file) ? [] : file.path)));
+  const isBuild = readers.some((name) => alwaysComparesTimes(byTask[name]!.versions));
   return {
     tasks,
     programs,
@@ -90,13 +93,10 @@ export async function writeCode(pangu: PanguClient, runId: string, task: string,
 export const readCode = (pangu: PanguClient, runId: string, task: string): Promise<PlannedCode | undefined> =>
   readStored<PlannedCode>(pangu, codePath(runId, task)).catch(ignoreCodes('ENOENT'));
 
-/** @returns names for a message such as "… changed" */
-export function changedCode(stored: CursorCode, { programs, definitions, files }: PlannedCode): string[] {
-  const hashes = new Map(files);
-  return [
-    ...changedNames(stored.programs, { ...programs, ...definitions }),
-    ...Object.keys(stored.files).filter((path) => hashes.get(path) !== stored.files[path]),
-  ];
+export function changedCode(stored: CursorCode, { programs, definitions, files }: PlannedCode): Change[] {
+  // An older worker may have planned the job, so both sides may have released names.
+  const versions = readCursorVersions({ programs: { ...programs, ...definitions }, files: Object.fromEntries(files) });
+  return compareRecord('cursor', readCursorVersions(stored), { versions });
 }
 
 /** @param earlier that of the runs which this one goes on from. Their rows may have needed other files. */

@@ -3,28 +3,35 @@
  * run to the kept outputs, and from there to the private directory of the retry. Each move is atomic, so only one run can have them.
  */
 
-import { createHash, type Hash } from 'node:crypto';
 import { posix } from 'node:path';
 import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
 import { jobDirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
-import { encodeJob } from '../../../services/fuxi/core/document/encoding.ts';
-import { type Job, ownerOf } from '../../../services/fuxi/core/document/job.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { type Job, ownerOf, readsDatabase } from '../../../services/fuxi/core/document/job.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
-import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { FinishedTasks, PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
+import type { Change } from '../../../services/fuxi/core/record/compare.ts';
+import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
+import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import { FAILED_JOBS_DIRECTORY, OLD_FAILED_DIRECTORY, VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { outdatedTasks } from '../../../services/fuxi/core/reuse/outdated-tasks.ts';
 import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
-import { withoutLimits } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { attachmentsIn, rejectedDirectory, SAVED_DIRECTORY } from '../../../services/fuxi/files-contract.ts';
+import { isManifest } from '../../../services/fuxi/project-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
-import { planCode } from '../cursors/cursor-code.ts';
 import { isGivenCursorValid } from '../cursors/give-cursor.ts';
 import type { InputServices } from '../inputs/find-input.ts';
+import { comparableWith } from '../record/before-manifests.ts';
+import { digestWithPrograms, tasksDigests } from '../record/digests.ts';
+import { uploadsIn, withFileNames } from '../record/explain-files.ts';
+import { planCode } from '../record/observe-cursor.ts';
+import type { TaskPrograms } from '../record/observe-program.ts';
+import { withUsedFiles } from '../record/observe-program.ts';
+import type { ExaminedTask } from '../record/observe-task.ts';
+import { dataVersions, examineTask, presentOf } from '../record/observe-task.ts';
 import { noTrial } from '../trials/stored-trial.ts';
-import { type TaskPrograms, uploadsIn, withFileNames, withUsedFiles } from './program-hashes.ts';
-import { changesSincePlan, examineTask } from './task-key.ts';
 
 /** File that describes the finished tasks. Its name is not a valid task name, so it can't collide with a task directory. */
 const DESCRIPTION = 'finished.json';
@@ -63,22 +70,9 @@ export async function keepFinished(pangu: PanguClient, runId: string, finished?:
 
 interface Retry {
   parsed: Job;
-  /** The linked job, and the hashes of its tasks' programs. */
+  /** The linked job, and the versions of its tasks' programs. */
   job: Job;
   programs: Record<string, TaskPrograms>;
-}
-
-const digestOf = (...parts: unknown[]): string =>
-  parts.reduce<Hash>((hash, part) => hash.update(JSON.stringify(part) ?? ''), createHash('sha256')).digest('base64url');
-
-/**
- * The digest of a job's tasks, and then that of releases before 0.4, which covers their limits too. Programs are compared task by task, while still
- * older digests cover them. A trial takes over no failed run of production.
- */
-export function tasksDigests(parsed: Job, linked: Job): [present: string, earlier: string] {
-  const tasks = Object.values(encodeJob(parsed).tasks).map(({ programs: _, package: __, image: ___, imageLogin: _login, ...task }) => task);
-  const others = [...linked.order.filter((name) => !Object.hasOwn(parsed.tasks, name)), parsed.trial];
-  return [digestOf(tasks.map(withoutLimits), ...others), digestOf(tasks, ...others)];
 }
 
 /** Returns the job's digest, and if it retries a failed run, the finished tasks of that run that are still valid. Idempotent. */
@@ -88,7 +82,7 @@ export async function continueFailedRun(
   { parsed, job, programs }: Retry,
 ): Promise<{ digest: string; finished?: FinishedTasks | undefined }> {
   const [digest, earlier] = tasksDigests(parsed, job);
-  const digests = [digest, earlier, ...(job.trial ? [] : [digestOf(encodeJob(parsed).tasks, job.files)])];
+  const digests = [digest, earlier, ...(job.trial ? [] : [digestWithPrograms(parsed, job)])];
   let taken: FinishedTasks | undefined;
   for (const from of [job.retryOf, job.promotes]) if (from) taken ??= await takeOverFinished(services.pangu, { runId, from, digests });
   if (job.promotes && !taken?.isPublished) throw noTrial();
@@ -125,7 +119,7 @@ async function dropOutdated(
   finished: FinishedTasks,
   programs: Retry['programs'],
 ): Promise<FinishedTasks> {
-  const changes = new Map<string, string[] | undefined>();
+  const changes = new Map<string, Change[] | undefined>();
   for (const name of Object.keys(finished.done)) {
     const task = job.tasks[name]!;
     // The tables that such a task has read are gone with its mirror's files.
@@ -135,7 +129,7 @@ async function dropOutdated(
     changes.set(name, changed && (await withFileNames(changed, planned.programs ?? {}, programs[name]!, uploadsIn(services.pangu))));
     if (!task.cursor || changes.get(name)?.length !== 0) continue;
     if (!(await isGivenCursorValid(services, runId, task, await planCode(services, job, task, programs))))
-      changes.set(name, ['its cursor']);
+      changes.set(name, [{ kind: 'cursor', id: '' }]);
   }
   const outdated = outdatedTasks(job, changes);
   await dropSavedWork(services.pangu, runId, job, finished, outdated);
@@ -151,6 +145,19 @@ async function dropOutdated(
     await services.pangu.rm(taskDirectory(runId, name), { recursive: true, force: true, skipTrash: true });
   await services.pangu.writeFile(`${jobDirectory(runId)}/${DESCRIPTION}`, JSON.stringify(valid));
   return valid;
+}
+
+/** Undefined if the changes are not known. */
+function changesSincePlan(task: Task, { programs, fingerprints }: PlannedTask, examined: ExaminedTask): Change[] | undefined {
+  const inputs = examined.found.observed.versions;
+  // A SQL stage has no versions: its files are in the query's plan, and are checked only when they are opened.
+  const isStage = task.program.kind === 'query';
+  if (isStage || readsDatabase(task.program) || (!fingerprints && Object.keys(inputs).length > 0)) return undefined;
+  // A plan of an older version has no versions of programs, and is taken over only with the same programs.
+  if (!programs) return compareRecord('retry', fingerprints ?? {}, { versions: inputs });
+  const recorded = { ...readVersions(programs), ...dataVersions(task, fingerprints) };
+  const present = comparableWith(recorded, presentOf(examined));
+  return [...compareRecord('retry', recorded, present), ...(isManifest(task.programs) ? present.unrecorded : [])];
 }
 
 /** An unfinished task goes on from its saved work only if no task before it runs again. Its rejected rows are tried again. */

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { MockActivityEnvironment } from '@temporalio/testing';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { createCleanupJob } from '../../../../activities/fuxi/clean-up/cleanup-job.ts';
-import { takeOverFinished } from '../../../../activities/fuxi/reuse/finished-tasks.ts';
+import { takeOverFinished } from '../../../../activities/fuxi/reuse/failed-run.ts';
 import { expireKeptOutputs } from '../../../../infra/kept/outputs.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import type { FinishedTasks } from '../../../../services/fuxi/core/plan/planned-job.ts';

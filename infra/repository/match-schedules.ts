@@ -1,4 +1,4 @@
-/** Compares the documents of a request with the schedules. */
+/** Matches the documents of a request with the schedules: which jobs are new, changed, renamed or removed. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@temporalio/client';
@@ -7,7 +7,8 @@ import { ignoreCodes } from '../../services/base/errors.ts';
 import { mapInParallel } from '../../services/base/in-parallel.ts';
 import { needsFiles } from '../../services/fuxi/core/document/job.ts';
 import { firstNameOf, formerNamesOf } from '../../services/fuxi/core/document/job-names.ts';
-import { withoutOrder } from '../../services/fuxi/core/reuse/file-order.ts';
+import { nameOf } from '../../services/fuxi/core/record/describe-changes.ts';
+import { documentChanges } from '../../services/fuxi/core/record/document-versions.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { JobChange, Revision } from '../../services/fuxi/repository-contract.ts';
 import { applyId } from '../../services/fuxi/repository-contract.ts';
@@ -18,8 +19,6 @@ import type { RepositoryContext } from './context.ts';
 import { groupOf, maySee } from './context.ts';
 import { compileJob } from './job-graph.ts';
 import type { SentJob } from './sent-jobs.ts';
-
-const PROGRAM_FILES = 'program files';
 
 export interface Change extends JobChange {
   sent?: SentJob;
@@ -106,8 +105,9 @@ async function opensFiles(context: RepositoryContext, document: JsonObject): Pro
 
 async function changeOf(context: RepositoryContext, sent: SentJob, before: JsonObject | undefined): Promise<Change> {
   const { document } = sent;
-  const all = before ? changedParts(before, document) : [];
-  const parts = all.includes(PROGRAM_FILES) && !(await opensFiles(context, document)) ? all.filter((part) => part !== PROGRAM_FILES) : all;
+  const all = before ? documentChanges(before, document) : [];
+  const needsUpload = all.some(({ kind }) => kind === 'upload') && (await opensFiles(context, document));
+  const parts = all.filter(({ kind }) => kind !== 'upload' || needsUpload).map(nameOf);
   const kind = !before ? 'new' : parts.length > 0 ? 'changed' : 'unchanged';
   return { job: document.name, kind, parts, sent, document, former: [], ...(isDeployedPipeline(document) && { isPipeline: true }) };
 }
@@ -127,13 +127,4 @@ async function scheduleChangeOf(
   // Another checkout of the same files may have other modification times, which are in the names of its uploads.
   const document = { ...stored.document, user: sent.document.user };
   return { ...change, document, kind: !revisionOf(stored) ? 'adopted' : isCurrent ? 'unchanged' : 'saved' };
-}
-
-function changedParts(...documents: [JsonObject, JsonObject]): string[] {
-  const [before, after] = documents.map((document): Record<string, unknown> => {
-    const { name: _name, user: _user, tasks, programs, ...fields } = JSON.parse(withoutOrder(JSON.stringify(document)));
-    const named = Object.entries(tasks ?? {}).map(([name, task]) => [`task ${name}`, task]);
-    return { ...Object.fromEntries(named), ...fields, quotaGroup: groupOf(document), [PROGRAM_FILES]: programs };
-  });
-  return Object.keys({ ...after, ...before }).filter((part) => !isDeepStrictEqual(before![part], after![part]));
 }

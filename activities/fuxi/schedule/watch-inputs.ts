@@ -2,6 +2,7 @@
  * Compares the inputs that a job watches with their versions before its last runs. Those are stored in Pangu, so a restore brings them back together
  * with the data.
  */
+
 import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
 import { describeProblems } from '../../../services/base/problems.ts';
 import { findFiles, findObjects, findOutsideObjects, hiddenFileTest, withLogLengths } from '../../../services/datasets/client.ts';
@@ -13,7 +14,8 @@ import type { DeclaredInput } from '../../../services/fuxi/core/document/declare
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
-import { eitherVersion, isSameVersion } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { compareRecord, eitherVersion } from '../../../services/fuxi/core/record/compare.ts';
+import { keyOf } from '../../../services/fuxi/core/record/dependency.ts';
 import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { watchedDays, watchedInputs } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
 import { type InputChange, WATCHED_DIRECTORY } from '../../../services/fuxi/trigger-contract.ts';
@@ -74,7 +76,8 @@ export async function findChange(services: InputServices, document: JsonObject, 
   for (const [key, job] of days) {
     const inputs = await Promise.all(watchedInputs(document, job).map(list));
     const version = eitherVersion(hashOf(inputs.map(({ files }) => files)), hashOf(inputs.map(({ versions }) => versions)));
-    if (isSameVersion(version, before[key])) continue;
+    const day = keyOf('watched', key);
+    if (compareRecord('onChange', { [day]: before[key] }, { versions: { [day]: version } }).length === 0) continue;
     // A run that waited for its `after.files` would hold up the other days.
     const awaited = await Promise.all((job.after?.files ?? []).map((filePattern) => list({ filePattern })));
     // A day's first run waits for its rows. Afterwards, losing the last of them is a change too.

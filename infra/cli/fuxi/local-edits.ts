@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../services/base/errors.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import { mapQueries } from '../../../services/fuxi/core/document/query-files.ts';
-import { withoutOrder } from '../../../services/fuxi/core/reuse/file-order.ts';
+import { documentChanges } from '../../../services/fuxi/core/record/document-versions.ts';
 import { isManifest } from '../../../services/fuxi/project-contract.ts';
 import { teamDirectory } from '../../security/teams.ts';
 import { readDocument } from '../shared/read-document.ts';
@@ -16,7 +16,7 @@ import type { PackedPrograms, PackOptions } from './packing.ts';
 import { withModelFiles } from './project/model-files.ts';
 import type { PreparedJob } from './send-job.ts';
 
-export type ProgramComparison = {
+export type LocalEdits = {
   /** Whether the tasks or pipes in the document's file have changed since. */
   isEdited: boolean;
 } & ({ state: 'same' } | { state: 'changed'; packed: PackedPrograms } | { state: 'unknown'; why: string });
@@ -26,14 +26,14 @@ const ARCHIVE_FIELDS = ['package', 'image'];
 
 const hasUploadPath = (path: unknown): boolean => typeof path === 'string' && path.includes(`${SENT_PROGRAMS_DIRECTORY}/`);
 
-export async function comparePrograms({ document, source }: PreparedJob, cluster: string): Promise<ProgramComparison> {
+export async function findLocalEdits({ document, source }: PreparedJob, cluster: string): Promise<LocalEdits> {
   const currentDocument = source?.file === undefined ? undefined : await readCurrentDocument(source.file, cluster);
   const tasks = withQueryPaths(withLocalNames(document.tasks as Tasks, currentDocument?.tasks as Tasks | undefined), currentDocument);
   const isEdited =
     currentDocument !== undefined &&
     !document.selection &&
-    !isDeepStrictEqual(asJson([currentDocument.tasks, currentDocument.pipes]), asJson([tasks, document.pipes]));
-  const unknown = (why: string): ProgramComparison => ({ isEdited, state: 'unknown', why });
+    documentChanges({ tasks, pipes: document.pipes }, { tasks: currentDocument.tasks, pipes: currentDocument.pipes }).length > 0;
+  const unknown = (why: string): LocalEdits => ({ isEdited, state: 'unknown', why });
   if (document.pipeline !== undefined) return { isEdited, state: 'same' };
   if (!hasUploadPath(JSON.stringify(document)) && isDeepStrictEqual(tasks, document.tasks)) return { isEdited, state: 'same' };
   if (!source) return unknown('the job does not say where its document is');
@@ -51,7 +51,7 @@ export async function comparePrograms({ document, source }: PreparedJob, cluster
     });
   // Releases before 0.3 have added `true`.
   const isSame = (packed: PackedPrograms): boolean =>
-    isDeepStrictEqual(asJson({ ...(packed.document as JsonObject), ...(isAdded && { requirements }) }), asJson(document));
+    documentChanges(document, { ...(packed.document as JsonObject), ...(isAdded && { requirements }) }).length === 0;
   try {
     const packed = await pack();
     if (isSame(packed) || (!isManifest(programs as string | undefined) && isSame(await pack({ asReleased: true }))))
@@ -66,9 +66,6 @@ export async function comparePrograms({ document, source }: PreparedJob, cluster
 /** The team's directory, if a member has sent the programs. */
 const teamDirectoryOf = (document: JsonObject): string | undefined =>
   new RegExp(`(${teamDirectory('[^/"]+')})${SENT_PROGRAMS_DIRECTORY}/`).exec(JSON.stringify(document))?.[1];
-
-/** Other modification times alone are no change of the programs. */
-const asJson = (value: unknown): unknown => JSON.parse(withoutOrder(JSON.stringify(value)));
 
 /** @returns the document in the file, or undefined if the file is missing or cannot be parsed */
 const readCurrentDocument = (file: string, cluster: string): Promise<JsonObject | undefined> =>

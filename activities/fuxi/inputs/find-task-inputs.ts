@@ -1,19 +1,18 @@
-/** All files that a task reads from storage, with fingerprints that let a retry check whether the task's result is still valid. */
+/** All files that a task reads from storage, with their versions. */
 
-import { createHash, type Hash } from 'node:crypto';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { asWarnings, type Notes } from '../../../services/base/notes.ts';
 import { inputsOf, sideInputsOf, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import { type FilesInput, programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
-import type { Fingerprints } from '../../../services/fuxi/core/plan/planned-job.ts';
-import { eitherVersion } from '../../../services/fuxi/core/reuse/skipping.ts';
-import { ARCHIVES_FINGERPRINT, engineFingerprint } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import { keyOf } from '../../../services/fuxi/core/record/dependency.ts';
+import { engineVersions, READER_VERSIONS } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import type { StoredCursor } from '../../../services/fuxi/cursors-contract.ts';
-import { hashFileList, tableVersionList } from '../../../services/lineage/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { checkResolvedTask } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
+import type { FileIdentity, ObservedInputs } from '../record/observe-inputs.ts';
+import { InputObserver } from '../record/observe-inputs.ts';
 import { readsArchives } from './find-archives.ts';
 import { findInput, type InputServices, type PlannedFile } from './find-input.ts';
 import { findTableFiles, type TableFiles } from './find-tables.ts';
@@ -26,20 +25,13 @@ export interface TaskInputs extends ResolvedTask {
   fileInputs: Record<string, PlannedFile[]>;
   /** The tables that are not those of earlier tasks. */
   tables: Record<string, TableFiles>;
-  fingerprints: Fingerprints;
-  /** The keys of `fingerprints` that cover a file without a content version, so that an equal fingerprint does not prove equal bytes. */
-  unversioned: string[];
+  observed: ObservedInputs;
   cursor?: StoredCursor | undefined;
   /** Some of its tables are workbooks or zip files. */
   readsArchives?: boolean;
 }
 
-type FileIdentity = Pick<PlannedFile, 'path' | 'pattern' | 'size' | 'version' | 'contentVersion' | 'changedAtMs'>;
-
-/** In base64 characters: 96 bits make a collision negligible and keep the plan small. */
-const FINGERPRINT_LENGTH = 16;
-
-/** Finds a task's main input, side inputs and tables, and fingerprints them. Failures: InputNotFound, InvalidJob, PermissionDenied. */
+/** Finds a task's main input, side inputs and tables, and observes them. Failures: InputNotFound, InvalidJob, PermissionDenied. */
 export async function findTaskInputs(services: InputServices, linked: Task): Promise<TaskInputs> {
   const resolved = await resolveTask(services, linked);
   const { task, stored, definitions } = resolved;
@@ -60,50 +52,27 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
   const fileInputs: TaskInputs['fileInputs'] = {};
   for (const [port, { source }] of inputsOf(task, 'local'))
     if ('filePattern' in source) fileInputs[port] = await findInput(services, name, [source], { withHidden: true, withNodes: false });
-  const hashes = new Map<string, [ofPaths: Hash, ofRows: Hash]>();
-  const add = (source: string, identity: unknown[], rowsIdentity = identity): void => {
-    const [ofPaths, ofRows] = hashes.get(source) ?? [createHash('sha256'), createHash('sha256')];
-    hashes.set(source, [ofPaths.update(JSON.stringify(identity)), ofRows.update(JSON.stringify(rowsIdentity))]);
-  };
-  const unversioned = new Set<string>();
-  const addFiles = (found: readonly FileIdentity[]): void => {
-    for (const { path, pattern = path, size, version, contentVersion, changedAtMs } of found) {
-      add(pattern, contentVersion === undefined ? [path, size, version, changedAtMs] : [path, contentVersion]);
-      if (contentVersion === undefined) unversioned.add(pattern);
-    }
-  };
-  addFiles([files, ...Object.values(sideInputs), ...Object.values(fileInputs)].flat());
+  const observer = new InputObserver(task);
+  observer.addFiles(files, { withHidden: isCopyTask(task) });
+  observer.addFiles(Object.values(sideInputs).flat());
+  observer.addFiles(Object.values(fileInputs).flat(), { withHidden: true });
   const tables: TaskInputs['tables'] = {};
   for (const [table, source] of Object.entries(tablesOf(task))) {
     if ('task' in source) continue;
-    const { files, reading, selected } = (tables[table] = await findTableFiles(services, resolved, table));
-    // The files of a SQL table never change.
-    if ('sqlTable' in source && selected?.changedBy) add(`the table ${source.sqlTable}`, [reading, selected.changedBy]);
-    else if ('sqlTable' in source) {
-      const defaults = task.pendingLoads && stored[table]?.defaults;
-      const version = selected && hashFileList(tableVersionList(source.sqlTable, selected));
-      add(`the table ${source.sqlTable}`, [reading, files.map(({ path }) => path), defaults], [reading, version, defaults]);
-    } else addFiles(files);
+    tables[table] = await findTableFiles(services, resolved, table);
+    if ('sqlTable' in source) observer.addTable(source, tables[table], stored[table]?.defaults);
+    else observer.addFiles(tables[table].files);
   }
-  for (const [location, text] of Object.entries(definitions)) add(`the definition of ${location}`, [text, tablesOf(linked).input]);
+  for (const [location, text] of Object.entries(definitions)) observer.addDefinition(location, text, tablesOf(linked).input);
   const cursor = task.cursor && (await services.sqlTables.readCursor(task.cursor));
-  if (cursor) add('its cursor', [{ version: cursor.version, value: cursor.version && cursor.value }]);
-  if (task.pendingLoads) add('the tables that its job loads', task.pendingLoads);
-  for (const path of programFiles(task)) addFiles([await findProgramFile(services.pangu, path)]);
+  if (cursor) observer.add(keyOf('cursor'), [{ version: cursor.version, value: cursor.version && cursor.value }]);
+  if (task.pendingLoads) observer.add(keyOf('pendingLoads'), task.pendingLoads);
+  for (const path of programFiles(task)) observer.addFiles([await findProgramFile(services.pangu, path)]);
+
   const hasArchives = await readsArchives(services, task, { files, sideInputs, tables });
-  const digest = (hash: Hash): string => hash.digest('base64url').slice(0, FINGERPRINT_LENGTH);
-  const fingerprints = [...hashes].map(([source, [ofPaths, ofRows]]) => [source, eitherVersion(digest(ofPaths), digest(ofRows))]);
-  return {
-    ...resolved,
-    files,
-    sideInputs,
-    fileInputs,
-    tables,
-    fingerprints: { ...Object.fromEntries(fingerprints), ...engineFingerprint(task), ...(hasArchives && ARCHIVES_FINGERPRINT) },
-    unversioned: [...unversioned],
-    cursor,
-    readsArchives: hasArchives,
-  };
+  const observed = observer.finish();
+  Object.assign(observed.versions, engineVersions(task), hasArchives && READER_VERSIONS);
+  return { ...resolved, files, sideInputs, fileInputs, tables, observed, cursor, readsArchives: hasArchives };
 }
 
 /** Only a view that is the main input gets a task that reads it. Failure: InvalidJob. */

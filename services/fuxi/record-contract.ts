@@ -1,0 +1,2 @@
+export type { StoredVersions } from './core/record/dependency.ts';
+export { withReleasedNames } from './core/record/released.ts';
