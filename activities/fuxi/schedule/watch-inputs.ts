@@ -3,28 +3,23 @@
  * with the data.
  */
 
-import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
+import { ignoreCodes } from '../../../services/base/errors.ts';
 import { describeProblems } from '../../../services/base/problems.ts';
-import { findFiles, findObjects, findOutsideObjects, hiddenFileTest, withLogLengths } from '../../../services/datasets/client.ts';
-import { isOssPath } from '../../../services/datasets/core/object-path.ts';
-import { isOutsidePath } from '../../../services/datasets/core/outside-path.ts';
-import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
-import { versionOf } from '../../../services/datasets/files-contract.ts';
 import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
 import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
-import { selectFiles } from '../../../services/fuxi/core/plan/table-partitions.ts';
-import { compareRecord, eitherVersion } from '../../../services/fuxi/core/record/compare.ts';
+import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
 import { keyOf } from '../../../services/fuxi/core/record/dependency.ts';
 import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { watchedDays, watchedInputs } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
 import { type InputChange, WATCHED_DIRECTORY } from '../../../services/fuxi/trigger-contract.ts';
-import { hashFileList, tableVersionList } from '../../../services/lineage/client.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { assertOwnConnections } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
 import { hashOf } from '../hash.ts';
 import type { InputServices } from '../inputs/find-input.ts';
+import type { Listing } from '../record/observe-watched.ts';
+import { listVersions, watchedVersion } from '../record/observe-watched.ts';
 import type { FuxiServices } from '../services.ts';
 
 export type WatchServices = InputServices & Pick<FuxiServices, 'submitters'>;
@@ -75,7 +70,7 @@ export async function findChange(services: InputServices, document: JsonObject, 
   };
   for (const [key, job] of days) {
     const inputs = await Promise.all(watchedInputs(document, job).map(list));
-    const version = eitherVersion(hashOf(inputs.map(({ files }) => files)), hashOf(inputs.map(({ versions }) => versions)));
+    const version = watchedVersion(inputs);
     const day = keyOf('watched', key);
     if (compareRecord('onChange', { [day]: before[key] }, { versions: { [day]: version } }).length === 0) continue;
     // A run that waited for its `after.files` would hold up the other days.
@@ -85,67 +80,6 @@ export async function findChange(services: InputServices, document: JsonObject, 
       return { date: job.date!.slice(0, 10), versions: { ...kept, [key]: version } };
   }
   return undefined;
-}
-
-interface Listing {
-  /** The name and version of each file. */
-  files: string[];
-  /** The same, but for a SQL table the version of each partition. */
-  versions: string[];
-  hasData: boolean;
-  /** A job can read a partition without rows, but not a pattern without files. */
-  isReadable: boolean;
-}
-
-const listingOf = (files: string[], isReadable = files.length > 0): Listing => ({
-  files: files.sort(),
-  versions: files,
-  hasData: files.length > 0,
-  isReadable,
-});
-
-async function listVersions(services: InputServices, input: DeclaredInput): Promise<Listing> {
-  try {
-    if ('filePattern' in input) {
-      const isHidden = hiddenFileTest(input.filePattern);
-      const files = (await listFiles(services, input.filePattern)).filter(({ path }) => !isHidden(path));
-      return listingOf(files.map(({ path, version }) => `${path} ${version}`));
-    }
-    const { tables, files, definitions } = await services.sqlTables.resolve({ sql: '', tables: { input } });
-    const parts = Object.values(tables).map(({ source, rows }) => {
-      if (!rows) return listingOf([]);
-      const selected = { ...rows, files: selectFiles(rows, source) };
-      const [paths, [, ...partitions]] = [selected.files.map(({ path }) => path), tableVersionList(source.sqlTable, selected)];
-      // A table without rows has arrived, but a partition without rows has not.
-      return { ...listingOf(rows.partitionedBy.length === 0 ? ['', ...paths] : paths, true), versions: [hashFileList(partitions)] };
-    });
-    for (const { path } of Object.values(files)) parts.push(await listVersions(services, { filePattern: path }));
-    return {
-      files: [...parts.flatMap((part) => part.files), ...Object.values(definitions)],
-      versions: [...parts.flatMap((part) => part.versions), ...Object.values(definitions)],
-      hasData: parts.every((part) => part.hasData),
-      isReadable: parts.every((part) => part.isReadable),
-    };
-  } catch (error) {
-    if (hasCode(error, 'ENOENT', 'ENOTDIR', 'NoSuchBucket')) return listingOf([]);
-    throw hasCode(error, 'EINVAL', 'ENAMETOOLONG', 'InvalidJob', 'BucketRefused')
-      ? refuse('InvalidJob', `an input can't be read: ${error.reason}`)
-      : error;
-  }
-}
-
-async function listFiles(
-  { pangu, ossFiles, outsideObjects, sharedFiles }: InputServices,
-  pattern: string,
-): Promise<{ path: string; version: string }[]> {
-  if (isOutsidePath(pattern)) return findOutsideObjects(outsideObjects, pattern);
-  if (isOssPath(pattern)) return findObjects(ossFiles, pattern);
-  if (isSharedDirectoryPath(pattern)) return (await findFiles(sharedFiles, pattern)).map((file) => ({ ...file, version: versionOf(file) }));
-  const files = await withLogLengths(pangu, await findFiles(pangu, pattern));
-  // A file counts once it is closed, and a log when it grows. The id reveals a file that was replaced and put back while a run read it.
-  return files.flatMap(({ path, id, version, kind, size }) =>
-    version || kind === 'log' ? { path, version: `${id} ${version ?? size}` } : [],
-  );
 }
 
 /** The tables and files behind the views among these inputs. */
