@@ -1,7 +1,7 @@
 /** Schemas of quota groups, by which teams share the cluster, and of FuxiMaster's explanations of why a job waits for containers. */
 import { z } from 'zod';
 
-/** The quota group for jobs whose own group is not configured. */
+/** The quota group of jobs that name none. Its settings also cover the groups without any. */
 export const DEFAULT_GROUP = 'default';
 
 /** Amounts of resources, by name: `cpu`, `memoryMiB`, or a virtual resource (any other that an operator defines). */
@@ -13,6 +13,8 @@ export const groupSettingsSchema = z.strictObject({
   max: amounts.optional(),
   /** The group's share of the resources that no minimum claims, relative to its sibling groups. @default 1 */
   weight: z.number().positive().max(1_000).optional(),
+  /** With `fair`, a job without a container goes before earlier jobs that have one. @default that of the group above, or `fair` */
+  order: z.enum(['fair', 'fifo']).optional(),
   /** Nodes with these labels are reserved for the group. An empty object reserves none. */
   nodes: z.record(z.string().min(1), z.string()).optional(),
   /** Maximum number of bytes that one SQL query may read. */

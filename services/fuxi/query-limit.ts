@@ -16,9 +16,9 @@ export async function queryLimit(nuwa: Pick<NuwaClient, 'list'>, quotaGroup: str
     return { children: [] };
   });
   const groups = new Map(children.map((node) => storedGroups.read(node)).filter((found) => found !== undefined));
-  const parts = (groups.has(quotaGroup) ? quotaGroup : DEFAULT_GROUP).split('/');
-  const limits = parts.flatMap((_, i): QueryLimit[] => {
-    const group = parts.slice(0, i + 1).join('/');
+  const parts = quotaGroup.split('/');
+  const configured = parts.map((_, i) => parts.slice(0, i + 1).join('/')).filter((group) => groups.has(group));
+  const limits = (configured.length > 0 ? configured : [DEFAULT_GROUP]).flatMap((group): QueryLimit[] => {
     const bytes = groups.get(group)?.queryBytesMax;
     return bytes === undefined ? [] : [{ group, bytes }];
   });

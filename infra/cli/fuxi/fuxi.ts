@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { describeProblem, issueProblems, type Problem } from '../../../services/base/problems.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
@@ -98,10 +98,16 @@ export function register(program: Command): void {
     .option('--min <amounts>', 'what the group gets back from others as soon as it needs it; "none" removes it', amounts)
     .option('--max <amounts>', 'what it can use at most; "none" removes it', amounts)
     .option('--nodes <name=value,…>', 'reserve the nodes with these labels for the group; "none" releases them', labels)
+    .addOption(
+      new Option('--order <order>', '"fair" serves a job without a container first, "fifo" strictly the earliest job').choices([
+        'fair',
+        'fifo',
+      ]),
+    )
     .option('--query-size <size>', 'how much one SQL query can read, such as 100GiB; "none" removes the limit', querySize)
     .option('--weight <n>', 'its part of what no minimum claims, compared with other groups', weight)
     .answer(setQueue, ({ name, ...settings }) => `${name}: ${JSON.stringify(settings)}`);
-  verb(queue, 'remove <name>', 'remove a quota group; its jobs then belong to "default"', 'feitian fuxi queue remove research').run(
+  verb(queue, 'remove <name>', 'remove the settings of a quota group', 'feitian fuxi queue remove research').run(
     onFuxi,
     async (master, name: string) => {
       const { groups } = await master.groups({});
@@ -147,7 +153,10 @@ function weight(text: string): number {
   return number;
 }
 
-async function setQueue(name: string, { dir, min, max, weight, nodes, querySize }: VerbOptions & GroupSettings & { querySize?: number }) {
+async function setQueue(
+  name: string,
+  { dir, min, max, weight, nodes, order, querySize }: VerbOptions & GroupSettings & { querySize?: number },
+) {
   const parsed = groupNameSchema.safeParse(name);
   if (!parsed.success) throw new UsageError(`${name}: ${parsed.error.issues[0]!.message}`);
   const changed = {
@@ -155,6 +164,7 @@ async function setQueue(name: string, { dir, min, max, weight, nodes, querySize 
     ...(max ? { max } : {}),
     ...(weight === undefined ? {} : { weight }),
     ...(nodes ? { nodes } : {}),
+    ...(order ? { order } : {}),
     ...(querySize === undefined ? {} : { queryBytesMax: querySize }),
   };
   return await withClusterConnection(dir, async (connection) => {

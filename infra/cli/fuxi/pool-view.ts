@@ -27,16 +27,19 @@ export function groupTable(groups: readonly GroupState[]): string {
       .map(([name, amount]) => `${name}=${rounded(amount)}`)
       .join(',') || '-';
   const isLimited = groups.some(({ settings }) => settings.queryBytesMax !== undefined);
+  const isOrdered = groups.some(({ settings }) => settings.order !== undefined);
   return renderTable(
     [
       ...['group', right('share'), right('containers'), right('wanted'), right('waits for'), right('weight')],
       ...['minimum', 'maximum'],
       ...(isLimited ? [right('a query reads')] : []),
+      ...(isOrdered ? ['order'] : []),
     ],
-    groups.map(({ name, settings: { min, max, weight = 1, queryBytesMax }, share, containers, waiting, waitingMs }) => [
+    groups.map(({ name, settings: { min, max, weight = 1, queryBytesMax, order = '' }, share, containers, waiting, waitingMs }) => [
       ...[name, `${Math.round(100 * share)} %`, formatCount(containers), formatCount(waiting)],
       ...[waitingMs === undefined ? '' : formatMs(waitingMs), rounded(weight), shown(min), shown(max)],
       ...(isLimited ? [queryBytesMax === undefined ? 'all' : formatBytes(queryBytesMax)] : []),
+      ...(isOrdered ? [order] : []),
     ]),
   );
 }

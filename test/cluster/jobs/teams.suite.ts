@@ -47,4 +47,18 @@ export const teamsSuite = (cluster: () => TestCluster, cpus: number) =>
       await large.cancel();
       await large.result().catch(() => {});
     });
+
+    it('small jobs of its own and of another team end while a wide job has an hour of work left', async () => {
+      const wide = await test.submit(sleeping('wide', 1_200 * cpus, 3, { quotaGroup: 'sales' }));
+      await untilRunning(wide, cpus);
+      expect((await master.groups({})).groups).toContainEqual(expect.objectContaining({ name: 'sales', containers: cpus }));
+      const small = await Promise.all(['sales', 'ads'].map((quotaGroup) => test.submit(sleeping('small', 1, 0, { quotaGroup }))));
+      await Promise.all(small.map(resultOf));
+      const { done, failedAttempts } = (await progressOf(wide)).tasks.work!;
+      // The wide job has not even had ten rounds of instances.
+      expect(done).toBeLessThan(10 * cpus);
+      expect(failedAttempts).toBe(0);
+      await wide.cancel();
+      await wide.result().catch(() => {});
+    });
   });

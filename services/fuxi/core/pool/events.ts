@@ -25,6 +25,7 @@ import { dequeue, updateQueue } from './queues.ts';
 import { areSlotsGranted } from './slots.ts';
 import {
   addContainer,
+  addRequester,
   changeDrained,
   changeGroups,
   dropNode,
@@ -175,7 +176,7 @@ function ensureRequester(pool: Pool, exchange: FullExchange): Requester {
   const key = requesterKey(exchange);
   const known = pool.requesters.get(key);
   if (known) return known;
-  const requester: Requester = {
+  return addRequester(pool, {
     ...{ key, taskWorkflowId, taskRunId, task, user, quotaGroup, priority, jobStartedAtMs, resources, labels, gang },
     ...{
       sequence: -1,
@@ -188,16 +189,11 @@ function ensureRequester(pool: Pool, exchange: FullExchange): Requester {
       passedOver: 0,
       slotsPassedOver: 0,
       killed: 0,
-      kept: [],
       askAtMs: 0,
+      askFirstAtMs: 0,
     },
-    group: pool.groups.leafOf(quotaGroup),
     load: loadOf(resources),
-    queue: undefined,
-    containers: new Map(),
-  };
-  pool.requesters.set(key, requester);
-  return requester;
+  });
 }
 
 function handleGone(pool: Pool, { taskWorkflowId, taskRunId }: TaskMasterRun): PoolEffect[] {

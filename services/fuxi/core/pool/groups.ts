@@ -1,7 +1,7 @@
 /**
  * Quota groups form a tree by their names: `research/nlp` is a child of `research`. A group can have a minimum, which it reclaims from other groups
  * as soon as it needs it; a maximum; a weight, by which sibling groups share the resources that no minimum claims; and nodes that are reserved for
- * it. Jobs of a group that is not configured belong to `default`.
+ * it. A group without settings exists while it has jobs. If `default` has settings, they cover all such groups at the top of the tree together.
  */
 import type { Resources } from '../../contract.ts';
 import { type Amounts, DEFAULT_GROUP, type GroupSettings } from '../../groups-contract.ts';
@@ -29,6 +29,8 @@ export class Group {
   readonly settings: GroupSettings;
   /** Names of the groups in `path` for which nodes are reserved. */
   readonly nodeReservations: readonly string[];
+  /** Its jobs get containers strictly in the order of their submission. */
+  readonly isFifo: boolean;
   readonly used = new Map<string, number>();
   /** The group's queues of waiting requests, one per shape (container size and allowed nodes). Only leaf groups have any. */
   readonly queues = new Map<Shape, RequestQueue>();
@@ -52,6 +54,7 @@ export class Group {
     this.path = [...(parent?.path ?? []), this];
     this.settings = settings;
     this.nodeReservations = this.path.flatMap((group) => (hasNodes(group.settings) ? [group.name] : []));
+    this.isFifo = settings.order === undefined ? (parent?.isFifo ?? false) : settings.order === 'fifo';
     this.#min = new Map([...inThousandths(settings.min)].filter(([, amount]) => amount > 0));
     this.#max = inThousandths(settings.max);
     this.#capacity = capacity;
@@ -124,11 +127,13 @@ export class GroupTree {
   /** The resources of all nodes together. */
   readonly #capacity = new Map<string, number>();
   readonly #groups = new Map<string, Group>();
+  /** The groups that no setting needs, each with its number of requesters. */
+  readonly #transient = new Map<Group, number>();
   readonly settings: ReadonlyMap<string, GroupSettings>;
 
   constructor(settings: Iterable<[string, GroupSettings]> = []) {
     this.settings = new Map(settings);
-    for (const name of [DEFAULT_GROUP, ...this.settings.keys()]) this.#find(`${name}/`);
+    for (const name of [DEFAULT_GROUP, ...this.settings.keys()]) this.#find(`${name}/`, { isTransient: false });
   }
 
   get groups(): Iterable<Group> {
@@ -136,21 +141,39 @@ export class GroupTree {
   }
 
   /**
-   * Returns the leaf in which a group's jobs wait. It is an implicit child `<name>/`, because a group with subgroups can have jobs of its own, which
-   * then compete with the subgroups as one more child.
+   * Adds a requester, and returns the leaf in which it waits. That is an implicit child `<name>/`, because a group with subgroups can have jobs of its
+   * own, which then compete with the subgroups as one more child.
    */
-  leafOf(quotaGroup: string): Group {
-    const name = this.settings.has(quotaGroup) ? quotaGroup : DEFAULT_GROUP;
-    return this.#find(`${name}/`);
+  join(quotaGroup: string): Group {
+    const name = quotaGroup.split('/').includes('') ? DEFAULT_GROUP : quotaGroup;
+    const leaf = this.#find(`${name}/`, { isTransient: true });
+    this.#countRequester(leaf, 1);
+    return leaf;
   }
 
-  #find(name: string): Group {
+  leave(leaf: Group): void {
+    this.#countRequester(leaf, -1);
+  }
+
+  #countRequester(leaf: Group, change: 1 | -1): void {
+    for (const group of leaf.path.filter((each) => this.#transient.has(each))) {
+      const requesters = this.#transient.get(group)! + change;
+      this.#transient.set(group, requesters);
+      if (requesters > 0) continue;
+      this.#transient.delete(group);
+      this.#groups.delete(group.name);
+    }
+  }
+
+  #find(name: string, { isTransient }: { isTransient: boolean }): Group {
     const known = this.#groups.get(name);
     if (known) return known;
     const end = name.lastIndexOf('/');
-    const parent = end < 0 ? undefined : this.#find(name.slice(0, end));
+    const top = isTransient && this.settings.has(DEFAULT_GROUP) ? this.#groups.get(DEFAULT_GROUP) : undefined;
+    const parent = end < 0 ? top : this.#find(name.slice(0, end), { isTransient });
     const group = new Group(name, parent, this.settings.get(name) ?? {}, this.#capacity);
     this.#groups.set(name, group);
+    if (isTransient) this.#transient.set(group, 0);
     return group;
   }
 

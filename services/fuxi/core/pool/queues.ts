@@ -7,7 +7,7 @@
  */
 import { compareGroups, type Group, type Load } from './groups.ts';
 import type { NodeConstraints, Shape } from './shapes.ts';
-import type { Pool, Requester } from './state.ts';
+import type { Pool, PoolJob, Requester } from './state.ts';
 
 export interface RequestQueue {
   readonly group: Group;
@@ -16,6 +16,9 @@ export interface RequestQueue {
   /** Sorted by scheduling order, the next request first. */
   readonly requesters: Requester[];
 }
+
+/** After this many containers have gone to later requests, a node is kept for a request. More keeps nodes busier; fewer makes large requests wait less. */
+export const PASSED_OVER_MAX = 16;
 
 export const missingContainersOf = (requester: Requester): number => Math.max(0, requester.want - requester.containers.size);
 
@@ -92,9 +95,24 @@ export function endTurn(pool: Pool, requester: Requester): void {
   if (queue) insert(queue.requesters, requester);
 }
 
-/** Higher priority goes first, then the older job, so that jobs finish one by one instead of all at the end. The tasks of one job take turns. */
+/** Call when a job has got its first container or lost its last, which moves its requests in their queues. */
+export function reorderJob({ requesters }: PoolJob): void {
+  const waiting = [...requesters].filter(({ queue }) => queue);
+  for (const requester of waiting) remove(requester.queue!.requesters, requester);
+  for (const requester of waiting) insert(requester.queue!.requesters, requester);
+}
+
+export const waitsForFirstContainer = ({ job, group }: Requester): boolean => job.containers === 0 && !group.isFifo;
+
+/**
+ * Higher priority goes first, then a job without a container, and then the older job, so that jobs finish one by one instead of all at the end. The
+ * tasks of one job take turns.
+ */
 const compareInGroup = (a: Requester, b: Requester): number =>
-  b.priority - a.priority || a.jobStartedAtMs - b.jobStartedAtMs || a.turn - b.turn;
+  b.priority - a.priority ||
+  Number(waitsForFirstContainer(b)) - Number(waitsForFirstContainer(a)) ||
+  a.jobStartedAtMs - b.jobStartedAtMs ||
+  a.turn - b.turn;
 
 /** Negative if `a` is served before `b`. */
 export const compareRequesters = (a: Requester, b: Requester): number => compareGroups(a.group, b.group) || compareInGroup(a, b);

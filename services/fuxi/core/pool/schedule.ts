@@ -8,6 +8,7 @@
  *
  * Containers with the highest `age` are preempted first. One that replaces a preempted container (counted in `killed`) gets a negative age.
  */
+
 import type { Container } from '../../contract.ts';
 import { containerId } from './container-id.ts';
 import type { PoolEffect } from './events.ts';
@@ -20,7 +21,9 @@ import {
   grantSizeOf,
   isWithinMinimum,
   missingContainersOf,
+  PASSED_OVER_MAX,
   type RequestQueue,
+  waitsForFirstContainer,
 } from './queues.ts';
 import { fits, TOLERANCE } from './resources.ts';
 import { isSchedulable } from './shapes.ts';
@@ -38,8 +41,6 @@ import {
 } from './state.ts';
 import { awaitsPreemption, runPreemption } from './take-back.ts';
 
-/** A larger value keeps nodes busier; a smaller one makes large requests wait less. */
-export const PASSED_OVER_MAX = 16;
 /** The number of nodes that are compared for each container. */
 const NODES_COMPARED_MAX = 64;
 /** Maximum number of preferred nodes that are checked for free capacity. */
@@ -80,7 +81,7 @@ export function schedule(pool: Pool, nowMs: number): { effects: PoolEffect[]; wa
     if (mayKeepNode(pool, requester)) maybeKeepNode(pool, requester);
   }
   for (const { queues } of pool.groups.groups) for (const queue of queues.values()) maybeReserveQuota(pool, queue, granted);
-  const preemption = runPreemption(pool, stuck, nowMs);
+  const preemption = runPreemption(pool, stuck, localityWaits, nowMs);
   const grants = [...granted].map(([requester, containers]): PoolEffect => {
     const { taskWorkflowId, taskRunId, task } = requester;
     const number = ++requester.grants;
@@ -177,8 +178,15 @@ function endQuotaReservations(pool: Pool): void {
 
 // ---- all other nodes ----
 
+interface OpenQueue {
+  queue: RequestQueue;
+  /** How many requests at its head get nothing in this decision. */
+  skipped: number;
+}
+
 function useOpenNodes(pool: Pool, granted: Granted, localityWaits: LocalityWaits, nowMs: number): void {
-  let openQueues = [...allQueues(pool)].map((queue) => ({ queue, skipped: 0 }));
+  const listQueues = (): OpenQueue[] => [...allQueues(pool)].map((queue) => ({ queue, skipped: 0 }));
+  let openQueues = listQueues();
   for (;;) {
     openQueues = openQueues.filter(
       ({ queue: { requesters, shape, group, load }, skipped }) =>
@@ -187,12 +195,14 @@ function useOpenNodes(pool: Pool, granted: Granted, localityWaits: LocalityWaits
     const next = firstOf(openQueues);
     if (!next) return;
     // Skip a request that avoids the free nodes, waits for locality or slots, or is a gang that doesn't fit. Later ones may fit.
-    if (!grantTo(pool, next.queue.requesters[next.skipped]!, granted, (requester) => nodeOrWait(pool, requester, localityWaits, nowMs)))
-      next.skipped++;
+    const requester = next.queue.requesters[next.skipped]!;
+    const movesSiblings = waitsForFirstContainer(requester) && requester.job.requesters.size > 1;
+    if (!grantTo(pool, requester, granted, (each) => nodeOrWait(pool, each, localityWaits, nowMs))) next.skipped++;
+    else if (movesSiblings) openQueues = listQueues();
   }
 }
 
-function firstOf(openQueues: { queue: RequestQueue; skipped: number }[]): { queue: RequestQueue; skipped: number } | undefined {
+function firstOf(openQueues: readonly OpenQueue[]): OpenQueue | undefined {
   let first = openQueues[0];
   for (const other of openQueues)
     if (compareRequesters(other.queue.requesters[other.skipped]!, first!.queue.requesters[first!.skipped]!) < 0) first = other;

@@ -13,7 +13,7 @@ import type { GroupSettings } from '../../groups-contract.ts';
 import type { CoreLimits, GrantSignal } from '../../master-contract.ts';
 import { type Group, GroupTree, type Load, loadOf, useLoad } from './groups.ts';
 import { LargeMap } from './large-map.ts';
-import { constraintsOf, dequeue, isWithinMinimum, type RequestQueue, updateQueue } from './queues.ts';
+import { constraintsOf, dequeue, isWithinMinimum, type RequestQueue, reorderJob, updateQueue } from './queues.ts';
 import type { ServicesUsage } from './registration.ts';
 import { fits, subtractResources, sumResources } from './resources.ts';
 import { isSchedulable, type Labels, nodeAllows, Shapes } from './shapes.ts';
@@ -65,9 +65,17 @@ interface Preemption {
   isKilled: boolean;
 }
 
+/** The TaskMasters of one job, and the number of containers that they hold. */
+export interface PoolJob {
+  readonly key: string;
+  readonly requesters: Set<Requester>;
+  containers: number;
+}
+
 /** The scheduler's record of one TaskMaster: its request and its containers. */
 export interface Requester extends TaskMasterRun {
   readonly key: string;
+  readonly job: PoolJob;
   sequence: number;
   user: string;
   quotaGroup: string;
@@ -105,6 +113,8 @@ export interface Requester extends TaskMasterRun {
   waitsSinceMs?: number | undefined;
   /** Earliest time at which the requester may start another preemption. */
   askAtMs: number;
+  /** The same for the claim of its job's first container. */
+  askFirstAtMs: number;
   /** The search for containers to preempt, while one is in progress. */
   search?: Search | undefined;
   /** The queue that the request is waiting in, if any. */
@@ -136,6 +146,7 @@ export interface Pool {
   readonly epoch: number;
   nodes: Map<string, NodeAllocations>;
   requesters: Map<string, Requester>;
+  readonly jobs: Map<string, PoolJob>;
   containers: LargeMap<PoolContainer>;
   groups: GroupTree;
   /** Nodes that operators have drained, with the reasons. */
@@ -167,6 +178,7 @@ export function createPool(epoch: number): Pool {
     epoch,
     nodes: new Map(),
     requesters: new Map(),
+    jobs: new Map(),
     containers: new LargeMap(),
     groups: new GroupTree(),
     drained: new Map(),
@@ -284,17 +296,22 @@ export function stopKeeping(pool: Pool, node: NodeAllocations): void {
 
 // ---- requests ----
 
+/** Adds a request that holds nothing, and is in no queue yet. */
+export function addRequester(pool: Pool, fields: Omit<Requester, 'job' | 'group' | 'kept' | 'queue' | 'containers'>): Requester {
+  // The id of a TaskMaster that is a workflow of its own begins with that of its job.
+  const key = `${fields.jobStartedAtMs} ${fields.taskWorkflowId.split('/', 1)[0]}`;
+  const job = pool.jobs.get(key) ?? { key, requesters: new Set(), containers: 0 };
+  const group = pool.groups.join(fields.quotaGroup);
+  const requester: Requester = { ...fields, job, group, kept: [], queue: undefined, containers: new Map() };
+  job.requesters.add(requester);
+  pool.jobs.set(key, job);
+  pool.requesters.set(requester.key, requester);
+  return requester;
+}
+
 /** Copies a request and its containers from another pool. */
 export function restoreRequester(pool: Pool, requester: Requester): void {
-  const copy: Requester = {
-    ...requester,
-    group: pool.groups.leafOf(requester.quotaGroup),
-    kept: [],
-    queue: undefined,
-    search: undefined,
-    containers: new Map(),
-  };
-  pool.requesters.set(copy.key, copy);
+  const copy = addRequester(pool, { ...requester, search: undefined });
   if (copy.slotsPassedOver >= SLOTS_PASSED_OVER_MAX) pool.reservingSlots.add(copy);
   for (const { askedBack: _asked, ...container } of requester.containers.values()) addContainer(pool, container);
   updateQueue(pool, copy);
@@ -306,6 +323,9 @@ export function dropRequester(pool: Pool, requester: Requester): void {
   dequeue(requester);
   pool.reservingSlots.delete(requester);
   pool.requesters.delete(requester.key);
+  pool.groups.leave(requester.group);
+  requester.job.requesters.delete(requester);
+  if (requester.job.requesters.size === 0) pool.jobs.delete(requester.job.key);
 }
 
 /** Rebuilds the group tree from new settings. All requests and containers carry over. */
@@ -318,7 +338,7 @@ export function changeGroups(pool: Pool, settings: Iterable<[string, GroupSettin
     pool.shapes.refreshCapacity(node);
   }
   for (const requester of pool.requesters.values()) {
-    requester.group = pool.groups.leafOf(requester.quotaGroup);
+    requester.group = pool.groups.join(requester.quotaGroup);
     requester.search = undefined;
     for (const { load } of requester.containers.values()) useLoad(requester.group, load, 1);
     if (requester.containers.size > 0) requester.group.holders.add(requester);
@@ -336,6 +356,7 @@ export function addContainer(pool: Pool, container: PoolContainer): void {
   node.containers.set(container.id, container);
   requester.containers.set(container.id, container);
   requester.group.holders.add(requester);
+  if (++requester.job.containers === 1) reorderJob(requester.job);
   useLoad(requester.group, container.load, 1);
   referenceSlots(pool, container, requester, 1);
   updateQueue(pool, requester);
@@ -368,6 +389,7 @@ export function removeContainer(pool: Pool, container: PoolContainer): void {
   node.containers.delete(container.id);
   requester.containers.delete(container.id);
   if (requester.containers.size === 0) requester.group.holders.delete(requester);
+  if (--requester.job.containers === 0) reorderJob(requester.job);
   useLoad(requester.group, container.load, -1);
   referenceSlots(pool, container, requester, -1);
   updateQueue(pool, requester);

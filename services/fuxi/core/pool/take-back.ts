@@ -1,20 +1,23 @@
 /**
  * FuxiMaster's preemption: takes containers back for a requester (a TaskMaster) that waits although its quota group is entitled to more. A request
- * can claim containers for three reasons:
+ * can claim containers for four reasons:
  * - minimum: it is within its group's guaranteed minimum. Other groups give back what exceeds their own minimum. Programs that still run after
  *   `GRACE_MS` are killed;
  * - share: the other group exceeds its weighted share, and would not fall below the requesting group. If there are fewer containers than groups, a
  *   group without any gets one after `TURN_MS`, so that the groups take turns;
- * - priority: it has a higher priority within the same group.
+ * - priority: it has a higher priority within the same group;
+ * - first container: its job has none, and another job of its group and priority has several (first-container.ts).
  *
- * The last two kill no program: containers return when their current batch of attempts ends, within seconds if instances are short. There is no
+ * The last three kill no program: containers return when their current batch of attempts ends, within seconds if instances are short. There is no
  * thrashing, because a group that gave up a container has no claim on the group that got it. Nothing is preempted unless the request then fits.
  * A container's `askedBack` is set once it is being preempted, and `pool.toKill` has those that will be killed if they do not return in time.
  */
+
 import type { Resources } from '../../contract.ts';
 import type { PoolEffect } from './events.ts';
+import { chooseForFirstContainer, firstClaimantsIn } from './first-container.ts';
 import { divergenceDepth, type Group, type Load, useLoad } from './groups.ts';
-import { constraintsOf, isWithinMinimum, missingContainersOf } from './queues.ts';
+import { allQueues, constraintsOf, isWithinMinimum, missingContainersOf, PASSED_OVER_MAX } from './queues.ts';
 import { fits, subtractResources, sumResources } from './resources.ts';
 import { nodeAllows } from './shapes.ts';
 import { freeSlotsFor, waitsForSlots } from './slots.ts';
@@ -31,6 +34,8 @@ const ASK_INTERVAL_MS = 1_000;
 const CANDIDATES_MAX = 200;
 /** Candidates tried per call, which takes less than a millisecond. Later calls try the rest. */
 const TRIED_MAX = 8;
+/** The containers on one kept node may run for hours, and each further node idles a little. */
+const KEPT_NODES_MAX = 3;
 
 /** Asks TaskMasters to return their containers on nodes that are leaving, unhealthy or reserved for other groups. Running instances may finish. */
 export function vacateNodes(pool: Pool, nodes: Iterable<NodeAllocations>): PoolEffect[] {
@@ -73,10 +78,11 @@ function whyVacate(node: NodeAllocations, owner: Requester): string | undefined 
 
 type Claim = 'minimum' | 'share' | 'priority';
 
-/** Starts and enforces preemptions. `stuck`: the requests that wait for free capacity. */
+/** Starts and enforces preemptions. `stuck`: the requests that wait for free capacity. `fitting`: those that wait for locality. */
 export function runPreemption(
   pool: Pool,
   stuck: Iterable<Requester>,
+  fitting: { has(requester: Requester): boolean },
   nowMs: number,
 ): { effects: PoolEffect[]; wakeAtMs: number | undefined } {
   const signals = new PreemptionSignals();
@@ -86,6 +92,11 @@ export function runPreemption(
     const wakeAtMs = claim(pool, requester, nowMs, signals, budget);
     if (wakeAtMs !== undefined) wakes.push(wakeAtMs);
   }
+  for (const queue of allQueues(pool))
+    for (const requester of firstClaimantsIn(pool, queue).filter((each) => !fitting.has(each))) {
+      const wakeAtMs = claimFirstContainer(pool, requester, nowMs, signals, budget);
+      if (wakeAtMs !== undefined) wakes.push(wakeAtMs);
+    }
   for (const container of [...pool.toKill]) {
     const wakeAtMs = enforcePreemption(pool, container, nowMs, signals);
     if (wakeAtMs !== undefined) wakes.push(wakeAtMs);
@@ -110,12 +121,41 @@ function claim(pool: Pool, requester: Requester, nowMs: number, signals: Preempt
   return nowMs < turnAtMs ? turnAtMs : undefined;
 }
 
+/** @returns when to check again */
+function claimFirstContainer(
+  pool: Pool,
+  requester: Requester,
+  nowMs: number,
+  signals: PreemptionSignals,
+  budget: { tries: number },
+): number | undefined {
+  if (nowMs < requester.askFirstAtMs) return requester.askFirstAtMs;
+  if (budget.tries-- <= 0) return nowMs;
+  requester.askFirstAtMs = nowMs + ASK_INTERVAL_MS;
+  const chosen = chooseForFirstContainer(pool, requester);
+  for (const container of chosen) {
+    signals.ask(container, pool.requesters.get(container.requester)!, 'a job without a container waits', false);
+    container.askedBack = { for: requester, isKilled: false };
+  }
+  keepNodeOf(pool, requester, chosen);
+  return chosen.length > 0 ? requester.askFirstAtMs : undefined;
+}
+
+/** If a request needs several containers of one node back, they return one by one, and smaller requests would take each of them. */
+function keepNodeOf(pool: Pool, requester: Requester, containers: readonly PoolContainer[]): void {
+  const node = containers.length > 1 ? pool.nodes.get(containers[0]!.node) : undefined;
+  if (!node || requester.gang || requester.kept.length >= KEPT_NODES_MAX || !mayBeKept(node, requester)) return;
+  requester.passedOver = Math.max(requester.passedOver, PASSED_OVER_MAX);
+  keepFor(pool, node, requester);
+}
+
 /** An incremental search for containers to preempt. It can span several calls, and does not change the pool. */
 export interface Search {
   readonly trial: PreemptionSimulation;
   /** Containers still to try. The next one is at the end. */
   left: PoolContainer[];
-  readonly chosen: PoolContainer[];
+  /** For each container of the request, those that make room for it. */
+  readonly chosen: PoolContainer[][];
   /** Number of the request's containers for which no capacity has been found yet. */
   missing: number;
 }
@@ -135,7 +175,16 @@ function startSearch(pool: Pool, requester: Requester, nowMs: number): Search | 
   for (const container of pool.toKill) trial.take(container);
   const left = newestClaimed(pool, requester).reverse();
   trial.pause();
-  return { trial, left, chosen: [], missing: Math.min(missingContainersOf(requester), freeSlotsFor(pool, requester)) };
+  const missing = Math.min(missingContainersOf(requester), freeSlotsFor(pool, requester));
+  return { trial, left, chosen: [], missing: missing + (trial.isMinimum ? 0 : missingBehind(pool, requester)) };
+}
+
+/** What the next requests of its queue and priority lack. Otherwise a group of small jobs would get its share one container at a time. */
+function missingBehind(pool: Pool, requester: Requester): number {
+  if (requester.gang) return 0;
+  const next = requester.queue!.requesters.slice(0, CANDIDATES_MAX);
+  const peers = next.filter((each) => each !== requester && each.priority === requester.priority && !each.gang);
+  return peers.reduce((sum, each) => sum + Math.min(missingContainersOf(each), freeSlotsFor(pool, each)), 0);
 }
 
 function continueSearch(pool: Pool, search: Search, budget: { tries: number }): void {
@@ -145,7 +194,7 @@ function continueSearch(pool: Pool, search: Search, budget: { tries: number }): 
     const node = pool.nodes.get(search.left.pop()!.node);
     const taken = node && trial.freeCapacityOn(node);
     if (!taken) continue;
-    chosen.push(...taken);
+    chosen.push(taken);
     if (--search.missing === 0) search.left = [];
   }
   trial.pause();
@@ -159,7 +208,7 @@ function preemptChosen(
   nowMs: number,
   signals: PreemptionSignals,
 ): boolean {
-  const containers = chosen.filter(({ id }) => pool.containers.has(id));
+  const containers = chosen.flat().filter(({ id }) => pool.containers.has(id));
   // Another request may have preempted some of them meanwhile, and the rest may then not be enough.
   if (containers.length === 0 || (requester.gang && missing > 0) || containers.some((each) => pool.toKill.has(each))) return false;
   for (const container of containers) {
@@ -172,6 +221,7 @@ function preemptChosen(
     // Reserve the node for this request. Otherwise smaller requests would take the freed capacity.
     if (node.keptFor !== requester) keepFor(pool, node, requester);
   }
+  if (!trial.isMinimum) keepNodeOf(pool, requester, chosen[0]!);
   return true;
 }
 

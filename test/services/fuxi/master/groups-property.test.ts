@@ -17,10 +17,10 @@ const SEEDS = seeds(24);
 /** Containers are asked back at most once a second. */
 const PATIENCE_MS = GRACE_MS + 2_000;
 
-const GROUPS = ['a', 'b', 'c/x', 'c/y', 'default'];
+const GROUPS = ['a', 'b', 'c/x', 'c/y', 'default', 'unset', 'a/unset'];
 
 function settingsFrom({ int }: Random, cpus: number): Record<string, GroupSettings> {
-  const settings: Record<string, GroupSettings> = { c: { weight: 1 + int(3) } };
+  const settings: Record<string, GroupSettings> = { c: { weight: 1 + int(3), order: int(2) === 0 ? 'fifo' : 'fair' } };
   for (const name of GROUPS.slice(0, 4)) {
     // All minima together are at most half of the cluster.
     const min = int(2) === 0 ? { min: { cpu: int(Math.floor(cpus / 8) + 1) } } : {};

@@ -181,10 +181,10 @@ describe('groups', () => {
     cluster.submit('a', { instances: 1_000, ms: 1_000, quotaGroup: 'a' });
     cluster.submit('b', { instances: 1_000, ms: 1_000, quotaGroup: 'b' });
     cluster.runUntil(2_500);
-    expect([cluster.held('a'), cluster.held('b')]).toEqual([4, 0]);
-    cluster.event({ kind: 'groups', groups: [['b', { min: { cpu: 1 } }]] });
-    cluster.runUntil(2_500 + GRACE_MS);
-    expect(cluster.held('b')).toBeGreaterThanOrEqual(1);
+    expect([cluster.held('a'), cluster.held('b')]).toEqual([2, 2]);
+    cluster.event({ kind: 'groups', groups: [['b', { min: { cpu: 3 } }]] });
+    cluster.runUntil(2_500 + 2 * GRACE_MS);
+    expect(cluster.held('b')).toBe(3);
   });
 });
 
@@ -269,7 +269,7 @@ test('requests with labels go to nodes that have them', () => {
   cluster.submit('job', { instances: 5, ms: 1_000, labels: { disk: 'ssd' } });
   expect([...cluster.tasks.get('job')!.running.values()].map(({ node }) => node)).toEqual(['fast', 'fast']);
   cluster.submit('never', { instances: 1, ms: 1_000, labels: { disk: 'tape' } });
-  expect(listWaitingRequests(cluster.pool).at(-1)!.why).toBe('needs cpu 1, 256 MiB, on a node with the label disk=tape, and there is none');
+  expect(listWaitingRequests(cluster.pool)[0]!.why).toBe('needs cpu 1, 256 MiB, on a node with the label disk=tape, and there is none');
 });
 
 test('in a large cluster, the only node with a label is found as well', () => {

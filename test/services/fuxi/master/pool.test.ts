@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { containerId, containerOrigin } from '../../../../services/fuxi/core/pool/container-id.ts';
 import { applyPoolEvent, type PoolEffect } from '../../../../services/fuxi/core/pool/events.ts';
-import { LOCALITY_WAIT_MS, PASSED_OVER_MAX, schedule } from '../../../../services/fuxi/core/pool/schedule.ts';
+import { PASSED_OVER_MAX } from '../../../../services/fuxi/core/pool/queues.ts';
+import { LOCALITY_WAIT_MS, schedule } from '../../../../services/fuxi/core/pool/schedule.ts';
 import { createPool } from '../../../../services/fuxi/core/pool/state.ts';
 import { listWaitingRequests } from '../../../../services/fuxi/core/pool/why.ts';
 import { ask, exchangeOf, grantedNodes, grants, nodeOf, poolOf, scheduled } from './pool-builders.ts';
@@ -44,16 +45,16 @@ describe('who is served', () => {
     expect(grantedNodes(pool)).toEqual({ a: ['node-1', 'node-1'], b: ['node-1', 'node-1'] });
   });
 
-  test('what comes free goes to the one whose last turn is longest ago', () => {
+  test('among the tasks of a job, what comes free goes to the one whose last turn is longest ago', () => {
     const pool = poolOf({ 'node-1': 2 });
-    ask(pool, 'a', { want: 100 });
-    ask(pool, 'b', { want: 100 });
-    const { a, b } = grants(scheduled(pool));
-    ask(pool, 'b', { want: 100, sequence: 2, grantSeen: 1 });
+    ask(pool, 'job/a', { want: 100 });
+    ask(pool, 'job/b', { want: 100 });
+    const { 'job/a': a, 'job/b': b } = grants(scheduled(pool));
+    ask(pool, 'job/b', { want: 100, sequence: 2, grantSeen: 1 });
     expect(b).toHaveLength(1);
-    expect(grantedNodes(pool)).toEqual({ a: ['node-1'] });
-    ask(pool, 'a', { want: 100, sequence: 2, holding: a!, grantSeen: 2 });
-    expect(grantedNodes(pool)).toEqual({ b: ['node-1'] });
+    expect(grantedNodes(pool)).toEqual({ 'job/a': ['node-1'] });
+    ask(pool, 'job/a', { want: 100, sequence: 2, holding: a!, grantSeen: 2 });
+    expect(grantedNodes(pool)).toEqual({ 'job/b': ['node-1'] });
   });
 
   test('a node that is leaving gets no more, keeps what it gave, and is no hope for those who wait', () => {

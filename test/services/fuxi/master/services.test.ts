@@ -25,7 +25,7 @@ describe('what services take of a node', () => {
   });
 
   test('is given back by jobs: at the end of an instance, or after a time of grace', () => {
-    const cluster = new SharedCluster([withServices(0, 0)]);
+    const cluster = new SharedCluster([withServices(0, 0)], { default: { order: 'fifo' } });
     cluster.submit('short', { instances: 100, ms: 1_000 });
     cluster.submit('long', { instances: 2, ms: 3_600_000 });
     cluster.runUntil(2_500);

@@ -24,7 +24,7 @@ const lease = (pool: Pool, container: string, taskWorkflowId: string, quotaGroup
 
 test('a request that waits for a slot takes no other slot, and blocks nobody', () => {
   const pool = poolOf({ n1: 4, n2: 4 });
-  ask(pool, 'first', using({ [CRM]: 2 }, { want: 5 }));
+  ask(pool, 'first', using({ [CRM]: 2 }, { want: 5, priority: 6 }));
   ask(pool, 'both', using({ [CRM]: 2, [ERP]: 1 }, { jobStartedAtMs: 1 }));
   ask(pool, 'erp', using({ [ERP]: 1 }, { jobStartedAtMs: 2 }));
   ask(pool, 'plain', { want: 9, jobStartedAtMs: 3 });
