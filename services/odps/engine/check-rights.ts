@@ -11,10 +11,11 @@ import { pathResource } from '../../pangu/client.ts';
 import { coveringCapability, teamOf } from '../../zhongkui/client.ts';
 import { SqlError } from '../contract.ts';
 import { isClientUpload } from '../core/lent-path.ts';
-import { isTemporary } from '../core/table-name.ts';
+import { isDefaultSchema, isTemporary, splitTableName } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
 import { functionResource, schemaResource, tableResource, tableResources } from '../table-resources.ts';
 import type { NamedFiles } from './name-tables.ts';
+import type { QueryServices } from './open-query.ts';
 
 const WILDCARD = /[*?[{\\]/;
 const OBJECTS = /^oss:\/\/([^/]*)\/?/;
@@ -49,6 +50,20 @@ export function checkTableRight(user: SqlUser, operation: TableOperation, table:
   if (!mayUseTable(user, operation, table, cluster))
     throw new SqlError('PermissionDenied', `${user.name} may not ${operation} the table ${table}`, { details: { resource } });
   if (operation === 'read') user.record?.({ action: 'select', resource });
+}
+
+/**
+ * Refuses a table that doesn't exist as if it did, so that nobody learns the names in another team's schema. Everybody may know the schemas, so a
+ * mistyped one is still called that.
+ */
+export async function checkMissingTable(
+  { cluster, store }: Pick<QueryServices, 'cluster' | 'store'>,
+  user: SqlUser,
+  table: string,
+): Promise<void> {
+  const { schema } = splitTableName(table);
+  if (isDefaultSchema(schema) || mayUseTable(user, 'read', table, cluster)) return;
+  if ((await store.schemas.list()).some(({ name }) => name === schema)) checkTableRight(user, 'read', table, cluster);
 }
 
 const otsResource = (table: string, cluster: string): string => resourceOf(OTS_SERVICE, cluster, table);

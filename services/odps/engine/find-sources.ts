@@ -11,7 +11,7 @@ import type { SqlUser } from '../session-contract.ts';
 import type { StoredFunction } from '../store/function-store.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { type CatalogueReader, catalogueView } from './catalogue-view.ts';
-import { checkFunctionRight, checkMayRead, checkTableRight, mayUseTable } from './check-rights.ts';
+import { checkFunctionRight, checkMayRead, checkMissingTable, checkTableRight, mayUseTable } from './check-rights.ts';
 import { findFiles } from './find-files.ts';
 import type { NamedFiles } from './name-tables.ts';
 import { evaluateAtClause } from './named-states.ts';
@@ -102,6 +102,7 @@ export async function findSources(
 const guardOf = ({ cluster, store }: Services, user: SqlUser): NameGuard => ({
   files: (named) => checkMayRead(user, named, cluster),
   table: (name) => checkTableRight(user, 'read', name, cluster),
+  missingTable: (name) => checkMissingTable({ cluster, store }, user, name),
   function: (name) => checkFunctionRight(user, 'read', name, cluster),
   async state({ table }) {
     if (isOtsName(table) && (await store.read([table])).length === 0) throw hasNoVersions(table);

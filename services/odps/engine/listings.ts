@@ -5,7 +5,7 @@ import { readListing } from '../core/read-listing.ts';
 import { splitTableName } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
-import { checkTableRight } from './check-rights.ts';
+import { checkMissingTable, checkTableRight } from './check-rights.ts';
 import { definitionOfFunction, listFunctions } from './list-of-functions.ts';
 import { listOfTables } from './list-of-tables.ts';
 import type { QueryServices } from './open-query.ts';
@@ -70,6 +70,7 @@ export async function listingQueryFor(
   if (listing.kind === 'function definition')
     return literalRowsQuery(DEFINITION_COLUMNS, [[listing.name, await definitionOfFunction(services, user, listing.name)]]);
   const [table] = await services.store.read([listing.name]);
+  if (!table) await checkMissingTable(services, user, listing.name);
   // Views are left to DuckDB to describe, because their underlying tables can change.
   if (!table || (listing.kind === 'columns' && table.query !== null)) return undefined;
   checkTableRight(user, 'read', table.name, services.cluster);

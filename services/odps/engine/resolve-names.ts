@@ -22,6 +22,7 @@ export interface NameCatalogue extends Pick<Catalogue, 'read' | 'readAt'> {
 export interface NameGuard {
   files(named: NamedFiles): void;
   table(name: string): void;
+  missingTable(name: string): Promise<void>;
   function(name: string): void;
   state(state: NamedState): Promise<void>;
 }
@@ -98,10 +99,13 @@ export class ResolvedNames {
   async load(names: readonly string[]): Promise<void> {
     const { catalogue, guard } = this.#context;
     const missing = names.filter((name) => !this.stored.has(name));
-    for (const table of missing.length > 0 ? await catalogue.read(missing) : []) {
-      guard?.table(table.name);
-      this.stored.set(table.name, table);
+    const found = new Map((missing.length > 0 ? await catalogue.read(missing) : []).map((table) => [table.name, table]));
+    // The refusal names the first table of the query, whichever of them exist.
+    for (const name of new Set([...missing, ...found.keys()])) {
+      if (found.has(name)) guard?.table(name);
+      else await guard?.missingTable(name);
     }
+    for (const table of found.values()) this.stored.set(table.name, table);
   }
 
   async #addView(name: string, query: string): Promise<void> {

@@ -95,6 +95,10 @@ test('a right on a schema holds for its tables, and one on a table for no schema
     ['schemas/sales', 'drop schema sales'],
     ['tables/sales', 'from sales.orders'],
     ['tables/orders', 'from sales.orders'],
+    // A table that doesn't exist is refused alike.
+    ...['from', 'describe', 'show create table', 'show partitions'].map((verb) => ['tables/orders', `${verb} sales.bonuses`]),
   ])
     expect([sql, await ask(resource!, sql!)]).toEqual([sql, 'PermissionDenied']);
+  expect(await ask('schemas/sales', 'from sales.bonuses')).toBe('UnknownTable');
+  expect(await ask('schemas/sales', 'from salse.orders')).toBe('UnknownTable');
 });
