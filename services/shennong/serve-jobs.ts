@@ -16,7 +16,7 @@ import type { JOB_METHODS, JobRecord, UsageRow } from './jobs-contract.ts';
 import type { SHENNONG_METRICS } from './metrics.ts';
 import { createEndRecorder } from './record-ends.ts';
 import { type Ledger, runsOfJob, succeededJob } from './succeeded-job.ts';
-import { listTeams, setTeam } from './teams.ts';
+import { listTeams, recipientsShownTo, setTeam } from './teams.ts';
 
 const DAY_MS = 86_400_000;
 /** Retention of job records, so that a month can be compared with the same month of the year before. */
@@ -106,7 +106,8 @@ export function serveJobs(
       setTeam: async (request) => ({ sent: await setTeam(db, secrets, request).finally(messageLoop.wake) }),
       async teams(_, { caller }) {
         const shown = groupShownTo(caller, cluster);
-        return { teams: (await listTeams(db)).filter(({ group }) => shown === undefined || group.split('/')[0] === shown) };
+        const all = await listTeams(db);
+        return { teams: shown === undefined ? all : recipientsShownTo(shown, all) };
       },
     },
     ended: Promise.all([messageLoop.ended, jobEndLoop.ended, usageLoop.ended]).then(() => stops.map((stop) => stop())),

@@ -32,3 +32,12 @@ export const listTeams = async (db: Database): Promise<{ group: string; to: stri
     group: quotaGroup,
     to: team.to.map(redactedTarget),
   }));
+
+type Recipients = Awaited<ReturnType<typeof listTeams>>;
+
+/** A member sees the team's own addresses. Of those that serve in their place, the member learns only that they exist. */
+export function recipientsShownTo(team: string, all: Recipients): Recipients {
+  const own = all.filter(({ group }) => group.split('/')[0] === team);
+  const hasFallback = all.some(({ group }) => group === 'default') && !own.some(({ group }) => group === team);
+  return hasFallback ? [...own, { group: 'default', to: ["the administrator's addresses"] }] : own;
+}
