@@ -19,17 +19,14 @@ import type { WaitStrategy } from '../shared/start-workflow.ts';
 import { describeStatus, type JobStatus, warningLine } from './job-view.ts';
 import type { JobDocument } from './packing.ts';
 import type { JobSource } from './send-job.ts';
-import { QUIET_DISPLAY, watchJob } from './watch-job.ts';
-
-/** Poll interval for a job that is awaited without a progress display. The poll only reports what keeps the job waiting. */
-const WAIT_INTERVAL_MS = 3_000;
+import { QUIET_WAIT, watchJob } from './watch-job.ts';
 
 /** Shows a job's progress, then its status. The exit code is 1 if it did not succeed. Ctrl-C stops the waiting, but not the job. */
 const waitAndReport: WaitStrategy['waitAndReport'] = async (handle, { id, runId }, { dir, json, watch }, { client, cluster }) => {
   const interrupted = await untilInterrupted(async (signal) => {
     await watchJob(handle, {
       signal,
-      ...(watch ? { output: { client, dir, runId } } : { intervalMs: WAIT_INTERVAL_MS, pollsAtEnd: false, display: QUIET_DISPLAY }),
+      ...(watch ? { output: { client, dir, runId } } : QUIET_WAIT),
     });
     return signal.aborted;
   });

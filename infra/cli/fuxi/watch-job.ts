@@ -81,6 +81,9 @@ export async function reportPlan(handle: WorkflowHandle, { json }: { json?: bool
 /** A display that prints messages, such as what keeps the job waiting, but no progress. */
 export const QUIET_DISPLAY: JobDisplay = { show: () => {}, say: (text) => void process.stderr.write(`${text}\n`), stop: () => {} };
 
+/** For a job that is awaited without a progress display. The poll only reports what keeps the job waiting. */
+export const QUIET_WAIT: WatchOptions = { intervalMs: 3_000, pollsAtEnd: false, display: QUIET_DISPLAY };
+
 /** Draws a bar for each task on a terminal. Elsewhere prints one line per change. */
 export const createJobDisplay = (stream: NodeJS.WriteStream): JobDisplay => createDisplay(stream, progressLine, taskBars);
 

@@ -17,7 +17,7 @@ import { jobStatus, printStatusAsJson } from './follow-job.ts';
 import { newJobId } from './job-document.ts';
 import type { JsonObject } from './job-values.ts';
 import { startJob } from './start-job.ts';
-import { QUIET_DISPLAY, watchJob } from './watch-job.ts';
+import { QUIET_WAIT, watchJob } from './watch-job.ts';
 import { writeDocument } from './write-document.ts';
 
 const requestSchema = z.object({
@@ -28,9 +28,6 @@ const requestSchema = z.object({
   /** The local paths of the segments, in the order of their rows. */
   files: z.array(z.string()),
 });
-
-/** The poll only reports what keeps the job waiting. */
-const POLL_INTERVAL_MS = 3_000;
 
 export function register(program: Command): void {
   const command = verb(new Command().copyInheritedSettings(program), 'write-request', 'load a table for the Python package');
@@ -67,7 +64,7 @@ async function runJob(temporal: Temporal, dir: string, document: JsonObject): Pr
   const id = newJobId(document);
   await untilInterrupted(async (signal) => {
     const handle = await startJob(temporal, { document }, { id });
-    if (!signal.aborted) await watchJob(handle, { signal, intervalMs: POLL_INTERVAL_MS, pollsAtEnd: false, display: QUIET_DISPLAY });
+    if (!signal.aborted) await watchJob(handle, { signal, ...QUIET_WAIT });
     if (!signal.aborted) return printStatusAsJson(await jobStatus(temporal.client, temporal.cluster, id, dir));
     await handle.cancel();
     say(`feitian: ${id} is cancelled, unless it has published already`);
