@@ -23,7 +23,9 @@ export function numberCell(stored: string, style: NumberStyle, is1904: boolean):
   const value = Number(stored);
   if (stored === '' || !Number.isFinite(value)) return textCell(stored);
   if (style.kind === 'padded' && Number.isSafeInteger(value) && value >= 0) return textCell(format(style.pattern, value));
-  if (style.kind === 'duration' && value < 0 && -value < SERIAL_MAX) return valueCell(negativeDurationText(value));
+  // No time of day is negative, so such a value is a difference of two.
+  if ((style.kind === 'duration' || style.kind === 'time') && value < 0 && -value < SERIAL_MAX)
+    return valueCell(negativeDurationText(value));
   if (style.kind !== 'number' && style.kind !== 'padded' && value >= 0 && value < SERIAL_MAX)
     return valueCell(timeText(value, style.kind === 'dateOrTime' ? kindOfSerial(value) : style.kind, is1904));
   if (/^(0|-?[1-9]\d*)$/.test(stored)) return valueCell(stored);

@@ -10,6 +10,8 @@ export interface ChosenCells {
   leftOut: CellArea[];
   /** The names in a marked header. */
   names: string[];
+  /** The area of the first formatted table. */
+  firstTable?: CellArea;
   findings: Omit<Finding, 'path'>[];
 }
 
@@ -49,7 +51,7 @@ export function chooseCells(where: string, marked: readonly MarkedTable[], area:
       isWarning: true,
     });
   const names = overlaps(headerOf(first), area) && first.headerRows > 0 ? first.columns : [];
-  return { area, leftOut: [...withTotals.map(totalsOf), ...continuing.map(headerOf)], names, findings };
+  return { area, leftOut: [...withTotals.map(totalsOf), ...continuing.map(headerOf)], names, firstTable: first.area, findings };
 }
 
 const headerOf = ({ area, headerRows }: MarkedTable): CellArea => ({ ...area, bottom: area.top + headerRows - 1 });

@@ -7,6 +7,7 @@ import { type SheetCell, textCell } from './cell-values.ts';
 import { type ChosenCells, chooseCells, findTable, hasName, namesOf } from './choose-cells.ts';
 import { sheetAsCsv } from './sheet-csv.ts';
 import { type SheetContext, type SheetRow, sheetRows } from './sheet-rows.ts';
+import { withoutSideTitle } from './side-title.ts';
 import { type MarkedTable, openWorkbook, type Sheet, TOO_LARGE, type Workbook } from './workbook.ts';
 import { assertAtMost, type ZipEntry } from './zip.ts';
 
@@ -45,7 +46,15 @@ export async function* readSheet(
     firstFormula ??= cell;
     hasOnlyZeros &&= result === '0';
   };
-  const rows = sheetRows(sheet.entry, { ...book, where, isRead: cellTest(cells), onFormula });
+  const onTitle = (title: string[]): void =>
+    void facts.findings.push({
+      cause: 'side title',
+      path,
+      text: `${where}: the title in ${title.join(', ')} is left out`,
+      isWarning: false,
+    });
+  const all = sheetRows(sheet.entry, { ...book, where, isRead: cellTest(cells), onFormula });
+  const rows = cells.firstTable && area === WHOLE_SHEET ? withoutSideTitle(all, cells.firstTable, onTitle) : all;
   const warn = (cause: string, text: string, advice: string): unknown =>
     facts.findings.push({ cause, path, text, advice, isWarning: true });
   let isEmpty = true;

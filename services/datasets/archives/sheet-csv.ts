@@ -7,9 +7,9 @@ import type { SheetRow } from './sheet-rows.ts';
 type Columns = Pick<CellArea, 'left' | 'right'>;
 
 /** A sheet declares its range, but often wrongly, and a second pass would double the time. */
-const ROWS_FOR_COLUMNS = 1_000;
+export const ROWS_FOR_COLUMNS = 1_000;
 
-const firstColumnOf = ({ cells }: SheetRow): number => cells.findIndex((cell) => cell !== undefined);
+export const firstColumnOf = ({ cells }: SheetRow): number => cells.findIndex((cell) => cell !== undefined);
 const lastColumnOf = ({ cells }: SheetRow): number => cells.length - 1;
 
 /**

@@ -69,6 +69,8 @@ test.skipIf(lacksOpenpyxl())('columns that a header further down makes text shar
 test.skipIf(lacksOpenpyxl())('a negative duration is written like a positive one', async () => {
   const cells = [0.0625, -0.0625, -1.25, -1e-17].map((value) => ({ value, format: '[h]:mm' }));
   expect(valuesOf(await readRows(column(...cells)))).toEqual(['01:30:00', '-01:30:00', '-30:00:00', '00:00:00']);
+  const times = [-0.0625, -1.25].map((value) => ({ value, format: 'h:mm' }));
+  expect(valuesOf(await readRows(column(...times)))).toEqual(['-01:30:00', '-30:00:00']);
 });
 
 describe.skipIf(lacksOpenpyxl())('date cells', () => {
@@ -161,6 +163,18 @@ describe.skipIf(lacksOpenpyxl())('marked tables', () => {
     const { rows, notes } = await readRows([...SALES, ['Lyon', 5]], '', { tables: [north] });
     expect(rows).toEqual(['Ulm|10', 'Bern|20', 'Lyon|5']);
     expect(notes).toMatch(/^\S+ sheet "data": the totals row of "North" is left out$/);
+  });
+
+  test.each([
+    ['above', [['Sales'], [], [null, 'city', 'n']], 'B3:C5'],
+    ['beside', [['Sales', 'city', 'n']], 'B1:C3'],
+  ])('get no column from a title on the left, %s the header', async (_, top, ref) => {
+    const readBelow = (first: unknown) =>
+      readRows([...top, [first, 'Ulm', 10], [null, 'Bern', 20]], '', { tables: [{ displayName: 'T', ref }] });
+    const { columns, rows, notes } = await readBelow(null);
+    expect({ columns, rows }).toEqual({ columns: ['city VARCHAR', 'n BIGINT'], rows: ['Ulm|10', 'Bern|20'] });
+    expect(notes).toMatch(/^\S+ sheet "data": the title in A1 is left out$/);
+    expect((await readBelow('new')).rows[0]).toBe('new|Ulm|10');
   });
 
   test('with equal columns are one table, and others get a warning', async () => {
