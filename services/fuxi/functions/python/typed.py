@@ -35,6 +35,8 @@ def numpy_type(dtype: object, shape: tuple[int, ...]) -> pa.DataType:
 
 def time_unit(values: list[Any]) -> str:
     """The timestamps and durations of pandas have nanoseconds."""
+    if set(map(type, values)) <= {datetime, timedelta, type(None)}:
+        return 'us'
     return 'ns' if any(getattr(value, 'nanosecond', 0) or getattr(value, 'nanoseconds', 0) for value in values) else 'us'
 
 
