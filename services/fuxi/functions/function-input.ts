@@ -2,14 +2,12 @@
 
 import { mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import type { DuckDBConnection } from '@duckdb/node-api';
 import { leavesOf, parseType, typeSql } from '../../base/column-type.ts';
 import { DELETED_COLUMN, vectorAt } from '../../base/deletion-vectors.ts';
-import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { quoted } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../../datasets/contract.ts';
 import { hasCaseCollision } from '../../datasets/core/needed-parts.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
-import { exactInParquet } from '../../datasets/parquet/exact-parquet.ts';
 import { type FunctionProgram, FuxiError, type Resources } from '../contract.ts';
 import { refusedColumn } from '../core/columns/column-support.ts';
 import { encodedRowsSql } from '../core/columns/json-rows.ts';
@@ -89,7 +87,6 @@ async function convertInput({ program, open, planned, resources, counts, directo
     const described = await describeRows(connection, table);
     const refusal = refusedColumn(described, program);
     if (refusal) throw new FuxiError('InvalidJob', refusal);
-    if (program.language === 'python') await checkUnsignedDigits(connection, table, described);
     const columns = described.map(({ name, type }) => ({ name, type: parseType(type) }));
     const writeLines = async (): Promise<number> =>
       Number((await runQuery(connection, `copy (${encodedRowsSql(table, columns)}) to ${quoted(path)} (format json)`))[0]![0]);
@@ -100,16 +97,4 @@ async function convertInput({ program, open, planned, resources, counts, directo
   });
   await rm(sources, { recursive: true });
   return input;
-}
-
-/** Python gets a UHUGEINT as a decimal, and Arrow would wrap the largest ones around without an error. Errors: InvalidJob. */
-async function checkUnsignedDigits(connection: DuckDBConnection, table: string, columns: readonly TableColumn[]): Promise<void> {
-  for (const { name, type } of columns.filter((column) => column.type.includes('UHUGEINT'))) {
-    const column = quotedName(name);
-    await runQuery(connection, `select max(hash(cast(${column} as ${exactInParquet(type)}))) from ${table}`).catch((error) => {
-      if (!/Could not cast value \d{39}/.test(String(error))) throw error;
-      const problem = `the column ${column} has a UHUGEINT of 39 digits, which a Python function can't read`;
-      throw new FuxiError('InvalidJob', `${problem}; cast it in SQL, as in ${column}::VARCHAR`);
-    });
-  }
 }

@@ -142,8 +142,7 @@ print(gap.total_seconds(), variant)`);
 });
 
 it.skipIf(lacksJupyter())('a Python function gets the same from a task and from its published table', async () => {
-  // A function's 128-bit integers have at most 38 digits.
-  const shown = columnsWithout(columns, /VARIANT|UNION|GEOMETRY|UHUGEINT/);
+  const shown = columnsWithout(columns, /VARIANT|UNION|GEOMETRY/);
   const directory = join(test.dir, 'project');
   const same = (input: unknown, table: string) => ({ run: { python: 'steps.py#same' }, input, output: { table } });
   await sql(`create table for_python as ${selectionOf('typed', shown)}`);

@@ -117,7 +117,7 @@ function fitTest(type) {
   const bits = INTEGER_BITS[type.name];
   if (!bits) return FIT_TESTS[type.name] ?? (textPatterns.has(type.name) ? matches(textPatterns.get(type.name)) : () => false);
   const isSigned = !type.name.startsWith('U');
-  const limit = bits === 128 ? HUGE_INTEGER_LIMIT : 1n << BigInt(isSigned ? bits - 1 : bits);
+  const limit = type.name === 'HUGEINT' ? HUGE_INTEGER_LIMIT : 1n << BigInt(isSigned ? bits - 1 : bits);
   const min = !isSigned ? 0n : bits === 128 ? 1n - limit : -limit;
   return (value) => isInteger(value) && value >= min && value < limit;
 }

@@ -11,7 +11,7 @@ from pyarrow import types
 
 from . import intervals
 from .unify import LIST_TYPES
-from .columns import DECIMAL_WIDTH_MAX, HUGE_INTEGER, NATIVE, NULL, Unsupported
+from .columns import DECIMAL_WIDTH_MAX, HUGE_INTEGER, NATIVE, NULL, UHUGEINT_END, WIDE_INTEGER, Unsupported
 from .columns import exact_text, field_types, list_of, map_of, nulls, scalar, stored_type, struct_of, try_cast
 
 # The valid texts of the types that are stored as text, as regular expressions by type. The runner supplies them.
@@ -84,9 +84,10 @@ def _restore_hint(array, hint):
         restored = array if all(map(is_valid, array.drop_null().unique().to_pylist())) else None
     elif name == 'UUID' and types.is_binary(arrow_type):
         restored = try_cast(array, pa.binary(16))
-    elif name in ('HUGEINT', 'UHUGEINT') and (types.is_integer(arrow_type) or arrow_type == HUGE_INTEGER):
-        is_in_range = name == 'HUGEINT' or all(value >= 0 for value in array.drop_null().to_pylist())
-        restored = array.cast(HUGE_INTEGER) if is_in_range else None
+    elif name == 'HUGEINT' and (types.is_integer(arrow_type) or arrow_type == HUGE_INTEGER):
+        restored = array.cast(HUGE_INTEGER)
+    elif name == 'UHUGEINT' and (types.is_integer(arrow_type) or arrow_type in (HUGE_INTEGER, WIDE_INTEGER)):
+        restored = array if all(0 <= value < UHUGEINT_END for value in array.drop_null().to_pylist()) else None
     elif name in TIMESTAMP_UNITS and types.is_timestamp(arrow_type) and arrow_type.tz is None:
         restored = try_cast(array, pa.timestamp(TIMESTAMP_UNITS[name]))
     elif name in ('TIME', 'TIME_NS') and types.is_time(arrow_type):

@@ -30,7 +30,10 @@ NATIVE = {
     'TIMESTAMP WITH TIME ZONE': pa.timestamp('us', 'UTC'),
 }
 HUGE_INTEGER = pa.decimal128(DECIMAL_WIDTH_MAX, 0)
-STORED = {**NATIVE, 'HUGEINT': HUGE_INTEGER, 'UHUGEINT': HUGE_INTEGER, 'TIMESTAMP_S': pa.timestamp('us'), 'TIMESTAMP_MS': pa.timestamp('us')}
+# It holds every UHUGEINT. Files have text in its place, because DuckDB would read it as a double.
+WIDE_INTEGER = pa.decimal256(DECIMAL_WIDTH_MAX + 1, 0)
+UHUGEINT_END = 2**128
+STORED = {**NATIVE, 'HUGEINT': HUGE_INTEGER, 'UHUGEINT': pa.string(), 'TIMESTAMP_S': pa.timestamp('us'), 'TIMESTAMP_MS': pa.timestamp('us')}
 # The first version that reads and writes UUID and JSON in Parquet.
 EXTENSIONS_VERSION_MIN = 21
 
@@ -53,16 +56,19 @@ def leaves_of(column_type):
     return [leaf for each in inner for leaf in leaves_of(each)] or [column_type]
 
 
-def stored_type(column_type):
+def stored_type(column_type, uhugeint=STORED['UHUGEINT']):
+    """`uhugeint` is the Arrow type for each UHUGEINT in it."""
     kind, name = column_type['kind'], column_type.get('name')
     if kind == 'decimal':
         return pa.decimal128(column_type['width'], column_type['scale'])
     if kind == 'list':
-        return pa.list_(stored_type(column_type['item']))
+        return pa.list_(stored_type(column_type['item'], uhugeint))
     if kind == 'map':
-        return pa.map_(stored_type(column_type['key']), stored_type(column_type['value']))
+        return pa.map_(stored_type(column_type['key'], uhugeint), stored_type(column_type['value'], uhugeint))
     if kind == 'struct':
-        return pa.struct([(field['name'], stored_type(field['type'])) for field in column_type['fields']])
+        return pa.struct([(field['name'], stored_type(field['type'], uhugeint)) for field in column_type['fields']])
+    if name == 'UHUGEINT':
+        return uhugeint
     if name not in ('UUID', 'JSON'):
         return STORED.get(name, pa.string())
     if int(pa.__version__.split('.')[0]) < EXTENSIONS_VERSION_MIN:

@@ -12,7 +12,7 @@ from uuid import UUID
 import pyarrow as pa
 
 from .arrays import from_array
-from .columns import DECIMAL_WIDTH_MAX, HUGE_INTEGER, INTEGERS, NULL, STORED, Unsupported
+from .columns import DECIMAL_WIDTH_MAX, HUGE_INTEGER, INTEGERS, NULL, STORED, UHUGEINT_END, WIDE_INTEGER, Unsupported
 from .columns import field_types, list_of, map_of, nulls, scalar, stored_type, struct_of, try_cast
 from .records import fields_of
 from .typed import Typed, numpy_type, time_unit, untyped
@@ -132,10 +132,12 @@ def _from_integers(values, hint):
             return from_array(pa.array(values, arrow_type), hint)
         except (OverflowError, pa.ArrowInvalid):
             continue
+    if hint.get('name') == 'UHUGEINT' and all(0 <= value < UHUGEINT_END for value in _present(values)):
+        return from_array(pa.array(values, WIDE_INTEGER), hint)
     if any(abs(value) >= 10**DECIMAL_WIDTH_MAX for value in _present(values)):
         raise Unsupported(f'an integer of more than {DECIMAL_WIDTH_MAX} digits; convert it to a str')
     array = pa.array([None if value is None else Decimal(value) for value in values], HUGE_INTEGER)
-    return from_array(array, hint if hint.get('name') == 'UHUGEINT' else scalar('HUGEINT'))
+    return from_array(array, scalar('HUGEINT'))
 
 
 def _from_decimals(values, hint):
@@ -144,7 +146,7 @@ def _from_decimals(values, hint):
         raise Unsupported('a Decimal that is not finite; replace it with None')
     array = pa.array(decimals)
     if hint['kind'] == 'decimal' or hint.get('name') in ('HUGEINT', 'UHUGEINT'):
-        if (kept := try_cast(array, stored_type(hint))) is not None:
+        if (kept := try_cast(array, stored_type(hint, WIDE_INTEGER))) is not None:
             return from_array(kept, hint)
     if array.type.precision < DECIMAL_WIDTH_MIN:
         array = array.cast(pa.decimal128(DECIMAL_WIDTH_MIN, array.type.scale))

@@ -9,7 +9,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from . import intervals
-from .columns import stored_type, try_cast
+from .columns import HUGE_INTEGER, WIDE_INTEGER, stored_type, try_cast
 from .failures import Refusal
 from .frames import rows_within
 from .originals import Originals
@@ -32,7 +32,7 @@ class TableReader:
         fields = []
         for column in columns:
             with naming_column(column['name']):
-                fields.append((column['name'], stored_type(column['type'])))
+                fields.append((column['name'], stored_type(column['type'], WIDE_INTEGER)))
         self._schema = pa.schema(fields)
         # For `between`: the batches still to read, those in memory, and the first row of these.
         self._unread, self._held, self._first = None, collections.deque(), 0
@@ -132,8 +132,7 @@ class TableReader:
     def _table(self, batches):
         table = self._originals.restore(pa.Table.from_batches(batches, self._schema))
         for index, column in enumerate(self.columns):
-            convert = NATURAL_TYPES.get(column['type'].get('name'))
-            if convert and table[index].type == self._schema[index].type and (natural := convert(table[index])) is not None:
+            if table[index].type == self._schema[index].type and (natural := _natural(table[index], column['type'])) is not None:
                 table = table.set_column(index, column['name'], natural)
         return table
 
@@ -178,6 +177,15 @@ def _sampled_row_bytes(file, group):
 
 def _is_plain_text(chunk):
     return chunk.physical_type == 'BYTE_ARRAY' and '.' not in chunk.path_in_schema and set(chunk.encodings) <= {'PLAIN', 'RLE', 'BIT_PACKED'}
+
+
+def _natural(column, column_type):
+    """The column in a more convenient type, or None. Few libraries know decimals of 256 bits, so a UHUGEINT keeps them only for 39 digits."""
+    convert = NATURAL_TYPES.get(column_type.get('name'))
+    if convert and (natural := convert(column)) is not None:
+        return natural
+    narrow = stored_type(column_type, HUGE_INTEGER)
+    return None if narrow == column.type else try_cast(column, narrow)
 
 
 def _durations(column):

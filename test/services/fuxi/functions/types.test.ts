@@ -32,7 +32,7 @@ async function expectUnchanged(sql: string, ...programs: Pick<TaskSpec, 'program
 
 describe.skipIf(lacksPythonTables())('column types', () => {
   test('every type of DuckDB goes from SQL through Python and TypeScript to SQL unchanged, or is refused by name', async () => {
-    const refused = { union: 'UNION', geometry: 'GEOMETRY', uhugeint: 'UHUGEINT' };
+    const refused = { union: 'UNION', geometry: 'GEOMETRY' };
     const more = `'{"a":  1.10}'::${JSON_TYPE} as js, [js, null] as jsons, {u: uuid::${UUID_TYPE}, e: small_enum, b: [blob], i: interval} as mixed,
       ${'9'.repeat(38)}::hugeint * sign(tinyint) as huge, abs(huge)::uhugeint as unsigned, [huge] as huges, tinyint::hugeint as total`;
     await expectUnchanged(
@@ -55,6 +55,14 @@ describe.skipIf(lacksPythonTables())('column types', () => {
     const cells = columns.map(({ value }, i) => fc.sample(value, { seed: RUN_SEED + i, numRuns: 12 }));
     const rows = cells[0]!.map((_, row) => `(${columns.map(({ type }, i) => `cast(${cells[i]![row]} as ${type})`).join(', ')})`);
     await expectUnchanged(`from (values ${rows.join(', ')})`, SAME_TABLE, SAME_DICTIONARIES, SAME_ROWS);
+  });
+
+  test('hashes of 39 digits stay numbers, also beside short ones', async () => {
+    const sql = 'select md5_number(i::varchar) as hash, [hash] as hashes, i::uhugeint as short, [short] as shorts from range(20) t(i)';
+    await expectUnchanged(sql, SAME_TABLE, SAME_DICTIONARIES, SAME_TABLE, SAME_ROWS);
+    const input = await tasks.tableOf({ program: { sql } });
+    const { logs } = await tasks.run({ ...python('def fit(table): print(*table.schema.types, sep=";")'), input });
+    expect(logs[0]).toBe('decimal256(39, 0);list<item: decimal256(39, 0)>;int64;list<item: decimal128(38, 0)>\n');
   });
 
   test('a function gets natural values', async () => {
