@@ -2,6 +2,7 @@
 import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api';
 import type { Random } from '../../services/base/random.ts';
 import { quoted, quotedName } from '../../services/base/sql-quote.ts';
+import { restoredSql } from '../../services/base/stored-type.ts';
 import { seededRandom } from './seeded-random.ts';
 
 /** Deliberately not the product's tree of types. */
@@ -72,10 +73,24 @@ const NESTED_COLUMNS = 12;
 const leaf = (sql: string): Shape => ({ kind: 'leaf', sql });
 const pick = <T>(random: Random, all: readonly T[]): T => all[random.int(all.length)]!;
 
+const withFields = (kind: 'struct' | 'union', fields: [string, Shape][]): Shape => ({
+  kind,
+  sql: `${kind.toUpperCase()}(${fields.map(([name, { sql }]) => `${quotedName(name)} ${sql}`).join(', ')})`,
+  fields,
+});
+const leafFields = (...types: string[]): [string, Shape][] => types.map((type) => [type.toLowerCase(), leaf(type)]);
+
+/** The text of a value would tell neither the member of the inner union, nor whether the JSON is a string. */
+const UNION_OF_UNIONS = withFields('union', [
+  ['inner', withFields('union', leafFields('VARCHAR', 'JSON', 'BIT'))],
+  ['mixed', withFields('struct', leafFields('JSON', 'INTERVAL'))],
+]);
+
 export function typedTable(seed: number): TypedTable {
   const random = seededRandom(seed);
   const nested = Array.from({ length: NESTED_COLUMNS }, (_, i) => nestedShape(random, NESTINGS[i % NESTINGS.length]!, 2));
-  const shapes = [...[...Object.keys(LEAVES), 'VARIANT'].map(leaf), ...nested];
+  const withVariants = NESTINGS.map((nesting) => nestedShape(random, nesting, 2, true));
+  const shapes = [...[...Object.keys(LEAVES), 'VARIANT'].map(leaf), ...nested, ...withVariants, UNION_OF_UNIONS];
   const columns = shapes.map((shape, i) => ({ name: `c${i}_${/^\w+/.exec(shape.sql)![0].toLowerCase()}`, shape }));
   const row = (id: number): string => `(${[id, ...columns.map(({ shape }) => valueSql(random, shape))].join(', ')})`;
   return { columns, rows: (...ids) => `from (values ${ids.map(row).join(', ')}) as given(id, ${columns.map(({ name }) => name)})` };
@@ -83,13 +98,11 @@ export function typedTable(seed: number): TypedTable {
 
 const NESTINGS = ['list', 'array', 'struct', 'map', 'union'] as const;
 
-function nestedShape(random: Random, nesting: (typeof NESTINGS)[number], depth: number, isInUnion = false): Shape {
-  const isBelowUnion = isInUnion || nesting === 'union';
-  // Tables refuse a union whose member has another union or JSON inside.
-  const leaves = Object.keys(LEAVES).filter((type) => !isInUnion || type !== 'JSON');
+function nestedShape(random: Random, nesting: (typeof NESTINGS)[number], depth: number, variants = false): Shape {
+  const leaves = Object.keys(LEAVES);
   const inner = (): Shape => {
-    if (depth === 0 || random.int(3) > 0) return leaf(pick(random, leaves));
-    return nestedShape(random, pick(random, isBelowUnion ? NESTINGS.slice(0, -1) : NESTINGS), depth - 1, isBelowUnion);
+    if (depth > 0 && random.int(3) === 0) return nestedShape(random, pick(random, NESTINGS), depth - 1, variants);
+    return leaf(variants && random.int(2) === 0 ? 'VARIANT' : pick(random, leaves));
   };
   if (nesting === 'list' || nesting === 'array') {
     const item = inner();
@@ -101,8 +114,7 @@ function nestedShape(random: Random, nesting: (typeof NESTINGS)[number], depth: 
     return { kind: 'map', sql: `MAP(${key.sql}, ${value.sql})`, key, value };
   }
   const fields = FIELD_NAMES.slice(random.int(3)).map((name): [string, Shape] => [name, inner()]);
-  const declared = fields.map(([name, { sql }]) => `${quotedName(name)} ${sql}`);
-  return { kind: nesting, sql: `${nesting.toUpperCase()}(${declared.join(', ')})`, fields };
+  return withFields(nesting, fields);
 }
 
 function valueSql(random: Random, shape: Shape, mayBeNull = true): string {
@@ -127,7 +139,7 @@ function valueSql(random: Random, shape: Shape, mayBeNull = true): string {
 /** A query for each cell of `rows` as text that tells its type and value. JSON adds the members of unions, and the hash what DuckDB's text hides. */
 export function cellsQuery(rows: string, columns: readonly TypedColumn[]): string {
   const cells = columns.map(({ name, shape }) => {
-    const hash = shape.sql === 'VARIANT' ? '' : `, hash(${name})`;
+    const hash = shape.sql.includes('VARIANT') ? '' : `, hash(${name})`;
     return `concat_ws(' | ', id, '${name}', typeof(${name}), ${name}::varchar, to_json(${name})::varchar${hash})`;
   });
   return `select unnest([${cells.join(', ')}]) as cell from ${rows} order by 1`;
@@ -141,7 +153,7 @@ export const selectionOf = (table: string, columns: readonly TypedColumn[]): str
 
 /** A relation with the rows of a Parquet file, cast to the types of the columns. */
 export const castFile = (path: string, columns: readonly TypedColumn[]): string =>
-  `(select id, ${columns.map(({ name, shape }) => `cast(${name} as ${shape.sql}) as ${name}`)} from ${quoted(path)})`;
+  `(select id, ${columns.map(({ name, shape }) => `${restoredSql(name, shape.sql)} as ${name}`)} from ${quoted(path)})`;
 
 /** A query whose answer depends on how each column compares and sorts. */
 export function orderQuery(rows: string, columns: readonly TypedColumn[]): string {

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { parseType, typeSql } from '../../base/column-type.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
-import { storedType } from '../../base/stored-type.ts';
+import { hasUnion, storedType } from '../../base/stored-type.ts';
 import type { TableColumn } from '../contract.ts';
 
 export interface Partitions {
@@ -35,8 +35,11 @@ export interface Stub {
   names: ReadonlyMap<string, string>;
 }
 
-/** SQL for a stub's column, which a cast turns into this type. */
-export const storedNullSql = (type: string): string => `null::${typeSql(storedType(parseType(type), 'task'))}`;
+/** SQL for a stub's column, which a single cast turns into this type. JSON can be cast to any. */
+export function storedNullSql(text: string): string {
+  const type = parseType(text);
+  return `null::${hasUnion(type) ? 'JSON' : typeSql(storedType(type, 'task'))}`;
+}
 
 /** Creates an empty view of the table. @param directory where the stub files are written */
 export async function createStub(connection: DuckDBConnection, table: PlannedTable, directory: string): Promise<Stub> {

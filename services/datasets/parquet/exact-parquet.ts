@@ -1,8 +1,8 @@
 /** Parquet files for users and their programs. They have Parquet's own types, since nothing tells a reader how to restore others. */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { type ColumnType, mapLeaves, parseType, scalar, typeSql } from '../../base/column-type.ts';
+import { type ColumnType, DECIMAL_WIDTH_MAX, mapLeaves, parseType, scalar, typeSql } from '../../base/column-type.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
-import { mapValuesSql, scalarName, storedType } from '../../base/stored-type.ts';
+import { mapValuesSql, scalarName, storedType, unionAsStructSql } from '../../base/stored-type.ts';
 
 const INTERVAL_HOURS_MAX = Math.floor(2 ** 32 / 3_600_000);
 export const INTERVAL_LIMITS = `whole milliseconds, no negative parts, and less than ${INTERVAL_HOURS_MAX} hours beside the days`;
@@ -44,17 +44,24 @@ export function convertedQuery(rows: string, columns: readonly ConvertedColumn[]
 /** Returns a table expression with the same rows as the expression `rows`, in types that Parquet has. It fails for a value that would change. */
 export async function exactRows(connection: DuckDBConnection, rows: string): Promise<string> {
   const described = (await connection.runAndReadAll(`describe from ${rows}`)).getRows() as [name: string, type: string][];
-  const columns = described.map(([name, type]) => ({ name, convert: (value: string) => exactValue(value, type) }));
+  const columns = described.map(([name, type]) => ({ name, convert: (value: string) => exactValue(value, parseType(type)) }));
   const query = convertedQuery(rows, columns);
   return query === undefined ? rows : `(${query})`;
 }
 
-function exactValue(value: string, type: string): string {
-  const checked = mapValuesSql(value, parseType(type), (inner, leaf) =>
-    scalarName(leaf) === 'INTERVAL' ? checkedInterval(inner) : undefined,
-  );
-  const exact = exactInParquet(type);
-  return exact === type ? checked : `cast(${checked} as ${exact})`;
+function exactValue(value: string, type: ColumnType): string {
+  return mapValuesSql(value, type, (inner, leaf) => {
+    // DuckDB's writer gives the tag of a union no name, and its reader then shows none of the members' names.
+    if (leaf.kind === 'union') return unionAsStructSql(inner, leaf.members, exactValue);
+    if (isHuge(leaf)) return checkedInteger(inner, leaf);
+    return scalarName(leaf) === 'INTERVAL' ? checkedInterval(inner) : undefined;
+  });
+}
+
+function checkedInteger(value: string, type: ColumnType): string {
+  const decimal = `try_cast(${value} as ${exactInParquet(typeSql(type))})`;
+  const problem = ` can't be stored in Parquet, whose decimals have ${DECIMAL_WIDTH_MAX} digits. Store text instead: …::varchar`;
+  return `if(${decimal} is null and ${value} is not null, error(concat('the integer ', ${value}, ${quoted(problem)})), ${decimal})`;
 }
 
 function checkedInterval(value: string): string {

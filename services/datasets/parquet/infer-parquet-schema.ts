@@ -3,9 +3,11 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { parseType } from '../../base/column-type.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import { asWarnings, joinNotes } from '../../base/notes.ts';
-import { quoted } from '../../base/sql-quote.ts';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { scalarNamesIn, tagName } from '../../base/stored-type.ts';
 import { DatasetError, type TableColumn, type TableReading } from '../contract.ts';
 import { PARQUET_MAGIC, TRAILER_BYTES } from '../core/parquet.ts';
 import { partialColumnNotes } from '../core/partial-columns.ts';
@@ -56,7 +58,9 @@ export async function inferParquetSchema<File extends TableFile>(
       });
     const exact = sampledFiles.length > 1 ? await typesOfLongIds(connection, list) : new Map();
     const texts = [...exact].flatMap(([name, { type }]) => (type === 'VARCHAR' ? [name] : []));
-    const merged = found.getRows().map(([name, type]) => ({ name: String(name), type: String(type), ...exact.get(String(name)) }));
+    const merged: TableColumn[] = [];
+    for (const [name, type] of found.getRows() as [string, string][])
+      merged.push({ name, type: await withFieldNames(connection, list, name, type), ...exact.get(name) });
     const columns = await withTypesOfValues(
       connection,
       merged,
@@ -78,6 +82,15 @@ export async function inferParquetSchema<File extends TableFile>(
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+}
+
+/** DuckDB writes a union as a struct whose first field has no name. It then describes that struct without any names, which is no valid SQL. */
+async function withFieldNames(connection: DuckDBConnection, list: string, column: string, described: string): Promise<string> {
+  if (!scalarNamesIn(parseType(described)).includes('STRUCT')) return described;
+  const result = await connection.run(`select ${quotedName(column)} from read_parquet(${list}, union_by_name = true) where false`);
+  const type = String(result.columnType(0));
+  const names = [...type.matchAll(/"((?:[^"]|"")*)"/g)].map(([, name]) => ({ name: name! }));
+  return type.replaceAll('STRUCT("" ', `STRUCT(${quotedName(tagName(names))} `);
 }
 
 /** The columns' original names. DuckDB appends a number to a name that differs from an earlier one only in case. */

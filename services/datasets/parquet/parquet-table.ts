@@ -1,5 +1,6 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { restoredSql } from '../../base/stored-type.ts';
 import type { TableColumn } from '../contract.ts';
 import type { SourceTable } from '../duckdb/source-tables.ts';
 import { type StoredFile, storeFiles } from '../duckdb/store-input.ts';
@@ -75,5 +76,5 @@ async function parquetQuery(
 /** `key` is the column's name in the files, if that differs. */
 function typedColumn(column: TableColumn): string {
   const { name, key = name, type } = column;
-  return `${normalizeMixedNumber(`cast(${quotedName(key)} as ${type})`, column)} as ${quotedName(name)}`;
+  return `${normalizeMixedNumber(restoredSql(quotedName(key), type), column)} as ${quotedName(name)}`;
 }

@@ -1,4 +1,5 @@
 import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { restoredSql } from '../../base/stored-type.ts';
 import type { TableColumn } from '../contract.ts';
 import { hasCaseCollision, type TableReads } from '../core/needed-parts.ts';
 import { schemaKey } from '../core/parquet-footer.ts';
@@ -56,7 +57,7 @@ function queryOfGroup(pieces: readonly StoredPiece[], columns: readonly TableCol
     const value = column.isVirtual ? virtualColumn(key, pieces) : aliasOf(key);
     if (!column.isVirtual && !hasRenamed && !storedNames.has(key.toLowerCase())) return nullColumnSql(column);
     const isFetched = column.isVirtual || hasRenamed || !fetched || fetched.has(key);
-    const typed = `cast(${isFetched ? value : `error(${quoted(`the column ${name} was not fetched`)})`} as ${type})`;
+    const typed = isFetched ? restoredSql(value, type) : `cast(error(${quoted(`the column ${name} was not fetched`)}) as ${type})`;
     return `${normalizeMixedNumber(typed, column)} as ${quotedName(name)}`;
   });
   return `select ${select.join(', ')} from read_parquet(${pathListSql(pieces)}, union_by_name = true, hive_partitioning = false)${aliases}${liveRowsSql(pieces)}`;

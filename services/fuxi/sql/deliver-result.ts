@@ -1,8 +1,7 @@
 import { open } from 'node:fs/promises';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { leavesOf } from '../../base/column-type.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
-import { scalarName } from '../../base/stored-type.ts';
+import { hasUnion, scalarNamesIn } from '../../base/stored-type.ts';
 import { countNewlines } from '../../datasets/core/bytes.ts';
 import { allocate } from '../../datasets/core/memory.ts';
 import { writableRows } from '../../datasets/duckdb/writable-rows.ts';
@@ -63,9 +62,8 @@ export const isParquet = (output: OneOutput): boolean => isTable(output) || (out
 
 /** Files for users have Parquet's own form of these types. */
 const isPublishedAsStored = ({ type }: DeclaredColumn): boolean =>
-  leavesOf(type).every(
-    (leaf) => leaf.kind !== 'union' && !['GEOMETRY', 'INTERVAL', 'TIME WITH TIME ZONE', 'UHUGEINT'].includes(scalarName(leaf)),
-  );
+  !hasUnion(type) &&
+  !scalarNamesIn(type).some((name) => ['GEOMETRY', 'INTERVAL', 'TIME WITH TIME ZONE', 'UHUGEINT', 'VARIANT'].includes(name));
 
 /** Errors: InvalidJob. */
 function rowsFor(to: OneOutput | undefined, result: string, declared: TableShape | undefined): string {

@@ -8,7 +8,17 @@ import type { TableColumn } from './table-columns.ts';
 
 export type ColumnForm = Pick<TableColumn, 'type' | 'isPortable'>;
 
-const WRITTEN_OTHERWISE = ['HUGEINT', 'UHUGEINT', 'UINTEGER', 'UBIGINT', 'INTERVAL', 'TIME WITH TIME ZONE', 'TIME_NS', 'GEOMETRY'];
+const WRITTEN_OTHERWISE = [
+  'HUGEINT',
+  'UHUGEINT',
+  'UINTEGER',
+  'UBIGINT',
+  'INTERVAL',
+  'TIME WITH TIME ZONE',
+  'TIME_NS',
+  'GEOMETRY',
+  'VARIANT',
+];
 
 /** Whether an earlier release would store the type in another way than `storedType` says, or could not write to such a column. */
 export function needsPortableForm(text: string): boolean {

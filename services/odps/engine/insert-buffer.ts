@@ -7,6 +7,7 @@ import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBType } from '@duckdb/node-api';
 import { newId } from '../../base/ids.ts';
+import { restoredSql } from '../../base/stored-type.ts';
 import { quoted } from '../../datasets/client.ts';
 import type { ChangeOf } from '../core/change.ts';
 import { isUnion } from '../core/column-form.ts';
@@ -143,7 +144,7 @@ async function queryOf(parts: readonly Part[], directory: string): Promise<strin
   const parsed = columns.map(({ type }, i) => `cast(${isUnion(type) ? 'null' : `texts[${i + 1}]`} as ${type}) as c${i}`);
   const ofText = `select ${parsed}, position, 0 as in_file
     from read_ndjson(${quoted(path)}, columns = {texts: 'varchar[]', position: 'int'}, maximum_object_size = ${lineBytes}, hive_partitioning = false)`;
-  const restored = columns.map(({ type }, i) => `cast(c${i} as ${type}) as c${i}`);
+  const restored = columns.map(({ type }, i) => `${restoredSql(`c${i}`, type)} as c${i}`);
   const ofFiles = `select ${restored}, [${files.map(({ position }) => position)}][file_index::bigint + 1] as position, file_row_number as in_file
     from read_parquet([${files.map((file) => quoted(file.path))}], hive_partitioning = false) as stored(${names})`;
   const sources = [...(lines.length > 0 ? [ofText] : []), ...(files.length > 0 ? [ofFiles] : [])];

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { leavesOf, parseType } from '../../base/column-type.ts';
+import { type ColumnType, leavesOf, parseType } from '../../base/column-type.ts';
 import { GenerationCache } from '../../base/generation-cache.ts';
 import { jsonHash } from '../../base/json-hash.ts';
 import { scalarName, storableSubstitute } from '../../base/stored-type.ts';
@@ -45,10 +45,13 @@ function checkStorable({ name, type }: RowColumn): void {
   throw new SqlError('InvalidSql', `the column ${name} has a type that tables can't store: ${type}`, { details: { hint } });
 }
 
+/** Releases before 0.5 refuse these inside another type. */
+const ONLY_AS_COLUMNS = ['INTERVAL', 'VARIANT'];
+
 /** The type that releases before 0.5 give the column: what DuckDB reads back from Parquet. Errors: InvalidSql if they refuse it. */
 async function earlierType({ connection, directory }: Workspace, { name, type }: RowColumn): Promise<string> {
-  const leaves = leavesOf(parseType(type));
-  if (type !== 'INTERVAL' && leaves.some((leaf) => leaf.kind === 'union' || scalarName(leaf) === 'INTERVAL'))
+  const isRefused = (leaf: ColumnType): boolean => leaf.kind === 'union' || ONLY_AS_COLUMNS.includes(scalarName(leaf));
+  if (!ONLY_AS_COLUMNS.includes(type) && leavesOf(parseType(type)).some(isRefused))
     throw new SqlError('InvalidSql', `the column ${name} has the type ${type}, which tables can't store ${UNTIL_UPGRADED}`);
   const path = quoted(join(directory, 'column.parquet'));
   await connection.run(`copy (select cast(null as ${exactInParquet(type)}) where false) to ${path} (format parquet)`);

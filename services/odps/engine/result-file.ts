@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { parseType } from '../../base/column-type.ts';
 import { succeeds } from '../../base/errors.ts';
-import { storedSql } from '../../base/stored-type.ts';
+import { scalarNamesIn, storedSql } from '../../base/stored-type.ts';
 import { exactInParquet, quoted } from '../../datasets/client.ts';
 import type { ResultColumn } from '../session-contract.ts';
 import type { OpenQuery } from './open-query.ts';
@@ -25,12 +25,15 @@ export async function* parquetOf(
   yield* createReadStream(path, { highWaterMark: PIECE_BYTES });
 }
 
-/** An interval becomes its three parts, and a variant JSON. A 128-bit integer becomes a decimal, or text if a value of the column has 39 digits. */
+/**
+ * An interval becomes its three parts, and a column with a variant becomes JSON. A 128-bit integer becomes a decimal, or text if a value of the column
+ * has 39 digits.
+ */
 async function sentSql(connection: DuckDBConnection, result: string, column: string, type: string): Promise<string> {
   if (type === 'INTERVAL')
     return `if(${column} is null, null, {months: 12 * year(${column}) + month(${column}), days: day(${column}),
       microseconds: (60 * hour(${column}) + minute(${column})) * 60000000 + microsecond(${column})})`;
-  if (type === 'VARIANT') return `cast(${column} as json)`;
+  if (scalarNamesIn(parseType(type)).includes('VARIANT')) return `cast(${column} as json)`;
   const withDecimals = exactInParquet(type);
   const cast = `cast(${column} as ${withDecimals})`;
   const fitsDecimals = withDecimals !== type && (await succeeds(connection.run(`select max(hash(${cast})) from ${result}`)));

@@ -3,7 +3,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { parseType, typeSql } from '../../base/column-type.ts';
 import { DELETED_COLUMN } from '../../base/deletion-vectors.ts';
-import { storedType } from '../../base/stored-type.ts';
+import { restoredSql, storedType } from '../../base/stored-type.ts';
 import { quoted, quotedName } from '../../datasets/client.ts';
 import type { TableColumn as RowColumn } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
@@ -64,7 +64,7 @@ async function checkedQuery(
     const to = targetColumn(table, layout, merged ?? { name, type });
     return isNullType(type) ? [] : [{ name, type: merged && isStoredAs(merged.type, type) ? merged.type : type, to }];
   });
-  const restored = given.map(({ name, type }) => `cast(${quotedName(name)} as ${type}) as ${quotedName(name)}`);
+  const restored = given.map(({ name, type }) => `${restoredSql(quotedName(name), type)} as ${quotedName(name)}`);
   const isLive = found.length < described.currentRowCount ? `not ${quotedName(DELETED_COLUMN)}` : 'true';
   const rows = `(select ${restored.join(', ') || 'null'} from ${stored} where ${isLive})`;
   const constants = new Map(partition.map((value, i) => [partitionColumns(layout)[i]!, value]));

@@ -1,12 +1,12 @@
-/** Stages return their result as Parquet, so its types are converted on the way. */
+/** Stages and tasks get and return rows as Parquet, so its types are converted on the way. */
 import { parseType } from '../../base/column-type.ts';
-import { isStoredAsItIs, storedSql } from '../../base/stored-type.ts';
+import { isStoredAsItIs, restoredSql, storedSql } from '../../base/stored-type.ts';
 import { convertedQuery } from '../../datasets/client.ts';
 import type { ResultColumn } from '../session-contract.ts';
 
-type Columns = readonly Pick<ResultColumn, 'name' | 'type'>[];
+type Columns = readonly { name: string; type: ResultColumn['type'] | string }[];
 
-/** Wraps the last stage's query, so that it gives types that Parquet stores exactly. */
+/** Wraps a query, so that it gives types that Parquet stores exactly. */
 export function toStoredTypes(sql: string, columns: Columns): string {
   const stored = columns.map(({ name, type }) => ({
     name,
@@ -19,7 +19,7 @@ export function toStoredTypes(sql: string, columns: Columns): string {
 export function toResultTypes(rows: string, columns: Columns): string {
   const restored = columns.map(({ name, type }) => ({
     name,
-    convert: (value: string) => (isStoredAsItIs(parseType(String(type)), 'transit') ? value : `cast(${value} as ${type})`),
+    convert: (value: string) => (isStoredAsItIs(parseType(String(type)), 'transit') ? value : restoredSql(value, String(type))),
   }));
   return convertedQuery(rows, restored) ?? `from ${rows}`;
 }

@@ -2,6 +2,7 @@
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted } from '../../datasets/client.ts';
 import type { QueryPlan } from '../../fuxi/query-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
@@ -10,6 +11,7 @@ import type { WrittenFiles } from '../engine/changes/rewrite-file.ts';
 import type { Workspace } from '../loads/plan-load.ts';
 import type { TableFile } from '../store/stored-table.ts';
 import { type Files, planTableWork, readWrittenFiles, sizeOfFiles, type TableWork } from '../tasks/table-work.ts';
+import { toStoredTypes } from './exact-result.ts';
 
 export interface ChangedFile extends TableFile {
   /** A query for its matching rows. Absent in a compaction. */
@@ -41,7 +43,8 @@ export async function rewriteInTasks(
     units.push([{ path, size }]);
     if (changes === undefined) continue;
     const uploaded = `${job.directory}/changes/${i}`;
-    await connection.run(`copy ${changes} to ${quoted(local)} (format parquet)`);
+    const stored = toStoredTypes(`from ${changes}`, await columnsOf(connection, changes));
+    await connection.run(`copy (${stored}) to ${quoted(local)} (format parquet)`);
     const bytes = createReadStream(local);
     await pipeline(bytes, pangu.createWriteStream(uploaded, { parents: true }), { signal });
     units[i]!.push({ path: uploaded, size: bytes.bytesRead });
@@ -50,4 +53,9 @@ export async function rewriteInTasks(
   const lists = await job.run(planTableWork(work, units, instances, job.directory));
   const written = await readWrittenFiles(pangu, lists);
   return { ...written, add: await adopt(written.add), returned: await adopt(written.returned) };
+}
+
+async function columnsOf(connection: DuckDBConnection, rows: string): Promise<{ name: string; type: string }[]> {
+  const described = await connection.runAndReadAll(`select column_name, column_type from (describe from ${rows})`);
+  return described.getRows().map(([name, type]) => ({ name: String(name), type: String(type) }));
 }

@@ -3,11 +3,12 @@
 import { createWriteStream } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { quoted } from '../../base/sql-quote.ts';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { restoredSql } from '../../base/stored-type.ts';
 import { DatasetError } from '../../datasets/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
-import { rewriteFile, type WrittenFiles } from '../engine/changes/rewrite-file.ts';
+import { type Rewrite, rewriteFile, type WrittenFiles } from '../engine/changes/rewrite-file.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
 import type { Workspace } from '../loads/plan-load.ts';
 import { stageFiles, uploadFiles } from '../loads/stage-files.ts';
@@ -45,9 +46,7 @@ export async function doTableWork(
       for (let i = 0; i < files.length; i += 2) {
         const local = join(workspace.directory, 'changes.parquet');
         await pipeline(pangu.createReadStream(files[i + 1]!.path), createWriteStream(local));
-        done.push(
-          await rewriteFile(own, work, { ...files[i]!, changes: `read_parquet(${quoted(local)}, hive_partitioning = false)` }, upload),
-        );
+        done.push(await rewriteFile(own, work, { ...files[i]!, changes: changesSql(local, work.rewrites) }, upload));
       }
     return joinWrittenFiles(done);
   } catch (cause) {
@@ -61,4 +60,12 @@ export function asTaskError(cause: unknown, prefix = ''): unknown {
   if (!(error instanceof SqlError)) return error;
   const isOutOfMemory = error.code === 'TooLarge';
   return new DatasetError(isOutOfMemory ? 'ProgramFailed' : 'InvalidJob', prefix + error.reason, { cause, details: { isOutOfMemory } });
+}
+
+/** A relation with the changes in a local file, whose new values have the types of their columns again. */
+function changesSql(path: string, rewrites: readonly Rewrite[]): string {
+  const stored = `read_parquet(${quoted(path)}, hive_partitioning = false)`;
+  const assigned = rewrites.flatMap((rewrite) => rewrite.assigned);
+  const restored = assigned.map(({ name, to }) => `${restoredSql(quotedName(name), to.type)} as ${quotedName(name)}`);
+  return restored.length === 0 ? stored : `(select * replace (${restored.join(', ')}) from ${stored})`;
 }

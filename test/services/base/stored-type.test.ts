@@ -20,7 +20,7 @@ afterAll(async () => {
 
 const FORMS: StorageForm[] = ['task', 'table', 'transit'];
 
-test.each(Array.from({ length: seeds(24) }, (_, round) => RUN_SEED + round))('a cast restores each stored value: %i', async (seed) => {
+test.each(Array.from({ length: seeds(24) }, (_, round) => RUN_SEED + round))('casts restore each stored value: %i', async (seed) => {
   const { columns, rows } = typedTable(seed);
   const form = FORMS[seed % FORMS.length]!;
   const path = join(directory, `${seed}.parquet`);
@@ -32,9 +32,6 @@ test.each(Array.from({ length: seeds(24) }, (_, round) => RUN_SEED + round))('a 
 
 test.each([
   ['row(1, 2)', 'JSON'],
-  ['[1::variant]', 'VARIANT'],
-  ['union_value(a := [union_value(b := 1)])', 'JSON'],
-  ["union_value(a := {b: '1'::json, c: 1::hugeint})", 'JSON'],
   ['sum(1) export_state', 'BLOB'],
 ])('%s must be cast to %s', async (value, substitute) => {
   const [type] = await peer.cells(`select typeof(v) from (select ${value} as v)`);

@@ -73,7 +73,7 @@ export async function rewriteFiles(
   return { ...all, rows: done.rows };
 }
 
-/** The values get their columns' types, which Parquet stores exactly. */
+/** The values get their columns' types, which a task restores from Parquet. */
 const changedColumns = (rewrites: readonly Rewrite[]): string[] => [
   row,
   ACTION,

@@ -1,5 +1,9 @@
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { openPeer } from '../../../helpers/typed-tables.ts';
 import { askIn, type EngineUnderTest, ROOT, startEngine } from './engine-under-test.ts';
 
 const WRITER = {
@@ -75,4 +79,30 @@ test.each([
 ])('%s is refused', async (sql, message) => {
   await expect(run(sql)).rejects.toThrow(message);
   expect(await odps.pangu.glob('/out/x.*')).toEqual([]);
+});
+
+test('a hash of 39 digits is refused in Parquet, with the cast to use', async () => {
+  const copy = (cast: string) => run(`copy (select [md5_number(i::varchar)${cast}] from range(9) t(i)) to 'pangu://test/out/hash.parquet'`);
+  await expect(copy('')).rejects.toThrow(/the integer \d{39} can't be stored in Parquet.*::varchar/);
+  await copy('::varchar');
+});
+
+const UNION = 'union(n integer, words varchar[])';
+const UNIONS = `select id, u, [u] as us from (values (1, 7::${UNION}), (2, ['a']::${UNION})) t(id, u)`;
+
+test('a union is written to Parquet as a struct, which a cast restores', async () => {
+  await run(`copy (${UNIONS}) to 'pangu://test/out/union.parquet'`);
+  const rows = await run(`select u.tag, u.n, to_json(us[1]::${UNION}) from 'pangu://test/out/union.parquet' order by id`);
+  expect(rows.map(String)).toEqual(['0,7,{"n":7}', '1,,{"words":["a"]}']);
+});
+
+test("a union that DuckDB's own writer has stored does not keep the other columns from being read", async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'feitian-test-copy-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const peer = await openPeer();
+  onTestFinished(() => peer.close());
+  await peer.connection.run(`copy (${UNIONS}) to '${directory}/theirs.parquet'`);
+  await odps.pangu.writeFile('/theirs.parquet', await readFile(join(directory, 'theirs.parquet')));
+  const rows = await run("select id, us[1].n from 'pangu://test/theirs.parquet' order by id");
+  expect(rows.map(String)).toEqual(['1,7', '2,']);
 });

@@ -58,6 +58,8 @@ test('while 0.4 runs, new columns get its types, with a warning', async () => {
   expect((await created.run([], signal)).notes).toEqual([expect.stringContaining(warning)]);
   expect((await odps.ask('from earlier')).columns).toEqual(['total DECIMAL(38,0)', 'gap INTERVAL', 'id UBIGINT']);
   await expect(odps.ask('create table refused as select [interval 1 day] as gaps')).rejects.toThrow('until all hosts are up');
+  await expect(odps.ask('create table refused as select [1::variant] as v')).rejects.toThrow('until all hosts are up');
+  await odps.ask("create table variants as from (values ({a: 1}::variant), ('bytes'::blob::variant)) t(v)");
 
   const rows = await sums(90);
   expect(await tables.earlierTypes({ table: 'appended' }, rows)).toEqual([expect.stringContaining(warning)]);
@@ -95,4 +97,12 @@ test('an interval column of 0.4 refuses what it would cut, and says how to conve
   await odps.ask('alter table earlier alter "gap" type interval');
   await odps.ask(insert);
   expect(await answerTo('select gap::varchar from earlier order by gap')).toBe('-00:00:00.000001 1 day 2 days');
+});
+
+test('a variant of 0.4 has the same values before and after its conversion', async () => {
+  const shown = 'select v::varchar, variant_typeof(v) from variants order by 1';
+  expect(await answerTo(shown)).toBe("bytes,BLOB {'a': 1},OBJECT(a)");
+  await odps.ask('alter table variants alter v type variant');
+  expect((await odps.store.read(['variants']))[0]!.columns).toMatchObject([{ isPortable: true }]);
+  expect(await answerTo(shown)).toBe("bytes,BLOB {'a': 1},OBJECT(a)");
 });

@@ -37,8 +37,8 @@ const TYPES = {
 } as const;
 
 const generated = typedTable(RUN_SEED);
-// pyiceberg shows a null list of structs as an empty one.
-const GENERATED_COLUMNS = columnsWithout(generated.columns, /VARIANT|(STRUCT|UNION).*\)\[/);
+// pyiceberg shows a null list or map of structs as an empty one.
+const GENERATED_COLUMNS = columnsWithout(generated.columns, /(STRUCT|UNION).*\)\[|MAP.*(STRUCT|UNION)/);
 const GENERATED_ROWS = selectionOf(`(${generated.rows(1, 2, 3, 4, 5, 6)})`, GENERATED_COLUMNS);
 
 let scratch: string;

@@ -25,13 +25,10 @@ test.each([
   ['HUGEINT', 'decimal(38, 0)'],
   ['INTERVAL', 'string'],
   ['TIME WITH TIME ZONE', 'string'],
+  ['VARIANT', 'binary'],
 ])('%s is %j, unless an earlier release has stored it', (type, expected) => {
   expect(columnType({ id: 1, name: 'c', type, isPortable: true })).toEqual(expected);
   expect(() => typeOf(type)).toThrow(`To convert it, run: alter table … alter "c" type ${type}`);
-});
-
-test('a variant is refused', () => {
-  expect(() => typeOf('VARIANT')).toThrow('the column c has the type VARIANT, which Iceberg lacks: store it as another type');
 });
 
 test('fields keep their names, and have the ids that files have', () => {

@@ -1,4 +1,5 @@
 import { GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
+import { sql } from 'drizzle-orm';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type CatalogueUnderTest, openCatalogue } from './open-catalogue.ts';
 
@@ -8,6 +9,7 @@ beforeAll(async () => {
   await odps.ask('create table small as select 1 as id');
   await odps.ask('create table large as select i from range(1000) t(i)');
   await odps.ask('create table odd as select 1::variant as n');
+  await odps.db.execute(sql`update odps.tables set columns = columns #- '{0,isPortable}' where name = 'odd'`);
   await odps.ask('create view seen as from small');
 });
 afterAll(() => odps?.stop());
@@ -72,9 +74,9 @@ test('a schema is a namespace', async () => {
   expect((await ask('bob', 'namespaces/eu/tables/small')).status).toBe(404);
 });
 
-test('a type that Iceberg lacks is named', async () => {
+test('a column that Iceberg cannot read is named', async () => {
   const { body } = await ask('ann', 'namespaces/default/tables/odd');
-  expect(body.error.message).toBe('the column n has the type VARIANT, which Iceberg lacks: store it as another type');
+  expect(body.error.message).toMatch(/^the column n has the type VARIANT in the format of version 0.4, .* alter "n" type VARIANT$/);
 });
 
 test('nobody gets in without a key', async () => {
