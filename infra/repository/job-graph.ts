@@ -1,5 +1,6 @@
 /** Compiles documents for today, and finds out which jobs depend on which. */
 
+import { markNewSchema } from '../../activities/fuxi/admit/new-schema.ts';
 import type { ResolvedTask } from '../../activities/fuxi/inputs/resolve-task.ts';
 import { tryResolveTask, withViews } from '../../activities/fuxi/inputs/resolve-task.ts';
 import { mayRead, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
@@ -50,7 +51,7 @@ export async function compileJob({ services }: RepositoryContext, document: Json
     withDate(document.schedule || !isObject(document.parameters) ? document : withPlaceholderParameters(document), Date.now()),
   );
   const linked = parsed.ok ? await services.sql.link(parsed.job) : parsed;
-  return linked.ok ? nodeOf(services, { document, isSent, job: linked.job }) : linked.problems;
+  return linked.ok ? nodeOf(services, { document, isSent, job: await markNewSchema(services, linked.job) }) : linked.problems;
 }
 
 export async function nodeOf(

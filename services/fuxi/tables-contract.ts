@@ -30,6 +30,8 @@ export interface TableDestination {
   replacesColumns?: true;
   /** The rows must have each column of the table that has no default. */
   needsAllColumns?: true;
+  /** The table's schema was missing when the job began, and the load creates it. */
+  createsSchema?: true;
 }
 
 export type OutputMode = 'replace' | 'merge' | 'append';
@@ -212,6 +214,7 @@ export interface SqlTables {
   loadProblem(destination: TableDestination, columns?: TableColumn[]): Promise<string | undefined>;
   /** The columns that the table has after a changed program has loaded rows with these. */
   columnsAfter(destination: TableDestination, columns: TableColumn[]): Promise<TableColumn[]>;
+  hasSchema(name: string): Promise<boolean>;
   /** All tables and views, in one query. */
   list(): Promise<{ name: string; columns: readonly TableColumn[]; isView: boolean }[]>;
   /** What a load changes in a table that follows its program, such as `drops payment`. In any other, only the labels of enums may change. */

@@ -19,6 +19,7 @@ import { NO_FILES } from '../reuse/read-program-files.ts';
 import type { FuxiServices } from '../services.ts';
 import { checkCaller, checkSubmitter, inputNamesOf } from './check-submitter.ts';
 import { findSlots } from './find-slots.ts';
+import { markNewSchema } from './new-schema.ts';
 
 export interface AdmittedJob {
   job: Job;
@@ -39,7 +40,7 @@ export async function admitJob(services: FuxiServices, signed: Job, wanted: Job,
   const { submitters, sql } = services;
   const hasQuery = Object.values(wanted.tasks).some(({ program }) => program.kind === 'sql');
   const linked = hasQuery ? await sql.link(wanted) : { ...linkTables(wanted), links: {} };
-  const resolved = linked.ok ? await resolveJob(services, linked.job) : wanted;
+  const resolved = linked.ok ? await markNewSchema(services, await resolveJob(services, linked.job)) : wanted;
   if (submitters) await checkSubmitter(submitters, signed, signedId ?? activityInfo().workflowExecution!.workflowId, Date.now(), resolved);
   checkCaller(resolved);
   if (!linked.ok) throw invalidJob(linked.problems);
@@ -51,6 +52,7 @@ export async function admitJob(services: FuxiServices, signed: Job, wanted: Job,
     if (pendingLoads.length > 0) links[name] = { tables: {}, ...links[name], pendingLoads };
     const mirrors = mirrorsOf(resolved, resolved.tasks[name]!);
     if (mirrors.length > 0) links[name] = { tables: {}, ...links[name], mirrors };
+    if (resolved.tasks[name]!.load?.createsSchema) links[name] = { tables: {}, ...links[name], createsSchema: true };
     if (!task.when && needsViewTask(task, resolved.tasks[name]!)) links[name] = { tables: {}, ...links[name], hasViewInput: true };
   }
   for (const [name, limits] of await findSlots(services, resolved)) links[name] = { tables: {}, ...links[name], ...limits };

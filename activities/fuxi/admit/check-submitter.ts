@@ -11,6 +11,7 @@ import { isUserOf, NO_USER } from '../../../services/fuxi/core/document/job-user
 import { baseDirectoryOf, type FileAccess, fileAccessesOf } from '../../../services/fuxi/core/document/submission.ts';
 import { isUploadedTable } from '../../../services/fuxi/core/document/uploaded-table.ts';
 import { quotaResource } from '../../../services/fuxi/master-contract.ts';
+import { schemaOfTable } from '../../../services/fuxi/mirror-contract.ts';
 import type { Caller } from '../../../services/kuafu/guard-contract.ts';
 import { resourceOf } from '../../../services/kuafu/resource-contract.ts';
 import { functionResource, schemaResource } from '../../../services/odps/client.ts';
@@ -172,13 +173,15 @@ export const filePermission = ({ operation, path }: FileAccess, cluster: string)
 
 function taskPermissions(signer: Pick<Caller, 'refusal'>, task: Task, cluster: string): RequiredPermission[] {
   const { load, program, secrets = {}, bind = {} } = task;
+  const toWriteSchema = (schema: string): RequiredPermission => ({ operation: 'write', resource: schemaResource(schema, cluster) });
   return [
     ...secretPermissions(Object.values(secrets), cluster),
     ...bindingPermissions(bind, cluster),
     ...sqlTablesOf(task).map(([, { sqlTable }]) => tablePermission(signer, 'read', sqlTable, cluster)),
     ...functionsOf(task).map((name): RequiredPermission => ({ operation: 'read', resource: functionResource(name, cluster) })),
     ...(load ? [tablePermission(signer, 'write', load.table, cluster)] : []),
-    ...(program.kind === 'mirror' ? [{ operation: 'write', resource: schemaResource(program.schema, cluster) }] : []),
+    ...(load?.createsSchema ? [toWriteSchema(schemaOfTable(load.table))] : []),
+    ...(program.kind === 'mirror' ? [toWriteSchema(program.schema)] : []),
   ];
 }
 

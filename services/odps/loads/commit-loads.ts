@@ -10,6 +10,8 @@ import { SqlError } from '../contract.ts';
 import { filesOfBatch, inBatch } from '../core/batches.ts';
 import { isSameLayout, partitionColumns, type TableLayout } from '../core/load-target.ts';
 import { markProvisional, provisionalIds } from '../core/provisional-columns.ts';
+import { splitTableName } from '../core/table-name.ts';
+import { createSchema } from '../store/schema-store.ts';
 import { writtenBy } from '../core/writers.ts';
 import { setNextLayout } from '../store/alter-table.ts';
 import { createTable } from '../store/create-table.ts';
@@ -80,6 +82,7 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
     if (hasProgram && program && (changesLayout || change === 'overwrite')) await setPrograms(tx, name, [program.hash]);
     return publish(tx, id, { change, add, remove, key: comparedColumns(loads[0]!) });
   }
+  if (loads.some(({ createsSchema }) => createsSchema)) await createSchema(tx, splitTableName(name).schema, owner);
   await createTable(tx, { id, name, owner, ...layout, columns: markProvisional(layout.columns, withoutValues, 1), files: add }).catch(
     (error) => {
       throw hasCode(error, 'TableExists') ? new TransactionConflict(`${name} was created meanwhile`) : error;

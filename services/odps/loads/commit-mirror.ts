@@ -6,7 +6,7 @@ import { hasCode } from '../../base/errors.ts';
 import { LineageError } from '../../lineage/contract.ts';
 import type { PublishTransaction } from '../../pangu/participant-contract.ts';
 import { type CopyChange, changesRows, type StagedMirror } from '../copies-contract.ts';
-import { DEFAULT_SCHEMA } from '../core/table-name.ts';
+import { createSchema } from '../store/schema-store.ts';
 import { setNextLayout } from '../store/alter-table.ts';
 import { readSchemaTables, stampOf, type TableWithState, writeStates } from '../store/copy-states.ts';
 import { createTable } from '../store/create-table.ts';
@@ -27,8 +27,7 @@ export async function commitMirror({ tx, moveFiles }: PublishTransaction, { sche
   if (outdated || !(await areFilesCurrent(tx, marked)))
     throw new LineageError('ReadChanged', `${outdated?.state.name ?? `a table of ${schema}`} changed after the job read it`);
 
-  if (schema !== DEFAULT_SCHEMA)
-    await tx.execute(sql`insert into odps.schemas (name, owner) values (${schema}, ${owner}) on conflict do nothing`);
+  await createSchema(tx, schema, owner);
   const changed = changes.filter(changesRows).map((change) => {
     const table = tables.get(change.state.name);
     const id = table?.id ?? randomUUID();

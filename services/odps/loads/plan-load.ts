@@ -28,7 +28,7 @@ import { jobTableName, splitTableName } from '../core/table-name.ts';
 import { checkValues } from '../engine/check-values.ts';
 import { type AllowsPortable, storableColumns } from '../engine/new-columns.ts';
 import { readDefinition } from '../store/read-tables.ts';
-import { listSchemas } from '../store/schema-store.ts';
+import { hasSchema } from '../store/schema-store.ts';
 import { isMadeByJob, readPrograms } from '../store/table-programs.ts';
 import { followColumns, followsLoad, showsColumns } from './follow-program.ts';
 import type { StagedLoad } from './manifest.ts';
@@ -64,7 +64,8 @@ export type LoadPlan = Pick<
 >;
 
 /** The layout of the destination; undefined if a load would create the table. Errors: InvalidSql if no load can go there. */
-export async function findLayout(db: Queryable, { table, partition = {} }: TableDestination): Promise<ExistingLayout | undefined> {
+export async function findLayout(db: Queryable, destination: TableDestination): Promise<ExistingLayout | undefined> {
+  const { table, partition = {}, createsSchema } = destination;
   const name = jobTableName(table);
   checkPartitionNames(partition);
   const found = await readDefinition(db, name);
@@ -85,7 +86,7 @@ export async function findLayout(db: Queryable, { table, partition = {} }: Table
   }
   checkNewTableName(name);
   const { schema } = splitTableName(name);
-  if (!(await listSchemas(db)).some((each) => each.name === schema))
+  if (!createsSchema && !(await hasSchema(db, schema)))
     throw new SqlError('InvalidSql', `there is no schema ${schema}; run: create schema ${schema}`);
   return undefined;
 }

@@ -42,7 +42,7 @@ import { createFunctionStore } from '../store/function-store.ts';
 import { listDefinitions, listTables } from '../store/list-tables.ts';
 import { readTableAt } from '../store/read-table-at.ts';
 import { readDefinition, readTables } from '../store/read-tables.ts';
-import { listSchemas } from '../store/schema-store.ts';
+import { hasSchema, listSchemas } from '../store/schema-store.ts';
 import { TABLES_DIRECTORY } from '../store/store-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
 import { createPortableGate, createVectorGate } from '../store/table-format.ts';
@@ -149,7 +149,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
     const [before] = plan.replaces && !plan.follows ? await readTables(catalogue(), [plan.table]) : [];
     const convert = (workspace: Workspace): Promise<TableFile[]> => stageFiles(pangu, workspace, { rows: request.rows, plan, to }, signal);
     const files = source === 'worker' ? await withWriter(signal, convert) : source === 'tasks' ? undefined : source;
-    const staged: StagedLoad = { ...plan, owner: request.owner, files: files ?? [] };
+    const staged: StagedLoad = { ...plan, owner: request.owner, files: files ?? [], createsSchema: request.destination.createsSchema };
     if (before && isSameLayout(before, plan.replaces!))
       staged.rewritten = await withWriter(signal, (workspace) => rewriteZeros(pangu, workspace, { before, plan, to }, signal));
     signal.throwIfAborted();
@@ -192,6 +192,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
       }),
 
     columnsAfter,
+    hasSchema: (name) => withJobErrors(() => hasSchema(catalogue(), name)),
     list: async () => (db ? listDefinitions(db) : []),
 
     loadProblem: (destination, columns = []) =>
@@ -326,7 +327,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
           if (manifests.length < own.length || manifests.some(({ staged }) => staged.key || staged.changes)) continue;
           const plans = await planToStage(
             manifests.map(({ request }) => request),
-            await findLayout(catalogue(), { table }),
+            await findLayout(catalogue(), { table, createsSchema: manifests[0]!.staged.createsSchema }),
           );
           for (const [i, { request, staged }] of manifests.entries()) {
             if (isStagedFor(staged, plans[i]!)) continue;

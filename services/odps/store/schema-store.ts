@@ -15,10 +15,7 @@ export interface SchemaStore {
 
 export const createSchemaStore = (db: Database): SchemaStore => ({
   list: () => listSchemas(db),
-  create: async (name, owner, spelling) =>
-    name !== DEFAULT_SCHEMA &&
-    (await rows(db, sql`insert into odps.schemas values (${name}, ${owner}, ${spelling ?? null}) on conflict do nothing returning name`))
-      .length > 0,
+  create: (name, owner, spelling) => createSchema(db, name, owner, spelling),
   drop: (name) => inTransaction(db, (tx) => dropSchema(tx, name)),
 });
 
@@ -26,6 +23,15 @@ export const listSchemas = async (db: Queryable): ReturnType<SchemaStore['list']
   { name: DEFAULT_SCHEMA, owner: null },
   ...(await rows<{ name: string; owner: string }>(db, sql`select name, owner, spelling from odps.schemas order by name`)),
 ];
+
+export const hasSchema = async (db: Queryable, name: string): Promise<boolean> => (await listSchemas(db)).some((each) => each.name === name);
+
+/** @returns false if it already existed */
+export async function createSchema(db: Queryable, name: string, owner: string, spelling?: string): Promise<boolean> {
+  if (name === DEFAULT_SCHEMA) return false;
+  const created = await rows(db, sql`insert into odps.schemas values (${name}, ${owner}, ${spelling ?? null}) on conflict do nothing returning name`);
+  return created.length > 0;
+}
 
 export async function dropSchema(tx: Queryable, name: string): Promise<boolean> {
   // The delete waits for transactions that are creating a table in the schema.

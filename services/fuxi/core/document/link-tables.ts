@@ -24,6 +24,8 @@ export interface QueryLinks extends Pick<Task, 'pendingLoads' | 'mirrors' | 'isS
   sql?: string;
   /** The task's `input` is a view, which it can't query itself. The task `<name>.input` does that. */
   hasViewInput?: true;
+  /** The task's load creates the schema of the job's models. */
+  createsSchema?: true;
   /** Set if the task uses connections. */
   slots?: Resources['slots'];
 }
@@ -37,6 +39,7 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
   const tasks: Record<string, Task> = {};
   for (const [name, task] of Object.entries(job.tasks))
     tasks[name] = Object.hasOwn(links, name) ? withLinks(task, links[name]!) : { ...task };
+  for (const [name, { createsSchema }] of Object.entries(links)) if (createsSchema) tasks[name] = withNewSchema(tasks[name]!);
   for (const task of Object.values(tasks)) refuseUnused(task, refuse);
   for (const [name, { hasViewInput }] of Object.entries(links)) if (hasViewInput) addViewTask(tasks, tasks[name]!);
   if (Object.values(tasks).some(({ program }) => program.kind === 'mirror'))
@@ -84,6 +87,8 @@ const withLinks = (
     ]),
   ]),
 });
+
+export const withNewSchema = (task: Task): Task => ({ ...task, load: { ...task.load!, createsSchema: true } });
 
 function linkMirrors(tasks: Record<string, Task>, task: Task): void {
   const mirrors = [...new Set([...(task.mirrors ?? []), ...mirrorsOf({ tasks }, task)])];

@@ -47,9 +47,9 @@ export function definitionOf(task: Task, readsHour: boolean): { [Key in Dependen
   const { program, output, forEach, libraries, variables, ...others } = fields;
   const { FEITIAN_HOUR: _hour, ...daily } = variables ?? {};
   const outputs = outputsOf<OneDestination>(output).map((one) => ({ ...one, overwrite: undefined }));
-  // These follow from other fields, and the hashes of earlier releases lack them. `supersedes` and `clearedAtMs` are set for a single run.
+  // These follow from other fields, or are set for a single run. The hashes of earlier releases lack them.
   const derived = {
-    ...(task.load && { load: { ...task.load, writer: undefined, supersedes: undefined, clearedAtMs: undefined } }),
+    ...(task.load && { load: { ...task.load, writer: undefined, supersedes: undefined, clearedAtMs: undefined, createsSchema: undefined } }),
     ...(task.cursor && { cursor: { ...task.cursor, targets: undefined } }),
   };
   const parts = {
