@@ -1,17 +1,22 @@
 /** Reports the queries and loads that would fail, the tables whose columns change, and the other readers that this breaks. */
 
+import { isDeepStrictEqual } from 'node:util';
+import type { TableColumn } from '../../services/datasets/contract.ts';
 import { withoutSql } from '../../services/datasets/duckdb/database.ts';
 import { changedColumns } from '../../services/fuxi/core/diff/diff-query.ts';
 import type { DeclaredInput } from '../../services/fuxi/core/document/declared-data.ts';
+import { firstNameOf } from '../../services/fuxi/core/document/job-names.ts';
+import { columnsWithoutEdit } from '../../services/fuxi/core/plan/next-copies.ts';
 import type { ApplyPlan, PlanProblem } from '../../services/fuxi/repository-contract.ts';
 import { rootOf } from '../../services/lineage/core/locations.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
 import { jobProblems } from './check-tasks.ts';
-import type { BoundTask } from './column-flow.ts';
+import type { BoundTask, ColumnsByTable } from './column-flow.ts';
 import { ColumnFlow } from './column-flow.ts';
 import { maySee } from './context.ts';
 import type { JobNode } from './job-graph.ts';
 import { compileJob, JobGraph } from './job-graph.ts';
+import { isEdited } from './planned-mirrors.ts';
 import type { Planning } from './planning.ts';
 import { describeJob } from './planning.ts';
 
@@ -23,8 +28,7 @@ export async function checkColumns(planning: Planning): Promise<Pick<ApplyPlan, 
   const problems: PlanProblem[] = [];
   for (const node of graph.nodes.filter(({ isSent }) => isSent)) problems.push(...(await jobProblems(planning, flow, node)));
 
-  const columns: ApplyPlan['columns'] = [];
-  const causes = new Map<string, Pick<PlanProblem, 'job' | 'path'>>();
+  const { columns, causes, drifted } = await copyChanges(planning, flow, stored);
   for (const node of affected.filter(({ document }) => maySee(planning, document)))
     for (const { name, owner, load } of Object.values(node.job.tasks).filter((task) => task.load)) {
       const [table, at] = [jobTableName(load!.table), { job: node.name, path: `tasks.${owner}.run.sql` }];
@@ -45,9 +49,42 @@ export async function checkColumns(planning: Planning): Promise<Pick<ApplyPlan, 
         });
     }
   const views = catalogue.filter(({ isView }) => isView).map(({ name }) => name);
-  // What fails with today's columns is not this change's mistake.
-  const today = new ColumnFlow(planning, new JobGraph([]), stored);
+  // What fails with today's columns, or with a source's own changes, is not this change's mistake.
+  const today = new ColumnFlow(planning, new JobGraph([]), stored, drifted);
   return { problems: [...problems, ...(await readerProblems(planning, { flow, today }, views, causes))], columns };
+}
+
+interface CopyChanges extends Pick<ApplyPlan, 'columns'> {
+  /** By table: the task whose edit changes its columns. */
+  causes: Map<string, Pick<PlanProblem, 'job' | 'path'>>;
+  /** By table: its columns with only the changes of its source. */
+  drifted: Map<string, readonly TableColumn[]>;
+}
+
+/** How the next runs of the request's mirrors change the columns of their copies. */
+async function copyChanges(planning: Planning, flow: ColumnFlow, stored: ColumnsByTable): Promise<CopyChanges> {
+  const changes: CopyChanges = { columns: [], causes: new Map(), drifted: new Map() };
+  for (const mirror of planning.mirrors.filter(({ node }) => node.isSent)) {
+    const { node, task, program } = mirror;
+    const earlier = planning.replacedMirrors.find(
+      (each) =>
+        each.program.schema === program.schema && each.group === mirror.group && firstNameOf(each.node.job) === firstNameOf(node.job),
+    );
+    const keepsTypes = !isEdited(planning, mirror) || isDeepStrictEqual(earlier?.program.types, program.types);
+    for (const copy of mirror.next.filter(({ name }) => stored.has(name) && planning.mayRead(name))) {
+      const before = [...stored.get(copy.name)!];
+      const after = [...((await flow.ofCopy(mirror, copy)).columns ?? before)];
+      const changed = changedColumns({ columns: before }, { columns: after });
+      if (changed.length === 0) continue;
+      changes.columns.push({ table: copy.name, job: node.name, columns: changed });
+      if (isEdited(planning, mirror)) changes.causes.set(copy.name, { job: node.name, path: `tasks.${task}.input` });
+      changes.drifted.set(
+        copy.name,
+        isEdited(planning, mirror) ? columnsWithoutEdit({ ...copy, columns: after }, before, keepsTypes) : after,
+      );
+    }
+  }
+  return changes;
 }
 
 /** Checks the views, and the scheduled jobs outside the request. @param causes by table: the task that changes its columns */

@@ -15,7 +15,7 @@ import { findColumn } from '../../services/odps/core/table-columns.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
 import { append } from '../repair/append.ts';
 import { outputChecker } from '../repair/check-outputs.ts';
-import type { ColumnFlow, Columns } from './column-flow.ts';
+import type { BoundTask, ColumnFlow, Columns } from './column-flow.ts';
 import type { JobNode } from './job-graph.ts';
 import { isAwaited, mentionOf } from './job-graph.ts';
 import type { Planning } from './planning.ts';
@@ -41,7 +41,7 @@ export async function jobProblems(planning: Planning, flow: ColumnFlow, node: Jo
     if (task.load) await report(`tasks.${task.owner}.output`, (await flow.ofLoad(node, task.name)).problem);
     for (const table of bound.missingTables.filter((each) => !mayBeInBrokenJob(planning, each)))
       problems.push(missingTable(planning, node, task, table));
-    if (bound.isBound || bound.missingTables.length > 0) continue;
+    if (bound.isBound || bound.missingTables.length > 0 || task.program.kind === 'mirror') continue;
     if (task.program.kind === 'sql') unbound.push(task);
     const why =
       task.program.kind === 'sql'
@@ -83,7 +83,13 @@ const waitsForProgram = ({ job: { tasks } }: JobNode, { name }: Task): boolean =
   upstreamOf(tasks, name).some(({ needs = [] }) => needs.some((each) => runsUserCode(tasks[each]!.program)));
 
 /** Says why the next run may find other columns than those that were assumed. */
-async function findDoubt(planning: Planning, node: JobNode, task: Task, { assumed, tables }: Columns): Promise<string | undefined> {
+async function findDoubt(
+  planning: Planning,
+  node: JobNode,
+  task: Task,
+  { assumed, tables, unreadInput }: BoundTask,
+): Promise<string | undefined> {
+  if (unreadInput) return `the source of ${unreadInput} has other columns by now`;
   if (tables.length > 0 && waitsForProgram(node, task)) return 'a task in "needs" changes the table';
   for (const { job, task: name } of assumed) {
     const [history, records] = [await planning.historyOf(job), await planning.recordsOf(job)];

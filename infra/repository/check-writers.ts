@@ -44,12 +44,15 @@ interface Write {
   output: Output;
 }
 
+/** check-mirrors.ts checks the copies of mirrors. */
 const writesOf = (node: JobNode, mode: OutputMode): Write[] =>
-  Object.values(node.job.tasks).flatMap((task) =>
-    outputsOfTask(node.job, task)
-      .filter(({ location }) => (task.load && isPath(location) ? 'replace' : outputModeOf(task)) === mode)
-      .map((output) => ({ node, task, output })),
-  );
+  Object.values(node.job.tasks)
+    .filter(({ program }) => program.kind !== 'mirror')
+    .flatMap((task) =>
+      outputsOfTask(node.job, task)
+        .filter(({ location }) => (task.load && isPath(location) ? 'replace' : outputModeOf(task)) === mode)
+        .map((output) => ({ node, task, output })),
+    );
 
 const at = ({ node, task }: Write): Pick<PlanProblem, 'job' | 'path'> => ({ job: node.name, path: `tasks.${task.owner}.output` });
 const targetOf = ({ task: { program }, output }: Write): string => (isExport(program) ? describeExport(program) : output.location);

@@ -1,6 +1,7 @@
 /**
  * Follows columns from query to query, also across jobs and views. Each query is bound to empty tables that have the columns which its inputs will
- * have once their jobs have run. Only a run shows the columns of a function, a command or a database, so those that it has last published stand in.
+ * have once their jobs have run. A mirror's are those of its source. Only a run shows the columns of a function, a command or another read of a database,
+ * so those that it has last published stand in.
  */
 
 import { describableQuery } from '../../activities/fuxi/admit/check-columns.ts';
@@ -11,6 +12,7 @@ import { tablesOf } from '../../services/fuxi/core/document/inputs.ts';
 import type { FileSource, SqlTableSource, Task } from '../../services/fuxi/core/document/job.ts';
 import { publishedOutput, readsDatabase } from '../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
+import type { NextCopy } from '../../services/fuxi/core/plan/next-copies.ts';
 import { REJECTED_COLUMNS } from '../../services/fuxi/files-contract.ts';
 import type { StoredRows, TableDestination } from '../../services/fuxi/tables-contract.ts';
 import { replacesAll } from '../../services/fuxi/tables-contract.ts';
@@ -22,6 +24,7 @@ import { maySee } from './context.ts';
 import { readFileColumns } from './file-columns.ts';
 import type { JobNode } from './job-graph.ts';
 import { type JobGraph, readsOnSomeDay } from './job-graph.ts';
+import type { PlannedMirror } from './planned-mirrors.ts';
 import type { Planning } from './planning.ts';
 
 export interface Columns {
@@ -33,6 +36,8 @@ export interface Columns {
   tables: string[];
   /** The outputs whose published columns have stood in. */
   assumed: { job: string; task: string }[];
+  /** A copy whose source could not be asked, if other columns there would give other names here. */
+  unread?: string | undefined;
 }
 
 export interface BoundTask extends Columns {
@@ -41,6 +46,8 @@ export interface BoundTask extends Columns {
   /** What DuckDB says of the query. */
   problem?: string | undefined;
   missingTables: string[];
+  /** The `unread` of one of its inputs. */
+  unreadInput?: string | undefined;
   /** Why some of its inputs are unknown. */
   unknown: string[];
 }
@@ -49,7 +56,12 @@ export interface BoundLoad extends Columns {
   problem?: string;
 }
 
+export type ColumnsByTable = ReadonlyMap<string, readonly TableColumn[]>;
+
 const UNKNOWN: Columns = { tables: [], assumed: [] };
+
+/** Shows whether a query hands on the columns that it does not name. */
+const ADDED_COLUMN: TableColumn = { name: 'a column that the source has added', type: 'INTEGER' };
 
 const originOf = (all: readonly Columns[]): Columns => ({
   tables: [...new Set(all.flatMap(({ tables }) => tables))],
@@ -62,13 +74,20 @@ const areSame = (a: readonly TableColumn[], b: readonly TableColumn[]): boolean 
 export class ColumnFlow {
   readonly #planning: Planning;
   readonly #graph: JobGraph;
-  readonly #stored: ReadonlyMap<string, readonly TableColumn[]>;
+  readonly #stored: ColumnsByTable;
+  readonly #drifted: ColumnsByTable;
   /** Undefined while it is being bound. */
   readonly #tasks = new Map<Task, BoundTask | undefined>();
   readonly #loads = new Map<Task, BoundLoad>();
+  readonly #copies = new Map<NextCopy['columns'], BoundLoad>();
 
-  /** @param graph the jobs that write the tables @param stored the present columns, by table */
-  constructor(planning: Planning, graph: JobGraph, stored: ReadonlyMap<string, readonly TableColumn[]>) {
+  /**
+   * @param graph the jobs that write the tables
+   * @param stored the present columns
+   * @param drifted the columns that copies get without any of those jobs
+   */
+  constructor(planning: Planning, graph: JobGraph, stored: ColumnsByTable, drifted: ColumnsByTable = new Map()) {
+    this.#drifted = drifted;
     this.#planning = planning;
     this.#graph = graph;
     this.#stored = stored;
@@ -98,6 +117,7 @@ export class ColumnFlow {
     const bound = {
       ...originOf(all),
       missingTables,
+      unreadInput: all.find(({ unread }) => unread)?.unread,
       unknown: all.flatMap(({ why }) => why ?? []),
       ...(await this.#bind(node, task, inputs)),
     };
@@ -112,12 +132,24 @@ export class ColumnFlow {
     return this.#loads.get(task)!;
   }
 
+  /** The columns of a mirror's copy after its next run. */
+  async ofCopy({ whyUnread }: PlannedMirror, { name, columns }: NextCopy): Promise<Columns> {
+    const destination: TableDestination = { table: name, replacesColumns: true, createsSchema: true };
+    if (!this.#copies.has(columns)) this.#copies.set(columns, await this.#load(destination, { columns, tables: [name], assumed: [] }));
+    return { columns: this.#copies.get(columns)!.columns, tables: [name], assumed: [], unread: whyUnread && name };
+  }
+
   async #bind(node: JobNode, task: Task, inputs: Record<string, Columns>): Promise<Partial<BoundTask>> {
     const sql = describableQuery(task);
     if (sql !== undefined && Object.values(inputs).every(({ columns }) => columns?.length)) {
-      const tables = Object.fromEntries(Object.entries(inputs).map(([port, { columns }]) => [port, columns!]));
-      const described = await this.#planning.services.sql.describe({ ...task.program, sql }, tables);
-      if (described.columns || described.problem) return { ...described, isBound: true };
+      const describe = (added: readonly TableColumn[]) => {
+        const tables = Object.entries(inputs).map(([port, { columns, unread }]) => [port, [...columns!, ...(unread ? added : [])]]);
+        return this.#planning.services.sql.describe({ ...task.program, sql }, Object.fromEntries(tables));
+      };
+      const described = await describe([]);
+      const unread = Object.values(inputs).find((input) => input.unread)?.unread;
+      const handsOn = unread && described.columns && (await describe([ADDED_COLUMN])).columns?.length !== described.columns.length;
+      if (described.columns || described.problem) return { ...described, isBound: true, unread: handsOn ? unread : undefined };
     }
     const columns = task.load && this.#stored.get(jobTableName(task.load.table));
     if (columns) return { columns, assumed: [{ job: node.name, task: task.name }] };
@@ -125,12 +157,12 @@ export class ColumnFlow {
     return task.program.kind === 'sql' ? {} : { why: `only a run shows the columns of ${what}` };
   }
 
-  async #load(load: TableDestination, { columns, tables, assumed, why }: Columns): Promise<BoundLoad> {
+  async #load(load: TableDestination, { columns, tables, assumed, why, unread }: Columns): Promise<BoundLoad> {
     const stored = this.#stored.get(jobTableName(load.table));
-    if (columns && stored && replacesAll(load) && areSame(stored, columns)) return { columns: stored, tables, assumed };
+    if (columns && stored && replacesAll(load) && areSame(stored, columns)) return { columns: stored, tables, assumed, unread };
     try {
       const after = await this.#planning.services.sqlTables.columnsAfter(load, [...(columns ?? [])]);
-      return { columns: columns && after, tables, assumed, why };
+      return { columns: columns && after, tables, assumed, why, unread };
     } catch (error) {
       if (!(error instanceof DatasetError)) throw error;
       return { tables, assumed, problem: error.reason };
@@ -158,10 +190,11 @@ export class ColumnFlow {
   /** Undefined if the table does not exist, and no job would create it first. */
   async #ofTable(source: SqlTableSource, rows: StoredRows | undefined): Promise<Columns | undefined> {
     const name = jobTableName(source.sqlTable);
+    const present = (!source.at && this.#drifted.get(name)) || rows?.columns;
     const stored: Columns | undefined = rows && {
       tables: [name],
       assumed: [],
-      ...(rows.isEmpty ? { why: `${name} has never had a row` } : { columns: rows.columns }),
+      ...(rows.isEmpty ? { why: `${name} has never had a row` } : { columns: present }),
     };
     if (source.at) return stored;
     const loads: BoundLoad[] = [];
@@ -169,7 +202,11 @@ export class ColumnFlow {
       loads.push(await this.ofLoad(node, task.name));
     if (loads.length > 0) {
       const { columns, why } = loads.find((each) => !each.columns || !rows || !areSame(each.columns, rows.columns)) ?? stored!;
-      return { ...originOf([{ tables: [name], assumed: [] }, ...loads]), columns, why };
+      return { ...originOf([{ tables: [name], assumed: [] }, ...loads]), columns, why, unread: loads.find((each) => each.unread)?.unread };
+    }
+    for (const mirror of this.#planning.mirrors.filter(({ node }) => node.isSent && this.#graph.nodes.includes(node))) {
+      const copy = mirror.next.find((each) => each.name === name);
+      if (copy) return this.ofCopy(mirror, copy);
     }
     const [mirror] = this.#writers(source, ({ program }) => program.kind === 'mirror' && program.schema === schemaOfTable(name));
     const [pipeline] = this.#graph.writersOf(source).filter(({ job }) => job.pipeline);

@@ -1,27 +1,35 @@
 /** The planner of `feitian plan`. It changes nothing, and its result has only what the caller may see. */
 
 import { mapInParallel } from '../../services/base/in-parallel.ts';
-import type { AffectedJob, ApplyPlan, PlanProblem, StaleJob } from '../../services/fuxi/repository-contract.ts';
+import type { AffectedJob, ApplyPlan, PlanProblem, ProbeOutcome, StaleJob } from '../../services/fuxi/repository-contract.ts';
 import { hasOtherWork } from '../../services/fuxi/repository-contract.ts';
 import { revisionOf } from '../temporal/job-schedules.ts';
 import { admitJobs } from './admit-jobs.ts';
 import { checkColumns } from './check-columns.ts';
+import { checkMirrors } from './check-mirrors.ts';
 import { referenceProblems } from './check-references.ts';
 import { writerProblems } from './check-writers.ts';
 import type { RepositoryContext } from './context.ts';
 import { maySee } from './context.ts';
 import { findStale } from './find-stale.ts';
 import { compareJobs, isOfRepository, publicChange } from './match-schedules.ts';
+import { unchangedMirrors } from './mirrors-to-try.ts';
 import type { Planning } from './planning.ts';
 import { beginPlanning, lastDateOf } from './planning.ts';
 
-export async function planApply(context: RepositoryContext): Promise<ApplyPlan> {
+export async function planApply(context: RepositoryContext, outcomes: readonly ProbeOutcome[]): Promise<ApplyPlan> {
   const { repository } = context.request;
   const comparison = await compareJobs(context);
   const admitted = await admitJobs(context, comparison);
-  const planning = await beginPlanning(context, comparison, admitted.nodes);
+  const planning = await beginPlanning(context, comparison, admitted.nodes, outcomes);
   const { columns, problems } = await checkColumns(planning);
-  const all = [...admitted.problems, ...(await referenceProblems(planning)), ...(await writerProblems(planning)), ...problems];
+  const all = [
+    ...admitted.problems,
+    ...(await referenceProblems(planning)),
+    ...(await writerProblems(planning)),
+    ...checkMirrors(planning),
+    ...problems,
+  ];
   const own = comparison.schedules.filter((each) => isOfRepository(each, repository) && maySee(context, each.document));
   const stale = repository ? await staleJobs(planning) : [];
   return {
@@ -30,6 +38,7 @@ export async function planApply(context: RepositoryContext): Promise<ApplyPlan> 
     columns,
     stale,
     affected: repository ? await affectedJobs(planning) : [],
+    unchangedMirrors: unchangedMirrors(planning, columns),
     applied: distinct(own.map((each) => revisionOf(each)!)),
     state: comparison.state,
   };

@@ -2,7 +2,7 @@
 
 import { memoize } from '../../services/base/memoize.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
-import { hasOtherWork } from '../../services/fuxi/repository-contract.ts';
+import { hasOtherWork, type ProbeOutcome } from '../../services/fuxi/repository-contract.ts';
 import type { JobRecords } from '../repair/check-periods.ts';
 import { readRecords } from '../repair/check-periods.ts';
 import type { JobHistory } from '../repair/job-history.ts';
@@ -14,12 +14,16 @@ import { groupOf, maySee } from './context.ts';
 import type { JobNode } from './job-graph.ts';
 import { compileSchedules, JobGraph } from './job-graph.ts';
 import type { Comparison } from './match-schedules.ts';
+import { findMirrors, nameCopies, type PlannedMirror } from './planned-mirrors.ts';
 
 export interface Planning extends RepositoryContext, Comparison {
   /** The scheduled jobs after the apply, and the request's other documents. */
   graph: JobGraph;
   /** The schedules that the apply changes or removes, as they are now. */
   replaced: JobNode[];
+  /** The mirrors of the jobs in `graph`, in its order, and those of `replaced`. */
+  mirrors: PlannedMirror[];
+  replacedMirrors: PlannedMirror[];
   /** The jobs with other work, and those after them. */
   affected: JobNode[];
   /** The jobs that have ever run. */
@@ -29,7 +33,12 @@ export interface Planning extends RepositoryContext, Comparison {
   recordsOf(name: string): Promise<JobRecords | undefined>;
 }
 
-export async function beginPlanning(context: RepositoryContext, comparison: Comparison, sentNodes: JobNode[]): Promise<Planning> {
+export async function beginPlanning(
+  context: RepositoryContext,
+  comparison: Comparison,
+  sentNodes: JobNode[],
+  outcomes: readonly ProbeOutcome[],
+): Promise<Planning> {
   const [{ sources }, { changes, others }] = [context, comparison];
   const outside = [...others, ...(await clientSchedules(sources.client))].filter(
     ({ document }) => !sentNodes.some(({ name }) => name === document.name),
@@ -50,15 +59,21 @@ export async function beginPlanning(context: RepositoryContext, comparison: Comp
     node.outputs = [...((await recordsOf(node.name))?.byOutput.values() ?? [])]
       .map(({ output }) => output)
       .filter(({ location }) => !isStepTable(location));
-  const replaced = changes
+  const replacedSchedules = changes
     .filter((each) => hasOtherWork(each) || each.kind === 'removed')
     .flatMap(({ stored, former }) => (stored ? [stored, ...former] : former));
+  const replaced = await compileSchedules(context, replacedSchedules);
+  const mirrors = await findMirrors(context, graph.nodes, outcomes);
+  const replacedMirrors = await findMirrors(context, replaced, []);
+  for (const mirror of [...mirrors.filter(({ isComplete }) => isComplete), ...replacedMirrors]) nameCopies(mirror);
   const complete = new JobGraph(graph.nodes);
   return {
     ...context,
     ...comparison,
     graph: complete,
-    replaced: await compileSchedules(context, replaced),
+    replaced,
+    mirrors,
+    replacedMirrors,
     affected: complete.withLater(changes.filter(hasOtherWork).map(({ job }) => job)),
     known,
     historyOf,

@@ -23,6 +23,7 @@ import { plannerSources } from '../repair/planner-sources.ts';
 import type { Sources } from '../repair/sources.ts';
 import type { RepositoryContext } from '../repository/context.ts';
 import { planApply } from '../repository/plan-apply.ts';
+import { planProbes } from '../repository/plan-probes.ts';
 import { planApplyRepair } from '../repository/plan-repair.ts';
 import { finishRenames } from '../repository/rename-job.ts';
 import { unpackJobs } from '../repository/sent-jobs.ts';
@@ -46,7 +47,8 @@ export function createRepositories(wiring: () => Wiring): ApplyServices['reposit
     async (request: ApplyRequest): Promise<Result> =>
       work(contextOf(wiring(), request, isPlan));
   return {
-    plan: withContext(planApply, { isPlan: true }),
+    planProbes: withContext(planProbes),
+    plan: (request, outcomes) => withContext((context) => planApply(context, outcomes), { isPlan: true })(request),
     begin: withContext(beginApply),
     write: withContext(writeSchedules),
     planRepair: withContext(planApplyRepair),

@@ -2,8 +2,9 @@
 import type { IncomingColumn } from './core/incoming-columns.ts';
 import type { Part, Workspace } from './database-contract.ts';
 
-export { nameOf as sourceNameOf, namesTable } from './core/choose-tables.ts';
+export { applyExcept, nameOf as sourceNameOf, namesTable } from './core/choose-tables.ts';
 export { columnSettings, parseCopyType, TYPE_PROBLEM } from './core/column-settings.ts';
+export { fitDecimal, needsFitting } from './core/fit-decimal.ts';
 export { isNumberAsText } from './core/incoming-columns.ts';
 export { columnPatternProblem, patternProblem } from './core/name-patterns.ts';
 

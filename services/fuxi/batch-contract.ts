@@ -103,6 +103,8 @@ export interface AttemptReport {
   warnings?: string[] | undefined;
   /** The size of the source, if it can be read in parts. */
   bytes?: number;
+  /** What a mirror would copy, packed (connections/source-catalogue.ts). */
+  catalogue?: string;
   isIncremental?: boolean;
   /** The run that has moved the cursor to where this one began. */
   cursorMovedBy?: string | undefined;

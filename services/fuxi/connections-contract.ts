@@ -4,7 +4,7 @@ import type { DatabaseExport, DatabaseSource } from '../connections/database-con
 import type { TableFormat } from '../datasets/contract.ts';
 import type { CursorCode, CursorStart, CursorTarget } from './cursors-contract.ts';
 import { savedDirectory } from './files-contract.ts';
-import type { MirrorProgram } from './mirror-contract.ts';
+import type { MirrorProgram, TableChoice } from './mirror-contract.ts';
 
 export { connectionName, connectionReference } from '../connections/contract.ts';
 export { KEPT_ROWS_ADVICE, type KeyColumn } from '../connections/keys-contract.ts';
@@ -14,6 +14,8 @@ export interface ProbeProgram {
   kind: 'probe';
   connection: string;
   source?: DatabaseSource;
+  /** It reports the catalogue of these tables instead. */
+  mirror?: TableChoice;
 }
 
 /** Reads a database. The instances of a gang share one snapshot. */

@@ -135,4 +135,6 @@ export interface JobResult {
   values?: Record<string, InstanceValues[]>;
   /** By task: the instances that failed, as `mayFail` allows. */
   failed?: Record<string, FailedInstance[]>;
+  /** By task, for `feitian plan`: the packed catalogue of a mirror's source, or a note on why there is none. */
+  probes?: Record<string, { catalogue?: string; notes?: string[] }>;
 }

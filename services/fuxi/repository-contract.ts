@@ -94,6 +94,14 @@ export interface AffectedJob {
   sharedInputs: string[];
 }
 
+/** A mirror whose task the request leaves as it is. */
+export interface UnchangedMirror {
+  job: string;
+  task: string;
+  /** An affected job reads a copy that is missing, or whose source has other columns by now. */
+  isOutdated: boolean;
+}
+
 export interface ApplyPlan {
   jobs: JobChange[];
   problems: PlanProblem[];
@@ -102,10 +110,28 @@ export interface ApplyPlan {
   stale: StaleJob[];
   /** The new and changed jobs and those after them, in topological order. */
   affected: AffectedJob[];
+  /** Absent if a worker of an earlier release has made the plan. */
+  unchangedMirrors?: UnchangedMirror[];
   /** The revisions that the repository's schedules have now. */
   applied: Revision[];
   /** A hash of the schedules that an apply replaces or removes. */
   state: string;
+}
+
+/** A mirror of the request, with either the job that asks its source for its tables, or the reason why none does. */
+export interface SourceProbe {
+  job: string;
+  task: string;
+  document?: object;
+  whyUnread?: string | undefined;
+}
+
+/** The only task of such a job. */
+export const PROBE_TASK = 'probe';
+
+export interface ProbeOutcome extends Omit<SourceProbe, 'document'> {
+  /** That of the job, if it has succeeded. */
+  workflowId?: string;
 }
 
 export interface Rename {

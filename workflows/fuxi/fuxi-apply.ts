@@ -1,11 +1,20 @@
 /** Brings the schedules in line with a repository, whose programs are uploaded. It finishes although the command that started it has died. */
 
-import { CancellationScope, executeChild, ParentClosePolicy, proxyActivities, startChild, workflowInfo } from '@temporalio/workflow';
+import {
+  CancellationScope,
+  executeChild,
+  ParentClosePolicy,
+  patched,
+  proxyActivities,
+  startChild,
+  workflowInfo,
+} from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { FUXI_REPAIR } from '../../services/fuxi/backfill-contract.ts';
 import type { ApplyPlan, ApplyRequest, ApplyResult, JobChange, Rename } from '../../services/fuxi/repository-contract.ts';
 import { PIPELINE_GATE } from '../../services/fuxi/repository-contract.ts';
 import { PLAN_OPTIONS } from './job-run.ts';
+import { probeSources } from './probe-sources.ts';
 import { withDetails } from './with-details.ts';
 
 const planning = proxyActivities<Activities>(PLAN_OPTIONS);
@@ -21,9 +30,13 @@ const describeChanges = ({ jobs }: { jobs: JobChange[] }): string =>
   jobs.flatMap(({ job, kind }) => (kind === 'unchanged' ? [] : `${job}: ${kind}`)).join('\n') || 'no changes';
 
 export const fuxiApplyPlan = (request: ApplyRequest): Promise<ApplyPlan> =>
-  withDetails('Plan of a repository', describeChanges, () =>
-    checking.planApply.executeWithOptions({ summary: 'check the jobs, and compare them with their schedules' }, [request]),
-  );
+  withDetails('Plan of a repository', describeChanges, async () => {
+    const probes = patched('probes-sources')
+      ? await checking.planProbes.executeWithOptions({ summary: 'find the sources of the mirrors' }, [request])
+      : [];
+    const outcomes = await probeSources(probes);
+    return checking.planApply.executeWithOptions({ summary: 'check the jobs, and compare them with their schedules' }, [request, outcomes]);
+  });
 
 export function fuxiApply(request: ApplyRequest): Promise<ApplyResult> {
   return withDetails('Apply', describeChanges, async () => {

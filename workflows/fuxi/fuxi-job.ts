@@ -8,6 +8,7 @@ import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { assertStepsAreSafe } from './check-outputs.ts';
 import { EARLIER_PATH } from './earlier/path.ts';
 import { hasTasksFor, runAfterPublishing, runOnFailure } from './final-tasks.ts';
+import { probesOf } from './job-connections.ts';
 import { cleanUp, jobFailureOf, recordOverview } from './job-end.ts';
 import { checkExports } from './job-exports.ts';
 import { setJobHandlers } from './job-handlers.ts';
@@ -47,7 +48,7 @@ export async function fuxiJob(document: unknown, controls?: JobControls): Promis
     if (hasTasksFor(run, 'published')) await runAfterPublishing(run, masters);
     run.state.markDone(Date.now());
     run.enter('done');
-    return { ...run.state.result(), ...returned };
+    return { ...run.state.result(), ...probesOf(run), ...returned };
   } catch (error) {
     failure = recordConflict(run, error);
     restartDocument = documentForRestart(run, start.document, failure);

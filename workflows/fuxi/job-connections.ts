@@ -9,6 +9,7 @@ import { batchOf, seriesOf } from '../../services/fuxi/core/document/row-changes
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import type { ExportTask } from '../../services/fuxi/core/plan/export-groups.ts';
 import { winningAttempt } from '../../services/fuxi/core/task-master/winners.ts';
+import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { jobActivities } from './job-activities.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import type { TaskMasters } from './task-masters.ts';
@@ -51,6 +52,12 @@ export function exportRunOf({ linkedJob, state }: JobRun, task: ExportTask, publ
   const scope = batch ?? (mode === 'append' ? publication.runId : seriesOf(linkedJob));
   const isIncremental = upstreamOf(linkedJob.tasks, name).some((source) => state.reportOf(source.name).isIncremental);
   return { scope, publication, isIncremental };
+}
+
+/** The part of a job's result that has the answers of the sources of mirrors. */
+export function probesOf({ job, state }: JobRun): Pick<JobResult, 'probes'> {
+  const probes = Object.values(job.tasks).filter(({ program }) => program.kind === 'probe' && program.mirror);
+  return probes.length > 0 ? { probes: Object.fromEntries(probes.map(({ name }) => [name, state.reportOf(name)])) } : {};
 }
 
 type FinishedCursor = Parameters<Activities['moveCursor']>[0]['cursor'];

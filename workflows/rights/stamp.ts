@@ -36,6 +36,7 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'checkAfter',
   'planQuery',
   'planPurge',
+  'planProbes',
   'planApply',
   'beginApply',
   'writeSchedules',

@@ -1,7 +1,7 @@
 import { ApplicationFailure } from '@temporalio/activity';
 import { describeProblems, schemaProblems } from '../../../services/base/problems.ts';
 import type { Repair } from '../../../services/fuxi/backfill-contract.ts';
-import type { ApplyPlan, ApplyRequest, BegunApply, Rename } from '../../../services/fuxi/repository-contract.ts';
+import type { ApplyPlan, ApplyRequest, BegunApply, ProbeOutcome, Rename, SourceProbe } from '../../../services/fuxi/repository-contract.ts';
 import { applyRequestSchema } from '../../../services/fuxi/repository-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { refuse } from '../failures.ts';
@@ -9,7 +9,8 @@ import { refuse } from '../failures.ts';
 export interface ApplyServices {
   /** All are idempotent. Failures: InvalidJob, PermissionDenied. */
   repositories: {
-    plan(request: ApplyRequest): Promise<ApplyPlan>;
+    planProbes(request: ApplyRequest): Promise<SourceProbe[]>;
+    plan(request: ApplyRequest, outcomes: ProbeOutcome[]): Promise<ApplyPlan>;
     /** Another failure: PlanOutdated. */
     begin(request: ApplyRequest): Promise<BegunApply>;
     /** @returns notes for the user */
@@ -23,7 +24,9 @@ export interface ApplyServices {
 /** The activities of `fuxiApply` and `fuxiApplyPlan`. */
 export function createApplyActivities({ repositories }: ApplyServices) {
   return {
-    planApply: (request: unknown): Promise<ApplyPlan> => withRequest(request, repositories.plan),
+    planProbes: (request: unknown): Promise<SourceProbe[]> => withRequest(request, repositories.planProbes),
+    planApply: (request: unknown, outcomes: ProbeOutcome[] = []): Promise<ApplyPlan> =>
+      withRequest(request, (valid) => repositories.plan(valid, outcomes)),
     beginApply: (request: unknown): Promise<BegunApply> => withRequest(request, repositories.begin),
     writeSchedules: (request: unknown): Promise<string[]> => withRequest(request, repositories.write),
     planApplyRepair: (request: unknown): Promise<Repair> => withRequest(request, repositories.planRepair),

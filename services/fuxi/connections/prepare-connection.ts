@@ -19,6 +19,7 @@ import type { PreparedProgram, ProgramOutcome, RunnerServices } from '../runner/
 import { partsToExport, rowsToExport } from './export-rows.ts';
 import { exportTables } from './export-tables.ts';
 import { EXTRACT_DATABASE, extract } from './extract.ts';
+import { probeCatalogue } from './source-catalogue.ts';
 import '../functions/read-schema.ts';
 
 export interface ConnectionAttempt {
@@ -62,7 +63,7 @@ export async function prepareConnection(
       } catch (error) {
         if (!(error instanceof ConnectionError)) throw error;
         const reason = createMask([url]).text(error.reason);
-        // A failed job would notify the team of each mistake in `connection set`.
+        // A failed job would notify the team of each mistake in `connection set`, and of each plan while a source is down.
         if (program.kind === 'probe' && !program.source) return { report: { notes: [reason] } };
         // The job goes on with another attempt, so until it ends, the log is where people find the cause.
         if (error.code === 'Unavailable') console.error(reason);
@@ -94,6 +95,7 @@ async function databaseWork(program: ConnectionProgram, connect: () => Promise<D
       const session = await connecting;
       if (program.kind === 'extract') return await extract(session, program, attempt);
       if (program.kind === 'mirror') return await mirrors!.mirror(session, program, attempt);
+      if (program.kind === 'probe' && program.mirror) return { report: await probeCatalogue(session.mirror, program.mirror) };
       if (program.kind === 'probe')
         return {
           report: program.source

@@ -6,12 +6,12 @@ import { hasCode } from '../../base/errors.ts';
 import { LineageError } from '../../lineage/contract.ts';
 import type { PublishTransaction } from '../../pangu/participant-contract.ts';
 import { type CopyChange, changesRows, type StagedMirror } from '../copies-contract.ts';
-import { createSchema } from '../store/schema-store.ts';
 import { setNextLayout } from '../store/alter-table.ts';
 import { readSchemaTables, stampOf, type TableWithState, writeStates } from '../store/copy-states.ts';
 import { createTable } from '../store/create-table.ts';
 import { areFilesCurrent, publish } from '../store/publish.ts';
 import { readTables } from '../store/read-tables.ts';
+import { createSchema } from '../store/schema-store.ts';
 import { withTablePaths } from '../store/store-files.ts';
 import { textRowsSql } from '../store/text-list.ts';
 

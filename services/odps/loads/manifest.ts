@@ -8,7 +8,10 @@ import type { StoredTable, TableFile } from '../store/stored-table.ts';
 
 /** The files of a load, ready to become part of a table. */
 export interface StagedLoad
-  extends Pick<TableDestination, 'key' | 'append' | 'batch' | 'supersedes' | 'clearedAtMs' | 'writer' | 'replacesColumns' | 'createsSchema'> {
+  extends Pick<
+    TableDestination,
+    'key' | 'append' | 'batch' | 'supersedes' | 'clearedAtMs' | 'writer' | 'replacesColumns' | 'createsSchema'
+  > {
   /** The name in the catalogue. */
   table: string;
   owner: string;

@@ -24,12 +24,16 @@ export const listSchemas = async (db: Queryable): ReturnType<SchemaStore['list']
   ...(await rows<{ name: string; owner: string }>(db, sql`select name, owner, spelling from odps.schemas order by name`)),
 ];
 
-export const hasSchema = async (db: Queryable, name: string): Promise<boolean> => (await listSchemas(db)).some((each) => each.name === name);
+export const hasSchema = async (db: Queryable, name: string): Promise<boolean> =>
+  (await listSchemas(db)).some((each) => each.name === name);
 
 /** @returns false if it already existed */
 export async function createSchema(db: Queryable, name: string, owner: string, spelling?: string): Promise<boolean> {
   if (name === DEFAULT_SCHEMA) return false;
-  const created = await rows(db, sql`insert into odps.schemas values (${name}, ${owner}, ${spelling ?? null}) on conflict do nothing returning name`);
+  const created = await rows(
+    db,
+    sql`insert into odps.schemas values (${name}, ${owner}, ${spelling ?? null}) on conflict do nothing returning name`,
+  );
   return created.length > 0;
 }
 

@@ -4,7 +4,7 @@ import type { ReportProblem } from '../../../base/problems.ts';
 import { parseMs } from '../../../base/units.ts';
 import { withoutUndefined } from '../../../base/without-undefined.ts';
 import { outsidePath } from '../../../datasets/core/outside-path.ts';
-import { type ConnectionProgram, connectionName, type ExportProgram, type ProbeProgram } from '../../connections-contract.ts';
+import type { ConnectionProgram, ExportProgram } from '../../connections-contract.ts';
 import { isDated, mentionsDate, NO_DATE } from '../schedule/job-dates.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import { helperOf, helperResources } from './helper-task.ts';
@@ -82,12 +82,6 @@ export function waitForExports(tasks: Record<string, Task>): void {
   const exports = Object.values(tasks).flatMap(({ name, program }) => (isExport(program) ? name : []));
   for (const task of exports.length > 0 ? Object.values(tasks) : [])
     if (task.when === 'published' && !exports.includes(task.name)) task.needs = [...(task.needs ?? []), ...exports];
-}
-
-export function parseProbe(options: Record<string, unknown> | undefined, at: string, refuse: ReportProblem): ProbeProgram {
-  const { data: connection } = connectionName.safeParse(options?.connection);
-  if (connection === undefined) refuse(`${at}.connection`, 'must be the name of a connection');
-  return { kind: 'probe', connection: connection ?? '' };
 }
 
 export const connectionSettings = (task: Task, { resources }: TaskSpec) => ({

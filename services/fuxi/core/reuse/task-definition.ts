@@ -49,7 +49,9 @@ export function definitionOf(task: Task, readsHour: boolean): { [Key in Dependen
   const outputs = outputsOf<OneDestination>(output).map((one) => ({ ...one, overwrite: undefined }));
   // These follow from other fields, or are set for a single run. The hashes of earlier releases lack them.
   const derived = {
-    ...(task.load && { load: { ...task.load, writer: undefined, supersedes: undefined, clearedAtMs: undefined, createsSchema: undefined } }),
+    ...(task.load && {
+      load: { ...task.load, writer: undefined, supersedes: undefined, clearedAtMs: undefined, createsSchema: undefined },
+    }),
     ...(task.cursor && { cursor: { ...task.cursor, targets: undefined } }),
   };
   const parts = {
