@@ -10,7 +10,7 @@ import { workflowSummary } from '../temporal/workflow-summary.ts';
 import { jobDocumentOf } from './existing-job.ts';
 import { notEnded, submittedJob } from './rerun-job.ts';
 
-type UndoOptions = Pick<UndoRequest, 'preview' | 'andLater'>;
+type UndoOptions = Pick<UndoRequest, 'preview' | 'andLater' | 'against'>;
 type Run = WorkflowExecutionDescription;
 
 /** Adds the user and, where the cluster requires it, a signature for `signedId`. Behind the gate, neither is needed. */
@@ -42,9 +42,9 @@ async function diffIdOf(client: Client, run: Run): Promise<string> {
   return idOf('diff', { workflowId: run.workflowId, runId: String(promotes) });
 }
 
-/** The result is a `TrialDiff`. */
-export const startDiff = async (client: Client, run: Run, sign?: SignRequest): Promise<WorkflowHandle> =>
-  startAbout(client, FUXI_DIFF, await diffIdOf(client, run), run, {}, sign);
+/** The result is a `TrialDiff`. @param against the id of a trial to compare with */
+export const startDiff = async (client: Client, run: Run, sign?: SignRequest, against?: string): Promise<WorkflowHandle> =>
+  startAbout(client, FUXI_DIFF, await diffIdOf(client, run), run, against ? { against } : {}, sign);
 
 /** The handle of the run's last diff, which may never have been started. */
 export const lastDiffOf = async (client: Client, run: Run): Promise<WorkflowHandle> =>

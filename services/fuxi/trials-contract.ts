@@ -25,6 +25,8 @@ export interface RunRequest {
   submitter?: SubmitterStatement;
   /** An undo changes nothing, but has its result or failure. A diff compares nothing, but fails if the trial is outdated. */
   preview?: boolean;
+  /** For a diff: the workflow id of an earlier trial, whose outputs count in place of the published ones. */
+  against?: string | undefined;
 }
 
 export interface UndoRequest extends RunRequest {

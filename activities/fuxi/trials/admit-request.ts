@@ -25,12 +25,14 @@ const requestSchema = z.strictObject({
   quotaGroup: z.string().default(DEFAULT_GROUP),
   user: z.string().optional(),
   preview: z.boolean().optional(),
+  against: z.string().min(1).optional(),
   andLater: z.boolean().optional(),
   submitter: submitterSchema.optional(),
 });
 
 interface AdmittedRequest {
   run: FoundRun;
+  against: FoundRun | undefined;
   /** Failure: PermissionDenied. */
   assertMay(operation: 'read' | 'write', outputs: readonly Output[]): void;
   /** Failure: PermissionDenied. */
@@ -74,14 +76,18 @@ export const locationPermission = (
 export async function admitRequest(services: FuxiServices, request: RunRequest): Promise<AdmittedRequest> {
   const { data, error } = requestSchema.safeParse(request);
   if (!data) throw refuse('InvalidJob', `the input must be like { "job": "<workflow id>" }: ${z.prettifyError(error)}`);
-  const { job, runId, quotaGroup } = data;
+  const { job, runId, against, quotaGroup } = data;
   const check = await rightsCheckOf(services, request);
   check((_, cluster) => [{ operation: 'run', resource: quotaResource(quotaGroup, cluster) }]);
-  const run = await otherRunsOf(services).findRun(job, runId);
-  if (run?.identity.quotaGroup !== quotaGroup) throw refuse('InvalidJob', `there is no job ${job} in the quota group ${quotaGroup}`);
-  if (run.status === 'open') throw refuse('InvalidJob', `${job} has not ended`);
+  const findEnded = async (id: string, wanted?: string): Promise<FoundRun> => {
+    const run = await otherRunsOf(services).findRun(id, wanted);
+    if (run?.identity.quotaGroup !== quotaGroup) throw refuse('InvalidJob', `there is no job ${id} in the quota group ${quotaGroup}`);
+    if (run.status === 'open') throw refuse('InvalidJob', `${id} has not ended`);
+    return run;
+  };
   return {
-    run,
+    run: await findEnded(job, runId),
+    against: against === undefined ? undefined : await findEnded(against),
     assertMayRun: (resolved) => check((who, cluster) => jobPermissions(who, resolved, cluster)),
     assertMay: (operation, outputs) =>
       check((who, cluster) => outputs.map(({ location }) => locationPermission(who, operation, location, cluster))),

@@ -117,15 +117,26 @@ async function sideOf(
   };
 }
 
+/** The files that a baseline would leave in the directory. Undefined if these are the published ones. */
+async function baselineFiles(services: FuxiServices, location: string, baseline?: StoredTrial): Promise<ListedFile[] | undefined> {
+  const publication = baseline?.publish.publications.find(({ directory }) => plainPath(directory) === location);
+  if (!baseline || !publication || (await markKeptObjects(services, publication)).keptVersion !== undefined) return undefined;
+  return trialFiles(services.pangu, baseline.publish.runId, publication);
+}
+
+/** @param baseline a trial whose files count in place of the published ones */
 export async function compareDirectory(
   services: FuxiServices,
   { publish: { runId }, rows }: StoredTrial,
   publication: TaskPublication,
+  baseline?: StoredTrial,
 ): Promise<Comparison> {
   const [name, { key, format }] = [plainPath(publication.directory), rows[publication.task]!];
-  const before = await publishedFiles(services, name);
+  const published = await publishedFiles(services, name);
+  const ofBaseline = await baselineFiles(services, name, baseline);
+  const before = ofBaseline ?? published;
   const isKept = (await markKeptObjects(services, publication)).keptVersion !== undefined;
-  const after = isKept ? before : await trialFiles(services.pangu, runId, publication);
+  const after = isKept ? published : await trialFiles(services.pangu, runId, publication);
   const [old, fresh] = [new Map(before.map((file) => [file.name, file.version])), new Map(after.map((file) => [file.name, file.version]))];
   const differs = (file: ListedFile): boolean => file.version === undefined || old.get(file.name) !== fresh.get(file.name);
   const found = {
@@ -141,7 +152,9 @@ export async function compareDirectory(
   const differing = oldRows.length > 0 && oldRows.every(differs) ? undefined : await patternsOf(services, oldRows.filter(differs));
   const isAllRead = !differing || differing.length > PATTERNS_MAX;
   try {
-    const production = await sideOf(services, name, isAllRead ? [patternBelow(name)] : differing, 'input');
+    const all = ofBaseline ? await patternsOf(services, oldRows) : [patternBelow(name)];
+    const oldFormat = ofBaseline && baseline?.rows[publication.task]?.format;
+    const production = await sideOf(services, name, isAllRead ? all : differing, 'input', oldFormat);
     const patterns = await patternsOf(services, isAllRead ? freshRows : freshRows.filter(differs));
     // A task with a side input needs a main one.
     const tried = await sideOf(services, name, patterns, production.from ? 'trial' : 'input', format);

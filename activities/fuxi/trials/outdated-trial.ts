@@ -20,7 +20,7 @@ const outdated = (reason: string): Error =>
   );
 
 /** A database has no versions, and counts as of the trial's snapshot. */
-async function changedInputs(services: FuxiServices, job: Job, { runId, planned, done }: FinishedTasks): Promise<Change[]> {
+export async function changedInputs(services: FuxiServices, job: Job, { runId, planned, done }: FinishedTasks): Promise<Change[]> {
   const changed: Change[] = [];
   for (const task of Object.keys(done).map((name) => job.tasks[name]!)) {
     const { observed } = await findTaskInputs(withMirroredTables(services, runId, task), task);

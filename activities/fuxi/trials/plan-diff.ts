@@ -1,72 +1,50 @@
 /** The activity of `fuxiDiff`. It compares columns and files, and writes the document of a job that compares the rows of the files that differ. */
 
-import { describeProblems } from '../../../services/base/problems.ts';
-import { quotedName } from '../../../services/base/sql-quote.ts';
 import { signedJob } from '../../../services/fuxi/client.ts';
-import { changedColumns, type DiffSide, diffQuery, rowChanges, usableKey } from '../../../services/fuxi/core/diff/diff-query.ts';
+import { changedColumns, diffQuery, rowChanges, usableKey } from '../../../services/fuxi/core/diff/diff-query.ts';
 import { describeExport } from '../../../services/fuxi/core/document/connection-fields.ts';
-import { parseJob } from '../../../services/fuxi/core/document/document.ts';
 import { isExport } from '../../../services/fuxi/core/document/job.ts';
 import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
-import { isDated } from '../../../services/fuxi/core/schedule/job-dates.ts';
-import type { TriedTable } from '../../../services/fuxi/tables-contract.ts';
-import { type OutputDiff, type RunRequest, type TrialDiff, whyNoTrial } from '../../../services/fuxi/trials-contract.ts';
+import { type OutputDiff, type RunRequest, type TrialDiff } from '../../../services/fuxi/trials-contract.ts';
+import type { Output } from '../../../services/lineage/contract.ts';
 import type { AceServices } from '../../ace/services.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { admitJob } from '../admit/admit-job.ts';
-import { asJobFailure, refuse } from '../failures.ts';
+import { asJobFailure } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import { admitRequest } from './admit-request.ts';
-import { type Comparison, compareDirectory } from './compare-directory.ts';
+import { notesOnInputs, readTriedJob } from './baseline.ts';
+import { compareDirectory } from './compare-directory.ts';
+import { compareTable } from './compare-table.ts';
 import { asOutdated, assertUpToDate } from './outdated-trial.ts';
-import { changedTargets, noTrial, readTrial, type StoredTrial } from './stored-trial.ts';
+import { changedTargets, type StoredTrial } from './stored-trial.ts';
 
 interface DiffPlan extends TrialDiff {
   /** Its task `rows<n>` is for the n-th output. */
   job?: object;
 }
 
-function compareTable({ publish: { runId }, targets, rows }: StoredTrial, { name, before, after }: TriedTable): Comparison {
-  const sideOf = ({ columns, files }: TriedTable['after'], only: string): DiffSide => ({
-    columns,
-    from: files > 0 ? `${name.split('.').map(quotedName).join('.')} at (version => '${runId} ${only}')` : undefined,
-  });
-  const loads = targets.filter(({ output }) => output.location === name);
-  const { keys, key = keys?.[name] } = rows[loads[0]!.task]!;
-  const partitionColumns = loads.length > 1 ? Object.keys(loads[0]!.output.partition!) : [];
-  return {
-    diff: { name, isNew: !before },
-    key: key && [...new Set([...partitionColumns, ...key])],
-    sides: [before ? sideOf(before, 'removed') : { columns: [] }, sideOf(after, 'added')],
-  };
-}
+const outputsOf = ({ targets }: StoredTrial): Output[] => targets.map(({ output }) => output);
 
 /** Failures: TrialOutdated, and those of `admitRequest`. */
 export function createPlanDiff(services: FuxiServices & Pick<AceServices, 'jobSigner'>) {
   async function plan(request: RunRequest, workflowId: string): Promise<DiffPlan> {
-    const { run, assertMay, assertMayRun } = await admitRequest(services, request);
-    const problem = whyNoTrial(request.job, run.document, run.status === 'succeeded');
-    if (problem) throw refuse('InvalidJob', problem);
-    const trial = await readTrial(services.pangu, String(run.document.promotes ?? run.runId).replaceAll('/', ''));
+    const { run, against, assertMay, assertMayRun } = await admitRequest(services, request);
     const { quotaGroup } = run.identity;
-    if (trial?.publish.lineage.run.quotaGroup !== quotaGroup) throw noTrial();
-    assertMay(
-      'read',
-      trial.targets.map(({ output }) => output),
-    );
-
-    const parsed = parseJob(isDated(run.document) ? { date: trial.publish.lineage.run.date, ...run.document } : run.document);
-    if (!parsed.ok) throw refuse('InvalidJob', describeProblems(parsed.problems));
+    const { trial, job: tried } = await readTriedJob(services, request.job, run);
+    assertMay('read', outputsOf(trial));
     if (request.preview) {
       // The request's signature counts, because a trial outlives its own.
-      const { job, resolved } = await admitJob({ ...services, submitters: undefined }, parsed.job, parsed.job).catch(asOutdated);
+      const { job, resolved } = await admitJob({ ...services, submitters: undefined }, tried, tried).catch(asOutdated);
       assertMayRun(resolved);
       await assertUpToDate(services, job, trial).catch(asOutdated);
       return { outputs: [], notes: [] };
     }
 
-    const comparisons = trial.tables.map((table) => compareTable(trial, table));
-    for (const publication of trial.publish.publications) comparisons.push(await compareDirectory(services, trial, publication));
+    const baseline = against && (await readTriedJob(services, request.against!, against));
+    if (baseline) assertMay('read', outputsOf(baseline.trial));
+    const comparisons = trial.tables.map((table) => compareTable(trial, table, baseline?.trial));
+    for (const publication of trial.publish.publications) comparisons.push(await compareDirectory(services, trial, publication, baseline?.trial));
     const [tasks, pipes]: [Record<string, object>, object[]] = [{}, []];
     const outputs = comparisons.map(({ diff, sides = [], key: wanted }, i): OutputDiff => {
       const [before, after] = sides;
@@ -80,11 +58,12 @@ export function createPlanDiff(services: FuxiServices & Pick<AceServices, 'jobSi
     });
 
     const changed = await changedTargets(services, trial);
-    const exports = Object.values(parsed.job.tasks)
+    const exports = Object.values(tried.tasks)
       .map(({ program }) => program)
       .filter(isExport);
     const notes = [
       ...trial.notes,
+      ...(baseline ? await notesOnInputs(services, baseline) : []),
       ...comparisons.flatMap(({ note }) => note ?? []),
       ...exports.map((program) => `a promotion also exports to ${describeExport(program)}, which is not compared`),
       ...(changed.length > 0 ? [`${describeChanges(changed)} since the trial, so it can't be promoted`] : []),

@@ -58,8 +58,8 @@ function describeStale({ job, periods, failed, outputs, reasons }: StaleJob): st
     .join('\n  ');
 }
 
-const describeTrial = ({ job, date, id, outcome, reason }: Trial): string =>
-  `${job}${date ? ` for ${date.slice(0, 10)}` : ''}: ${outcome}${id ? ` (${id})` : ''}${reason ? `: ${reason}` : ''}`;
+const describeTrial = ({ job, mirrors, date, id, outcome, reason }: Trial): string =>
+  `${job}${mirrors ? `, only ${mirrors.join(', ')}` : ''}${date ? ` for ${date.slice(0, 10)}` : ''}: ${outcome}${id ? ` (${id})` : ''}${reason ? `: ${reason}` : ''}`;
 
 function sectionsOf({ problems, jobs, columns, stale, downstream, trials = [], diff }: PlanView): [title: string, text: string][] {
   const ofLevel = (level: LocatedProblem['level']): string[] => problems.filter((each) => each.level === level).map(describeLocated);

@@ -36,7 +36,7 @@ export function register(program: Command): void {
     'feitian plan',
     'feitian plan --try --markdown > plan.md',
   )
-    .option('--try', 'also run the changed jobs and those after them as trials, and compare their rows with the published ones')
+    .option('--try', 'also run the changed jobs and those after them as trials, and compare their rows with what the applied code gives')
     .option('--date <date>', 'with --try: the date of the trials (default: that of the last successful run)', date)
     .option('--repair', 'also list the stale periods of the unchanged jobs, which "feitian apply --repair" reruns too')
     .addOption(new Option('--markdown', 'print the plan for a pull request').conflicts('json'))
