@@ -1,11 +1,11 @@
 /** Reports what would keep a mirror from reading, the copies that another job writes too, and the sources that were not read. */
 
 import { seriesOf } from '../../services/fuxi/core/document/row-changes.ts';
-import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
 import { mirrorProblems } from '../../services/fuxi/core/plan/mirror-problems.ts';
 import { findSharedCopy } from '../../services/fuxi/core/plan/shared-copies.ts';
 import type { MirrorSnapshot } from '../../services/fuxi/mirror-contract.ts';
 import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
+import { jobTableName } from '../../services/odps/core/table-name.ts';
 import type { PlannedMirror } from './planned-mirrors.ts';
 import { isEdited } from './planned-mirrors.ts';
 import type { Planning } from './planning.ts';
@@ -17,15 +17,16 @@ type Finding = Pick<PlanProblem, 'level' | 'message'>;
 const FINDINGS_MAX = 50;
 
 export function checkMirrors(planning: Planning): PlanProblem[] {
-  return planning.mirrors
+  const ofMirrors = planning.mirrors
     .filter(({ node }) => node.isSent)
     .flatMap((mirror) => {
       const at = (field: string, findings: Finding[]): PlanProblem[] =>
         findings.slice(0, FINDINGS_MAX).map((finding) => ({ ...finding, job: mirror.node.name, path: `tasks.${mirror.task}.${field}` }));
       const ofSource = mirror.snapshot ? sourceFindings(planning, mirror, mirror.snapshot) : [unreadFinding(mirror)];
-      const ofSchema = mirror.node.document.schedule ? [...otherMirrors(planning, mirror), ...otherLoads(planning, mirror)] : [];
+      const ofSchema = mirror.node.document.schedule ? otherMirrors(planning, mirror) : [];
       return [...at('input', ofSource), ...at('output', ofSchema)];
     });
+  return [...ofMirrors, ...loadsOfCopies(planning)];
 }
 
 function unreadFinding({ program, own, whyUnread }: PlannedMirror): Finding {
@@ -68,17 +69,25 @@ function otherMirrors(planning: Planning, mirror: PlannedMirror): Finding[] {
     });
 }
 
-function otherLoads(planning: Planning, { next }: PlannedMirror): Finding[] {
-  const { graph, mirrors } = planning;
-  return graph.nodes
-    .filter((node) => node.document.schedule)
-    .flatMap((node): Finding | [] => {
-      const ofMirrors = mirrors.filter((each) => each.node === node).flatMap((each) => each.next.map(({ name }) => name));
-      const loaded = new Set(node.outputs.map(({ location }) => location));
-      for (const name of ofMirrors) loaded.delete(name);
-      const shared = next.map(({ name }) => name).filter((name) => loaded.has(name));
-      if (shared.length === 0) return [];
-      const message = `${describeJob(planning, node)} writes ${briefly(shared)} too; rename that output, or add the table to "except"`;
-      return { level: 'error', message };
-    });
+/** The next run of a mirror undoes what another task has written to a copy. */
+function loadsOfCopies(planning: Planning): PlanProblem[] {
+  const scheduled = planning.mirrors.filter(({ node }) => node.document.schedule);
+  const mirrorOf = new Map(scheduled.flatMap((mirror) => mirror.next.map(({ name }) => [name, mirror] as const)));
+  return planning.graph.nodes
+    .filter(({ document }) => document.schedule)
+    .flatMap((node) =>
+      Object.values(node.job.tasks).flatMap(({ owner, load }): PlanProblem | [] => {
+        const mirror = load && mirrorOf.get(jobTableName(load.table));
+        if (!mirror || !(node.isSent || mirror.node.isSent)) return [];
+        const at = node.isSent
+          ? { job: node.name, path: `tasks.${owner}.output` }
+          : { job: mirror.node.name, path: `tasks.${mirror.task}.output` };
+        const other = node.isSent ? `${describeJob(planning, mirror.node)} copies` : `${describeJob(planning, node)} writes`;
+        return {
+          level: 'error',
+          ...at,
+          message: `${other} ${load.table} too; rename the output, or add the table to the mirror's "except"`,
+        };
+      }),
+    );
 }

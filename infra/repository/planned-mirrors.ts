@@ -9,8 +9,8 @@ import { allCopiesIn, type Copy, type MirrorSnapshot, type SchemaContents } from
 import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { PROBE_TASK, type ProbeOutcome } from '../../services/fuxi/repository-contract.ts';
 import type { RepositoryContext } from './context.ts';
-import type { Comparison } from './match-schedules.ts';
 import type { JobNode } from './job-graph.ts';
+import type { Comparison } from './match-schedules.ts';
 
 export interface PlannedMirror extends MirrorClaim {
   node: JobNode;

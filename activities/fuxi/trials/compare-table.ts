@@ -23,7 +23,10 @@ export function compareTable(trial: StoredTrial, table: TriedTable, baseline?: S
   return {
     diff: { name, isNew: !before && !other },
     key: key && [...new Set([...partitionColumns, ...key])],
-    sides: baseline && other && !isAsPublished(other, baseline, trial) ? betweenTrials(baseline, other, trial, table) : againstPublished(trial, table),
+    sides:
+      baseline && other && !isAsPublished(other, baseline, trial)
+        ? betweenTrials(baseline, other, trial, table)
+        : againstPublished(trial, table),
   };
 }
 

@@ -4,9 +4,11 @@ import { signedJob } from '../../../services/fuxi/client.ts';
 import { changedColumns, diffQuery, rowChanges, usableKey } from '../../../services/fuxi/core/diff/diff-query.ts';
 import { describeExport } from '../../../services/fuxi/core/document/connection-fields.ts';
 import { isExport } from '../../../services/fuxi/core/document/job.ts';
+
 import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
-import { type OutputDiff, type RunRequest, type TrialDiff } from '../../../services/fuxi/trials-contract.ts';
+import type { OutputDiff, RunRequest, TrialDiff } from '../../../services/fuxi/trials-contract.ts';
 import type { Output } from '../../../services/lineage/contract.ts';
+
 import type { AceServices } from '../../ace/services.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { admitJob } from '../admit/admit-job.ts';
@@ -44,7 +46,8 @@ export function createPlanDiff(services: FuxiServices & Pick<AceServices, 'jobSi
     const baseline = against && (await readTriedJob(services, request.against!, against));
     if (baseline) assertMay('read', outputsOf(baseline.trial));
     const comparisons = trial.tables.map((table) => compareTable(trial, table, baseline?.trial));
-    for (const publication of trial.publish.publications) comparisons.push(await compareDirectory(services, trial, publication, baseline?.trial));
+    for (const publication of trial.publish.publications)
+      comparisons.push(await compareDirectory(services, trial, publication, baseline?.trial));
     const [tasks, pipes]: [Record<string, object>, object[]] = [{}, []];
     const outputs = comparisons.map(({ diff, sides = [], key: wanted }, i): OutputDiff => {
       const [before, after] = sides;

@@ -96,7 +96,8 @@ async function tryJob(trying: Trying, affected: AffectedJob): Promise<Trial> {
   const reason = whyNotTried(affected, [...ofMirrors, ...earlier]);
   if (reason) return notTried(reason);
 
-  for (const other of earlier.filter(({ outcome }) => outcome === 'not tried')) diff.notes.push(`${job} has read ${other.job} as it is published`);
+  for (const other of earlier.filter(({ outcome }) => outcome === 'not tried'))
+    diff.notes.push(`${job} has read ${other.job} as it is published`);
   await uploadPrograms(local.programs, options.dir);
   const baseline = await tryApplied(trying, job, choiceOf(earlier.map((trial) => trial.baseline)));
   const trial = { ...(await runTrial(temporal, { document, source: local.source }, job)), job, date, baseline };
@@ -159,6 +160,8 @@ async function compare({ client, cluster }: Temporal, { id, baseline }: Trial): 
   const { outputs, notes } = await resultOf<TrialDiff>(await startDiff(client, run, signerFor(cluster), against));
   const { warnings = [] } = (await finalProgress(client.workflow.getHandle(id!), run.runId)) ?? {};
   const lacksBaseline = baseline && !against;
-  const failure = lacksBaseline ? [`the applied code gives no rows now, so these are compared with the published ones: ${baseline.reason}`] : [];
+  const failure = lacksBaseline
+    ? [`the applied code gives no rows now, so these are compared with the published ones: ${baseline.reason}`]
+    : [];
   return { outputs, notes: [...failure, ...warnings, ...notes] };
 }

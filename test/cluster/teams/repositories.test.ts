@@ -1,9 +1,12 @@
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { packJobs } from '../../../infra/repository/sent-jobs.ts';
 import { applySchedule, findSchedule } from '../../../infra/temporal/job-schedules.ts';
 import { startWorkflow } from '../../../infra/temporal/start-workflow.ts';
 import { newId } from '../../../services/base/ids.ts';
+import { secretsClient } from '../../../services/secrets/client.ts';
 import { failureOf } from '../../helpers/cluster.ts';
+import { eventually } from '../../helpers/eventually.ts';
+import { startOutsideDatabase } from '../../helpers/outside-databases.ts';
 import { DAILY, daysAgo, newRepository } from '../../helpers/repositories.ts';
 import type { SecureCluster } from '../../helpers/secure-cluster.ts';
 import { openSecureCluster } from '../../helpers/secure-cluster.ts';
@@ -57,6 +60,53 @@ it('a member plans, tries, applies and repairs jobs and pipelines, and a key for
 
   await repository.apply('--repair');
   expect(await sql('select orders.n + flowed.n from sales.orders, sales.flowed')).toEqual([[4]]);
+});
+
+it("a member's plan asks the source of a mirror, and a key for plans reaches none", { timeout: 300_000 }, async () => {
+  const source = await startOutsideDatabase('postgres');
+  onTestFinished(() => source.stop());
+  await source.query("create table users (id int primary key, name text); insert into users values (1, 'Ann')");
+  await secretsClient(secure.kuafu, 'local').setConnection({ group: 'sales', name: 'app', url: source.url });
+  const copy = { input: { connection: 'app', tables: 'users' }, output: { schema: 'sales' } };
+  const files = (column: string) => ({
+    'jobs/a.yaml': {
+      name: 'app',
+      schedule: DAILY,
+      tasks: { copy, t: query(`select ${column} from sales.users`, { output: { table: 'sales.names' } }) },
+    },
+  });
+  const repository = await newRepository(secure.dir, variablesOf(secure.ann), files('name'));
+  await repository.apply();
+  await repository.answer('job', 'schedules', 'run', 'app', '--wait');
+  await source.query('alter table users rename name to full_name');
+  await repository.commit(files('full_name'));
+  expect(await repository.plan('--try')).toMatchObject({ code: 0, problems: [] });
+
+  for (const [name, right] of [
+    ['of-team', 'plans/sales'],
+    ['of-all', 'plans'],
+  ] as const) {
+    const { file } = await asAdmin('key', 'create', name);
+    await asAdmin('key', 'grant', name, `zhongkui://local/${right}:run`);
+    await repository.commit({ 'feitian.yaml': { name: repository.name, jobs: 'jobs', quotaGroup: 'sales' } });
+    const { code, stdout } = await feitian(['plan', repository.directory], { FEITIAN_DIR: secure.dir, FEITIAN_IDENTITY: file });
+    expect(stdout).toMatch(/unless the source of sales.users has other columns.*this key may not run the job, so it reaches no source/s);
+    expect(code).toBe(0);
+  }
+  await repository.apply();
+});
+
+it('only a key that may write the whole schema creates that of its models', async () => {
+  const start = () =>
+    startWorkflow(secure.ann.temporal, 'fuxiJob', newId('models'), {
+      ...{ name: 'models', quotaGroup: 'sales', models: { schema: 'marts' } },
+      tasks: { t: query('select 1 as n', { output: { table: 'marts.t' } }) },
+    });
+  await asAdmin('key', 'grant', 'ann', 'odps://local/tables/marts.t:write');
+  expect((await failureOf(await eventually(start))).message).toContain('needs the right odps://local/schemas/marts:write');
+  await asAdmin('key', 'grant', 'ann', 'odps://local/schemas/marts:write');
+  await eventually(async () => (await start()).result());
+  expect(await sql('from marts.t')).toEqual([[1]]);
 });
 
 it('a plan reveals nothing of another team, and an apply leaves its repository of the same name alone', async () => {
