@@ -77,6 +77,12 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     [run, row, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, run],
     [{ kind: 'row', id: 1 }, { kind: 'edit', edit: 'query' }, { kind: 'repair' }, { kind: 'overlap', edit: 'jobName' }, run],
   ],
+  'the corrected model is applied after a migration, also around a failed run, a trial and an undo': [
+    { reads: 'database', mode: 'append', sides: ['inside'], hasMirror: true, isModel: true, isRenamed: true },
+    [{ kind: 'migration' }, run, row, { kind: 'migration', runsFirst: true }, { kind: 'retry' }, run],
+    [{ kind: 'trial' }, { kind: 'migration' }, { kind: 'promote' }, { kind: 'undo' }, run],
+    [{ kind: 'edit', edit: 'jobName' }, { kind: 'edit', edit: 'column' }, { kind: 'migration' }, run],
+  ],
   'a model of a renamed job is stored and exported, also after a retry and a promotion': [
     { reads: 'files', mode: 'replace', sides: ['inside', 'outside'], isModel: true, isRenamed: true },
     [run, row, { kind: 'failExport' }, { kind: 'retry' }, run],

@@ -23,6 +23,8 @@ export interface JobDefinition {
 }
 
 export const nameOf = ({ id, code }: JobDefinition) => `${id}_${code.jobName ? 'b' : 'a'}`;
+/** The name of the source table's column with the values. */
+export const valueColumnOf = ({ migration }: Code) => (migration ? 'amount' : 'v');
 export const taskOf = ({ code }: JobDefinition) => (code.taskName ? 'convert' : 'copy');
 
 export function documentOf(job: JobDefinition) {
@@ -112,10 +114,12 @@ const CHANGES = `export const changes = ({ source, cursor }) => ({
 
 const viewOf = (id: string) => ({ connection: CONNECTION, table: `${id}.shown` });
 
-function inputOf({ id, shape: { reads, hasScript, hasFunction, hasMirror, hasCacheKey }, upstream }: JobDefinition) {
+function inputOf({ id, code, shape: { reads, hasScript, hasFunction, hasMirror, hasCacheKey }, upstream }: JobDefinition) {
   // Only the table is read by its changes, so the values come from there.
   if (hasMirror)
-    return { from: `select shown.* exclude (updated_at) replace (source.v as v) from ${id}.shown join ${id}.source using (id)` };
+    return {
+      from: `select shown.* exclude (updated_at) replace (source.${valueColumnOf(code)} as v) from ${id}.shown join ${id}.source using (id)`,
+    };
   if (hasFunction) return { from: 'select columns(* exclude (updated_at))::int from "changes"' };
   if (hasScript) return { from: 'select id::int as id, v::int as v from script' };
   if (hasCacheKey) return { from: 'select id::int as id, v::int as v from keyed' };

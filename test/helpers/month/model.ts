@@ -12,7 +12,7 @@ export interface Table {
 }
 
 /** The edits that a job's document has at present. */
-export type Code = Partial<Record<Edit | 'newColumns', boolean>> & { cleared?: Record<string, string> };
+export type Code = Partial<Record<Edit | 'newColumns' | 'migration', boolean>> & { cleared?: Record<string, string> };
 
 export interface Load extends Table {
   /** The day of a partition, or the batches of an append. */

@@ -4,7 +4,8 @@ import { randomBytes } from 'node:crypto';
 import { promotionOf, resultOf, startUndo } from '../../../infra/operations/trials.ts';
 import { applySchedule, scheduleHandle } from '../../../infra/temporal/job-schedules.ts';
 import { followAdvice } from './advice.ts';
-import { dateOf, documentOf, nameOf, taskOf } from './document.ts';
+import { deploy, mistakesOf } from './deploy.ts';
+import { dateOf, documentOf, nameOf, taskOf, valueColumnOf } from './document.ts';
 import { write } from './model.ts';
 import { type EndedRun, isPublished, PlayedJob } from './played-job.ts';
 import { repair } from './repair.ts';
@@ -83,6 +84,8 @@ class Month {
       case 'sourceColumn':
       case 'sourceView':
         return job.source!.toggle!(event.kind);
+      case 'migration':
+        return this.#migrate(job, date, event.runsFirst);
       case 'edit':
         return this.#edit(job, event.edit);
       case 'damage':
@@ -112,6 +115,23 @@ class Month {
   #edit(job: PlayedJob, edit: Edit): Promise<void> {
     job.code = { ...job.code, [edit]: !job.code[edit] };
     return this.applySchedules();
+  }
+
+  /** The plan must find the broken query, and accept the corrected one while the copy still has the old name. */
+  async #migrate(job: PlayedJob, date: string, runsFirst: boolean | undefined): Promise<void> {
+    const known = await mistakesOf(this.client, job);
+    const corrected = { ...job.code, migration: !job.code.migration };
+    await job.source!.renameValues!(valueColumnOf(corrected));
+    job.isMigrated = corrected.migration;
+    if (runsFirst) await job.settle(await job.submit(await job.prepare(date)));
+    const found = await mistakesOf(this.client, job);
+    assert(
+      found.some((mistake) => mistake.includes(`does not have a column named "${valueColumnOf(job.code)}"`)),
+      `the plan has missed the broken query: ${found.join('\n')}`,
+    );
+    job.code = corrected;
+    await deploy(this.client, job, known);
+    this.#scheduled.set(nameOf(job), JSON.stringify(documentOf(job)));
   }
 
   /** Follows the advice of each refusal, until the run succeeds or fails for another reason. */

@@ -14,7 +14,7 @@ export interface Run {
   date: string;
   code: Code;
   document: ReturnType<typeof documentOf>;
-  /** Both are undefined if the input is missing. */
+  /** Both are undefined if the input is missing, or a migration has broken the query. */
   input: Table | undefined;
   load: Load | undefined;
 }
@@ -46,6 +46,8 @@ export class PlayedJob implements JobDefinition {
   /** The number of `runs` when somebody last changed each table in SQL. */
   readonly damagedAt = { inside: -1, outside: -1 };
   trial: EndedRun | undefined;
+  /** The source's column of values has its second name. */
+  isMigrated = false;
   readonly #servers: Servers;
   readonly #say: (line: string) => void;
 
@@ -61,6 +63,7 @@ export class PlayedJob implements JobDefinition {
   target = (side: Side) => this.targets.find((each) => each.side === side);
 
   async prepare(date: string, { code = this.code, document = documentOf(this), input }: Partial<Run> = {}): Promise<Run> {
+    if (!code.migration !== !this.isMigrated) return { date, code, document, input: undefined, load: undefined };
     const table = this.upstream?.target('inside')?.expected;
     input ??= table ? totalsOf(table, date) : await this.source?.read(date);
     return { date, code, document, input, load: input && compute(this.shape, code, date, input) };

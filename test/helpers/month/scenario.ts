@@ -52,6 +52,8 @@ export type Action =
   | { kind: 'damage'; side: Side; how: Damage }
   /** `forces` follows the plan's advice for the days that it spares. */
   | { kind: 'repair'; downstream?: boolean; forces?: boolean }
+  /** The source renames a column that the job's query reads, and the query is corrected. With `runsFirst`, a run fails in between. */
+  | { kind: 'migration'; runsFirst?: boolean }
   | { kind: 'sourceColumn' | 'sourceView' | 'failCheck' | 'failExport' | 'retry' | 'trial' | 'promote' | 'undo' };
 
 export type MonthEvent = Action & { day: number; job: number };
@@ -109,7 +111,7 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
 }
 
 /** Independent events would seldom meet: a retry needs a failure, and a restore needs a change. */
-function generateStory(random: Random, { reads, sides, hasChecks, hasEnum, pipeline }: JobShape): Action[] {
+function generateStory(random: Random, { reads, sides, hasChecks, hasEnum, hasMirror, pipeline }: JobShape): Action[] {
   const run: Action = { kind: 'run' };
   const chance = () => random.int(2) === 0;
   const maybe = (...actions: Action[]) => (chance() ? actions : []);
@@ -134,6 +136,12 @@ function generateStory(random: Random, { reads, sides, hasChecks, hasEnum, pipel
       : [change(), { kind: 'trial' }, ...maybe(pick(random, [change(), run])), { kind: 'promote' }, ...maybe({ kind: 'undo' }), run],
     [change(), run, { kind: 'undo' }, ...maybe(change()), run],
     [row(), { kind: 'overlap', edit: pick(random, ['query', 'parameter', 'jobName']) }, run],
+    ...(hasMirror ? [false, true] : []).map((runsFirst): Action[] => [
+      ...maybe(change()),
+      { kind: 'migration', runsFirst },
+      ...maybe({ kind: 'retry' }),
+      run,
+    ]),
     ...failures.map((kind): Action[] => [row(), { kind }, ...maybe(change()), ...maybe(edit(), run), { kind: 'retry' }, run]),
   ]);
 }

@@ -14,6 +14,8 @@ export interface Source {
   read(date: string): Promise<Table>;
   setRow(date: string, id: number, v: number | null | undefined): Promise<unknown>;
   toggle?(what: 'sourceColumn' | 'sourceView'): Promise<unknown>;
+  /** Renames the column of the table's values. The view keeps its name for them. */
+  renameValues?(name: string): Promise<unknown>;
 }
 
 /** Days share some of their keys. */
@@ -48,9 +50,10 @@ export async function databaseSource({ postgres }: Servers, schema: string, { is
   const values = valuesOf([0, 1, 2, 3, STEADY_ID, STEADY_ID + 1], 10);
   const longRows = isLarge ? LONG_ROWS : [];
   const has = { sourceColumn: false, sourceView: false };
+  let valueColumn = 'v';
   const lastId = () => STEADY_ID + Number(has.sourceView);
   const view = () =>
-    `create or replace view ${schema}.shown as select id, v, ${isLarge ? 'text,' : ''} updated_at ${has.sourceColumn ? ', -id as tag' : ''}
+    `create or replace view ${schema}.shown as select id, ${valueColumn} as v, ${isLarge ? 'text,' : ''} updated_at ${has.sourceColumn ? ', -id as tag' : ''}
      from ${schema}.source where id <= ${lastId()}`;
   await postgres(`create table ${schema}.source (id int primary key, v int, updated_at timestamptz default now() - interval '2 days', text text);
     insert into ${schema}.source values ${[...values].map((row) => `(${row})`)}; ${view()}`);
@@ -66,6 +69,10 @@ export async function databaseSource({ postgres }: Servers, schema: string, { is
       change(values, id, v);
       const insert = v === undefined ? '' : `insert into ${schema}.source values (${id}, ${v}, now())`;
       return postgres(`delete from ${schema}.source where id = ${id}; ${insert}`);
+    },
+    async renameValues(name) {
+      await postgres(`alter table ${schema}.source rename ${valueColumn} to ${name}`);
+      valueColumn = name;
     },
     toggle(what) {
       has[what] = !has[what];
