@@ -4,11 +4,9 @@ import { signedJob } from '../../../services/fuxi/client.ts';
 import { changedColumns, diffQuery, rowChanges, usableKey } from '../../../services/fuxi/core/diff/diff-query.ts';
 import { describeExport } from '../../../services/fuxi/core/document/connection-fields.ts';
 import { isExport } from '../../../services/fuxi/core/document/job.ts';
-
 import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
 import type { OutputDiff, RunRequest, TrialDiff } from '../../../services/fuxi/trials-contract.ts';
 import type { Output } from '../../../services/lineage/contract.ts';
-
 import type { AceServices } from '../../ace/services.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { admitJob } from '../admit/admit-job.ts';

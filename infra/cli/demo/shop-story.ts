@@ -60,7 +60,8 @@ async function runSteps({ options, screen, signal }: DemoContext, project: strin
   screen.title("A shop's database becomes checked tables");
   await runSql(url, await readFile(join(project, 'source.sql'), 'utf8'));
   await feitian(['connection', 'set', 'shop', '--no-check'], url);
-  await show('job submit job.yaml --wait', /^copy +rows.*/ms);
+  await show('job submit mirror.yaml --wait', /^copy +rows.*/ms);
+  await show('job submit job.yaml --wait');
   await checkRevenue('Lyon 39.00, Turin 48.00');
 
   screen.title('A change leaves the refunds out: try it, then publish it');
@@ -72,6 +73,7 @@ async function runSteps({ options, screen, signal }: DemoContext, project: strin
 
   screen.title('The shop stores its prices in cents by mistake: undo that run');
   await runSql(url, IN_CENTS);
+  await show('job submit mirror.yaml --wait');
   await show('job submit job.yaml --id cents --wait');
   await checkRevenue('Lyon 900.00, Turin 4800.00');
   await show('job undo cents', /^not taken back: .*/m);

@@ -1,2 +1,2 @@
 name: shop
-jobs: [job.yaml]
+jobs: [mirror.yaml, job.yaml]

@@ -1,12 +1,9 @@
 # yaml-language-server: $schema=job.schema.json
 name: shop
 schedule: { cron: 0 0 * * * }
+after: { jobs: [mirror] }
 models: models/
 tasks:
-  copy:
-    input: { connection: shop, tables: "public.*", except: [customers.email] }
-    output: { schema: shop }
-    checks: { sql: "from shop.orders where quantity < 1" }
   sales:
     description: One row for each order, with its city and its amount
     checks: { unique: [id], notNull: [city, amount] }
