@@ -97,14 +97,15 @@ it("a member's plan asks the source of a mirror, and a key for plans reaches non
 });
 
 it('only a key that may write the whole schema creates that of its models', async () => {
+  const { temporal } = await secure.addMember('mia', 'sales');
   const start = () =>
-    startWorkflow(secure.ann.temporal, 'fuxiJob', newId('models'), {
+    startWorkflow(temporal, 'fuxiJob', newId('models'), {
       ...{ name: 'models', quotaGroup: 'sales', models: { schema: 'marts' } },
       tasks: { t: query('select 1 as n', { output: { table: 'marts.t' } }) },
     });
-  await asAdmin('key', 'grant', 'ann', 'odps://local/tables/marts.t:write');
+  await asAdmin('key', 'grant', 'mia', '--team', 'sales', 'odps://local/tables/marts.t:write');
   expect((await failureOf(await eventually(start))).message).toContain('needs the right odps://local/schemas/marts:write');
-  await asAdmin('key', 'grant', 'ann', 'odps://local/schemas/marts:write');
+  await asAdmin('key', 'grant', 'mia', '--team', 'sales', 'odps://local/schemas/marts:write');
   await eventually(async () => (await start()).result());
   expect(await sql('from marts.t')).toEqual([[1]]);
 });

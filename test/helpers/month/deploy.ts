@@ -5,13 +5,14 @@ import { packJobs } from '../../../infra/repository/sent-jobs.ts';
 import { findSchedule } from '../../../infra/temporal/job-schedules.ts';
 import { startWorkflow } from '../../../infra/temporal/start-workflow.ts';
 import { newId } from '../../../services/base/ids.ts';
-import { type ApplyPlan, FUXI_APPLY, FUXI_APPLY_PLAN } from '../../../services/fuxi/repository-contract.ts';
+import { type ApplyPlan, applyId, FUXI_APPLY, FUXI_APPLY_PLAN } from '../../../services/fuxi/repository-contract.ts';
 import { documentOf, type JobDefinition, nameOf } from './document.ts';
 
 async function execute(client: Client, type: string, job: JobDefinition, fields: object = {}) {
   const packed = packJobs({ jobs: [{ document: documentOf(job), source: { directory: '/' } }], uploads: {} });
-  const request = { repository: { name: job.id, quotaGroup: 'default' }, packed, ...fields };
-  return (await startWorkflow(client, type, newId(type), request)).result();
+  const repository = { name: job.id, quotaGroup: 'default' };
+  const id = type === FUXI_APPLY ? applyId(repository) : newId('plan');
+  return (await startWorkflow(client, type, id, { repository, packed, ...fields })).result();
 }
 
 const mistakesIn = ({ problems }: ApplyPlan): string[] => problems.flatMap(({ level, message }) => (level === 'error' ? message : []));
