@@ -3,7 +3,13 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { openCluster, progressOf, type TestCluster } from '../../helpers/cluster.ts';
+import { createWorkflowPort } from '../../../infra/temporal/workflow-port.ts';
+import { openDatabase } from '../../../services/base/database.ts';
+import { connectObjects } from '../../../services/datasets/client.ts';
+import { createSqlEngine } from '../../../services/odps/engine/engine.ts';
+import { createTableStore } from '../../../services/odps/store/table-store.ts';
+import { ossFilesService } from '../../../services/oss/files-contract.ts';
+import { joinAsAdmin, openCluster, progressOf, type TestCluster } from '../../helpers/cluster.ts';
 import { jobCommand } from '../../helpers/job-command.ts';
 import { lacksJupyter, openNotebook } from '../../helpers/notebook.ts';
 import { fromJson, fromPostgres, fromText, printedRows } from '../../helpers/printed-values.ts';
@@ -21,6 +27,7 @@ import {
   typedTable,
 } from '../../helpers/typed-tables.ts';
 import { feitian } from '../../infra/feitian.ts';
+import { askIn } from '../../services/odps/engine/engine-under-test.ts';
 
 let test: TestCluster;
 let peer: Peer;
@@ -72,6 +79,40 @@ describe('a table of all types', () => {
     expect(await cells('from seen_published order by cell')).toEqual(await expected(columns));
     expect(await cells('from sorted order by cell')).toEqual(await peer.cells(orderQuery('v3', columns)));
   });
+});
+
+/** A session whose statements all count as large, so that they run as jobs. */
+async function openLargeSession() {
+  const { info } = test.cluster;
+  const member = await joinAsAdmin(info, 'test');
+  const workflows = await createWorkflowPort(info.temporal);
+  const database = openDatabase(info.postgres.url);
+  const engine = await createSqlEngine({
+    cluster: info.name,
+    storage: { pangu: test.pangu, objects: async () => connectObjects(member.kuafu, info.name) },
+    files: { pangu: test.pangu, objects: member.kuafu.service(ossFilesService, `nuwa://${info.name}/oss/`) },
+    store: createTableStore(database.db, test.pangu),
+    scratchDirectory: join(test.dir, 'engine'),
+    memoryMiB: 256,
+    spillMiB: 128,
+    threads: 1,
+    inputBytesMax: 0,
+    limitOf: async () => undefined,
+    workflows: async () => workflows,
+  });
+  onTestFinished(async () => {
+    await engine.close();
+    await Promise.all([database.close(), workflows.close(), member.leave()]);
+  });
+  return engine.open({ name: 'ann', capabilities: [], may: () => true });
+}
+
+it('an update whose files are rewritten in tasks keeps each value', async () => {
+  await sql(`create table updated as ${rows(1, 2, 3)}`);
+  await sql(`insert into updated ${rows(4, 5, 6, 7)}`);
+  const assigned = columns.map(({ name }) => `${name} = typed.${name}`);
+  await askIn(await openLargeSession(), `update updated set ${assigned} from typed where updated.id = typed.id`);
+  expect(await cells(cellsQuery('updated', columns))).toEqual(await expected(columns));
 });
 
 describe('`feitian sql` prints what is stored', () => {
