@@ -13,6 +13,7 @@ import { createPrepareLoads } from './publish/prepare-loads.ts';
 import { createPublishJob } from './publish/publish-job.ts';
 import { createIndexOutputs } from './reuse/keep-outputs.ts';
 import { createExchange } from './run/exchange.ts';
+import { createFindOddTypes } from './run/find-odd-types.ts';
 import { createMirrorSteps } from './run/mirror-steps.ts';
 import { createReadFacts } from './run/read-facts.ts';
 import { createReadRows } from './run/read-rows.ts';
@@ -34,6 +35,7 @@ export const createJobActivities = (services: FuxiServices & ScheduleServices) =
   sizeStage: createSizeStage(services),
   sizeExtract: createSizeExtract(services),
   ...createMirrorSteps(services),
+  findOddTypes: createFindOddTypes(services),
   readFacts: createReadFacts(services),
   exchange: createExchange(services),
   // The same, under the names that the Web UI shows (workflows/fuxi/short-steps.ts).

@@ -5,8 +5,8 @@ import type { Part, Workspace } from './database-contract.ts';
 export { applyExcept, nameOf as sourceNameOf, namesTable } from './core/choose-tables.ts';
 export { columnSettings, parseCopyType, TYPE_PROBLEM } from './core/column-settings.ts';
 export { fitDecimal, needsFitting } from './core/fit-decimal.ts';
-export { isNumberAsText } from './core/incoming-columns.ts';
 export { columnPatternProblem, patternProblem } from './core/name-patterns.ts';
+export { nulledWarnings, oddTypesOf, refusalAdvice, typeNotes } from './core/type-notes.ts';
 
 export const MIRRORED_TABLES_MAX = 1_000;
 /** How long an attempt waits for a table that another session has locked. Most migrations end sooner. */
@@ -28,6 +28,10 @@ export interface TableChoice extends ColumnChoice {
 
 export interface SourceColumn extends IncomingColumn {
   comment?: string | undefined;
+  /** A survey has chosen its type by its values. */
+  isFitted?: true;
+  /** Set if that is not the usual type: a value that has caused it, the key of its row, and a type for `types` that would hold it. */
+  oddValue?: { value?: string; key?: string; steadyType: string };
 }
 
 export interface SourceTable {
@@ -44,6 +48,8 @@ export interface SourceTable {
   isDivisible: boolean;
   /** A hash of all that can change rows without a transaction that writes them. */
   identity: string;
+  /** Says what `types` and `invalid` do to its columns, if anything. */
+  settings?: string;
   /** Why its changes can't be found, as a clause. Each run then reads it whole. */
   whyWhole?: string | undefined;
 }
@@ -79,10 +85,16 @@ export interface RowChoice {
   part?: Part | undefined;
 }
 
+export interface RowsRead {
+  warnings: string[];
+  /** How many invalid values have become null, for each column that has any. */
+  nulled: Record<string, number>;
+}
+
 export interface TableReader {
   survey(since?: string): Promise<TableSurvey>;
-  /** As `DatabaseSession.read`. @returns warnings */
-  read(rows: RowChoice, workspace: Workspace, use: (query: string) => Promise<unknown>): Promise<string[]>;
+  /** As `DatabaseSession.read`. */
+  read(rows: RowChoice, workspace: Workspace, use: (query: string) => Promise<unknown>): Promise<RowsRead>;
 }
 
 export interface MirrorSession {

@@ -10,7 +10,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { formatBytes } from '../base/units.ts';
 import { ConnectionError } from './contract.ts';
-import { headerLine, type IncomingColumn, rowsQuery } from './core/incoming-columns.ts';
+import { counterName, headerLine, type IncomingColumn, rowsQuery } from './core/incoming-columns.ts';
 import { refusedValueOf } from './core/refused-value.ts';
 import type { Workspace } from './database-contract.ts';
 
@@ -26,13 +26,18 @@ const NEWLINE = 0x0a;
 /** Takes the next bytes of the rows, and pauses `source` while DuckDB is behind. Only the first row of a block may be long. */
 export type WriteRows = (block: Buffer, source: { pause(): unknown; resume(): unknown }) => void;
 
-/** @param send writes all rows. If `use` fails, it is left running until its session closes. */
+/**
+ * @param send writes all rows. If `use` fails, it is left running until its session closes.
+ * @returns how many invalid values have become null, for each column that has any
+ */
 export async function streamRows(
   columns: readonly IncomingColumn[],
   { connection, directory }: Workspace,
   send: (write: WriteRows) => Promise<void>,
   use: (query: string) => Promise<unknown>,
-): Promise<void> {
+): Promise<Record<string, number>> {
+  const counters = columns.flatMap(({ name, nullsInvalid }, i) => (nullsInvalid ? { name, sequence: counterName(i) } : []));
+  for (const { sequence } of counters) await connection.run(`create or replace temp sequence ${sequence}`);
   const memory = await connection.runAndReadAll("select parse_formatted_bytes(current_setting('memory_limit'))");
   const rowBytesMax = Math.floor(Number(memory.value(0, 0)) * BUFFER_SHARE);
   const path = join(directory, `rows-${randomUUID()}.pipe`);
@@ -67,6 +72,10 @@ export async function streamRows(
     used.abort();
     await rm(path, { force: true });
   }
+  const counts: [string, number][] = [];
+  for (const { name, sequence } of counters)
+    counts.push([name, Number((await connection.runAndReadAll(`select nextval('${sequence}') - 1`)).value(0, 0))]);
+  return Object.fromEntries(counts.filter(([, count]) => count > 0));
 }
 
 function createWriter(pipe: Writable, rowBytesMax: number, fail: (error: Error) => void): WriteRows {

@@ -3,3 +3,6 @@ export const NODE_LABEL_0_4 = { 'feitian.0-4': 'on' } as const;
 
 /** The label of nodes that read sheets as typed CSV. An earlier node would misread a plan with workbooks or zip files. */
 export const ARCHIVES_NODE_LABEL = { 'feitian.archives': 'on' } as const;
+
+/** The label of nodes that honour a mirror's `types` and `invalid`. */
+export const COPY_TYPES_NODE_LABEL = { 'feitian.copy-types': 'on' } as const;

@@ -25,10 +25,13 @@ export interface CopyState {
   changedBy: string;
   /** As the snapshot had them (services/connections/mirror-contract.ts). */
   identity: string;
+  settings?: string | undefined;
   excepted: { name: string; position: number }[];
   server: string;
   oldest?: string | undefined;
   bytes: number;
+  /** One sentence for each column whose type a value has decided. A job that reads the copy and fails repeats them. */
+  oddTypes?: string[];
 }
 
 export interface CopyFile {
@@ -87,6 +90,8 @@ export interface StagedMirror {
 /** What jobs need of copies in the worker. */
 export interface Mirrors {
   readSchema(schema: string): Promise<SchemaContents>;
+  /** The states of a schema's copies. Those that are staged in `directories` count in place of the published ones. */
+  readStates(schema: string, directories?: readonly string[]): Promise<CopyChange['state'][]>;
   /** Writes the manifest to `directory`, for `SqlTables.change` and `resolve`. @returns the name of a copy that has changed meanwhile, if any */
   stage(mirror: StagedMirror, directory: string): Promise<string | undefined>;
 }

@@ -7,6 +7,7 @@ import type { JobControls } from '../../services/fuxi/core/job-master/job-state.
 import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { assertStepsAreSafe } from './check-outputs.ts';
 import { EARLIER_PATH } from './earlier/path.ts';
+import { withOddTypes } from './explain-failure.ts';
 import { hasTasksFor, runAfterPublishing, runOnFailure } from './final-tasks.ts';
 import { probesOf } from './job-connections.ts';
 import { cleanUp, jobFailureOf, recordOverview } from './job-end.ts';
@@ -53,6 +54,7 @@ export async function fuxiJob(document: unknown, controls?: JobControls): Promis
     failure = recordConflict(run, error);
     restartDocument = documentForRestart(run, start.document, failure);
     if (restartDocument === undefined) {
+      failure = await withOddTypes(run, failure);
       if (hasTasksFor(run, 'failed') && !isCancellation(failure)) await runOnFailure(run, masters, failure);
       throw jobFailureOf(run, failure);
     }

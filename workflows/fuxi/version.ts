@@ -47,6 +47,7 @@ const PATCHES = {
   'loose-keys': 'one-plan',
   'lost-batches-are-left': 'one-plan',
   'new-nodes': 'one-plan',
+  'odd-types': undefined,
   'output-warnings': 'one-plan',
   'paced-reports': 'one-plan',
   'sized-by-cluster': 'one-plan',

@@ -28,6 +28,7 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'planDeferredTask',
   'planConnectedTask',
   'planFailureTasks',
+  'findOddTypes',
   'forecastJob',
   'admitPromotion',
   'planBackfill',

@@ -1,10 +1,15 @@
 /** A source's decimals may have more digits than DuckDB's. A mirror gives such a column the type that its present values fit exactly. */
-import { DECIMAL_DIGITS_MAX, type IncomingColumn, isNumberAsText } from './incoming-columns.ts';
+import { quoted } from '../../base/sql-quote.ts';
+import type { SourceColumn } from '../mirror-contract.ts';
+import { DECIMAL_DIGITS_MAX, isNumberAsText } from './incoming-columns.ts';
 
 /** Most columns fit this scale, so their type does not change with each new value. A product of two still has 20 digits before the point. */
 const USUAL_SCALE = 9;
 
-export const needsFitting = (column: IncomingColumn): boolean => isNumberAsText(column) && !column.isList;
+const decimalOf = (scale: number): string => `DECIMAL(${DECIMAL_DIGITS_MAX},${scale})`;
+export const USUAL_DECIMAL = decimalOf(USUAL_SCALE);
+
+export const needsFitting = (column: SourceColumn): boolean => isNumberAsText(column) && !column.isList;
 
 /** What a survey has found in a column, as the server's text. All are null if it has no values. */
 export interface DecimalRange {
@@ -14,29 +19,44 @@ export interface DecimalRange {
   scale: string | null;
 }
 
-/** @param mayChange the rows may differ from those of the survey, so each value is checked */
-export function fitDecimal<Column extends IncomingColumn>(column: Column, { min, max, scale }: DecimalRange, mayChange: boolean): Column {
-  // NaN and the infinities sort to the ends, and have no digits.
-  const digits = [min, max].map((bound) => /^-?0*(\d*)(\.\d*)?$/.exec(bound ?? '0')?.[1]?.length ?? Number.POSITIVE_INFINITY);
-  const [needed, room] = [Number(scale ?? 0), DECIMAL_DIGITS_MAX - Math.max(...digits)];
-  if (needed > room) return column;
-  const fitted = Math.min(room, Math.max(needed, USUAL_SCALE));
-  return { ...column, type: `DECIMAL(${DECIMAL_DIGITS_MAX},${fitted})`, ...(mayChange && { scaleMax: fitted }) };
+export interface DecimalDialect {
+  scaleSql(value: string): string;
+  /** Gives null for NaN and the infinities. */
+  finiteSql(value: string): string;
+  /** A part of a key, as people can read it. */
+  shownSql(column: SourceColumn): string;
 }
 
-/** Fits the columns to a row of a survey, which has `min<i>`, `max<i>` and `scale<i>` for the i-th of them. */
-export const fitDecimals = <Column extends IncomingColumn>(
-  columns: readonly Column[],
-  row: Readonly<Record<string, string | null>>,
-  mayChange: boolean,
-): Column[] =>
-  columns.map((column, i) =>
-    needsFitting(column) ? fitDecimal(column, { min: row[`min${i}`]!, max: row[`max${i}`]!, scale: row[`scale${i}`]! }, mayChange) : column,
-  );
+/** NaN and the infinities sort to the ends, and have no digits. */
+const digitsOf = (bound: string | null): number => /^-?0*(\d*)(\.\d*)?$/.exec(bound ?? '0')?.[1]?.length ?? Number.POSITIVE_INFINITY;
+const longestOf = ({ min, max }: DecimalRange): string | null => (digitsOf(min) > digitsOf(max) ? min : max);
 
-/** The select list for `fitDecimals`. */
-export const decimalRangesSql = (columns: readonly IncomingColumn[], scaleSql: (value: string) => string): string[] =>
+/** @param mayChange the rows may differ from those of the survey, so each value is checked */
+export function fitDecimal(column: SourceColumn, range: DecimalRange, mayChange: boolean): SourceColumn {
+  const needed = Number(range.scale ?? 0);
+  const room = DECIMAL_DIGITS_MAX - digitsOf(longestOf(range));
+  if (needed > room) return { ...column, isFitted: true };
+  const fitted = Math.min(room, Math.max(needed, USUAL_SCALE));
+  return { ...column, isFitted: true, type: decimalOf(fitted), ...(mayChange && { scaleMax: fitted }) };
+}
+
+/** For a column that does not fit the usual decimal: the condition for the rows that cause it, and a type that holds them if they are rounded. */
+export function misfitOf(
+  { selectSql }: SourceColumn,
+  range: DecimalRange,
+  dialect: DecimalDialect,
+): { filterSql: string; steadyType: string } {
+  const longest = longestOf(range);
+  const room = DECIMAL_DIGITS_MAX - digitsOf(longest);
+  if (room >= USUAL_SCALE) return { filterSql: `${dialect.scaleSql(selectSql)} = ${Number(range.scale)}`, steadyType: USUAL_DECIMAL };
+  if (!Number.isFinite(room)) return { filterSql: `${selectSql} = ${quoted(longest!)}`, steadyType: USUAL_DECIMAL };
+  // MySQL would compare a quoted number as a double.
+  return { filterSql: `${selectSql} = ${longest}`, steadyType: room < 0 ? 'DOUBLE' : decimalOf(room) };
+}
+
+/** The select list of a survey. It has `min<i>`, `max<i>` and `scale<i>` for the i-th column. */
+export const decimalRangesSql = (columns: readonly SourceColumn[], { scaleSql, finiteSql }: DecimalDialect): string[] =>
   columns.flatMap((column, i) => {
-    const value = column.selectSql;
+    const value = column.nullsInvalid ? finiteSql(column.selectSql) : column.selectSql;
     return needsFitting(column) ? `min(${value}) as min${i}, max(${value}) as max${i}, max(${scaleSql(value)}) as scale${i}` : [];
   });

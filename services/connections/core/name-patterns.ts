@@ -25,6 +25,10 @@ export function columnPatternProblem(pattern: string): string | undefined {
 
 export const partCount = (pattern: string): number => parsePattern(pattern)!.length;
 
+/** The pattern that names just this path. */
+export const patternOf = (path: readonly string[]): string =>
+  path.map((name) => (/[."*]/.test(name) ? `"${name.replaceAll('"', '""')}"` : name)).join('.');
+
 export const hasWildcard = (pattern: string): boolean => parsePattern(pattern)!.some((part) => part.length > 1);
 
 export const endsWithWildcard = (pattern: string): boolean => parsePattern(pattern)!.at(-1)!.length > 1;

@@ -5,9 +5,10 @@ import { ConnectionError } from '../contract.ts';
 
 export const SHOWN_CHARACTERS_MAX = 60;
 
-export function refuseValueSql(column: string, type: string, textSql: string, reason: string): string {
+/** @param rowSql gives words that follow the value, and name its row */
+export function refuseValueSql(column: string, type: string, textSql: string, reason: string, rowSql = "''"): string {
   const subject = quoted(`<refused>the column ${quotedName(column)} of type ${type} has `);
-  return `error(${subject} || left(${textSql}, ${SHOWN_CHARACTERS_MAX}) || ${quoted(`, ${reason}</refused>`)})`;
+  return `error(${subject} || left(${textSql}, ${SHOWN_CHARACTERS_MAX}) || ${rowSql} || ${quoted(`, ${reason}</refused>`)})`;
 }
 
 export function refusedValueOf(error: unknown): ConnectionError | undefined {

@@ -1,6 +1,7 @@
 import type { FieldPacket } from 'mysql2';
 import { backquoted } from '../core/database-names.ts';
 import { decimalOrText, type IncomingColumn, TIMESTAMPTZ } from '../core/incoming-columns.ts';
+import type { SelectAs } from '../core/set-types.ts';
 import type { MysqlLink } from './link.ts';
 import { utcTextSql } from './timestamps.ts';
 
@@ -27,6 +28,7 @@ const TYPES: Record<number, Types> = {
 const DECIMAL = 246;
 const UNSIGNED_FLAG = 32;
 const BINARY_CHARSET = 63;
+const SCALE_MAX = 30;
 
 /** The columns of a table expression. In a transaction, they then can't change. */
 export async function describeColumns(link: MysqlLink, relation: string, isTable: boolean): Promise<IncomingColumn[]> {
@@ -57,6 +59,14 @@ function typesOf({ columnType, columnLength, decimals, flags, characterSet, exte
   if (extendedFormat === 'json') return ['json', 'JSON'];
   return characterSet === BINARY_CHARSET ? ['blob', 'BLOB'] : ['text', 'VARCHAR'];
 }
+
+/** The server's own cast writes a float without an exponent. If it has to cut one off at 65 digits, no copy's decimal holds that either. */
+export const selectAs: SelectAs = ({ type, sourceType, selectSql, asTextSql }, wanted) => {
+  if (wanted === 'VARCHAR') return sourceType === 'bit' ? selectSql : asTextSql;
+  const scale = /^DECIMAL\(\d+,(\d+)\)$/.exec(wanted)?.[1];
+  const isFloat = type === 'FLOAT' || type === 'DOUBLE';
+  return isFloat && scale ? `cast(${selectSql} as decimal(65, ${Math.min(Number(scale), SCALE_MAX)}))` : selectSql;
+};
 
 function selectSql(value: string, sourceType: string): string {
   if (sourceType === 'timestamp') return utcTextSql(value);

@@ -7,8 +7,10 @@ import { quoted } from '../../base/sql-quote.ts';
 import { ConnectionError } from '../contract.ts';
 import { applyExcept, type ListedTable, matchTables, nameOf } from '../core/choose-tables.ts';
 import { backquoted, tableSql } from '../core/database-names.ts';
-import { decimalRangesSql, fitDecimals } from '../core/fit-decimal.ts';
+import { type DecimalDialect, decimalRangesSql } from '../core/fit-decimal.ts';
+import { setTypes } from '../core/set-types.ts';
 import type { TextRow } from '../database-socket.ts';
+import { fitColumns } from '../fit-columns.ts';
 import {
   LOCK_WAIT_MS,
   type MirrorSession,
@@ -18,7 +20,7 @@ import {
   type TableReader,
 } from '../mirror-contract.ts';
 import { streamRows } from '../stream-rows.ts';
-import { describeList } from './columns.ts';
+import { describeList, selectAs } from './columns.ts';
 import { findDependencies } from './dependencies.ts';
 import type { MysqlLink } from './link.ts';
 import { isLockTimeout, lockWaitError } from './lock-holders.ts';
@@ -74,7 +76,15 @@ async function begin(link: MysqlLink, choice: TableChoice, lockWaitMs: number): 
   if (shapeOf(after) !== shapeOf(before))
     throw new ConnectionError('Unavailable', 'a migration has changed the tables while they were locked');
   const warnings = problems.length === 0 ? await findWarnings(link, before.chosen, before.listed) : [];
-  return { tables, unmatched: before.unmatched, problems: [...before.problems, ...problems], notes: [], warnings, server: '' };
+  const typed = setTypes(tables, choice, selectAs);
+  return {
+    tables: typed.tables,
+    unmatched: before.unmatched,
+    problems: [...before.problems, ...problems, ...typed.problems],
+    notes: [],
+    warnings: [...typed.warnings, ...warnings],
+    server: '',
+  };
 }
 
 async function readCatalogue(link: MysqlLink, choice: TableChoice) {
@@ -147,19 +157,29 @@ async function listTables(link: MysqlLink): Promise<Listed[]> {
   }));
 }
 
+const DIALECT: DecimalDialect = {
+  scaleSql: (value) => `length(trim(trailing '0' from substring(${value}, nullif(locate('.', ${value}), 0) + 1)))`,
+  finiteSql: (value) => value,
+  shownSql: ({ type, selectSql }) => (type === 'BLOB' ? `hex(${selectSql})` : selectSql),
+};
+
 function readerOf(link: MysqlLink, table: MysqlTable): TableReader {
   const relation = relationOf(table);
-  const scaleSql = (value: string): string => `length(trim(trailing '0' from substring(${value}, nullif(locate('.', ${value}), 0) + 1)))`;
   return {
     async survey() {
-      const ranges = decimalRangesSql(table.columns, scaleSql);
+      const ranges = decimalRangesSql(table.columns, DIALECT);
       const [row = {}] = ranges.length > 0 ? await link.query(`select ${ranges.join(', ')} from ${relation}`) : [];
-      return { columns: fitDecimals(table.columns, row, true) };
+      return { columns: await fitColumns({ link, dialect: DIALECT, relation, columns: table.columns, mayChange: true }, row) };
     },
     async read({ columns }, workspace, use) {
       const [selection, warnings] = [{ relation, isTable: !table.isView, columns, filter: 'true' }, [] as string[]];
-      await streamRows(columns, workspace, async (write) => void warnings.push(...(await sendRows(link, selection, write))), use);
-      return warnings;
+      const nulled = await streamRows(
+        columns,
+        workspace,
+        async (write) => void warnings.push(...(await sendRows(link, selection, write))),
+        use,
+      );
+      return { warnings, nulled };
     },
   };
 }

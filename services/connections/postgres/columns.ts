@@ -1,5 +1,6 @@
 import { quotedName } from '../../base/sql-quote.ts';
 import { decimalOrText, type IncomingColumn, TIMESTAMPTZ } from '../core/incoming-columns.ts';
+import type { SelectAs } from '../core/set-types.ts';
 import type { PostgresLink } from './link.ts';
 import type { ResultField } from './message-tap.ts';
 
@@ -52,6 +53,15 @@ export async function columnsOfFields(link: PostgresLink, fields: readonly Resul
     };
   });
 }
+
+/** Postgres's own casts decide the digits of a float, and know how money is written. */
+export const selectAs: SelectAs = ({ name, type, sourceType, isList, selectSql, asTextSql }, wanted) => {
+  if (wanted === 'VARCHAR') return asTextSql;
+  const isFloat = type === 'FLOAT' || type === 'DOUBLE';
+  if (!isFloat && !/^money(\[\])?$/.test(sourceType)) return selectSql;
+  const cast = `${quotedName(name)}::${isFloat && wanted.startsWith('DOUBLE') ? 'float8' : 'numeric'}`;
+  return isList ? listSql(`(${cast}[])`) : cast;
+};
 
 /** The scale can be negative, or larger than the precision. */
 function numericType(name: string): string {

@@ -1,8 +1,9 @@
 /** Describes the tables of a mirror as of the transaction's snapshot. It takes the same few queries for any number of tables. */
 import { applyExcept, matchTables, nameOf } from '../core/choose-tables.ts';
+import { setTypes } from '../core/set-types.ts';
 import type { MirrorSnapshot, SourceTable, TableChoice } from '../mirror-contract.ts';
 import { shortHash } from '../source-identity.ts';
-import { columnsOfFields } from './columns.ts';
+import { columnsOfFields, selectAs } from './columns.ts';
 import type { PostgresLink } from './link.ts';
 import { ROW_SECURITY_WARNING } from './row-security.ts';
 import { TID_RANGE_VERSION } from './source-tables.ts';
@@ -167,11 +168,13 @@ export async function readCatalogue(link: PostgresLink, choice: TableChoice, ver
   });
   const about = (isMeant: (table: (typeof chosen)[number]) => boolean, text: string): string[] =>
     chosen.filter(isMeant).map((table) => `${nameOf(table)}: ${text}`);
+  const typed = setTypes(tables, choice, selectAs);
   return {
-    tables,
+    tables: typed.tables,
     unmatched,
     problems: [
       ...problems,
+      ...typed.problems,
       ...chosen.flatMap(privilegeProblems),
       ...about(
         ({ isUnreplicated }) => isUnreplicated,
@@ -180,6 +183,7 @@ export async function readCatalogue(link: PostgresLink, choice: TableChoice, ver
     ],
     notes: about(({ isPopulated }) => !isPopulated, 'the materialized view has never been refreshed, so its copy has no rows'),
     warnings: [
+      ...typed.warnings,
       ...about(({ isFiltered }) => isFiltered, ROW_SECURITY_WARNING),
       ...about(({ isRemote }) => isRemote, 'its rows come from another server or file, so they may be from a later instant'),
     ],

@@ -12,8 +12,9 @@ import { quotedName } from '../../base/sql-quote.ts';
 import { ConnectionError } from '../contract.ts';
 import { nameOf } from '../core/choose-tables.ts';
 import { tableSql } from '../core/database-names.ts';
-import { decimalRangesSql, fitDecimals } from '../core/fit-decimal.ts';
+import { type DecimalDialect, decimalRangesSql } from '../core/fit-decimal.ts';
 import { selectListSql } from '../core/incoming-columns.ts';
+import { fitColumns } from '../fit-columns.ts';
 import { LOCK_WAIT_MS, type MirrorSession, type MirrorSnapshot, type TableChoice, type TableReader } from '../mirror-contract.ts';
 import { shortHash } from '../source-identity.ts';
 import { streamRows } from '../stream-rows.ts';
@@ -134,23 +135,28 @@ const changedSql = (since: string): string => `age(xmin) between 0 and ${ageSql(
 
 function readerOf(link: PostgresLink, { version }: PostgresMirror, table: PostgresTable, relation: string): TableReader {
   const { columns, isPopulated, isStored, blocks } = table;
+  const dialect: DecimalDialect = {
+    scaleSql: (value) => `${version < MIN_SCALE_VERSION ? '' : 'min_'}scale(${value})`,
+    finiteSql: (value) => `case when scale(${value}) is not null then ${value} end`,
+    shownSql: ({ asTextSql }) => asTextSql,
+  };
   return {
     async survey(since) {
-      const ranges = decimalRangesSql(columns, (value) => `${version < MIN_SCALE_VERSION ? '' : 'min_'}scale(${value})`);
+      const ranges = decimalRangesSql(columns, dialect);
       // Some servers that speak this protocol have no `xmin`.
       const hasCounts = since !== undefined && (await link.accepts(`select xmin from ${relation} limit 0`));
       const list = [...(hasCounts ? [`count(*) as rows, count(*) filter (where ${changedSql(since)}) as changed`] : []), ...ranges];
       const [row = {}] = list.length > 0 && isPopulated ? await link.query(`select ${list.join(', ')} from ${relation}`) : [];
       const counts = hasCounts && { counts: { rows: Number(row.rows), changed: Number(row.changed) } };
-      return { columns: fitDecimals(columns, row, !isStored), ...counts };
+      return { columns: await fitColumns({ link, dialect, relation, columns, mayChange: !isStored }, row), ...counts };
     },
     async read({ columns, since, part = { index: 0, count: 1 } }, workspace, use) {
       // TimescaleDB refuses `ctid` in compressed chunks.
       const isDivided = part.count > 1 && (await link.accepts(`select ctid from ${relation} limit 0`));
       const filter = `${partSql(isDivided ? blocks : 0, part)}${since === undefined ? '' : ` and ${changedSql(since)}`}`;
       const copy = `copy (select ${selectListSql(columns)} from ${relation} where ${filter}) to stdout (encoding 'UTF8')`;
-      await streamRows(columns, workspace, async (write) => (isPopulated ? link.copyOut(copy, write) : undefined), use);
-      return [];
+      const nulled = await streamRows(columns, workspace, async (write) => (isPopulated ? link.copyOut(copy, write) : undefined), use);
+      return { warnings: [], nulled };
     },
   };
 }

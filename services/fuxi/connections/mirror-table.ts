@@ -2,7 +2,7 @@
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { asWarnings, joinNotes, type Notes, notesAbout } from '../../base/notes.ts';
+import { asWarnings, type Notes, notesAbout } from '../../base/notes.ts';
 import { ConnectionError } from '../../connections/contract.ts';
 import {
   applyChanges,
@@ -11,6 +11,7 @@ import {
   type CopyWorkspace,
   copyColumns,
   download,
+  earlierTypeNotes,
   isSameLayout,
   replacing,
   rowsOf,
@@ -27,15 +28,19 @@ import {
   changesRows,
   type FileChanges,
   type GivenMirror,
-  isNumberAsText,
   type MirrorProgram,
   type MirrorSession,
   type MirrorSnapshot,
+  nulledWarnings,
+  oddTypesOf,
   type ReaderResult,
   type RowChoice,
+  type RowsRead,
+  refusalAdvice,
   type SourceColumn,
   sourceNameOf,
   type TableReader,
+  typeNotes,
 } from '../mirror-contract.ts';
 import type { ConnectionAttempt } from './prepare-connection.ts';
 
@@ -58,9 +63,14 @@ interface Target {
   source: SourceColumn[];
   columns: CopyChange['columns'];
   copy: Copy | undefined;
+  /** What each read of its rows has turned into null. */
+  nulled: RowsRead['nulled'][];
 }
 
-const ADVICE = 'add the column to "except", or mirror a view that converts it';
+/** The file that the reader of a part leaves for the first one. */
+interface StoredPart extends Pick<Target, 'nulled'> {
+  files: CopyFile[];
+}
 
 export const mirrorTable = (run: MirrorRun, read: TableRead): Promise<Done> =>
   withWorkspace(run, read, (workspace) =>
@@ -88,11 +98,16 @@ export async function mirrorPart(run: MirrorRun, read: TableRead, columns: Sourc
     const local = await session.withTable(snapshot, snapshot.tables[read.index]!, (reader) =>
       readRows(run, read, reader, target, { part }),
     );
-    await pangu.writeFile(listOf(part.index), JSON.stringify(await upload(workspace, local)));
+    await pangu.writeFile(
+      listOf(part.index),
+      JSON.stringify({ files: await upload(workspace, local), nulled: target.nulled } satisfies StoredPart),
+    );
   });
   const compare = async (workspace: CopyWorkspace): Promise<Done> => {
     const target = await targetOf(run, read, workspace, columns);
-    const stored = (await Promise.all(read.readers.map((_, index) => awaitJson<CopyFile[]>(pangu, listOf(index))))).flat();
+    const parts = await Promise.all(read.readers.map((_, index) => awaitJson<StoredPart>(pangu, listOf(index))));
+    const stored = parts.flatMap(({ files }) => files);
+    target.nulled.push(...parts.flatMap(({ nulled }) => nulled));
     const changes = target.copy && (await applyDifference(workspace, target.copy, await download(workspace, stored)));
     return doneOf(run, read, target, changes ?? replacing(copyOf(run, read), stored));
   };
@@ -126,7 +141,8 @@ async function readRows(
 ): Promise<CopyFile[]> {
   const { workspace, source, columns } = target;
   const local = await storeRows(workspace, columns, async (use) => {
-    const warnings = await reader.read({ ...choice, columns: source }, workspace, use);
+    const { warnings, nulled } = await reader.read({ ...choice, columns: source }, workspace, use);
+    target.nulled.push(nulled);
     run.notes.push(notesAbout(read.name, asWarnings(warnings)));
   });
   run.counts.recordsIn += rowsOf(local);
@@ -140,21 +156,31 @@ async function targetOf(run: MirrorRun, read: TableRead, workspace: CopyWorkspac
   const wanted = source.map(({ name, type, isList, comment }) => ({ name, type: isList ? `${type}[]` : type, comment }));
   const columns = await copyColumns(workspace, copy, wanted);
   const fits = copy && isSameLayout({ columns, partitionedBy: [] }, { columns: copy.columns, partitionedBy: [] });
-  return { workspace, source: source.map((column) => ({ ...column, advice: ADVICE })), columns, copy: fits ? copy : undefined };
+  const table = run.snapshot.tables[read.index]!;
+  const advised = source.map((column) => ({ ...column, advice: refusalAdvice(table.name, column) }));
+  return { workspace, source: advised, columns, copy: fits ? copy : undefined, nulled: [] };
 }
 
-function doneOf(run: MirrorRun, read: TableRead, { columns, source }: Target, changes: FileChanges): Done {
+function doneOf(run: MirrorRun, read: TableRead, { columns, source, nulled }: Target, changes: FileChanges): Done {
   const [{ snapshot, program, given, assignment }, copy] = [run, copyOf(run, read)];
   const [{ runId, quotaGroup }, table] = [assignment.job, snapshot.tables[read.index]!];
-  const { schema, name, comment, identity, excepted, bytes, key } = table;
-  for (const { name: column, isList } of source.filter(isNumberAsText)) {
-    const why = isList ? 'its type allows items of more than 38 digits' : 'no decimal of 38 digits fits its values';
-    run.notes.push(joinNotes([`${read.name}.${column} has text, because ${why}`]));
-  }
+  const { schema, name, comment, identity, settings, excepted, bytes, key } = table;
+  const names = { copy: read.name, source: name };
+  const oddTypes = oddTypesOf(names, source);
+  const earlierTypes = earlierTypeNotes(
+    source.filter(({ hasSetType }) => hasSetType),
+    columns,
+  );
+  run.notes.push(
+    typeNotes(names, source, copy?.columns ?? []),
+    notesAbout(read.name, asWarnings(earlierTypes)),
+    asWarnings(nulledWarnings(read.name, nulled)),
+  );
   const state: CopyChange['state'] = {
     ...{ name: read.name, job: given.job, source: { group: quotaGroup!, connection: program.connection, schema, name } },
     ...{ runId, changedBy: !copy || copy.isEdited || changesRows(changes) ? runId : copy.state.changedBy },
-    ...{ identity, excepted, bytes, server: snapshot.server, oldest: snapshot.transactions?.oldest },
+    ...{ identity, settings, excepted, bytes, server: snapshot.server, oldest: snapshot.transactions?.oldest },
+    ...(oddTypes.length > 0 && { oddTypes }),
   };
   const { addedRows, removedRows } = changes;
   const rows = rowsOf(copy?.files ?? []) + addedRows - removedRows;

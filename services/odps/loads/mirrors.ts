@@ -37,6 +37,8 @@ export function createMirrors(
       { isolationLevel: 'repeatable read' },
     );
 
+  const readManifest = async (path: string): Promise<MirrorManifest> => JSON.parse(String(await pangu.readFile(path)));
+
   const mirrors: Mirrors = {
     async readSchema(schema) {
       const { tables, files } = await readWithFiles(schema);
@@ -49,6 +51,13 @@ export function createMirrors(
       const markable = await vectors!.markable(copies.flatMap((copy) => copy.files));
       const others = [...tables.keys()].filter((name) => !files.has(name));
       return { copies, others, mayWriteVectors: Object.keys(markable).length > 0, allowsPortable: await portable!.allows() };
+    },
+
+    async readStates(schema, directories = []) {
+      const published = [...(await readSchemaTables(catalogue(), schema)).values()].flatMap(({ state }) => state ?? []);
+      const manifests = await Promise.all(directories.map(manifestPath).map(readManifest));
+      const staged = manifests.flatMap(({ mirror }) => (mirror.schema === schema ? mirror.changes.map(({ state }) => state) : []));
+      return [...new Map([...published, ...staged].map((state) => [state.name, state])).values()];
     },
 
     async stage(mirror, directory) {
@@ -77,7 +86,7 @@ export function createMirrors(
   };
 
   async function readPending(directories: readonly string[]): Promise<Map<string, PendingCopy>> {
-    const read = async (path: string): Promise<PendingCopy[]> => (JSON.parse(String(await pangu.readFile(path))) as MirrorManifest).pending;
+    const read = async (path: string): Promise<PendingCopy[]> => (await readManifest(path)).pending;
     const all = await Promise.all(directories.map(manifestPath).map((path) => cached.orCompute(path, () => read(path))));
     return new Map(all.flat().map((table) => [table.name, table]));
   }

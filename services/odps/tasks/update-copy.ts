@@ -18,6 +18,7 @@ import { type FileWorkspace, uploadAndRemove, withFileRows } from './file-rows.t
 import { FILE, type MatchedFile, matchedFiles, ROW, removeMatches } from './remove-rows.ts';
 
 export { isSameLayout } from '../core/load-target.ts';
+export { earlierTypeNotes } from '../engine/new-columns.ts';
 export { asTaskError } from './do-table-work.ts';
 
 export interface CopyWorkspace extends FileWorkspace {

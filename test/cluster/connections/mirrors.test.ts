@@ -101,6 +101,59 @@ it('gives a numeric the decimal type that its present values fit', async () => {
   expect(await typeAfter('1e35')).toEqual(['DECIMAL(38,2)', `1${'0'.repeat(35)}.00`]);
 });
 
+it('names the value that has changed a type, also when a reader fails, and the line of "types" ends that', async () => {
+  await inSchema(
+    'odd',
+    `create table lines (id int primary key, amount numeric, rate numeric, took interval, host inet);
+     insert into lines select id, 1500, 1.2, make_interval(days => id) from generate_series(1, 10) id`,
+  );
+  const totalSql = 'select sum(amount * rate)::decimal(12, 2)::text as total from odd.lines';
+  const tasks = (input?: object) => ({ copy: mirrorOf('odd', input), total: query(totalSql, { output: { table: 'odd_total' } }) });
+  const first = await mirror(tasks());
+  expect(first.warnings).toMatch(/^copy: odd.lines.took \(interval\) arrives as text.*types: { lines.took: "interval" }[^\n]*$/);
+  expect(JSON.stringify(first.progress)).toContain('odd.lines has text in host (inet)');
+
+  await inSchema('odd', 'insert into lines values (11, 100 / 3.0, 1 / 1.19)');
+  const cause = /odd.lines.rate .*DECIMAL\(38,20\), because the row with id = 11 has 0.84.* types: { lines.rate: "decimal\(38,9\)" }/;
+  expect((await fail(tasks())).message).toMatch(cause);
+  const copy = { copy: mirrorOf('odd') };
+  expect((await mirror(copy)).warnings).toMatch(cause);
+  expect((await mirror(copy)).warnings).toBe('');
+  // In another job, through a view and an earlier task. The second query fails when it is planned.
+  await sql('create view odd_view as from odd.lines');
+  for (const last of ['select sum(amount * rate) as n from rows', 'select rate * rate as n from rows'])
+    expect((await fail({ rows: query('from odd_view'), last: query(last, { result: true }) }, { name: 'other' })).message).toMatch(cause);
+  expect((await fail({ alone: query("select error('no') as n", { result: true }), rows: query('from odd_view') })).message).not.toMatch(
+    cause,
+  );
+
+  const types = { 'lines.rate': 'decimal(38,9)', 'lines.amount': 'decimal(18,6)', '*.took': 'interval', 'lines.gone': 'date' };
+  const { warnings } = await mirror(tasks({ types }));
+  expect(warnings).toContain('"types" has lines.gone, which matches no copied column');
+  expect(warnings).not.toContain('lines.rate');
+  expect(await sql('select total, (select max(took)::text from odd.lines) from odd_total')).toEqual([
+    [(await source.query(totalSql))[0]!.total, '10 days'],
+  ]);
+});
+
+it('fails at an invalid value, unless "invalid" names its column', async () => {
+  await inSchema(
+    'invalid',
+    `create table t (id int primary key, price numeric(9, 2), n numeric);
+     insert into t select id, id, id from generate_series(1, 9) id; update t set price = 'NaN', n = 'NaN' where id = 7`,
+  );
+  const refusal = /"price" .* has NaN in the row with id = 7, .* invalid: { t.price: null }/;
+  expect((await fail({ copy: mirrorOf('invalid') })).message).toMatch(refusal);
+  const tasks = { copy: mirrorOf('invalid', { invalid: { 't.price': null, '*.n': null } }) };
+  expect((await mirror(tasks)).warnings).toContain('invalid.t.n has null for 1 invalid value');
+  await inSchema('invalid', "update t set price = 'NaN' where id < 3");
+  const { warnings, tables } = await mirror(tasks);
+  expect([warnings, tables.t!.whyWhole]).toEqual([expect.stringContaining('t.price has null for 2 invalid values'), undefined]);
+  expect(await sql('select sum(price)::int, sum(n)::int from invalid.t')).toEqual([[35, 38]]);
+  // No row has changed, and the copy's types stay.
+  expect((await fail({ copy: mirrorOf('invalid', { invalid: { '*.n': null } }) })).message).toContain('invalid: { t.price: null }');
+});
+
 it('reports all problems before it reads, and replaces no table that it did not make', async () => {
   await inSchema(
     'faults',
@@ -297,8 +350,10 @@ it('reads a large table in parts, and writes only its differences', { timeout: 6
     `create unlogged table t (id int, n numeric, text text) with (fillfactor = 10);
      insert into t select id % 100000, id / 4.0, md5(id::text) from generate_series(1, 250000) id`,
   );
-  const tasks = { copy: mirrorOf('large') };
-  const { progress } = await mirror(tasks);
+  await inSchema('large', "alter table t add odd numeric(3, 1) default 'NaN'");
+  const tasks = { copy: mirrorOf('large', { invalid: { 't.odd': null } }) };
+  const { progress, warnings } = await mirror(tasks);
+  expect(warnings).toContain('has null for 250,000 invalid values');
   expect(progress.tasks.copy!.instances).toBeGreaterThan(2);
   await inSchema('large', 'delete from t where id = 5; update t set n = 0 where id = 99999');
   expect((await mirror(tasks)).tables.t).toMatchObject({ rows: 249_997, addedRows: 2, removedRows: 5 });

@@ -56,7 +56,7 @@ export function planMirror(snapshot: MirrorSnapshot, given: GivenMirror, program
 
 function whyOutdated(
   { state, isEdited }: Copy,
-  { identity }: SourceTable,
+  { identity, settings }: SourceTable,
   { server, transactions }: MirrorSnapshot,
   { isFresh }: GivenMirror,
   hasSameSource: boolean,
@@ -68,7 +68,8 @@ function whyOutdated(
   if (state.server !== server || passed < 0n)
     return 'the server has restarted, failed over or changed its settings, or it or the database is another one';
   if (passed >= TRANSACTIONS_MAX) return 'two billion transactions have passed';
-  return state.identity === identity ? undefined : 'its definition, privileges or files have changed';
+  if (state.identity !== identity) return 'its definition, privileges or files have changed';
+  return state.settings === settings ? undefined : 'its entries in "types" or "invalid" have changed';
 }
 
 /** Gives each table, from the largest down, to the readers that have the least work so far. */

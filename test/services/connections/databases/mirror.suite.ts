@@ -1,8 +1,9 @@
 /** What a mirror's session makes of locks, privileges, restores and migrations. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { MirrorSnapshot } from '../../../../services/connections/mirror-contract.ts';
 import { lacksReplication, startReplicatedPostgres } from '../../../helpers/replicated-postgres.ts';
 import type { Harness } from './harness.ts';
+import { mirrorTypeTests } from './mirror-types.suite.ts';
 
 async function begin(h: Harness, tables: string[], { except = [] as string[], url = h.server.url, lockWaitMs = 1_000 } = {}) {
   const { mirror, close } = await h.session(url);
@@ -11,6 +12,8 @@ async function begin(h: Harness, tables: string[], { except = [] as string[], ur
 }
 
 export function mirrorTests(h: Harness): void {
+  describe('types and invalid', () => mirrorTypeTests(h));
+
   async function lock(table: string): Promise<unknown> {
     const holder = await h.client();
     await holder.query(h.pick(`begin; lock ${table}`, `lock tables ${table} write`));

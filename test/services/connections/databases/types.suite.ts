@@ -78,8 +78,6 @@ export function typeTests(h: Harness): void {
   test.each(
     h.pick(
       [
-        ['numeric(5,2)', 'NaN'],
-        ['numeric(5,2)[]', '{NaN}'],
         ['timestamp', '294276-12-31 23:59:59'],
         ['timestamp', '294247-01-10 04:00:54.775807'],
         ['timestamptz', '294276-12-30 00:00:00-05'],
@@ -100,6 +98,16 @@ export function typeTests(h: Harness): void {
     expect(message).toContain(`Refused: the column "v" of type ${type.slice(0, 3)}`);
     const { rows } = await h.read({ query: `select id, ${message.split('that has ')[1]} as v from ${table}` });
     expect(await shown(rows)).toEqual([value]);
+  });
+
+  test.skipIf(h.kind === 'mysql').each([
+    ['numeric(5,2)', 'NaN', 'DECIMAL(5,2)'],
+    ['numeric(5,2)[]', '{NaN}', 'DECIMAL(5,2)[]'],
+  ])('%s %s is refused, and the advice keeps the column a number', async (type, value, wanted) => {
+    const table = await h.table(`v ${type}`, `values (${literal(value)})`);
+    const message = await h.read({ table }).then(() => 'accepted', String);
+    const { rows } = await h.read({ query: `select ${message.split('that has ')[1]} as v from ${table}` });
+    expect(await h.duck(`select typeof(v) from ${rows}`)).toEqual([[wanted]]);
   });
 
   const [timestamp, double, float] = h.pick(['timestamp', 'float8', 'real'], ['datetime', 'double', 'float']);
