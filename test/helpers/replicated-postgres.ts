@@ -27,13 +27,13 @@ async function serve(data: string, runAs: object | undefined) {
   const command = [`${PROGRAMS}/postgres`, '-D', data, '-p', String(port), ...settings.flatMap((setting) => ['-c', setting])];
   const guard = spawn('/bin/sh', ['-c', GUARD, 'sh', ...command], { stdio: ['pipe', 'ignore', 'ignore'], cwd: '/', ...runAs });
   const exited = once(guard, 'exit');
-  async function connect(): Promise<OutsideClient> {
-    const client = new pg.Client({ host: '127.0.0.1', port, user: 'admin', database: 'postgres', ssl: false });
+  async function connect(database = 'postgres'): Promise<OutsideClient> {
+    const client = new pg.Client({ host: '127.0.0.1', port, user: 'admin', database, ssl: false });
     await client.on('error', () => {}).connect();
     return { query: async (sql) => [await client.query(sql)].flat().at(-1)!.rows, end: () => client.end() };
   }
-  const query: OutsideClient['query'] = async (sql) => {
-    const client = await connect();
+  const query = async (sql: string, database?: string): ReturnType<OutsideClient['query']> => {
+    const client = await connect(database);
     return client.query(sql).finally(client.end);
   };
   await eventually(() => query('select'), 60_000);

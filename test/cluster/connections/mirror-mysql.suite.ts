@@ -8,7 +8,7 @@ import { lacks } from '../../helpers/requirements.ts';
 
 export const mirrorMysqlSuite = (cluster: () => TestCluster) =>
   describe('a mirror of MySQL', () => {
-    const { mirror, start, sql, versionOf } = mirrorJobs(cluster);
+    const { mirror, start, fail, sql, versionOf } = mirrorJobs(cluster);
 
     for (const [product, schema, program] of [
       ['mysql', 'mariadb', 'mariadb-install-db'],
@@ -42,6 +42,20 @@ export const mirrorMysqlSuite = (cluster: () => TestCluster) =>
           ]);
           expect([await versionOf(`${schema}.log`), await versionOf(`${schema}.cheap`)]).toEqual([1, 1]);
           expect(String(await sql(`show create table ${schema}.orders`))).toContain('Net');
+        });
+
+        it('names the row of a zero date, and follows "types" and "invalid"', async () => {
+          await source.query(`set sql_mode = ''; create table odd (id binary(2) primary key, born date, took time, rate decimal(65, 12));
+        insert into odd values ('a', '2020-01-02', '9:00:00', 0.125), ('b', '0000-00-00', '100:00:00', 0.000000000001)`);
+          const odd = (input: object) => ({ copy: { input: { connection: schema, tables: 'odd', ...input }, output: { schema } } });
+          const job = { name: `${schema}-odd` };
+          expect((await fail(odd({}), job)).message).toMatch(/0000-00-00 in the row with id = 6200, .* invalid: { odd.born: null }/);
+          const invalid = { 'odd.born': null };
+          const { warnings } = await mirror(odd({ invalid }), job);
+          for (const part of ['row with id = 6200 has 0.000000000001', 'odd.took (time) arrives as text', 'null for 1 invalid value'])
+            expect(warnings).toContain(part);
+          await mirror(odd({ invalid, types: { 'odd.took': 'interval', 'odd.rate': 'decimal(3,2)' } }), job);
+          expect(await sql(`select count(born)::int, max(took)::text, max(rate)::double from ${schema}.odd`)).toEqual([[1, '100:00:00', 0.13]]);
         });
 
         it('reads all tables at one instant, and gives way to a migration', async () => {

@@ -1,6 +1,6 @@
 /**
  * Seeded transfers between two tables while a mirror runs. The independent answer is a view in which Postgres itself lists all rows: the mirror
- * reads it whole in the same snapshot.
+ * reads it whole in the same snapshot. A third table gets odd values, and its copy must equal Postgres's own casts.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -15,6 +15,7 @@ import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
 
 const ROWS = 3_000;
+const ODD_ROWS = 200;
 const TOTAL = 2 * ROWS * 100;
 
 let test: TestCluster;
@@ -32,10 +33,13 @@ const pick = <T>(all: readonly T[]): T => all[random.int(all.length)]!;
 const primary = () => postgres.servers.primary;
 const readFrom = ({ url }: Server) => secretsClient(test.kuafu, 'local').setConnection({ group: 'default', name: 'shop', url });
 
+let scale = 6;
+const typesNow = () => ({ 'odd.rate': `decimal(18,${scale})`, 'odd.ratio': `decimal(18,${scale})`, '*.took': 'interval' });
+
 /** The check covers each version that is published, also one that is replaced at once. */
 const tasks = {
   copy: {
-    input: { connection: 'shop', tables: 'public.*' },
+    input: { connection: 'shop', tables: 'public.*', types: typesNow(), invalid: { 'odd.*': null } },
     output: { schema: 'bank' },
     retry: { delay: '1s' },
     checks: {
@@ -60,7 +64,32 @@ const SETUP = `create type mood as enum ('calm', 'm0'); create sequence ids star
   insert into b table a;
   create view full_read as select name, (row ->> 'id')::int as id, (row ->> 'balance')::numeric as balance, row ->> 'mood' as mood, row::text from (
     select 'a' as name, to_jsonb(a) as row from a union all select 'b', to_jsonb(b) from b) as rows;
-  create materialized view totals as select 1 as id, sum(balance) as total from a; create unique index on totals (id)`;
+  create materialized view totals as select 1 as id, sum(balance) as total from a; create unique index on totals (id);
+  create table odd (id int primary key, rate numeric, ratio float8, price numeric(9, 2), free numeric, took interval);
+  insert into odd select id, id / 7.0, id / 7.0, id, id, make_interval(days => id) from generate_series(1, ${ODD_ROWS}) id`;
+
+function oddValuesSql(): string {
+  const signed = (below: number) => random.int(2 * below) - below;
+  const tie = () => `${signed(1_000)}.5 / 1e${random.int(8)}`;
+  const number = () => pick([tie(), `${signed(1_000)} / ${1 + random.int(999)}.0`, `${signed(9)}e-${random.int(12)}`, "'NaN'", 'null']);
+  const wide = () => pick([number(), number(), "'-Infinity'", `${signed(9)}e${10 + random.int(9)}`]);
+  const took = () => `'${signed(30)} months ${signed(40)} days ${signed(1e6)}.${random.int(1e6)} seconds'`;
+  const update = () =>
+    `update odd set (rate, ratio, price, free, took) = (${wide()}, ${wide()}, ${number()}, ${number()}, ${took()}) where id = ${1 + random.int(ODD_ROWS)}`;
+  return Array.from({ length: 20 }, update).join('; ');
+}
+
+async function expectCastsOfSource(message: string): Promise<void> {
+  const cast = (value: string) =>
+    `case when abs(round(${value}::numeric, ${scale})) < 1e${18 - scale} then ${value}::numeric(18, ${scale}) end`;
+  const parts = ['year', 'month', 'day', 'hour', 'minute', 'microseconds'].map((unit) => `extract(${unit} from took)::bigint`);
+  const rowsSql = (table: string, values: string[]) =>
+    `select ${[...values, ...parts].map((value, i) => `(${value})::text as c${i}`)} from ${table} order by id`;
+  const wanted = await primary().query(
+    rowsSql('odd', [cast('rate'), cast('ratio'), "nullif(price, 'NaN')", "nullif(free, 'NaN')::numeric(38, 32)"]),
+  );
+  expect(await sql(rowsSql('bank.odd', ['rate', 'ratio', 'price', 'free::decimal(38, 32)'])), message).toEqual(wanted.map(Object.values));
+}
 
 /** Each statement keeps the total, also if its rows are gone. */
 function transferSql(ids: () => number): string {
@@ -176,6 +205,26 @@ const EVENTS = {
     await sql(`update bank.${pick(['a', 'b'])} set balance = 0 where id % 7 = ${random.int(7)}`);
     await EVENTS.run();
   },
+  async oddValues() {
+    await primary().query(oddValuesSql());
+    await EVENTS.run();
+  },
+  async retype() {
+    scale = (scale + 1 + random.int(7)) % 8;
+    tasks.copy.input.types = typesNow();
+    await EVENTS.oddValues();
+  },
+  /** The database gets back its old rows with their old transaction ids, in files of the same names. */
+  async restore() {
+    await primary().query("select pg_terminate_backend(pid, 10000) from pg_stat_activity where usename = 'reader'");
+    await primary().query('create database saved template postgres');
+    await primary().query(oddValuesSql());
+    await mirror(tasks);
+    await primary().query('drop database postgres with (force)', 'saved');
+    await primary().query('create database postgres template saved', 'saved');
+    await primary().query('drop database saved with (force)');
+    await EVENTS.run();
+  },
   async standby() {
     await postgres.untilReplayed();
     await readFrom(postgres.servers.standby);
@@ -219,6 +268,7 @@ it.skipIf(isLacking)('each published version has the total and the rows of its s
     played.push(kind);
     await EVENTS[kind]().catch((cause) => Promise.reject(new Error(`after ${played.join(', ')}`, { cause })));
     expect(await copied(), played.join(', ')).toEqual((await sql('select row from bank.full_read')).flat().map(normalized).sort());
+    await expectCastsOfSource(played.join(', '));
   }
   await mirror(tasks);
   await primary().query(transferSql(quietId));
