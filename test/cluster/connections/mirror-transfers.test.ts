@@ -218,8 +218,7 @@ const EVENTS = {
   async restore() {
     await primary().query("select pg_terminate_backend(pid, 10000) from pg_stat_activity where usename = 'reader'");
     await primary().query('create database saved template postgres');
-    await primary().query(oddValuesSql());
-    await mirror(tasks);
+    await EVENTS.oddValues();
     await primary().query('drop database postgres with (force)', 'saved');
     await primary().query('create database postgres template saved', 'saved');
     await primary().query('drop database saved with (force)');
