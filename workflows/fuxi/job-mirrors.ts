@@ -3,6 +3,7 @@
 import { workflowInfo } from '@temporalio/workflow';
 import { joinNotes } from '../../services/base/notes.ts';
 import type { AttemptReport } from '../../services/fuxi/batch-contract.ts';
+import { sizeTaskOf } from '../../services/fuxi/connections-contract.ts';
 import type { Winners } from '../../services/fuxi/contract.ts';
 import { encodeTask } from '../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
@@ -28,6 +29,7 @@ export async function beginMirror(run: JobRun, masters: TaskMasters, task: Task,
   const request = {
     ...{ user: linkedJob.user, quotaGroup: linkedJob.quotaGroup, priority: run.state.priority, runId: workflowInfo().runId },
     ...{ task: encodeTask(task), cursor: mirrorCursorOf(linkedJob, program), job: seriesOf(linkedJob), isFresh: isFresh(linkedJob, name) },
+    measuredBytes: run.state.reportOf(sizeTaskOf(name)).bytes,
   };
   const summary = `plan ${name}: its copies and instances`;
   const { instances, ...begun } = await runStep(PLAN_OPTIONS, (steps) => steps.beginMirror.executeWithOptions({ summary }, [request]));

@@ -42,6 +42,7 @@ import { withoutPassedChecks } from './plan-checks.ts';
 import { planCopy } from './plan-copy.ts';
 import { extractStages } from './plan-extract.ts';
 import { planFiles } from './plan-files.ts';
+import { mirrorStages } from './plan-mirror.ts';
 import { inferTableSchema, planQuery } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
 import { planRowRanges, planValues, planValueTypes, wholeSplits } from './plan-tables.ts';
@@ -119,7 +120,7 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
     each.slots = slots;
   }
   const cursor = found.cursor && (await giveCursor(services, request, found.cursor));
-  const reading = cursor?.isResumed ? undefined : extractStages(task);
+  const reading = cursor?.isResumed ? undefined : (extractStages(task) ?? (await mirrorStages(services, task)));
   if (reading) tasks[reading[0]!.name] = { ...NO_INPUT, instances: 1 };
   // Workflows of earlier releases honour the labels of stages too.
   const readsArchives = found.readsArchives || Object.values(opened.tables).some((table) => table.reading.archive);

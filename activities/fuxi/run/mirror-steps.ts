@@ -18,6 +18,7 @@ import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure, refuse } from '../failures.ts';
 import { findCapacity, hasGroupLimits } from '../plan/find-capacity.ts';
+import { statesOf } from '../plan/plan-mirror.ts';
 import { readStored, writeUniqueFile } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
 
@@ -29,6 +30,8 @@ interface MirrorToBegin extends Pick<Job, 'user' | 'quotaGroup' | 'priority'>, P
   runId: string;
   task: EncodedTask;
   cursor: TaskCursor;
+  /** What its first stage has measured, if it has one. */
+  measuredBytes?: number | undefined;
 }
 
 interface MirrorToStage {
@@ -44,9 +47,10 @@ interface MirrorToStage {
 export function createMirrorSteps(services: FuxiServices) {
   const { pangu, sqlTables, secrets, fuxiMaster, runLog } = services;
 
-  async function begin({ runId, task: encoded, cursor, job, isFresh, ...submitter }: MirrorToBegin) {
+  async function begin({ runId, task: encoded, cursor, job, isFresh, measuredBytes, ...submitter }: MirrorToBegin) {
     const task = decodeTask(encoded);
-    const { connection, schema } = task.program as MirrorProgram;
+    const program = task.program as MirrorProgram;
+    const { connection, schema } = program;
     const { version } = await sqlTables.readCursor(cursor);
     const given: GivenMirror = { ...(await sqlTables.mirrors.readSchema(schema)), job, isFresh };
     const states = given.copies.map(({ state }) => state);
@@ -57,8 +61,7 @@ export function createMirrorSteps(services: FuxiServices) {
     await pangu.writeFile(cursorPath(runId, task.name, 'given'), JSON.stringify({ version } satisfies CursorFile), { parents: true });
 
     const { kind } = (await secrets.connections(submitter.quotaGroup)).find(({ name }) => name === connection) ?? {};
-    const known = states.filter((state) => state.job === job);
-    const bytes = known.length === 0 ? Number.POSITIVE_INFINITY : known.reduce((sum, state) => sum + state.bytes, 0);
+    const bytes = measuredBytes ?? statesOf(program, states).reduce((sum, state) => sum + state.bytes, 0);
     // Sessions of MySQL can't share a snapshot.
     const instances = await countInstances(task, submitter, kind === 'postgres' ? Math.ceil(bytes / READER_BYTES_MIN) : 1);
     const path = await writeUniqueFile(pangu, `${taskDirectory(runId, task.name)}/given`, JSON.stringify(given));

@@ -11,6 +11,7 @@ import { createMask } from '../../secrets/client.ts';
 import { type ConnectionProgram, URL_SECRET } from '../connections-contract.ts';
 import { FuxiError } from '../contract.ts';
 import { readsDatabase } from '../core/document/job.ts';
+import { workBytesOf } from '../core/plan/mirror-reads.ts';
 import { openAttemptDatabase } from '../functions/attempt-database.ts';
 import { becomeUser } from '../runner/isolation/sandbox.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
@@ -93,6 +94,8 @@ async function databaseWork(program: ConnectionProgram, connect: () => Promise<D
       ));
     try {
       const session = await connecting;
+      if (program.kind === 'probe' && program.measures)
+        return { report: { bytes: workBytesOf((await session.mirror.begin(program.measures)).tables) } };
       if (program.kind === 'extract') return await extract(session, program, attempt);
       if (program.kind === 'mirror') return await mirrors!.mirror(session, program, attempt);
       if (program.kind === 'probe' && program.mirror) return { report: await probeCatalogue(session.mirror, program.mirror) };

@@ -55,7 +55,9 @@ export const mirrorMysqlSuite = (cluster: () => TestCluster) =>
           for (const part of ['row with id = 6200 has 0.000000000001', 'odd.took (time) arrives as text', 'null for 1 invalid value'])
             expect(warnings).toContain(part);
           await mirror(odd({ invalid, types: { 'odd.took': 'interval', 'odd.rate': 'decimal(3,2)' } }), job);
-          expect(await sql(`select count(born)::int, max(took)::text, max(rate)::double from ${schema}.odd`)).toEqual([[1, '100:00:00', 0.13]]);
+          expect(await sql(`select count(born)::int, max(took)::text, max(rate)::double from ${schema}.odd`)).toEqual([
+            [1, '100:00:00', 0.13],
+          ]);
         });
 
         it('reads all tables at one instant, and gives way to a migration', async () => {

@@ -344,6 +344,17 @@ it('starts again if a migration comes between its snapshot and a table', async (
   expect((await jobCommand(() => test).job('logs', handle.workflowId)).stdout).toContain('a migration has changed raced.z');
 });
 
+it('takes one reader for a small table, and one container while its first run waits for a lock', async () => {
+  await inSchema('small', 'create table t (id int primary key)');
+  const holder = await source.connect();
+  await holder.query('begin; lock small.t');
+  const running = mirror({ copy: mirrorOf('small') });
+  await eventually(async () => expect(await source.query('select from pg_locks where not granted')).toHaveLength(1));
+  const sessions = await source.query("select from pg_stat_activity where usename = 'reader'");
+  await holder.query('commit').finally(holder.end);
+  expect([sessions.length, (await running).progress.tasks.copy!.instances]).toEqual([1, 2]);
+});
+
 it('reads a large table in parts, and writes only its differences', { timeout: 600_000 }, async () => {
   await inSchema(
     'large',

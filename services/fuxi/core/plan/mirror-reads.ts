@@ -18,6 +18,10 @@ const TABLE_BYTES = 1 << 20;
 /** How much quicker a scan for changes is than a read. */
 const SCAN_SPEEDUP = 5;
 
+/** The work of reading these tables whole. */
+export const workBytesOf = (tables: readonly { bytes: number }[]): number =>
+  tables.reduce((sum, { bytes }) => sum + TABLE_BYTES + bytes, 0);
+
 export interface TableRead {
   /** The index of its source in the snapshot. */
   index: number;
