@@ -12,12 +12,12 @@ export { KEPT_ROWS_ADVICE, type KeyColumn } from '../connections/keys-contract.t
 /** Connects, and reports the size of `source` if there is one. */
 export interface ProbeProgram {
   kind: 'probe';
-  /** It reports the work of a mirror of these tables, in bytes. */
-  measures?: TableChoice;
   connection: string;
   source?: DatabaseSource;
   /** It reports the catalogue of these tables instead. */
   mirror?: TableChoice;
+  /** It reports the work of a mirror of these tables, in bytes. */
+  measures?: TableChoice;
 }
 
 /** Reads a database. The instances of a gang share one snapshot. */
