@@ -9,7 +9,15 @@ import type { CutTask, SqlPlanner } from '../../services/fuxi/sql-contract.ts';
 import type { SqlTables } from '../../services/fuxi/tables-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { Output } from '../../services/lineage/contract.ts';
-import type { FindAppendTimes, FindUnchangedLoad, JournalEntry, OutputVersion, RunLog } from '../../services/lineage/publish-contract.ts';
+import type {
+  AbandonedCopy,
+  EarlierMerge,
+  FindAppendTimes,
+  FindUnchangedLoad,
+  JournalEntry,
+  OutputVersion,
+  RunLog,
+} from '../../services/lineage/publish-contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { ossFilesService } from '../../services/oss/files-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
@@ -65,6 +73,8 @@ export interface OtherRuns {
   journalOf(workflowId: string, run: FoundRun): Promise<JournalEntry[]>;
   laterEntries(entry: JournalEntry): Promise<JournalEntry[]>;
   outputVersions(outputs: readonly Output[]): Promise<OutputVersion[]>;
+  abandonedCopies(tables: readonly string[]): Promise<AbandonedCopy[]>;
+  earlierMerge(output: Output, writer: string): Promise<EarlierMerge | undefined>;
   lastSuccessOf(job: Job): Promise<Pick<JobRecord, 'workflowId' | 'user' | 'atMs'> | undefined>;
   /** Says which outputs of other, scheduled jobs this one replaces. */
   replacedOutputNotes(job: Job): Promise<string[]>;

@@ -29,9 +29,12 @@ export async function submittedJob(
   return { document: withDate(withScheduleFields(given, memo), planned.getTime()) as JsonObject, wasFresh: fresh === true };
 }
 
-/** A trial is promoted only once. A promotion runs again as a normal job, or as a trial if it has not succeeded. `supersedes` holds only for the date of its run. */
-export const forNewRun = ({ promotes, supersedes: _, ...document }: JsonObject, { status }: WorkflowExecutionDescription): JsonObject =>
-  promotes && status.name !== 'COMPLETED' ? { ...document, trial: true } : document;
+/** A trial is promoted only once. A promotion runs again as a normal job, or as a trial if it has not succeeded. */
+export function forNewRun(earlier: JsonObject, { status }: WorkflowExecutionDescription): JsonObject {
+  // These hold only for the date, or the rows, that the user has had in mind.
+  const { promotes, supersedes: _dates, rebuild: _rebuilt, acceptRows: _accepted, ...document } = earlier;
+  return promotes && status.name !== 'COMPLETED' ? { ...document, trial: true } : document;
+}
 
 export const notEnded = (id: string): string =>
   `${id} has not ended; see it with: feitian job watch ${shellWord(id)}, or end it with: feitian job cancel ${shellWord(id)}`;

@@ -27,7 +27,7 @@ import { isOfRepository } from './match-schedules.ts';
 
 /** A schedule is one payload, which also has its times. */
 const DOCUMENT_BYTES_MAX = 1_900_000;
-const SINGLE_RUN_FIELDS = ['date', 'trial', 'promotes', 'selection'];
+const SINGLE_RUN_FIELDS = ['date', 'trial', 'promotes', 'selection', 'rebuild'];
 
 /** @returns the jobs that are valid, and that the caller may run */
 export async function admitJobs(

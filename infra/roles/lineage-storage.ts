@@ -20,6 +20,7 @@ import { isAnyOf } from '../../services/lineage/read-records.ts';
 import type { Storage } from '../../services/lineage/storage-contract.ts';
 import { functionAt, jobTableName } from '../../services/odps/core/table-name.ts';
 import { lockTable, readDefinitionText, readPreviousVersion, readTableMetadata, storedRows } from '../../services/odps/loads/table-rows.ts';
+import { listCopies } from '../../services/odps/store/copy-states.ts';
 import { readVersions } from '../../services/odps/store/read-table-at.ts';
 import { readDefinition, readTables } from '../../services/odps/store/read-tables.ts';
 import { functionResource, tableResources } from '../../services/odps/table-resources.ts';
@@ -60,6 +61,7 @@ export const lineageStorage: Storage = {
     const found = await db.select({ name: sqlTables.name, at: sqlTables.createdAt }).from(sqlTables).where(isAnyOf(sqlTables.name, names));
     return new Map(found.map(({ name, at }) => [name, at]));
   },
+  listCopies,
   readDefinitionText,
   readPreviousVersion,
   lockTable,

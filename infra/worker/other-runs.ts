@@ -3,6 +3,8 @@ import { sql } from 'drizzle-orm';
 import type { OtherRuns } from '../../activities/fuxi/services.ts';
 import type { Database } from '../../services/base/database.ts';
 import { rows } from '../../services/base/database.ts';
+import { findAbandoned } from '../../services/lineage/abandoned-copies.ts';
+import { readEarlierMerge } from '../../services/lineage/earlier-merge.ts';
 import { localLineage } from '../../services/lineage/local-reader.ts';
 import { withSnapshot } from '../../services/lineage/snapshot.ts';
 import { readJournal, readLaterEntries } from '../../services/lineage/undo/entries.ts';
@@ -52,6 +54,10 @@ export function createOtherRuns(client: Client, db: Database, cluster: string): 
       withSnapshot(db, lineageStorage, (snapshot) =>
         Promise.all(outputs.map(async (output) => ({ output, version: await snapshot.outputVersion(output) }))),
       ),
+
+    abandonedCopies: (tables) => findAbandoned(lineageStorage, db, tables),
+
+    earlierMerge: (output, writer) => readEarlierMerge(db, output, writer),
 
     async lastSuccessOf({ name, quotaGroup }) {
       const [last] = await rows<{ workflowId: string; user: string; atMs: number }>(

@@ -74,6 +74,10 @@ export interface JobDocument<Task = JobTask> {
   keepReplaced?: string;
   /** No task is skipped, or none of these and of those that come after them. Written by `--fresh` and `job retry --from`. @default false */
   fresh?: boolean | string[];
+  /** These tasks replace the table or partition that they otherwise merge into. Written by `--rebuild`. */
+  rebuild?: string[];
+  /** The tables that these tasks merge into may keep the rows from before a change of their programs. Written by `--accept-rows`. */
+  acceptRows?: string[];
   /** The submitter's signature, added by `feitian job submit --sign`. */
   submitter?: { token: string; proof: string; expires: number };
 }

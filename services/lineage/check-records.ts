@@ -2,12 +2,14 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { inParallel } from '../base/in-parallel.ts';
+import { quantity } from '../base/units.ts';
 import { isStepTable } from '../fuxi/inputs-contract.ts';
+import { abandonedBefore } from './abandoned-copies.ts';
 import { inputReasons, ownInputsOf } from './check-inputs.ts';
 import type { Output } from './contract.ts';
 import { fedBack } from './core/feedback.ts';
 import { freshnessOf, type GraphNode, isStale, type LocatedReason, propagate, truncateReasons } from './core/freshness.ts';
-import { outputName } from './core/locations.ts';
+import { isDatabasePath, outputName } from './core/locations.ts';
 import type { StoredRecord } from './read-records.ts';
 import type { Snapshot } from './snapshot.ts';
 
@@ -95,7 +97,17 @@ async function ownReasons(snapshot: Snapshot, record: StoredRecord): Promise<Loc
   for (const source of await snapshot.recordsBefore(record))
     if (source.version !== record.madeFrom![source.id] && isRerunOf(source, record))
       reasons.push({ kind: 'inputChanged', subject: outputName(source.output), location: source.location });
-  return [...reasons, ...truncateReasons(untracked.map((subject): LocatedReason => ({ kind: 'untracked', subject, location })))];
+  for (const copy of inputs.some(({ root }) => isDatabasePath(root)) ? await abandonedBefore(snapshot, record) : [])
+    reasons.push({ kind: 'inputUnknown', subject: copy.location, location: copy.location });
+  const doubts = [...outdatedRows(record), ...untracked];
+  return [...reasons, ...truncateReasons(doubts.map((subject): LocatedReason => ({ kind: 'untracked', subject, location })))];
+}
+
+/** Another run would not correct these rows, so they make the output `unknown`. A repair would repeat a stale one in vain. */
+function outdatedRows({ output, abandonedBy, merges }: StoredRecord): string[] {
+  const name = outputName(output);
+  if (abandonedBy) return [`${name} is no longer updated, because its source has vanished or is left out`];
+  return merges?.leftoverRows ? [`${name} keeps up to ${quantity(merges.leftoverRows, 'row')} from before the change of its program`] : [];
 }
 
 /** Such as a run with `--select`. A run for another period may replace a table that only held this period's intermediate rows. */

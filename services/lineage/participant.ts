@@ -5,6 +5,7 @@ import type { Queryable } from '../base/database.ts';
 import { isStepTable } from '../fuxi/inputs-contract.ts';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
 import type { Participant, PreparingTransaction } from '../pangu/participant-contract.ts';
+import { markAbandoned } from './abandoned-copies.ts';
 import { checkReads, type ReadSet } from './commit/check-reads.ts';
 import { logCommit } from './commit/commit-log.ts';
 import { addStep, readSteps, rebaseSteps, refuseSelfAppend, withFailedSteps } from './commit/step-reads.ts';
@@ -52,6 +53,7 @@ export const recordLineage = (storage: Storage): Participant<LineageChange, Prep
   async commit({ tx }, change, prepared) {
     const { run, failure } = change;
     if (change.outputs.length > 0) await writeRecords(storage, tx, withFailedSteps(change, await readSteps(tx, run, { onlyFailed: true })));
+    await markAbandoned(storage, tx, change);
     await addStep(tx, run, readSetOf(change), failure);
     if (!prepared) return;
     const outputs = sharedOutputs(change);

@@ -1,6 +1,7 @@
 /** What a job's publication sends to the participant `lineage` of Pangu's `publish`. */
 
 import type { InputVersions } from '../fuxi/inputs-contract.ts';
+import type { MergeHistory } from '../fuxi/merges-contract.ts';
 import type { StoredVersions } from '../fuxi/record-contract.ts';
 import type { LineageRecord, Output, Run } from './contract.ts';
 
@@ -22,6 +23,17 @@ export interface PartNames {
   isTree?: true | undefined;
 }
 
+/** The record that a merge replaces. It has no `history` if it is of another mode, or of a release before 0.5. */
+export interface EarlierMerge extends Pick<Run, 'period'> {
+  history: MergeHistory | undefined;
+}
+
+/** A copy that the mirror of `job` no longer keeps. */
+export interface AbandonedCopy {
+  table: string;
+  job: string;
+}
+
 export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' | 'mode' | 'key' | 'description'> {
   /** `PlannedTask.programs` of the task and of its ancestors, by task. */
   programs: Record<string, StoredVersions>;
@@ -32,6 +44,7 @@ export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' |
   /** Sentences about tasks that may depend on more than their inputs. */
   untracked: string[];
   names?: PartNames;
+  merges?: MergeHistory;
   /** For a table: a hash of the destination and of the task's files. Loads with equal hashes give equal rows. */
   content?: string | undefined;
   /** Set if the publication leaves the output as it is. It must still have this version. */
@@ -57,6 +70,8 @@ export interface LineageChange {
   fileLists: Record<string, string>;
   /** How long the publication can be undone, and the names of the cursors that it moves. Workers of older versions don't send it. */
   undoable?: { forMs: number; cursors: string[] } | undefined;
+  /** The job as its copies name it, and the schemas of its mirrors. Its copies there that are not among `outputs` are abandoned. */
+  mirrors?: { job: string; schemas: string[] } | undefined;
   /** For a promotion: the versions that its trial has seen. */
   expected?: OutputVersion[] | undefined;
 }

@@ -3,6 +3,7 @@
 import type { Queryable } from '../base/database.ts';
 import type { FileVersion, PatternSource, TableSelection } from '../fuxi/inputs-contract.ts';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
+import type { CopyState } from '../odps/copies-contract.ts';
 import type { PreparingTransaction, Reversible, Space } from '../pangu/participant-contract.ts';
 
 export type { FileVersion, InputSource } from '../fuxi/inputs-contract.ts';
@@ -19,6 +20,8 @@ export interface Storage {
   readTableMetadata(db: Queryable, name: string, options?: { values?: string[] }): Promise<PartitionedRows | undefined>;
   /** When each of these tables was created, if it exists. */
   readCreationTimes(db: Queryable, names: string[]): Promise<Map<string, Date>>;
+  /** The tables that mirrors have made under their present names. */
+  listCopies(db: Queryable): Promise<Pick<CopyState, 'name' | 'job'>[]>;
   /** A table as it was before this transaction changed it. */
   readPreviousVersion(tx: Queryable, name: string): Promise<PartitionedRows>;
   /** Keeps a table from changing until the transaction ends. @returns its columns, if it exists */

@@ -1,6 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { bigserial, boolean, index, integer, jsonb, pgSchema, primaryKey, text } from 'drizzle-orm/pg-core';
 import { count, time } from '../base/sql-columns.ts';
+import type { MergeHistory } from '../fuxi/merges-contract.ts';
 import type { Output, Run, WriteMode } from './contract.ts';
 import type { JournalEntry, LineageChange, PartNames, PublishedOutput, ReadInput, StepFailure } from './publish-contract.ts';
 import type { InputSource } from './storage-contract.ts';
@@ -38,6 +39,9 @@ export const records = lineage.table(
     task: text('task').notNull(),
     mode: text('mode').$type<WriteMode>(),
     key: jsonb('key').$type<string[]>(),
+    merges: jsonb('merges').$type<MergeHistory>(),
+    /** For a copy: the first run of its mirror that has published without it. */
+    abandonedBy: text('abandoned_by'),
     programs: jsonb('programs').$type<PublishedOutput['programs']>().notNull(),
     untracked: jsonb('untracked').$type<string[]>().notNull(),
     description: text('description'),
@@ -51,6 +55,7 @@ export const records = lineage.table(
     index('records_job').on(row.job),
     index('records_run').on(row.runId),
     index('records_content').on(row.content),
+    index('records_abandoned').on(row.abandonedBy).where(sql`${row.abandonedBy} is not null`),
   ],
 );
 

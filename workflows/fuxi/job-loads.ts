@@ -2,6 +2,8 @@
 
 import { workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
+import { joinNotes } from '../../services/base/notes.ts';
+import { asRebuilt, isRebuilt } from '../../services/fuxi/core/document/merge-fields.ts';
 import { uploadedInputOf } from '../../services/fuxi/core/document/uploaded-table.ts';
 import { describeDestination } from '../../services/fuxi/core/job-master/describe-job.ts';
 import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
@@ -9,6 +11,7 @@ import { isSmallOutput } from '../../services/fuxi/core/plan/small-tasks.ts';
 import { withMovedTable } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { indexOutputs, outputsToIndex } from './job-kept.ts';
+import { mergeWriterOf, settleMerge } from './job-merges.ts';
 import { mirrorLoadsOf } from './job-mirrors.ts';
 import { type JobRun, PUBLISH_OPTIONS, tableOf } from './job-run.ts';
 import { runStep } from './short-steps.ts';
@@ -21,7 +24,8 @@ const LOADS_IN_ACTIVITY_MAX = 100;
 const LOCAL_LOADS_MAX = 4;
 
 export type TaskLoad = Parameters<Activities['prepareLoads']>[0][number];
-export type ComparedLoads = Awaited<ReturnType<Activities['prepareLoads']>>[number]['compared'][];
+type PreparedLoad = Awaited<ReturnType<Activities['prepareLoads']>>[number];
+export type ComparedLoads = PreparedLoad['compared'][];
 
 /** @returns each load, and the tables that don't have their rows already. It also lists the outputs that later runs can reuse. */
 export async function prepareLoads(run: JobRun, masters: TaskMasters, { isRepeated = false }): Promise<[ComparedLoads, LoadedTable[]]> {
@@ -30,18 +34,16 @@ export async function prepareLoads(run: JobRun, masters: TaskMasters, { isRepeat
   for (const waiting = run.state.loads(); waiting.length > 0; ) {
     const loads = taskLoadsOf(run, waiting.splice(0, LOADS_IN_ACTIVITY_MAX)).map((load) => ({
       ...load,
-      isForced: isRepeated && sharesTable(run, load),
+      isForced: (isRepeated && sharesTable(run, load)) || isRebuilt(run.linkedJob, load.table.task),
+      ...(load.destination.key && { mergeWriter: mergeWriterOf(run, load.table.task) }),
     }));
-    const isLocal = loads.length <= LOCAL_LOADS_MAX && loads.every(({ table }) => isSmallOutput(run.state.taskProgress(table.task)));
-    const summary = describeLoads(loads);
-    const all = await runStep(PUBLISH_OPTIONS, (steps) => steps.prepareLoads.executeWithOptions({ summary }, [loads]), { isLocal });
-    for (const [i, { loaded, ...prepared }] of all.entries()) {
-      const { table, destination } = loads[i]!;
-      if (index && loaded?.movesTo) index = withMovedTable(index, table, loaded);
-      const written = loaded?.writing ? await runWriter(run, masters, table.task, loaded) : loaded;
-      if (written) tables.push(destination.key || written.isChange ? await runMerge(run, masters, table.task, written) : written);
-      compared.push(prepared.compared);
-      run.state.addNotes(prepared);
+    for (const [i, prepared] of (await beginLoads(run, loads)).entries()) {
+      const load = loads[i]!;
+      const { loaded, ...finished } = await (load.destination.key ? finishMerge : finishLoad)(run, masters, load, prepared);
+      if (index && loaded?.movesTo) index = withMovedTable(index, load.table, loaded);
+      if (loaded) tables.push(loaded);
+      compared.push(finished.compared);
+      run.state.addNotes(finished);
     }
   }
   await indexOutputs(run, index);
@@ -50,6 +52,33 @@ export async function prepareLoads(run: JobRun, masters: TaskMasters, { isRepeat
     [...compared, ...copies],
     [...tables, ...mirrors],
   ];
+}
+
+function beginLoads(run: JobRun, loads: TaskLoad[]): Promise<PreparedLoad[]> {
+  const isLocal = loads.length <= LOCAL_LOADS_MAX && loads.every(({ table }) => isSmallOutput(run.state.taskProgress(table.task)));
+  const summary = describeLoads(loads);
+  return runStep(PUBLISH_OPTIONS, (steps) => steps.prepareLoads.executeWithOptions({ summary }, [loads]), { isLocal });
+}
+
+/** Runs the tasks that write the new files, and that remove the replaced rows. */
+async function finishLoad(run: JobRun, masters: TaskMasters, load: TaskLoad, prepared: PreparedLoad): Promise<PreparedLoad> {
+  const { task } = load.table;
+  const written = prepared.loaded?.writing ? await runWriter(run, masters, task, prepared.loaded) : prepared.loaded;
+  const removesRows = written && (load.destination.key || written.isChange);
+  return { ...prepared, loaded: removesRows ? await runMerge(run, masters, task, written) : written };
+}
+
+/** A rebuild begins as a merge too, which counts the rows that it would remove. */
+async function finishMerge(run: JobRun, masters: TaskMasters, load: TaskLoad, prepared: PreparedLoad): Promise<PreparedLoad> {
+  let finished = await finishLoad(run, masters, load, prepared);
+  const { history, notes, replacesTable } = settleMerge(run, load.table.task, prepared.earlierMerge, finished.loaded?.keptRows);
+  if (replacesTable) {
+    const replacing = { ...load, destination: asRebuilt(load.destination) };
+    const [begun] = await beginLoads(run, [replacing]);
+    finished = await finishLoad(run, masters, replacing, begun!);
+  }
+  const compared = { ...finished.compared, mode: 'merge' as const, key: load.destination.key, merges: history };
+  return { ...finished, ...joinNotes(notes, finished), compared };
 }
 
 /** Such loads may replace each other's rows, which the commit explains only if it gets both. A name may leave out its schema. */

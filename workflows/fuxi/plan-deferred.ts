@@ -4,6 +4,7 @@ import { workflowInfo } from '@temporalio/workflow';
 import { encodeTask } from '../../services/fuxi/core/document/encoding.ts';
 import { shuffleSourcesOf } from '../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { rereadsForRebuild } from '../../services/fuxi/core/document/merge-fields.ts';
 import { plannedSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { type KeyStepRequest, stageNameOf } from '../../services/fuxi/core/plan/key-stages.ts';
 import { planStep, readsStorage, writtenTablePath } from '../../services/fuxi/core/plan/plan-step.ts';
@@ -71,7 +72,9 @@ export function callTaskPlanner(
           isUnsized: task.isUnsized,
           checks: task.checks,
           // The check of an export is no task of the document.
-          isFresh: Object.hasOwn(run.linkedJob.tasks, task.name) && isFresh(run.linkedJob, task.name),
+          isFresh:
+            Object.hasOwn(run.linkedJob.tasks, task.name) &&
+            (isFresh(run.linkedJob, task.name) || rereadsForRebuild(run.linkedJob, task.name)),
           ...hints,
         },
         ...(planned[task.name]!.skipping ? { kept: { ...kept!, ranIn: Object.fromEntries((task.needs ?? []).map(ranIn)) } } : {}),

@@ -9,7 +9,6 @@ import { type EncodedTask, encodeTask } from '../../services/fuxi/core/document/
 import { helperQueryOf, helperResources } from '../../services/fuxi/core/document/helper-task.ts';
 import { isExtract } from '../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
-import { keptRowsWarning } from '../../services/fuxi/core/reuse/row-counts.ts';
 import { NODE_LABEL_0_4 } from '../../services/fuxi/labels-contract.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import type { JobActivities } from './job-activities.ts';
@@ -57,9 +56,7 @@ export async function runMerge(
   if (isLoose) request.writer.labels = { ...request.writer.labels, ...NODE_LABEL_0_4 };
   const summary = `find the files of ${loaded.table} that may have the same keys`;
   const begun = await merger((begin) => begin.executeWithOptions({ summary }, [request]), isLoose);
-  const merged = begun.writing ? await runWriter(run, masters, source, begun) : begun;
-  run.state.addNotes(keptRowsWarning(run.linkedJob, source, merged.keptRows, (name) => run.state.reportOf(name).isIncremental));
-  return merged;
+  return begun.writing ? runWriter(run, masters, source, begun) : begun;
 }
 
 export async function runWriter(

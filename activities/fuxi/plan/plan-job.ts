@@ -9,6 +9,7 @@ import { decodeJob, type EncodedJob } from '../../../services/fuxi/core/document
 import { countOf } from '../../../services/fuxi/core/document/for-each.ts';
 import { shuffleSourcesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import { type Job, shuffleBetween, type Task } from '../../../services/fuxi/core/document/job.ts';
+import { rereadsForRebuild } from '../../../services/fuxi/core/document/merge-fields.ts';
 import { plannedSourcesOf, waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { JobControls } from '../../../services/fuxi/core/job-master/job-state.ts';
 import { NO_CAPACITY } from '../../../services/fuxi/core/plan/capacity.ts';
@@ -40,6 +41,7 @@ import { ownOutputNotes } from '../schedule/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
 import { withTrials } from '../trials/read-trials.ts';
+import { abandonedInputWarnings } from './abandoned-inputs.ts';
 import { findCapacity } from './find-capacity.ts';
 import { logRun } from './log-run.ts';
 import { pinImages } from './pin-images.ts';
@@ -127,7 +129,7 @@ async function planJob(
       const request = {
         runId,
         task,
-        isFresh: isFresh(linked, name),
+        isFresh: isFresh(linked, name) || rereadsForRebuild(linked, name),
         ...signed,
         stage: declaredStages.get(name),
         shuffleInstances: fixedInstances(task, finished),
@@ -154,7 +156,11 @@ async function planJob(
     const { done, repairs, isPublished, publication, warnings } = finished ?? {};
     const jobNotes = isPublished
       ? asWarnings(warnings)
-      : joinNotes(trialNotes(resolved), asWarnings(await services.otherRuns?.replacedOutputNotes(job)));
+      : joinNotes(
+          trialNotes(resolved),
+          asWarnings(await services.otherRuns?.replacedOutputNotes(job)),
+          asWarnings(await abandonedInputWarnings(services, resolved)),
+        );
     const keys = await traceKeys(services, job);
     return {
       ...(keys && { keys }),

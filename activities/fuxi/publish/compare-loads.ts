@@ -1,8 +1,7 @@
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { modeOf, type TableDestination } from '../../../services/fuxi/tables-contract.ts';
-import type { LineageRecord } from '../../../services/lineage/contract.ts';
-import type { UnchangedLoad } from '../../../services/lineage/publish-contract.ts';
+import type { PublishedOutput, UnchangedLoad } from '../../../services/lineage/publish-contract.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
@@ -14,7 +13,7 @@ import { contentHashOf, tableFiles } from '../inputs/output-files.ts';
 import type { FuxiServices } from '../services.ts';
 
 /** `mode` and `key` are absent if a release before 0.5 has compared the load. */
-export interface ComparedLoad extends Pick<LineageRecord, 'mode' | 'key'> {
+export interface ComparedLoad extends Pick<PublishedOutput, 'mode' | 'key' | 'merges'> {
   task: string;
   /** A hash of the destination, the task's files and the defaults that the rows get. Absent if these don't determine the result. */
   content?: string;

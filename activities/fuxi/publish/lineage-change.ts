@@ -29,7 +29,7 @@ import { readStored } from '../plan/store-plan.ts';
 import { withUsedFiles } from '../record/observe-program.ts';
 import type { ComparedLoad } from './compare-loads.ts';
 
-export interface JobLineage extends Pick<LineageChange, 'undoable' | 'expected'> {
+export interface JobLineage extends Pick<LineageChange, 'undoable' | 'expected' | 'mirrors'> {
   run: Run;
   startedAtMs?: number;
   /** Those of the job's tasks that run before it publishes. */
@@ -53,12 +53,12 @@ type Written = Omit<PublishedOutput, 'programs' | 'inputs' | 'untracked'> & Pick
 /** @param destinations of the loaded tables. @returns undefined if there is nothing to record */
 export async function lineageChange(
   pangu: PanguClient,
-  { run, startedAtMs, tasks, shared, loads, valuesFrom = [], undoable, expected }: JobLineage,
+  { run, startedAtMs, tasks, shared, loads, valuesFrom = [], undoable, expected, mirrors }: JobLineage,
   publications: readonly ComparedPublication[],
   destinations: readonly (TableDestination | undefined)[],
 ): Promise<LineageChange | undefined> {
   const written = [...writtenFiles(publications), ...writtenTables(loads, destinations), ...removedBatches(loads, destinations)];
-  if (written.length === 0 && !undoable?.cursors.length) return undefined;
+  if (written.length === 0 && !undoable?.cursors.length && !mirrors) return undefined;
   const { inputs, fileLists } = await readInputs(pangu, tasks, valuesFrom);
   const programs = new Map<string, Versions>();
   for (const [name, { programs: hashes, used }] of Object.entries(tasks))
@@ -85,6 +85,7 @@ export async function lineageChange(
     fileLists,
     undoable,
     expected,
+    mirrors,
   };
 }
 

@@ -34,6 +34,8 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   upload?: string | undefined;
   /** Load the rows even if the table has them already. */
   isForced?: boolean;
+  /** For a merge: its name in `MergeHistory`. */
+  mergeWriter?: string;
 }
 
 export interface BegunLoad extends LoadedTable {

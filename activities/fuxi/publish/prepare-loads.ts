@@ -1,6 +1,8 @@
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import { type ChangedRows, replacesAll } from '../../../services/fuxi/tables-contract.ts';
+import type { EarlierMerge } from '../../../services/lineage/publish-contract.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import type { TableChanges } from '../plan/plan-carried.ts';
 import { readStored } from '../plan/store-plan.ts';
@@ -19,6 +21,7 @@ export interface PreparedLoad extends LoadNotes {
   compared: ComparedLoad;
   /** Absent if the table has these rows already. */
   loaded: BegunLoad | undefined;
+  earlierMerge?: EarlierMerge | undefined;
 }
 
 /** All steps between a job's last task and its commit, for some of its SQL tables. None makes anything visible. Idempotent. Failures: those of the steps. */
@@ -27,7 +30,7 @@ export function createPrepareLoads(services: FuxiServices) {
     withHeartbeats(() => mapInParallel(loads, TASKS_AT_ONCE, (load) => prepareLoad(services, load)));
 }
 
-export async function prepareLoad(services: FuxiServices, { isForced, upload, ...given }: TaskLoad): Promise<PreparedLoad> {
+export async function prepareLoad(services: FuxiServices, { isForced, upload, mergeWriter, ...given }: TaskLoad): Promise<PreparedLoad> {
   const load = { ...given, destination: await withoutExpiredClearance(services, given.destination) };
   const inspected = await inspectLoad(services, load);
   if (upload)
@@ -39,7 +42,9 @@ export async function prepareLoad(services: FuxiServices, { isForced, upload, ..
   if (isForced || columnChanges.length + labelChanges.length > 0) compared.unchanged = undefined;
   if (compared.unchanged && target) await services.sqlTables.confirmProgram(load.destination, rows, target.version);
   const loaded = compared.unchanged ? undefined : await loadRows(services, load, rows, await findChanges(services, load, inspected));
-  return { ...loadNotes(load, inspected), compared, loaded };
+  const output = { location: jobTableName(load.destination.table), partition: load.destination.partition };
+  const earlierMerge = mergeWriter && target ? await services.otherRuns?.earlierMerge(output, mergeWriter) : undefined;
+  return { ...loadNotes(load, inspected), compared, loaded, earlierMerge };
 }
 
 /** Undefined unless the table still has the task's earlier output, with the same columns, and with its keys as they were. */

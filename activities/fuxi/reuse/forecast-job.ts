@@ -10,6 +10,7 @@ import { FRESH_RUN, hasShuffle, skipsByInstance } from '../../../services/fuxi/c
 import { FORECAST_SIGNED_ID, type JobForecast, type TaskForecast } from '../../../services/fuxi/forecast-contract.ts';
 import { admitJob, admittedPrograms } from '../admit/admit-job.ts';
 import { asJobFailure } from '../failures.ts';
+import { abandonedInputWarnings } from '../plan/abandoned-inputs.ts';
 import { pinImages } from '../plan/pin-images.ts';
 import { uploadsIn, withFileNames } from '../record/explain-files.ts';
 import { examineTask } from '../record/observe-task.ts';
@@ -36,7 +37,8 @@ export function createForecastJob(services: FuxiServices) {
         indexes: await readIndexes(pangu, keptScopeOf(job)),
       };
       const [forecast, saving]: [JobForecast, WorkRequest['saving']] = [{}, { prefix: savingPrefixOf(job), shared: {} }];
-      const ofJob = (await services.otherRuns?.replacedOutputNotes(job)) ?? [];
+      const replaced = (await services.otherRuns?.replacedOutputNotes(job)) ?? [];
+      const ofJob = [...replaced, ...(await abandonedInputWarnings(services, resolved))];
       for (const [name, verdict] of await skipTasks(services, request)) {
         const ofTask = await forecastTaskWarnings(services, { runId, job, resolved }, name, verdict);
         const warnings = name === job.order[0] ? [...ofJob, ...ofTask] : ofTask;

@@ -74,8 +74,8 @@ export async function applyFiles(
 
 function assertSchedulable(document: JsonObject, file: string): JsonObject {
   if (!document.schedule) throw new UsageError(`${file} has no "schedule"; give the times with: feitian job schedule FILE "15 2 * * *"`);
-  if (document.trial || document.promotes)
-    throw new UsageError(`${file} has "trial" or "promotes", which are for a single run; remove that`);
+  if (document.trial || document.promotes || document.rebuild)
+    throw new UsageError(`${file} has "trial", "promotes" or "rebuild", which are for a single run; remove that`);
   if (document.date !== undefined) throw new UsageError(`${file} has a "date", which all runs would have; remove it`);
   return document;
 }

@@ -22,9 +22,13 @@ interface SubmitOptions extends StartOptions {
   fresh?: boolean;
   trial?: boolean;
   select?: string[];
+  rebuild?: string[];
+  acceptRows?: string[];
 }
 
 const FRESH_HELP = 'run all tasks from their start, also those that are unchanged or have saved work';
+
+const addTasks = (text: string, before: string[] = []): string[] => [...before, ...text.trim().split(/\s+/)];
 
 const withWaitOptions = (command: Verb): Verb =>
   command
@@ -54,9 +58,11 @@ export function registerSubmit(job: Command): void {
     .option(
       '--select <task>',
       'run only this task, with those after it (orders+) or before it (+orders), and read the others as published; can be repeated',
-      (text: string, before: string[] = []) => [...before, ...text.trim().split(/\s+/)],
+      addTasks,
     )
     .option('--fresh', FRESH_HELP)
+    .option('--rebuild <task>', 'replace the table that this task merges into, with the rows of this run; can be repeated', addTasks)
+    .option('--accept-rows <task>', "keep the rows from before the change of this task's program in its table; can be repeated", addTasks)
     .option(
       '--sign',
       'say who submits it, for a cluster that asks: FEITIAN_IDENTITY, or else the administrator (default: where cluster.json says so)',
@@ -112,7 +118,8 @@ export function registerSubmit(job: Command): void {
 }
 
 async function submit({ document: given, source }: PreparedJob, options: SubmitOptions): Promise<void> {
-  const document = options.fresh ? { ...given, fresh: true } : given;
+  const { fresh, rebuild, acceptRows } = options;
+  const document: JsonObject = { ...given, ...(fresh && { fresh }), ...(rebuild && { rebuild }), ...(acceptRows && { acceptRows }) };
   const id = options.id ?? newJobId(document);
   const start = async (client: Client, cluster: ClusterInfo) => {
     await confirmReplacing({ client, cluster }, options.dir, document);

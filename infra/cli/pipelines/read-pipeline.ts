@@ -37,6 +37,8 @@ const RESERVED_FIELDS = [
   'programs',
   'date',
   'fresh',
+  'rebuild',
+  'acceptRows',
   'retryOf',
   'trial',
   'promotes',

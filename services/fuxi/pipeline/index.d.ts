@@ -37,6 +37,8 @@ export type PipelineConfig = Partial<
     | 'programs'
     | 'date'
     | 'fresh'
+    | 'rebuild'
+    | 'acceptRows'
     | 'retryOf'
     | 'trial'
     | 'promotes'

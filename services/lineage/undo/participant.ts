@@ -3,6 +3,7 @@
 import { and, desc, gt, isNull } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import type { Participant } from '../../pangu/participant-contract.ts';
+import { unmarkAbandoned } from '../abandoned-copies.ts';
 import { LineageError, type Run } from '../contract.ts';
 import { outputName } from '../core/locations.ts';
 import { followChangedColumns, lockTables } from '../participant.ts';
@@ -49,6 +50,7 @@ async function undoEntry(storage: Storage, stores: UndoStorage, tx: Queryable, e
     await tx.insert(records).values({ ...record, publishedAt: new Date(publishedAt) });
     if (read.length > 0) await tx.insert(inputs).values(read);
   }
+  await unmarkAbandoned(tx, entry.runId);
   await releaseEntry(stores, tx, entry.runId, 'undone');
 }
 

@@ -18,6 +18,9 @@ export async function readSchemaTables(db: Queryable, schema: string): Promise<M
   return new Map(found.map((table) => [table.name, table]));
 }
 
+export const listCopies = (db: Queryable): Promise<Pick<CopyState, 'name' | 'job'>[]> =>
+  rows(db, sql`select name, mirror ->> 'job' as job from odps.tables where mirror ->> 'name' = name`);
+
 export const isEdited = ({ state, version }: TableWithState): boolean => state?.version !== version;
 
 export const stampOf = (table: TableWithState): string => `${table.id} ${isEdited(table) ? table.version : table.state!.runId}`;

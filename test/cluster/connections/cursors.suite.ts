@@ -66,17 +66,20 @@ export const cursorsSuite = (cluster: () => TestCluster) =>
       expect(await notes({ copy })).toContain('its source calls last_id, whose');
     });
 
-    it('a full read counts the rows whose keys it no longer gives, and its advice removes them', async () => {
+    it('a full read counts the rows whose keys it no longer gives, and a rebuild removes them', async () => {
       const by = (id: string) => ({ copy: query(`select ${id} as id from input`, { input, output: { table: 'rekeyed', key: ['id'] } }) });
       await run(by('id'));
       expect(await notes(by('id + 0'))).not.toContain('keeps');
-      expect(await notes(by('id + 1'))).toContain('rekeyed keeps 1 row that');
-      expect(await notes(by('id + 10'))).toContain('rekeyed keeps 3 rows that');
-      expect(await notes(by('id + 10'))).not.toContain('keeps');
-      expect(await notes(by('id + 10'), { fresh: true })).toContain('rekeyed keeps 3 rows that');
-      await sql('delete from rekeyed');
-      expect(await notes(by('id + 10'))).not.toContain('keeps');
+      expect(await notes(by('id + 1'))).toContain('rekeyed keeps up to 1 row from');
+      expect(await notes(by('id + 10'))).toContain('rekeyed keeps up to 3 rows from');
+      expect(await notes(by('id + 10'))).toContain('rekeyed keeps up to 3 rows from');
+      expect(await notes(by('id + 10'), { rebuild: ['copy'] })).toContain('the rebuild of rekeyed removes 3 rows');
       expect(await sql('from rekeyed order by id')).toEqual([[11], [12]]);
+      expect(await notes(by('id + 10'))).not.toMatch(/keeps|All rows are read/);
+
+      await sql('insert into rekeyed values (99)');
+      expect(await notes(by('id + 10'))).toContain('rekeyed keeps 1 row that this full read did not give');
+      expect((await fail(by('id + 10'), { rebuild: ['copy'] })).message).toContain('A rebuild would remove 1 row');
     });
 
     it('a renamed task does not append the rows of its former cursor again', async () => {

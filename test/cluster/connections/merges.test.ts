@@ -4,6 +4,7 @@ import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
 import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
+import { keptRowsSuite } from './kept-rows.suite.ts';
 
 let test: TestCluster;
 beforeAll(async () => {
@@ -15,6 +16,8 @@ const { run, fail, notes, sql, put } = shortJobs(() => test);
 const load = (rows: string, output: object, more: object = {}) => ({ rows: query(rows, { output, ...more }) });
 const values = (rows: string, columns = 'id, v'): string => `from (values ${rows}) t(${columns})`;
 const all = (table: string) => sql(`from ${table} order by all`);
+
+keptRowsSuite(() => test);
 
 describe('an output with a key', () => {
   it('equals a model after seeded merges, SQL statements and concurrent merges', async () => {

@@ -88,6 +88,50 @@ it('follows migrations that change values without an update', async () => {
   expect(await versionOf('ddl.steady')).toBe(1);
 });
 
+it('a copy that its mirror no longer keeps is not fresh, nor is what was made from it, and its readers warn', async () => {
+  await inSchema('frozen', 'create table documents (id int primary key); insert into documents values (1), (2)');
+  const count = (table: string) => query('select count(*)::int as n from frozen.documents', { output: { table } });
+  const copy = (input?: object) => mirror({ copy: mirrorOf('frozen', input) });
+  async function report() {
+    const handle = await start({ count: count('frozen_report') }, { name: 'report' });
+    await handle.result();
+    const { warnings, tasks } = await progressOf(handle);
+    return { warnings, isSkipped: tasks.count!.skipped === 1 };
+  }
+  async function states(): Promise<string[]> {
+    const { records } = await lineageClient(test.kuafu, 'local').tableStates({
+      tables: ['frozen.documents', 'frozen_own', 'frozen_report'],
+    });
+    return records.map(({ freshness }) => freshness);
+  }
+  const [fresh, unknown] = [Array(3).fill('fresh'), Array(3).fill('unknown')];
+  await mirror({ copy: mirrorOf('frozen'), count: count('frozen_own') });
+  expect([await report(), await states()]).toEqual([{ warnings: [], isSkipped: false }, fresh]);
+
+  // This run has no table at all.
+  await inSchema('frozen', 'alter table documents set schema public');
+  const emptied = await copy();
+  expect(await states()).toEqual(unknown);
+  expect(await report()).toEqual({
+    warnings: [expect.stringContaining('count: it reads frozen.documents, which the job short no longer updates')],
+    isSkipped: true,
+  });
+  await undo(emptied.handle);
+  expect([await report(), await states()]).toEqual([{ warnings: [], isSkipped: true }, fresh]);
+
+  await inSchema('frozen', 'alter table public.documents set schema frozen; create table other (id int)');
+  await copy({ except: 'documents' });
+  expect(await states()).toEqual(unknown);
+  const returned = await copy();
+  expect([(await report()).warnings, await states()]).toEqual([[], fresh]);
+  await undo(returned.handle);
+  expect(await states()).toEqual(unknown);
+
+  await sql('drop table frozen.documents');
+  await sql('create table frozen.documents as select 1 as id');
+  expect((await report()).warnings).toEqual([]);
+});
+
 it('gives a numeric the decimal type that its present values fit', async () => {
   await inSchema('numbers', 'create table t (id int primary key, n numeric); insert into t select id, id from generate_series(1, 9) id');
   const typeAfter = async (value: string) => {

@@ -9,6 +9,7 @@ import { assertRowsAreKept, doubtfulOutputs, warnOfOutputs } from '../check-outp
 import { indexOutputs, outputsToIndex, recordIndexed } from '../job-kept.ts';
 import type { ComparedLoads, TaskLoad } from '../job-loads.ts';
 import { describeLoads, taskLoadsOf } from '../job-loads.ts';
+import { warnAfterFullRead } from '../job-merges.ts';
 import { commitRequestOf, isOutputChanged, ROUNDS_MAX } from '../job-publish.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun, PUBLISH_OPTIONS } from '../job-run.ts';
 import { hold } from '../job-trial.ts';
@@ -53,6 +54,7 @@ async function prepareTables(run: JobRun, masters: TaskMasters): Promise<[Compar
     if (prepared.indexed) recordIndexed(run, index!, prepared.indexed);
     if (loaded) tables.push(loaded.writing ? await runWriter(run, masters, load.table.task, loaded) : loaded);
     if (loaded && load.destination.key) tables.push(await runMerge(run, masters, load.table.task, tables.pop()!, mergerOf));
+    if (loaded) run.state.addNotes(warnAfterFullRead(run, load.table.task, tables.at(-1)!.keptRows));
     compared.push(prepared.compared);
     run.state.addNotes(prepared);
   }

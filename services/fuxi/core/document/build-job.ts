@@ -15,6 +15,7 @@ import type { TaskFacts } from './features.ts';
 import type { Job, ParsedJob, Task } from './job.ts';
 import { hasCursor } from './job.ts';
 import { formerNamesOf } from './job-names.ts';
+import { parseMergeFields } from './merge-fields.ts';
 import { parseMirror } from './mirror-task.ts';
 import { modelsOf } from './models.ts';
 import { givenOutputsOf, isSqlTableOutput } from './output-list.ts';
@@ -70,6 +71,7 @@ export function buildJob(document: UsableDocument): ParsedJob {
   for (const name of Array.isArray(fresh) ? fresh : [])
     if (!Object.hasOwn(document.tasks, name))
       refuse('fresh', `there is no task "${name}"; the tasks are ${Object.keys(document.tasks).join(', ')}`);
+  const mergeFields = parseMergeFields(document, tasks, refuse);
   if (problems.length > 0) return { ok: false, problems };
 
   const { name, user, quotaGroup, priority, timeout, retryOf, files, submitter, pipeline, partOf, valuesFrom } = document;
@@ -92,6 +94,7 @@ export function buildJob(document: UsableDocument): ParsedJob {
     ...(promotes && { promotes }),
     ...(keepReplaced && { keepReplacedMs: parseMs(keepReplaced)! }),
     ...(fresh ? { fresh } : {}),
+    ...mergeFields,
     ...(files ? { files } : {}),
     ...(pipeline ? { pipeline } : {}),
     ...(partOf ? { partOf } : {}),

@@ -344,6 +344,14 @@ export const jobSchema = z.strictObject({
     z.union([z.boolean(), z.array(z.string())], { error: 'must be true, or a list of tasks' }),
     'No task is skipped, or none of these and of those that come after them. Written by `--fresh` and `job retry --from`. Default: false',
   ),
+  rebuild: optional(
+    z.array(z.string(), 'must be a list of tasks'),
+    'These tasks replace the table or partition that they otherwise merge into. Written by `--rebuild`.',
+  ),
+  acceptRows: optional(
+    z.array(z.string(), 'must be a list of tasks'),
+    'The tables that these tasks merge into may keep the rows from before a change of their programs. Written by `--accept-rows`.',
+  ),
   submitter: optional(submitterSchema, "The submitter's signature, added by `feitian job submit --sign`."),
 });
 export type Pipe = z.output<typeof pipeSchema>;

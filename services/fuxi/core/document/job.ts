@@ -206,6 +206,10 @@ export interface Job {
   keepReplacedMs?: number;
   /** No task is skipped, or none of these and of the tasks that come after them. */
   fresh?: true | string[];
+  /** The tasks whose merges replace their table or partition in this run. */
+  rebuild?: string[];
+  /** The tasks whose merges may keep the rows of their earlier programs. */
+  acceptRows?: string[];
   /** The texts of the document's `files`, by path. */
   files?: Record<string, string>;
   /** The user's workflow that the job runs as a child. Such a job has no tasks. */

@@ -58,6 +58,7 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
     [fields('trial'), feature('a pipeline', ({ fields }) => fields.pipeline ?? fields.partOf), 'is not for pipelines, whose steps read what the earlier ones have published'],
     [fields('trial'), field('promotes'), 'must be left out of a document with "promotes"'],
     [fields('readsTrials'), no(field('trial')), 'is for a trial, which can then not be promoted'],
+    [fields('rebuild'), fieldWhere('keepReplaced', (time) => parseMs(`${time}`) === 0), 'can\'t be combined with a "keepReplaced" of 0, because a rebuild must allow an undo'],
     [fields('renamedFrom'), field('pipeline'), 'is not for pipelines; keep the old name in "config.name"'],
     [fields('appendsOnce'), no(field('partOf')), 'is for the steps of a pipeline'],
     [fields('project'), no(field('programs')), 'is sent by "feitian job submit"; other clients put their programs into "files" or a "package"'],

@@ -4,7 +4,6 @@ import { asWarnings, joinNotes, type Notes, notesAbout } from '../../../base/not
 import { isExport, type Job } from '../document/job.ts';
 import { tasksOfCursor } from '../document/link-cursors.ts';
 import { tableSourcesOf, upstreamOf } from '../document/task-graph.ts';
-import { describeDestination } from '../job-master/describe-job.ts';
 import { STAGING_ADVICE } from './row-hazards.ts';
 
 const WARNING = `only changed rows are read, and its program is not known to map each of them to one row, so the output may have outdated rows or partial totals. ${STAGING_ADVICE}`;
@@ -23,18 +22,4 @@ export function rowCountWarnings(job: Job, rowsOf: (task: string) => number): No
     return inputs.length > 0 && (!task.isBatched || inputs.reduce((sum, name) => sum + rowsOf(name), 0) !== rowsOf(task.name));
   });
   return joinNotes(...uneven.map(({ name }) => notesAbout(name, asWarnings([WARNING]))));
-}
-
-/** After a full read, the rows that a merge keeps are those that a run into an empty table would not give. */
-export function keptRowsWarning(
-  { tasks }: Job,
-  name: string,
-  keptRows: number | undefined,
-  isIncremental: (task: string) => boolean | undefined,
-): Notes {
-  const sources = upstreamOf(tasks, name).filter(({ cursor }) => cursor);
-  if (!keptRows || sources.length === 0 || sources.some((source) => isIncremental(source.name) !== false)) return {};
-  const load = tasks[name]!.load!;
-  const warning = `${describeDestination(load)} keeps ${keptRows === 1 ? '1 row' : `${keptRows} rows`} that this full read did not give, because a merge never deletes. If that ${load.partition ? 'partition' : 'table'} should have only this run's rows, delete all its rows in SQL and run the job again`;
-  return notesAbout(name, asWarnings([warning]));
 }

@@ -1,0 +1,83 @@
+/** Decides what becomes of the rows that a merge keeps: they are reported, accepted, or removed by a rebuild. */
+
+import { ApplicationFailure } from '@temporalio/workflow';
+import { joinNotes, type Notes } from '../../services/base/notes.ts';
+import { textHash } from '../../services/base/text-hash.ts';
+import { sqlTablesOf } from '../../services/fuxi/core/document/inputs.ts';
+import { ownerOf } from '../../services/fuxi/core/document/job.ts';
+import { writerOf } from '../../services/fuxi/core/document/link-cursors.ts';
+import { acceptsRows, isRebuilt } from '../../services/fuxi/core/document/merge-fields.ts';
+import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { historyAfter, rebuiltHistory, withAcceptedRows } from '../../services/fuxi/core/job-master/merge-history.ts';
+import {
+  fullReadWarning,
+  incrementalRebuild,
+  leftoverWarning,
+  lossyRebuild,
+  partialTableWarnings,
+  rebuildWarning,
+} from '../../services/fuxi/core/job-master/merge-warnings.ts';
+import { mentionsDate } from '../../services/fuxi/core/schedule/job-dates.ts';
+import type { MergeHistory } from '../../services/fuxi/merges-contract.ts';
+import type { EarlierMerge } from '../../services/lineage/publish-contract.ts';
+import { jobTableName } from '../../services/odps/core/table-name.ts';
+import type { JobRun } from './job-run.ts';
+
+interface MergeOutcome {
+  /** For the record of the table. */
+  history: MergeHistory;
+  notes: Notes;
+  /** The rows must be loaded again, in place of the table's. */
+  replacesTable?: true;
+}
+
+/** Names the merges of a job, with its parameters, into one partition. A renamed task goes on from its earlier name. */
+export const mergeWriterOf = ({ linkedJob }: JobRun, task: string): string =>
+  textHash(writerOf(linkedJob, '', linkedJob.tasks[task]!.load!));
+
+/** @param keptRows undefined if the load is left out. Failure: InvalidJob. */
+export function settleMerge(run: JobRun, name: string, earlier: EarlierMerge | undefined, keptRows: number | undefined): MergeOutcome {
+  const job = run.linkedJob;
+  const task = job.tasks[name]!;
+  const isIncremental = cursorReadsOf(run, name).includes(true);
+  const merged = historyAfter(earlier?.history, {
+    writer: mergeWriterOf(run, name),
+    program: run.loadProgramOf(name).hash,
+    keptRows,
+    isIncremental,
+    isPartial: readsOwnTable(run, name) || isOfOtherPeriod(run, name, earlier),
+  });
+  if (isRebuilt(job, name) && keptRows) {
+    if (isIncremental) throw ApplicationFailure.nonRetryable(incrementalRebuild(task), 'InvalidJob');
+    if (merged.hasOtherRows && !job.trial) throw ApplicationFailure.nonRetryable(lossyRebuild(task, merged), 'InvalidJob');
+    return { history: rebuiltHistory(merged), notes: rebuildWarning(task, merged), replacesTable: true };
+  }
+  if (acceptsRows(job, name)) return { history: withAcceptedRows(merged), notes: partialTableWarnings(job, task, merged) };
+  const ofRows = merged.leftoverRows ? leftoverWarning(task, merged) : warnAfterFullRead(run, name, keptRows);
+  return { history: merged, notes: joinNotes(ofRows, partialTableWarnings(job, task, merged)) };
+}
+
+export function warnAfterFullRead(run: JobRun, name: string, keptRows: number | undefined): Notes {
+  const reads = cursorReadsOf(run, name);
+  const isFullRead = reads.length > 0 && reads.every((isIncremental) => isIncremental === false);
+  return isFullRead ? fullReadWarning(run.linkedJob.tasks[name]!, keptRows) : {};
+}
+
+/** For each cursor before the task: whether it has read only changes. */
+const cursorReadsOf = ({ linkedJob, state }: JobRun, name: string): (boolean | undefined)[] =>
+  upstreamOf(linkedJob.tasks, name)
+    .filter(({ cursor }) => cursor)
+    .map((source) => state.reportOf(source.name).isIncremental);
+
+/** Such a query usually gives only the rows that the table lacks. */
+function readsOwnTable({ linkedJob: { tasks } }: JobRun, name: string): boolean {
+  const table = jobTableName(tasks[name]!.load!.table);
+  return upstreamOf(tasks, name)
+    .flatMap(sqlTablesOf)
+    .some(([, { sqlTable }]) => jobTableName(sqlTable) === table);
+}
+
+function isOfOtherPeriod({ linkedJob, origin }: JobRun, name: string, earlier: EarlierMerge | undefined): boolean {
+  if (!earlier || earlier.period === origin.identity.period) return false;
+  return mentionsDate(upstreamOf(linkedJob.tasks, name).map((task) => origin.programs[ownerOf(task.name)]));
+}
