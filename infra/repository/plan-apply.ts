@@ -6,6 +6,7 @@ import { hasOtherWork } from '../../services/fuxi/repository-contract.ts';
 import { revisionOf } from '../temporal/job-schedules.ts';
 import { admitJobs } from './admit-jobs.ts';
 import { checkColumns } from './check-columns.ts';
+import { mergeWarnings } from './check-merges.ts';
 import { checkMirrors } from './check-mirrors.ts';
 import { referenceProblems } from './check-references.ts';
 import { writerProblems } from './check-writers.ts';
@@ -34,7 +35,11 @@ export async function planApply(context: RepositoryContext, outcomes: readonly P
   const stale = repository ? await staleJobs(planning) : [];
   return {
     jobs: comparison.changes.map(publicChange),
-    problems: distinct([...all, ...stale.flatMap(({ job }) => firstRunWarnings(planning, job))]),
+    problems: distinct([
+      ...all,
+      ...stale.flatMap(({ job }) => firstRunWarnings(planning, job)),
+      ...stale.flatMap((each) => mergeWarnings(planning, each)),
+    ]),
     columns,
     stale,
     affected: repository ? await affectedJobs(planning) : [],

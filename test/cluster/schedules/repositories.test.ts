@@ -198,6 +198,27 @@ it('each trial reads the tables and files of the earlier ones, and a repair then
   expect(await sql('select (a + b + c)::int from joined')).toEqual([[6]]);
 });
 
+it('a plan and its trial say that a corrected merge keeps rows, and one command rebuilds the table', async () => {
+  await put('/refunds.csv', 'id,amount\n1,10\n2,-4\n');
+  const model = (filter: string) => ({ 'jobs/refunds/paid.sql': `from '/refunds.csv' where ${filter}` });
+  const repository = await repositoryOf({
+    ...job('refunds', { paid: { output: { key: ['id'] } } }, { models: 'refunds' }),
+    ...model('true'),
+  });
+  await repository.apply();
+  await runDay('refunds');
+  await repository.commit(model('amount > 0'));
+  const plan = JSON.stringify(await repository.plan('--try'));
+  expect(plan).toContain('it merges into paid, so any rows');
+  expect(plan).toContain('paid keeps up to 1 row');
+
+  const stateOf = async () => (await repository.answer('lineage', 'paid')).records[0].freshness;
+  await repository.apply('--repair');
+  expect(await stateOf()).toBe('unknown');
+  expect((await jobVerb('submit', join(repository.directory, 'jobs/refunds.yaml'), '--rebuild', 'paid', '--wait')).code).toBe(0);
+  expect([await sql('select id::int from paid'), await stateOf()]).toEqual([[[1]], 'fresh']);
+});
+
 it('an apply adopts schedules, keeps pauses, removes only its own, and refuses an older commit', async () => {
   const tasks = { t: { run: { command: ['true'] } } };
   const repository = await repositoryOf({
