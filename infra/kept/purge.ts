@@ -2,7 +2,7 @@
 import { basename } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ApplicationFailure } from '@temporalio/common';
-import { sql } from 'drizzle-orm';
+import { and, eq, sql } from 'drizzle-orm';
 import { removeTrial } from '../../activities/fuxi/trials/stored-trial.ts';
 import type { OdpsServices } from '../../activities/odps/services.ts';
 import type { Database } from '../../services/base/database.ts';
@@ -15,7 +15,7 @@ import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
 import { FAILED_JOBS_DIRECTORY, keptDirectoryOf } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import { readOpenRuns } from '../../services/lineage/runs.ts';
-import { runs } from '../../services/lineage/tables.ts';
+import { runs, steps } from '../../services/lineage/tables.ts';
 import { type NuwaClient, SERVICES_PATH } from '../../services/nuwa/contract.ts';
 import { filesWithHiddenValues } from '../../services/odps/compaction/hidden-values.ts';
 import { ODPS_SERVICE, odpsService } from '../../services/odps/contract.ts';
@@ -103,6 +103,12 @@ const removeOutputs: Step = async (services, plan, signal) => {
     .update(runs)
     .set({ examples: {} })
     .where(sql`examples <> '{}' and ${isRunOf(plan)}`);
+  // A pipeline can put values that it has read into its later steps.
+  for (const { job, quotaGroup } of plan.jobs)
+    await db
+      .update(steps)
+      .set({ packedPlan: null })
+      .where(and(eq(steps.job, job), eq(steps.quotaGroup, quotaGroup)));
 };
 
 /** Rows that are deleted meanwhile don't count, or a busy table would never be done. */

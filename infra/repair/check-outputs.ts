@@ -32,7 +32,7 @@ export function outputChecker(sources: Sources, history: JobHistory): (record: C
     const [period] = periodsOf(history, [date], { from: date, to: date });
     if (period?.state !== 'done') return period?.state === 'stale' ? period.reasons.map(stale) : [];
     const { byPeriod } = await readRecordsIn(sources, history, [period]);
-    return (await pipelineFindings(sources, document!, period.run!, byPeriod.get(timetable.periodOf(date)) ?? [])).findings;
+    return pipelineFindings(sources, document!, period.run!, byPeriod.get(timetable.periodOf(date)) ?? []);
   });
   return async (record) => {
     const origin = parameterOrigin(history, record);

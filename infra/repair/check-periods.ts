@@ -100,9 +100,9 @@ function checkRecordedOutputs({ history, records, period }: PeriodContext, since
 
 async function checkPipeline(context: PeriodContext): Promise<Finding[]> {
   const { sources, history, records, period } = context;
-  const { startMs, findings } = await pipelineFindings(sources, history.document!, period.run!, records.byPeriod.get(period.period) ?? []);
+  const findings = await pipelineFindings(sources, history.document!, period.run!, records.byPeriod.get(period.period) ?? []);
   // An earlier run may have taken another branch. No repair would renew what only that one has published.
-  return [...checkRecordedOutputs(context, startMs), ...findings];
+  return [...checkRecordedOutputs(context, period.run!.startedAtMs), ...findings];
 }
 
 /** Compares each output that the schedule's document has for this period with its record. */

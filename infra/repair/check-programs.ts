@@ -1,6 +1,5 @@
 /** Compares what has made an output with what its job's schedule would run now. The calendar, `lineage` and `plan` share these rules. */
 
-import { isDeepStrictEqual } from 'node:util';
 import { comparableWith } from '../../activities/fuxi/record/before-manifests.ts';
 import { withFileNames } from '../../activities/fuxi/record/explain-files.ts';
 import { ignoreCodes } from '../../services/base/errors.ts';
@@ -15,10 +14,8 @@ import type { CheckedRecord, LineageRecord } from '../../services/lineage/contra
 import { outputName } from '../../services/lineage/core/locations.ts';
 import { areSameParameters } from '../../services/shennong/core/schedule-parameters.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
-import { ignoreNotFound } from '../temporal/paused-work.ts';
-import { workflowInputOf } from '../temporal/running-workflows.ts';
 import { ranWith } from './periods.ts';
-import { hasSamePrograms } from './pipeline-programs.ts';
+import { hasSamePrograms, isSameVersion, pipelineOf } from './pipeline-programs.ts';
 import type { Sources } from './sources.ts';
 
 export interface Finding {
@@ -29,26 +26,20 @@ export interface Finding {
 export const stale = (reason: string): Finding => ({ state: 'stale', reason });
 export const unknown = (reason: string): Finding => ({ state: 'unknown', reason });
 
-/** `pipeline run` has a task queue of its own, so the queue counts only for a team's own worker, which has no version. */
-export function pipelineVersionOf({ pipeline = {} }: JsonObject): unknown[] {
-  const { workflow, version, taskQueue } = pipeline as JsonObject;
-  return [workflow, version ?? taskQueue];
-}
-
-/** Temporal knows the version of a run for as long as it keeps its history. @param records those of the run's period */
+/** @param records those of the run's period */
 export async function pipelineFindings(
   sources: Sources,
-  deployed: JsonObject,
+  document: JsonObject,
   run: LedgerRun,
   records: readonly CheckedRecord[],
-): Promise<{ startMs?: number; findings: Finding[] }> {
-  const described = await sources.client.workflow.getHandle(run.workflowId, run.runId).describe().catch(ignoreNotFound);
-  if (!described) return { findings: [unknown('Temporal no longer knows which version of the pipeline ran')] };
-  const document = (await workflowInputOf(sources.client, run)) as JsonObject;
+): Promise<Finding[]> {
+  const ran = run.facts?.pipeline;
+  if (!ran) return [unknown('its run has not recorded a version of the pipeline')];
+  const deployed = pipelineOf(document);
   const isCurrent =
-    isDeepStrictEqual(pipelineVersionOf(document), pipelineVersionOf(deployed)) ||
-    (await hasSamePrograms(sources, { ...run, document }, deployed, records).catch(ignoreCodes('PermissionDenied', 'EACCES')));
-  return { startMs: described.startTime.getTime(), findings: isCurrent ? [] : [stale('another version of the pipeline is deployed')] };
+    isSameVersion(ran, deployed) ||
+    (await hasSamePrograms(sources, run, deployed, records).catch(ignoreCodes('PermissionDenied', 'EACCES')));
+  return isCurrent ? [] : [stale('another version of the pipeline is deployed')];
 }
 
 /** Returns a function for the records of one date, and the tasks that make their outputs now. No registry is asked, so an image counts by its name. */

@@ -1,4 +1,4 @@
-/** Tells whether a run of a pipeline is current although another version is deployed, because only files have changed that none of its steps has read. */
+/** Tells whether a run of a pipeline is current: it had the deployed version, or only files have changed that none of its steps has read. */
 
 import type { ProgramFiles } from '../../activities/fuxi/reuse/program-files.ts';
 import { compareRecord, FILE_TIMES, FILES } from '../../services/fuxi/core/record/compare.ts';
@@ -7,35 +7,42 @@ import { readVersions } from '../../services/fuxi/core/record/released.ts';
 import { isSameCheckout, stampIn } from '../../services/fuxi/core/reuse/file-order.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { CheckedRecord } from '../../services/lineage/contract.ts';
-import { childrenOf, type Execution } from './pipeline-steps.ts';
+import type { LedgerRun, PipelineFacts } from '../../services/shennong/jobs-contract.ts';
 import type { Sources } from './sources.ts';
+
+export const pipelineOf = ({ pipeline, programs }: JsonObject): PipelineFacts => ({
+  ...(pipeline as PipelineFacts),
+  programs: programs as string | undefined,
+});
+
+/** `pipeline run` has a task queue of its own, so the queue counts only for a team's own worker, which has no version. */
+export const isSameVersion = (a: PipelineFacts, b: PipelineFacts): boolean =>
+  a.workflow === b.workflow && (a.version ?? a.taskQueue) === (b.version ?? b.taskQueue);
 
 /** @param records those of the run's period */
 export async function hasSamePrograms(
   sources: Sources,
-  run: Execution & { document: JsonObject },
-  deployed: JsonObject,
+  { runId, quotaGroup, facts }: LedgerRun,
+  now: PipelineFacts,
   records: readonly CheckedRecord[],
 ): Promise<boolean> {
-  const [before, now] = [run.document, deployed].map(({ pipeline = {} }) => pipeline as JsonObject) as [JsonObject, JsonObject];
+  const before = facts?.pipeline;
+  if (before?.programs === undefined) return false;
   if (now.codeVersion === undefined || before.codeVersion !== now.codeVersion || before.workflow !== now.workflow) return false;
-  if (run.document.programs === undefined) return false;
-  const stamp = stampIn(deployed.programs as string | undefined);
-  if (stamp && isSameCheckout(stampIn(run.document.programs as string), stamp)) return true;
-  const files = await sources.programFiles(deployed.programs as string | undefined);
-  const [workflow] = (await childrenOf(sources.client, run)) ?? [];
-  const jobs = workflow && (await childrenOf(sources.client, workflow));
-  if (!files || !jobs) return false;
-  const recorded = new Map(
-    records.filter(({ parentRunId }) => parentRunId === workflow.runId).flatMap(({ programs }) => Object.entries(programs)),
-  );
-  // A step that has failed, or that gives no table, has no record. Any file may matter to it.
-  return jobs
-    .flatMap(({ input }) => Object.keys((input as { tasks?: object } | undefined)?.tasks ?? { unknown: true }))
-    .every((step) => {
+  const stamp = stampIn(now.programs);
+  if (stamp && isSameCheckout(stampIn(before.programs), stamp)) return true;
+  const files = await sources.programFiles(now.programs);
+  const { jobs } = await sources.lineage.stepsOfRun({ runId, quotaGroup });
+  if (!files || jobs.length === 0) return false;
+  return jobs.every(({ parentRunId, names }) => {
+    const own = records.filter((record) => record.parentRunId === parentRunId);
+    const recorded = new Map(own.flatMap(({ programs }) => Object.entries(programs)));
+    return names.every((step) => {
       const stored = recorded.get(step);
+      // A step that has failed, or that gives no table, has no record. Any file may matter to it.
       return stored !== undefined && hasSameFiles(readVersions(stored), files, stamp);
     });
+  });
 }
 
 /** The pipeline's code is the same, so its step would be the same but for the files. */

@@ -13,16 +13,15 @@ import { isDatabasePath } from '../../services/lineage/core/locations.ts';
 import { datesSharing } from '../../services/lineage/core/output-dates.ts';
 import { areSameParameters } from '../../services/shennong/core/schedule-parameters.ts';
 import type { LedgerRun } from '../../services/shennong/jobs-contract.ts';
-import { workflowInputOf } from '../temporal/running-workflows.ts';
 import { append } from './append.ts';
 import type { JobRecords } from './check-periods.ts';
-import { pipelineVersionOf } from './check-programs.ts';
 import { formerJobsOf } from './former-names.ts';
 import type { JobHistory } from './job-history.ts';
 import { exportedOutputs, mergedOutputs, rereadExports, writtenOutputs } from './job-outputs.ts';
 import type { DeclaredPeriod } from './link-periods.ts';
 import type { Period } from './periods.ts';
-import { readSteps } from './pipeline-steps.ts';
+import { isSameVersion, pipelineOf } from './pipeline-programs.ts';
+import { joinSteps } from './pipeline-steps.ts';
 import type { PlannerSources } from './planner-sources.ts';
 import { findPresentReads, withOtherDates } from './present-reads.ts';
 import { assessRerun } from './rerun-risk.ts';
@@ -81,7 +80,7 @@ export async function readPeriods(
     ownInputs.push(...rereadExports(job));
     const merged = isPipeline ? outputs.filter(({ location }) => mergedBySteps.has(location)) : mergedOutputs(document, job);
     const [runs = [], records = []] = [runsByPeriod.get(period.period), options.records.byPeriod.get(period.period)];
-    const rerun = await assessRerun(sources.client, period, {
+    const rerun = await assessRerun(period, {
       history,
       job,
       runs,
@@ -135,14 +134,14 @@ interface PeriodSteps extends RunSteps, Pick<Period, 'period'> {
   linked: Job;
 }
 
-/** Lineage knows neither exports, keys nor databases, so a pipeline's latest successful run has to show them, even with other parameters. */
-async function latestSteps({ client }: PlannerSources, { runs, parameters, document }: JobHistory): Promise<RunSteps | undefined> {
+/** The records of outputs show neither exports nor conditions, so the steps of a pipeline's latest successful run have to, even with other parameters. */
+async function latestSteps({ lineage }: PlannerSources, { runs, parameters, document }: JobHistory): Promise<RunSteps | undefined> {
   const done = runs.filter(({ outcome }) => outcome === 'done').sort((a, b) => b.atMs - a.atMs);
   const run = done.find((each) => areSameParameters(each.parameters, parameters)) ?? done[0];
-  const steps = run && (await readSteps(client, run));
-  if (!steps) return undefined;
-  const ran = (await workflowInputOf(client, run)) as JsonObject;
-  const isOfOtherVersion = !isDeepStrictEqual(pipelineVersionOf(ran), pipelineVersionOf(document!));
+  const ran = run?.facts?.pipeline;
+  if (!ran) return undefined;
+  const steps = joinSteps((await lineage.stepsOfRun({ runId: run.runId, quotaGroup: run.quotaGroup, withPlans: true })).jobs);
+  const isOfOtherVersion = !isSameVersion(ran, pipelineOf(document!));
   return { date: run.date, steps, isOfOtherVersion, isCurrent: !isOfOtherVersion && areSameParameters(run.parameters, parameters) };
 }
 

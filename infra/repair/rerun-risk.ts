@@ -3,14 +3,10 @@
  * (past-state.ts), and one whose rows a run would not replace (earlier-rows.ts).
  */
 
-import type { Client } from '@temporalio/client';
-import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
-import type { JobProgress } from '../../services/fuxi/progress-contract.ts';
 import type { CheckedRecord, Output, Reason } from '../../services/lineage/contract.ts';
 import { describeReason } from '../../services/lineage/core/describe-reason.ts';
 import { outputName } from '../../services/lineage/core/locations.ts';
-import { ignoreNotFound } from '../temporal/paused-work.ts';
 import { findKeptRows, outsideAppendRisk, type PeriodWrites, parameterOrigin, supersededRecords } from './earlier-rows.ts';
 import type { JobHistory } from './job-history.ts';
 import { pastStateRisk, presentStateCaveat } from './past-state.ts';
@@ -49,18 +45,14 @@ interface PeriodFacts extends PeriodWrites, Pick<Evidence, 'ownInputs'> {
   unknownSteps?: { formerName: string | undefined };
 }
 
-export async function assessRerun(client: Client, period: Period, facts: PeriodFacts): Promise<Rerun> {
+export async function assessRerun(period: Period, facts: PeriodFacts): Promise<Rerun> {
   const { history, job, ownInputs } = facts;
   const records = facts.records.filter((record) => ['current', 'superseded'].includes(parameterOrigin(history, record)));
   const evidence = { records, ownInputs, isPipeline: job.pipeline !== undefined };
   const pastReads = facts.presentReads.length > 0 && isPast(history, period) ? facts.presentReads : [];
   const undatedReads = pastReads.filter(({ isByDay }) => !isByDay);
   const hasPublished = hasData(period) || records.length > 0;
-  const [harm, pastState, keptRows] = [
-    await rerunRisk(client, period, evidence),
-    pastStateRisk(period, pastReads, records),
-    await findKeptRows(facts),
-  ];
+  const [harm, pastState, keptRows] = [rerunRisk(period, evidence), pastStateRisk(period, pastReads, records), await findKeptRows(facts)];
   // The period's own rows may have been corrected in the database, so naming the period is enough to read them again.
   const isLost = hasPublished && pastStateRisk(period, undatedReads, records) !== undefined;
   const superseded = new Map(supersededRecords(history, job, records).map(({ parameters }) => [JSON.stringify(parameters), parameters]));
@@ -69,7 +61,7 @@ export async function assessRerun(client: Client, period: Period, facts: PeriodF
       [harm ?? pastState, keptRows].filter(Boolean).join(', and ') ||
       (outsideAppendRisk(facts) ?? unknownStepsRisk(period, { ...facts, records })),
     riskKind: keptRows ? 'keptRows' : isLost ? 'history' : undefined,
-    doubt: await possibleDeletion(client, period, evidence),
+    doubt: possibleDeletion(period, evidence),
     ...(hasPublished ? { presentReads: pastReads } : { caveat: presentStateCaveat(history.name, undatedReads) }),
     ...(superseded.size > 0 && { supersedes: [...superseded.values()] }),
   };
@@ -77,7 +69,7 @@ export async function assessRerun(client: Client, period: Period, facts: PeriodF
 
 function unknownStepsRisk(period: Period, { unknownSteps, history, records }: PeriodFacts): string | undefined {
   if (!unknownSteps) return undefined;
-  const unknown = 'no successful run in Temporal shows the steps of the pipeline';
+  const unknown = 'no record of a successful run shows the steps of the pipeline';
   if (unknownSteps.formerName)
     return `${unknown}, so it may replace or repeat what the job ${unknownSteps.formerName}, which has no schedule, has written for this period`;
   const hasOutput = records.some(({ output }) => !isStepTable(output.location));
@@ -89,9 +81,9 @@ const isPast = ({ timetable, now }: JobHistory, { period, date }: Period): boole
   timetable.dates(date, now, 1).some((each) => timetable.periodOf(each) > period);
 
 /** Says what harm another run of the period could do, if any. */
-async function rerunRisk(client: Client, period: Period, evidence: Evidence): Promise<string | undefined> {
+function rerunRisk(period: Period, evidence: Evidence): string | undefined {
   const [own] = evidence.ownInputs;
-  if (own && (await mayHavePublished(client, period, evidence)))
+  if (own && mayHavePublished(period, evidence))
     return `it reads and replaces ${outputName(own)}, so another run applies its change once more`;
   if (evidence.records.some(({ isFedBack }) => isFedBack))
     return 'another job has made its input from its own output or a later one, so another run applies its change once more';
@@ -100,12 +92,11 @@ async function rerunRisk(client: Client, period: Period, evidence: Evidence): Pr
 }
 
 /** Names a change of the period's input that may be a deletion. */
-async function possibleDeletion(client: Client, { state, run }: Period, { records, isPipeline }: Evidence): Promise<string | undefined> {
+function possibleDeletion({ state, run }: Period, { records, isPipeline }: Evidence): string | undefined {
   const found = findDeletion(records, 'possible');
   if (found || !isPipeline || state !== 'failed') return found;
   // A repair that has refused to publish has renewed the records of its earlier steps, which now show no change.
-  const failed = await client.workflow.getHandle(run!.workflowId, run!.runId).describe().catch(ignoreNotFound);
-  return failed ? (failed.memo?.[KEEPS_ROWS_MEMO] as string | undefined) : 'its input may have been deleted';
+  return run?.facts ? run.facts.doubt : 'its input may have been deleted';
 }
 
 function findDeletion(records: readonly CheckedRecord[], kind: Reason['deletion']): string | undefined {
@@ -113,13 +104,9 @@ function findDeletion(records: readonly CheckedRecord[], kind: Reason['deletion'
   return reason && describeReason(reason);
 }
 
-async function mayHavePublished(client: Client, { state, run, hasSucceeded }: Period, { records, isPipeline }: Evidence): Promise<boolean> {
+function mayHavePublished({ state, run, hasSucceeded }: Period, { records, isPipeline }: Evidence): boolean {
   if (run?.outcome === 'done' || hasSucceeded || records.some(({ ownInputs }) => ownInputs)) return true;
   if (state !== 'failed' || isPipeline) return false;
   // A job can fail after it has published, or be terminated just then. A later run may have replaced its records.
-  const progress = await client.workflow
-    .getHandle(run!.workflowId, run!.runId)
-    .query<JobProgress>('progress')
-    .catch(() => undefined);
-  return progress === undefined || progress.isPublished === true || progress.phase === 'publishing';
+  return run?.facts?.mayHavePublished ?? true;
 }

@@ -7,7 +7,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
-import { BACKFILL_TYPES, backfilledJobId, backfilledJobs, FUXI_BACKFILL, FUXI_REPAIR } from '../../services/fuxi/backfill-contract.ts';
+import {
+  BACKFILL_TYPES,
+  backfilledJobId,
+  backfilledJobs,
+  FUXI_BACKFILL,
+  FUXI_REPAIR,
+  KEEPS_ROWS_MEMO,
+} from '../../services/fuxi/backfill-contract.ts';
 import { type JsonObject, mentionsDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { dateAndPeriodOf, identityOf, type RunIdentity } from '../../services/fuxi/core/schedule/run-identity.ts';
 import { onChangeOf } from '../../services/fuxi/core/schedule/watched-inputs.ts';
@@ -20,7 +27,6 @@ import { isRunning, OPEN_WORKFLOWS_QUERY, quotedForQuery, workflowInputOf } from
 const REPORT_WORKFLOW_TYPE = 'fuxiReport';
 /** Size of the input cache. A waiting job polls every few seconds, and the input of a run never changes. */
 const INPUTS_KEPT_MAX = 1_000;
-const HISTORY_FILTER_CLOSE_EVENT = 2;
 
 export function createJobRuns(client: Client): JobRunsPort {
   const inputs = new Map<string, unknown>();
@@ -138,12 +144,8 @@ function runsOf(run: WorkflowExecutionInfo, input: unknown, name: string): Ledge
 
 async function recordOfEnd(client: Client, run: WorkflowExecutionInfo): Promise<JobRecord> {
   const { workflowId, runId, status, closeTime } = run;
-  const { history } = await client.workflowService.getWorkflowExecutionHistory({
-    namespace: client.options.namespace,
-    execution: { workflowId, runId },
-    historyEventFilterType: HISTORY_FILTER_CLOSE_EVENT,
-  });
-  const end = history?.events?.at(-1);
+  const events = (await client.workflow.getHandle(workflowId, runId).fetchHistory()).events ?? [];
+  const end = events.at(-1);
   const { identity, reason: given } = end?.workflowExecutionTerminatedEventAttributes ?? {};
   const reasons: Readonly<Record<string, string>> = {
     TERMINATED: `the job was terminated in Temporal${identity ? ` by ${identity}` : ''}${given ? `: ${given}` : ''}`,
@@ -151,8 +153,14 @@ async function recordOfEnd(client: Client, run: WorkflowExecutionInfo): Promise<
       'Temporal has ended the job at the execution timeout or the run timeout of its workflow; raise that, or use "timeout" in the document',
     FAILED: end?.workflowExecutionFailedEventAttributes?.failure?.message ?? '',
   };
+  const document = await workflowInputOf(client, run);
+  // A retry or a promotion may have taken over a publication.
+  const { retryOf, promotes } = Object(document) as JsonObject;
+  const hasBegunCommit = events.some((event) => event.activityTaskScheduledEventAttributes?.activityType?.name === 'publishJob');
+  const doubt = run.memo?.[KEEPS_ROWS_MEMO];
   return {
-    ...identityOfRun(run, await workflowInputOf(client, run)),
+    ...identityOfRun(run, document),
+    facts: { mayHavePublished: hasBegunCommit || Boolean(retryOf ?? promotes), ...(typeof doubt === 'string' && { doubt }) },
     workflowId,
     runId,
     outcome: status.name === 'CANCELLED' || given === TERMINATION_REASON ? 'cancelled' : 'failed',

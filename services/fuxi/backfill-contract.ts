@@ -49,6 +49,15 @@ export interface PlannedRun {
   supersedes?: Record<string, string>[];
 }
 
+/** A job of a pipeline's run that has `checksSteps`. */
+export interface CheckedStep {
+  /** The fields of the pipeline's document that identify its periods. */
+  inherited: Backfill['job'];
+  date: string;
+  /** Absent if a release before 0.5 has started the pipeline. */
+  pipelineRunId?: string | undefined;
+}
+
 export interface RepairPlan {
   runs: PlannedRun[];
   /** Messages about periods that are left out, and about runs with a risk. */

@@ -6,7 +6,7 @@ export { hashFileList, packFileList, partitionVersion, tableVersionList } from '
 
 export type LineageClient = ServiceClient<typeof lineageService>;
 
-export type LineageReader = Pick<LineageClient, 'recordsOfJob' | 'readersOf' | 'liveOutputs'>;
+export type LineageReader = Pick<LineageClient, 'recordsOfJob' | 'readersOf' | 'liveOutputs' | 'stepsOfRun'>;
 
 export const lineageClient = (kuafu: KuafuClient, cluster: string): LineageClient =>
   kuafu.service(lineageService, `nuwa://${cluster}/${SHENNONG_SERVICE}/`);

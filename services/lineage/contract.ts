@@ -4,8 +4,10 @@
  *
  * A caller gets the records of the outputs that it may read. `withheld` counts the others.
  */
+
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
+import { quotaResource } from '../fuxi/master-contract.ts';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 
 /** The most records in each list of `describe`. */
@@ -141,6 +143,10 @@ export type Lineage = z.output<typeof lineageSchema>;
 const tablePublisherSchema = z.object({ table: z.string(), job: z.string(), quotaGroup: z.string(), description: z.string().nullable() });
 export type TablePublisher = z.output<typeof tablePublisherSchema>;
 
+/** One job of a pipeline's run. `plan` is the encoded job, if it was asked for and is still kept. */
+const stepJobSchema = z.object({ parentRunId: z.string(), names: z.array(z.string()), plan: z.unknown().optional() });
+export type StepJob = z.output<typeof stepJobSchema>;
+
 /** The role `shennong` serves these calls. Errors: TooManyRecords. */
 export const lineageService = defineService('lineage', {
   errors: LineageError,
@@ -157,6 +163,12 @@ export const lineageService = defineService('lineage', {
       }),
       response: checkedRecordsSchema,
       access: 'identified',
+    }),
+    /** The jobs of steps that a run of a pipeline has begun, in that order. Releases before 0.5 have recorded none. */
+    stepsOfRun: idempotentMethod({
+      request: z.object({ runId: z.string(), quotaGroup: z.string(), withPlans: z.boolean().optional() }),
+      response: z.object({ jobs: z.array(stepJobSchema) }),
+      access: { operation: 'read', on: ({ quotaGroup }, cluster) => quotaResource(quotaGroup, cluster) },
     }),
     /** The job that has last published each SQL table, or one of them. */
     tablePublishers: idempotentMethod({

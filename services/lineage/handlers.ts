@@ -12,6 +12,7 @@ import { liveOutputs } from './ops/live-outputs.ts';
 import { publishersOf } from './ops/publishers-of.ts';
 import { readersOf } from './ops/readers-of.ts';
 import { recordsOfJob } from './ops/records-of-job.ts';
+import { stepsOfRun } from './ops/steps-of-run.ts';
 import { tablePublishers, tableStates } from './ops/tables.ts';
 import { withSnapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
@@ -35,6 +36,7 @@ export function implementLineage(db: Database, storage: Storage, cluster: string
     recordsOfJob: handle(recordsOfJob),
     readersOf: handle(readersOf),
     liveOutputs: handle(liveOutputs),
+    stepsOfRun: handle(stepsOfRun),
     checkExamples: handle(checkExamples),
     publishersOf: handle(publishersOf),
     tablePublishers: handle(tablePublishers),

@@ -6,6 +6,7 @@ import { liveOutputs } from './ops/live-outputs.ts';
 import { publishersOf } from './ops/publishers-of.ts';
 import { readersOf } from './ops/readers-of.ts';
 import { recordsOfJob } from './ops/records-of-job.ts';
+import { stepsOfRun } from './ops/steps-of-run.ts';
 import { withSnapshot } from './snapshot.ts';
 import type { Storage } from './storage-contract.ts';
 
@@ -22,6 +23,7 @@ export function localLineage(
     recordsOfJob: (request) => read((context) => recordsOfJob(context, request)),
     readersOf: (request) => read((context) => readersOf(context, request)),
     liveOutputs: (request) => read((context) => liveOutputs(context, request)),
+    stepsOfRun: (request) => read((context) => stepsOfRun(context, request)),
     publishersOf: (request) => read((context) => publishersOf(context, request)),
   };
 }

@@ -114,8 +114,18 @@ export const distinctReads = (reads: readonly ReadInput[]): ReadInput[] => [
   ...new Map(reads.map((read) => [JSON.stringify(read), read])).values(),
 ];
 
+/** Where a job of steps belongs. */
+export interface StepPosition {
+  /** The run of the job that has the field `pipeline`. */
+  pipelineRunId: string;
+  /** The run of the workflow that has started the steps. */
+  parentRunId: string;
+}
+
 /** Idempotent. */
 export interface RunLog {
+  /** `plan` is the job as it was submitted, encoded. */
+  addSteps(steps: StepPosition & Pick<Run, 'runId' | 'job' | 'quotaGroup'> & { names: string[]; plan: object }): Promise<void>;
   begin(
     run: Record<'runId' | 'workflowId' | 'job' | 'quotaGroup' | 'keptDirectory', string> & Record<'reads' | 'writes' | 'reused', string[]>,
   ): Promise<void>;

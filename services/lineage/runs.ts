@@ -1,12 +1,20 @@
 /** Records what runs use. While a run is open, nothing that it reads is removed for space. Afterwards, a purge finds by this what the run has kept. */
+
 import { eq, sql } from 'drizzle-orm';
 import type { Queryable } from '../base/database.ts';
+import { packJson } from './packed-json.ts';
 import type { RunLog } from './publish-contract.ts';
-import { runs } from './tables.ts';
+import { runs, steps } from './tables.ts';
 
 export type OpenRun = Omit<typeof runs.$inferSelect, 'examples' | 'isOpen'>;
 
 export const createRunLog = (db: Queryable): RunLog => ({
+  async addSteps({ plan, ...job }) {
+    await db
+      .insert(steps)
+      .values({ ...job, packedPlan: packJson(plan) })
+      .onConflictDoNothing();
+  },
   async begin(run) {
     await db.insert(runs).values(run).onConflictDoNothing();
   },

@@ -112,6 +112,24 @@ export const stepReads = lineage.table(
   (row) => [index('step_reads_parent_run').on(row.parentRunId)],
 );
 
+/** The jobs of steps that each run of a pipeline has begun. A pipeline has no document that would tell a repair what it reads and writes. */
+export const steps = lineage.table(
+  'steps',
+  {
+    runId: text('run_id').primaryKey(),
+    pipelineRunId: text('pipeline_run_id').notNull(),
+    parentRunId: text('parent_run_id').notNull(),
+    /** The name of the pipeline. */
+    job: text('job').notNull(),
+    quotaGroup: text('quota_group').notNull(),
+    startedAt: time('started_at').notNull().defaultNow(),
+    names: jsonb('names').$type<string[]>().notNull(),
+    /** The encoded job, as compressed JSON. Only a pipeline's latest runs keep it, and a purge removes it. */
+    packedPlan: text('packed_plan'),
+  },
+  (row) => [index('steps_pipeline_run').on(row.pipelineRunId)],
+);
+
 /** What each recent publication has replaced (undo/journal.ts). */
 export const journal = lineage.table(
   'journal',

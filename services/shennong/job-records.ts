@@ -8,7 +8,7 @@
 import { inArray, type SQL, sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../base/database.ts';
 import { redactedTarget } from './core/job-message.ts';
-import type { Delivery, JobProblem, JobRecord, LedgerRun, ScheduledJob, UsageKey, UsageRow } from './jobs-contract.ts';
+import type { Delivery, JobProblem, JobRecord, LedgerRun, RunFacts, ScheduledJob, UsageKey, UsageRow } from './jobs-contract.ts';
 import { queueMessages } from './queue-messages.ts';
 import { jobs } from './tables.ts';
 
@@ -22,6 +22,9 @@ const storable = (text: string): string => String(Buffer.from(text.replaceAll('\
 const storableTexts = (texts: Record<string, string>): Record<string, string> =>
   Object.fromEntries(Object.entries(texts).map(([name, value]) => [storable(name), storable(value)]));
 
+const storableJson = <Value>(value: Value): Value =>
+  JSON.parse(JSON.stringify(value), (_, each) => (typeof each === 'string' ? storable(each) : each));
+
 /** Stores the record, and queues its messages. @returns whether there are any */
 export function recordJob(db: Database, given: JobRecord, cluster: string): Promise<boolean> {
   const record = {
@@ -33,6 +36,7 @@ export function recordJob(db: Database, given: JobRecord, cluster: string): Prom
     schedule: given.schedule && storable(given.schedule),
     parameters: storableTexts(given.parameters),
     writeModes: given.writeModes && storableTexts(given.writeModes),
+    facts: given.facts && storableJson(given.facts),
     reason: storable(given.reason.slice(0, REASON_LENGTH_MAX)),
   };
   const { atMs, startedAtMs, usage, ...fields } = record;
@@ -49,7 +53,8 @@ export function recordJob(db: Database, given: JobRecord, cluster: string): Prom
 /** For each workflow id, group, date and set of parameters: the last run without success, and the last success that is not undone. Only dates with this prefix count. */
 export async function endedRuns(db: Database, name: string, datePrefix: string): Promise<LedgerRun[]> {
   const found = await rows<
-    Omit<LedgerRun, 'period' | 'schedule' | 'startedAtMs' | 'writeModes'> & {
+    Omit<LedgerRun, 'period' | 'schedule' | 'startedAtMs' | 'writeModes' | 'facts'> & {
+      facts: RunFacts | null;
       writeModes: Record<string, string> | null;
       period: string | null;
       schedule: string | null;
@@ -60,13 +65,14 @@ export async function endedRuns(db: Database, name: string, datePrefix: string):
     sql`select distinct on (quota_group, parameters, date, workflow_id, outcome = 'done') workflow_id as "workflowId", run_id as "runId", quota_group as "quotaGroup",
         date, period, schedule, parameters, is_dated as "isDated", outcome, (extract(epoch from at) * 1000)::float8 as "atMs",
         (extract(epoch from started_at) * 1000)::float8 as "startedAtMs", left(split_part(reason, chr(10), 1), 240) as reason,
-        is_cumulative as "isCumulative", write_modes as "writeModes"
+        is_cumulative as "isCumulative", write_modes as "writeModes", facts
       from shennong.jobs j where name = ${name} and outcome <> 'late' and starts_with(date, ${datePrefix})
         and not exists (select from shennong.jobs undo where j.outcome = 'done' and undo.run_id = j.run_id and undo.outcome = 'cancelled')
       order by quota_group, parameters, date, workflow_id, outcome = 'done', at desc`,
   );
-  return found.map(({ period, schedule, startedAtMs, writeModes, ...run }) => ({
+  return found.map(({ period, schedule, startedAtMs, writeModes, facts, ...run }) => ({
     ...run,
+    facts: facts ?? undefined,
     writeModes: writeModes ?? undefined,
     startedAtMs: startedAtMs ?? undefined,
     period: period ?? undefined,
@@ -182,7 +188,7 @@ export function lastSuccesses(db: Database, scheduled: readonly ScheduledJob[]):
     db,
     sql`select s.name, s."quotaGroup" as "group", coalesce(extract(epoch from at), 0)::float8 as "atSeconds",
         extract(epoch from at - started_at)::float8 as "tookSeconds"
-      from jsonb_to_recordset(${JSON.stringify(scheduled, (_, value) => (typeof value === 'string' ? storable(value) : value))}::text::jsonb)
+      from jsonb_to_recordset(${JSON.stringify(storableJson(scheduled))}::text::jsonb)
         as s(name text, "quotaGroup" text, parameters jsonb)
       left join lateral (select at, started_at from shennong.jobs j where j.name = s.name and quota_group = s."quotaGroup"
         and j.parameters = s.parameters and outcome = 'done' and not is_step

@@ -15,6 +15,26 @@ const usageSchema = z.object({ cpuSeconds: z.number(), memoryGiBSeconds: z.numbe
 
 const parametersSchema = z.record(z.string(), z.string()).default({});
 
+/** The field `pipeline` of a job's document, and the path of the files that were sent with it. */
+const pipelineFactsSchema = z.object({
+  workflow: z.string(),
+  taskQueue: z.string(),
+  version: z.string().optional(),
+  codeVersion: z.string().optional(),
+  programs: z.string().optional(),
+});
+export type PipelineFacts = z.output<typeof pipelineFactsSchema>;
+
+/** What a later repair must know of a run, when Temporal may have deleted its history. */
+const runFactsSchema = z.object({
+  /** For a run without success: it has published, or may have. */
+  mayHavePublished: z.boolean().optional(),
+  /** A repair has run it in spite of this change of its input, which may be a deletion. */
+  doubt: z.string().optional(),
+  pipeline: pipelineFactsSchema.optional(),
+});
+export type RunFacts = z.output<typeof runFactsSchema>;
+
 export const jobRecordSchema = z.object({
   workflowId: z.string(),
   runId: z.string(),
@@ -42,6 +62,8 @@ export const jobRecordSchema = z.object({
   isCumulative: z.boolean().optional(),
   /** How a successful run has written each table, such as `append`. Absent in records of older versions. */
   writeModes: z.record(z.string(), z.string()).optional(),
+  /** Absent in records of releases before 0.5. */
+  facts: runFactsSchema.optional(),
 });
 export type JobRecord = z.output<typeof jobRecordSchema>;
 
@@ -64,6 +86,7 @@ export interface LedgerRun
     | 'atMs'
     | 'isCumulative'
     | 'writeModes'
+    | 'facts'
   > {
   outcome: 'done' | 'failed' | 'cancelled' | 'running' | 'queued';
   /** The start of the reason why it failed. */

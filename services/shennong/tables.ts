@@ -3,7 +3,7 @@ import { boolean, check, doublePrecision, index, integer, jsonb, pgSchema, prima
 import { count, time } from '../base/sql-columns.ts';
 import { ANOMALY_STATES } from './contract.ts';
 import type { Message } from './core/job-message.ts';
-import { JOB_OUTCOMES, type Team } from './jobs-contract.ts';
+import { JOB_OUTCOMES, type RunFacts, type Team } from './jobs-contract.ts';
 
 /**
  * The database tables of Shennong. Invariants of `anomalies`, the history of alerts:
@@ -61,6 +61,7 @@ export const jobs = shennong.table(
     isStep: boolean('is_step').notNull(),
     isCumulative: boolean('is_cumulative').notNull().default(false),
     writeModes: jsonb('write_modes').$type<Record<string, string>>(),
+    facts: jsonb('facts').$type<RunFacts>(),
     cpuSeconds: doublePrecision('cpu_seconds').notNull().default(0),
     memoryGiBSeconds: doublePrecision('memory_gib_seconds').notNull().default(0),
     bytesRead: count('bytes_read').notNull().default(0),

@@ -6,6 +6,7 @@ import { CHECKS_STEPS_MEMO, KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill
 import { targetTableOf } from '../../services/fuxi/core/document/job.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { jobActivities } from './job-activities.ts';
+import { stepPositionOf } from './job-lineage.ts';
 import type { ComparedLoads } from './job-loads.ts';
 import { type JobRun, PUBLISH_OPTIONS, tableOf } from './job-run.ts';
 import { has } from './version.ts';
@@ -53,11 +54,17 @@ export async function assertRowsAreKept(run: JobRun, compared: ComparedLoads): P
 }
 
 /** Fails the steps of a pipeline if a repair, had it known them, would have spared their period. */
-export async function assertStepsAreSafe({ linkedJob, state }: JobRun): Promise<void> {
+export async function assertStepsAreSafe(run: JobRun): Promise<void> {
   if (!workflowInfo().memo?.[CHECKS_STEPS_MEMO]) return;
+  const { linkedJob, state, origin } = run;
   const hasOutput =
     Object.values(linkedJob.tasks).some(targetTableOf) || state.publications().some(({ directory }) => !isStepTable(directory));
-  const risk = hasOutput && (await findStepRisk.executeWithOptions({ summary: 'see whether the repair would do harm' }, []));
+  if (!hasOutput) return;
+  const { quotaGroup, parameters, date } = origin.identity;
+  const { timezone, schedule } = origin.stepFields;
+  const inherited = { name: linkedJob.partOf!, quotaGroup, parameters, timezone, schedule };
+  const step = { inherited, date, pipelineRunId: stepPositionOf(run)?.pipelineRunId };
+  const risk = await findStepRisk.executeWithOptions({ summary: 'see whether the repair would do harm' }, [step]);
   if (risk) throw ApplicationFailure.nonRetryable(risk, 'InvalidBackfill');
 }
 

@@ -1,12 +1,14 @@
 /** How the workflow `fuxiJob` ends: its failure, and the clean-up. */
 
 import { ChildWorkflowFailure, isCancellation, ParentClosePolicy, workflowInfo } from '@temporalio/workflow';
+import { KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
 import { sharedCopyDestinations } from '../../services/fuxi/core/document/copy-task.ts';
 import { ancestorsOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { usageOf } from '../../services/fuxi/core/job-master/usage.ts';
 import type { FinishedTasks } from '../../services/fuxi/core/plan/planned-job.ts';
 import { asTrial } from '../../services/fuxi/core/schedule/run-identity.ts';
 import { runWrites } from '../../services/fuxi/core/schedule/run-writes.ts';
+import type { RunFacts } from '../../services/shennong/jobs-contract.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
 import { completeTasks, noteNotKept, outputsToKeep, withKeptFiles } from './job-kept.ts';
 import { endedStep } from './job-lineage.ts';
@@ -67,6 +69,7 @@ export async function cleanUp(
     atMs: Date.now(),
     reason: progress.failure ?? '',
     usage,
+    facts: factsOf(run, { hasSucceeded: outcome === 'done' }),
     ...(outcome === 'done' && runWrites(run.origin, run.linkedJob, Date.now())),
   });
   const input = {
@@ -89,6 +92,12 @@ export async function cleanUp(
   await Promise.all(masters.pendingReleases);
   if (cleaned?.isUnrecorded) await startReport(record, ParentClosePolicy.ABANDON);
   if (!willRestart && run.path.recordOverview) await run.path.recordOverview(run);
+}
+
+function factsOf({ job, origin, state }: JobRun, { hasSucceeded }: { hasSucceeded: boolean }): RunFacts {
+  const pipeline = job.pipeline && { ...job.pipeline, programs: origin.stepFields.programs as string | undefined };
+  if (hasSucceeded) return { pipeline };
+  return { pipeline, mayHavePublished: state.isPublished, doubt: workflowInfo().memo?.[KEEPS_ROWS_MEMO] as string | undefined };
 }
 
 /** Ends the history with the answer to the query `overview`, which a worker could otherwise give only after a replay. */

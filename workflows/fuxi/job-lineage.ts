@@ -1,7 +1,10 @@
 /** What a run of `fuxiJob` tells lineage. */
+
 import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
+import { PIPELINE_RUN_MEMO } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { taskOrigins } from '../../services/fuxi/core/job-master/task-origins.ts';
+import type { StepPosition } from '../../services/lineage/publish-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import type { JobRun } from './job-run.ts';
 
@@ -19,6 +22,14 @@ export function lineageOf({ origin, linkedJob, planned, state, sharedFiles }: Jo
     shared: sharedFiles,
     ...(Array.isArray(valuesFrom) && { valuesFrom }),
   };
+}
+
+/** Undefined unless the job is a step of a pipeline that a release from 0.5 on has started. */
+export function stepPositionOf({ job }: JobRun): StepPosition | undefined {
+  const { parent, memo } = workflowInfo();
+  const pipelineRunId = memo?.[PIPELINE_RUN_MEMO];
+  if (job.partOf === undefined || !parent || typeof pipelineRunId !== 'string') return undefined;
+  return { pipelineRunId, parentRunId: parent.runId };
 }
 
 /** For the clean-up of a pipeline's step that has published nothing: its reads, which matter to the later steps. */

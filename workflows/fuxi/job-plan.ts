@@ -5,6 +5,7 @@ import { pullsImages } from '../../services/fuxi/core/document/job.ts';
 import type { PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
 import { maySkip } from '../../services/fuxi/core/reuse/skipping.ts';
 import type { JobActivities } from './job-activities.ts';
+import { stepPositionOf } from './job-lineage.ts';
 import { conflictedRunOf } from './job-restart.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { waitForPrerequisites, watchDeadline } from './job-times.ts';
@@ -67,6 +68,7 @@ export function callPlanner(planJob: JobActivities['planJob'], run: JobRun): Pro
     ...skips,
     continues: conflictedRunOf(run),
     definitions: run.state.definitions,
+    step: stepPositionOf(run),
     ...(run.state.rereads.length > 0 && { rereads: run.state.rereads }),
     unsized: run.job.order.filter((name) => run.job.tasks[name]!.isUnsized),
   };

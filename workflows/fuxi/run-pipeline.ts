@@ -19,6 +19,7 @@ import type { JsonValue } from '../../services/fuxi/contract.ts';
 import {
   describeSteps,
   PIPELINE_MEMO,
+  PIPELINE_RUN_MEMO,
   pipelineWorkflowId,
   STEPS_SIGNAL,
   type StepsReport,
@@ -75,7 +76,8 @@ async function startInTurn(run: JobRun): Promise<ChildWorkflowHandle<Workflow>> 
   const workflowId = pipelineWorkflowId(identity);
   const args = [{ date: date.slice(0, 10), time: date.slice(11), parameters }];
   const guards = Object.entries(workflowInfo().memo ?? {}).filter(([key]) => key === KEEPS_ROWS_MEMO || key === CHECKS_STEPS_MEMO);
-  const memo = { [PIPELINE_MEMO]: { runId: workflowInfo().runId, fields, stepMemo: guards[0] && Object.fromEntries(guards) } };
+  const stepMemo = { ...Object.fromEntries(guards), [PIPELINE_RUN_MEMO]: workflowInfo().runId };
+  const memo = { [PIPELINE_MEMO]: { runId: workflowInfo().runId, fields, stepMemo } };
   const page = pageUrlOf('job', { id: workflowInfo().workflowId, run: workflowInfo().runId });
   const shown = { staticSummary: `the steps of ${name}`, staticDetails: page && `[Steps and their logs](${page})` };
   const { startNotes } = run.state;

@@ -1,9 +1,11 @@
 import { activityInfo } from '@temporalio/activity';
 import { declaredOutputs } from '../../../services/fuxi/core/document/declared-data.ts';
+import type { EncodedJob } from '../../../services/fuxi/core/document/encoding.ts';
 import { fileSourcesOf, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
-import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { type Job, ownerOf } from '../../../services/fuxi/core/document/job.ts';
 import { type KeptIndex, keptDirectoryOf } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { rootOf } from '../../../services/lineage/core/locations.ts';
+import type { StepPosition } from '../../../services/lineage/publish-contract.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { outputOf } from '../schedule/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';
@@ -25,4 +27,11 @@ export async function logRun({ runLog }: FuxiServices, runId: string, job: Job, 
     writes: [...new Set(declaredOutputs(job).map((output) => outputOf(output).location))],
     reused: [...new Set(indexes.flatMap((index) => Object.values(index).flatMap(({ files }) => files.directories)))],
   });
+}
+
+/** Call it before anything can refuse the job, because a pipeline may go on after a failed step. */
+export async function logSteps({ runLog }: FuxiServices, runId: string, job: EncodedJob, position: StepPosition): Promise<void> {
+  const { files: _, ...plan } = job;
+  const names = [...new Set(Object.keys(job.tasks).map(ownerOf))];
+  await runLog?.addSteps({ ...position, runId, job: job.partOf!, quotaGroup: job.quotaGroup, names, plan });
 }

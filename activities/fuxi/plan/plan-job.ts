@@ -20,6 +20,7 @@ import { sharedFilesOf } from '../../../services/fuxi/core/plan/task-settings.ts
 import type { KeptIndex } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isFresh, withFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import type { StepPosition } from '../../../services/lineage/publish-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { admitJob, admittedInputs, admittedPrograms, assertNoProblems, assertQueriesAreValid } from '../admit/admit-job.ts';
@@ -43,7 +44,7 @@ import { TASKS_AT_ONCE } from '../services.ts';
 import { withTrials } from '../trials/read-trials.ts';
 import { abandonedInputWarnings } from './abandoned-inputs.ts';
 import { findCapacity } from './find-capacity.ts';
-import { logRun } from './log-run.ts';
+import { logRun, logSteps } from './log-run.ts';
 import { pinImages } from './pin-images.ts';
 import { planSecrets } from './plan-secrets.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
@@ -63,6 +64,8 @@ interface PlanRequest {
   rereads?: JobControls['rereads'];
   /** The tasks without `resources`. */
   unsized?: string[];
+  /** Set for a job of a pipeline's steps. */
+  step?: StepPosition | undefined;
 }
 
 /**
@@ -79,9 +82,10 @@ export function createPlanJob(services: FuxiServices) {
 
 async function planJob(
   services: FuxiServices,
-  { runId, job: encoded, skips, continues, definitions = {}, rereads, unsized = [] }: PlanRequest,
+  { runId, job: encoded, skips, continues, definitions = {}, rereads, unsized = [], step }: PlanRequest,
 ): Promise<PlannedJob> {
   const { pangu } = services;
+  if (step) await logSteps(services, runId, encoded, step);
   const parsed = decodeJob(encoded);
   for (const name of unsized) parsed.tasks[name]!.isUnsized = true;
   const admitted = await pinImages(services, await admitJob(services, parsed, parsed));

@@ -1,12 +1,12 @@
 import { activityInfo } from '@temporalio/activity';
-import type { Backfill, BackfillPlan } from '../../../services/fuxi/backfill-contract.ts';
+import type { Backfill, BackfillPlan, CheckedStep } from '../../../services/fuxi/backfill-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 
 export interface BackfillServices {
   /** `runId` is that of the workflow that asks, whose own dates don't count as running. Failures: InvalidBackfill. */
   planBackfill(request: Backfill, runId: string): Promise<BackfillPlan>;
   /** Says why a repair must not publish this job of a pipeline's steps, if so. */
-  findStepRisk(step: { workflowId: string; runId: string }): Promise<string | undefined>;
+  findStepRisk(step: CheckedStep): Promise<string | undefined>;
 }
 
 /** The activity that decides which jobs a backfill runs for which dates, and in which order. It changes nothing. */
@@ -15,7 +15,10 @@ export const createPlanBackfill =
   (request: Backfill): Promise<BackfillPlan> =>
     withHeartbeats(() => planBackfill(request, activityInfo().workflowExecution!.runId));
 
+/** A workflow of a release before 0.5 passes no step. */
 export const createFindStepRisk =
   ({ findStepRisk }: BackfillServices) =>
-  (): Promise<string | undefined> =>
-    withHeartbeats(() => findStepRisk(activityInfo().workflowExecution!));
+  async (step?: CheckedStep): Promise<string | undefined> =>
+    step
+      ? withHeartbeats(() => findStepRisk(step))
+      : "the cluster was upgraded during this step, so the repair can't assess it; repeat the repair";

@@ -82,7 +82,7 @@ export function createUndo(services: FuxiServices) {
           .map(([name]) => restored.get(name)!.replaces)
           .every((earlier) => earlier?.job === ended.name && earlier.period === ended.period)
           ? []
-          : [{ ...ended, outcome: 'cancelled', atMs: Date.now(), reason: 'it was undone' }];
+          : [{ ...ended, outcome: 'cancelled', atMs: Date.now(), reason: 'it was undone', facts: { mayHavePublished: false } }];
       return {
         runIds: [...later, ...entries].map((entry) => entry.run.runId),
         result: {

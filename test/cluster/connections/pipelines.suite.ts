@@ -3,8 +3,9 @@ import { fileURLToPath } from 'node:url';
 import { type NativeConnection, Worker } from '@temporalio/worker';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readSteps } from '../../../infra/repair/pipeline-steps.ts';
+import { joinSteps } from '../../../infra/repair/pipeline-steps.ts';
 import { connectWorker } from '../../../infra/temporal/connect-worker.ts';
+import { lineageClient } from '../../../services/lineage/client.ts';
 import { failureOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { type OutsideDatabase, startOutsideDatabase } from '../../helpers/outside-databases.ts';
@@ -52,7 +53,8 @@ export const pipelinesSuite = (cluster: () => TestCluster) =>
         expect(await sql('from days order by day')).toEqual(Object.entries(days));
         if (value === failing) continue;
         expect(await sql('select v from orders order by id')).toEqual([[0], [value]]);
-        expect(await readSteps(cluster().temporal, await job.describe())).toMatchObject({ period: date });
+        const request = { runId: (await job.describe()).runId, quotaGroup: 'default', withPlans: true };
+        expect(joinSteps((await lineageClient(cluster().kuafu, 'local').stepsOfRun(request)).jobs)).toMatchObject({ period: date });
       }
       expect(await sql('select n::int from pages order by n')).toEqual([[1], [2], [3], [4]]);
       expect((await resultOf(handleOf('loads.2026-01-03.read-1'))).tables).toMatchObject([{ rows: 1 }]);

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { DaysView } from '../../../infra/cli/fuxi/days-view.ts';
 import { deleteClusterData } from '../../../infra/cluster/launch.ts';
+import { runStatus } from '../../../infra/temporal/running-workflows.ts';
 import type { RepairPlan } from '../../../services/fuxi/backfill-contract.ts';
 import { secretsClient } from '../../../services/secrets/client.ts';
 import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
@@ -49,6 +50,17 @@ async function backfill(...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await job('backfill', ...args, '--at-once', '3', '--yes', '--wait');
   expect(code, stdout + stderr).toBe(0);
   return stdout + stderr;
+}
+
+/** Deletes the ended workflows of a job, its steps among them, as Temporal does after its retention period. */
+async function forgetRuns(name: string): Promise<void> {
+  const { workflow, workflowService, options } = cluster.temporal;
+  const runs = [];
+  for await (const { workflowId, runId } of workflow.list({ query: `WorkflowId STARTS_WITH '${name}'` })) runs.push({ workflowId, runId });
+  expect(runs).not.toEqual([]);
+  for (const workflowExecution of runs) await workflowService.deleteWorkflowExecution({ namespace: options.namespace, workflowExecution });
+  for (const { workflowId, runId } of runs)
+    await eventually(async () => expect(await runStatus(cluster.temporal, workflowId, runId)).toBeUndefined());
 }
 
 test('a corrected day of a merge is unknown, and after its backfill a repair restores the newer rows', async () => {
@@ -99,7 +111,7 @@ test('an outside table that each day replaces ends with the latest day', async (
   expect(await database.query('select id::int from latest')).toEqual([{ id: 2 }]);
 });
 
-test("a backfill finds a pipeline's merges and exports in its latest run", async () => {
+test("a backfill finds a pipeline's version, merges and exports, although Temporal has forgotten its runs", async () => {
   await mkdir(local('steps'));
   await writeFile(
     local('steps/steps.ts'),
@@ -112,6 +124,8 @@ test("a backfill finds a pipeline's merges and exports in its latest run", async
   );
   expect(await feitian(['pipeline', 'deploy', local('steps/steps.ts'), '--dir', cluster.dir])).toMatchObject({ code: 0 });
   await backfill('steps', ...range(2, 3));
+  await forgetRuns('steps');
+  expect((await states('steps'))[2]).toBe('done');
   expect(await answer<RepairPlan>('backfill', 'steps', ...range(1, 1), '--only', 'missing', '--dry-run')).toMatchObject({
     runs: [{ period: '2026-01-01' }, { period: '2026-01-03', why: 'steps 2026-01-01 replaces database://shop@default/steps' }],
     notes: [expect.stringContaining('steps 2026-01-01 merges into steps after later periods have')],
@@ -221,6 +235,28 @@ test('a repair assesses the steps of a new version of a pipeline before they pub
   );
   expect(await repairWith(`from \${table({ connection: 'shop', table: 'prices' })}`)).toContain("replaces that history with today's data");
   expect(await all('changing')).toEqual([[1, 2]]);
+});
+
+test('a repair runs the days of a balance that have failed before they published, although Temporal has forgotten them', async () => {
+  await sql('create table balance as select 1 as id, 0 as v');
+  const balance = jobOf(
+    'balance',
+    { table: 'balance' },
+    `select id, b.v + d.v as v from balance b join '/balance/{date}.csv' d using (id)`,
+  );
+  const late = { when: 'published', run: { command: ['false'] } };
+  const submit = async (day: number, document: typeof balance) =>
+    job('submit', await saved(document), '--date', `2026-01-0${day}`, '--wait');
+  expect(await submit(2, balance)).toMatchObject({ code: 1 });
+  for (const day of [1, 2, 3]) await putDay('balance', day, `1,${day}`);
+  const failing = { ...balance, tasks: { ...balance.tasks, late } };
+  expect((await submit(1, failing)).stderr).toContain('the outputs are published, but then');
+  // This run takes over the record of the table.
+  await answer('apply', await saved(balance));
+  await backfill('balance', ...range(3, 3));
+  await forgetRuns('balance');
+  expect(await backfill('balance', ...range(1, 2), '--only', 'failed')).toContain('balance 2026-01-01 is left out: it reads and replaces');
+  expect(await all('balance')).toEqual([[1, 6]]);
 });
 
 const waitFor = async (awaited: string) => {

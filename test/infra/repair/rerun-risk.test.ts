@@ -1,5 +1,4 @@
 /** Plans repairs of one past day, and carries them out on a model of its table. */
-import type { Client } from '@temporalio/client';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { outputKey } from '../../../activities/fuxi/schedule/match-outputs.ts';
@@ -17,7 +16,6 @@ import { dailyJob, openJobAt } from './linked-job.ts';
 
 const jobAt = await openJobAt();
 const DAY = '2026-01-05';
-const client = {} as Client;
 const timetable = timetableOf({ schedule: { cron: '@daily' } });
 const nodeOf = (fields: Partial<PeriodNode>): PeriodNode => ({
   ...{ job: 'a', period: DAY, date: `${DAY}T00:00`, state: 'stale', reasons: [], isChosen: true, isPipeline: false },
@@ -49,7 +47,7 @@ test('after a repair and its advice, a day has only the rows of the present docu
       timeline.push({ parameters, sinceMs: atMs });
       const history = { document, parameters, timeline } as unknown as JobHistory;
       const facts = { history, job, runs, records: [...records.values()], readTable, ownInputs: [], presentReads: [] };
-      const node = nodeOf(await assessRerun(client, nodeOf({}), facts));
+      const node = nodeOf(await assessRerun(nodeOf({}), facts));
       let plan = planRepair([node], { job: 'a', only: ['stale'] });
       if (plan.runs.length === 0) {
         expect(mode).not.toBe(edits[atMs - 1]!.mode);
@@ -90,7 +88,7 @@ test("a repair never stores a later state under a past day's date, and runs all 
     const reasons = change === 'earlier' ? [{ kind: 'inputChanged', subject: 'stock' }] : [];
     const records = state === 'stale' ? [{ output: writtenOutputs(job)[0], parameters: {}, reasons } as CheckedRecord] : [];
     const facts = { history, job, runs: [], records, readTable: async () => undefined, ownInputs: [] };
-    const rerun = await assessRerun(client, nodeOf({ state }), { ...facts, presentReads: [{ kind, name: 'stock', isSnapshot: true }] });
+    const rerun = await assessRerun(nodeOf({ state }), { ...facts, presentReads: [{ kind, name: 'stock', isSnapshot: true }] });
     const copy = nodeOf({ job: 'copy', state: change === 'by the repair' ? 'stale' : 'done', outputs: ['stock'] });
     const node = nodeOf({ ...rerun, state, upstream: new Map([[copy, { waits: false, reads: ['stock'] }]]) });
     const { runs, notes } = planRepair([copy, node], { job: 'copy', only: ['stale', 'failed', 'missing'], downstream: true });
@@ -113,7 +111,7 @@ test.each([
   const history = { document, timeline, parameters: { vat: '19' } } as unknown as JobHistory;
   const runs = [{ outcome: 'done', parameters: { vat }, atMs: 1 } as unknown as LedgerRun];
   const facts = { history, runs, records: [], readTable: async () => undefined, ownInputs: [], presentReads: [] };
-  const { risk } = await assessRerun(client, nodeOf({}), { ...facts, job: await jobAt(document, DAY) });
+  const { risk } = await assessRerun(nodeOf({}), { ...facts, job: await jobAt(document, DAY) });
   expect(risk).toEqual(expected && expect.stringContaining(expected));
 });
 
@@ -122,7 +120,7 @@ async function assessedNode(fields: Partial<PeriodNode>, more: { presentReads?: 
   const history = { name: 'a', document, timetable, parameters: {}, now: '2026-01-09T12:00' } as unknown as JobHistory;
   const facts = { history, runs: [], records: [], readTable: async () => undefined, ownInputs: [], presentReads: [], ...more };
   const node = nodeOf(fields);
-  return { ...node, ...(await assessRerun(client, node, { ...facts, job: await jobAt(document, node.date) })) };
+  return { ...node, ...(await assessRerun(node, { ...facts, job: await jobAt(document, node.date) })) };
 }
 
 test('a repair spares the past days that were read from a database by day, unless it names them or they are missing', async () => {

@@ -8,6 +8,9 @@ export const STEPS_SIGNAL = 'stepsDone';
 /** The Pangu directory for the table of each step, at `<quota group>/<workflow id>/<step>`. */
 export const STEP_TABLES_DIRECTORY = '/.pipelines';
 
+/** The key in the memo of a step's job for the run id of its pipeline's job. */
+export const PIPELINE_RUN_MEMO = 'feitianPipelineRun';
+
 /** The task queues of `feitian pipeline run` begin with this, after their quota group. Each has a worker only while its command runs. */
 export const LOCAL_QUEUE_PREFIX = 'pipeline-run:';
 
