@@ -83,6 +83,8 @@ const driversForFuxi: Rule = (target, from) =>
 const maskForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && target === 'services/secrets/core/mask.ts';
 /** The builds of apps choose their install steps as jobs do. */
 const librariesForAce: Rule = (target, from) => moduleOf(from) === 'services/ace' && target.startsWith('services/libraries/core/');
+/** A repair decides on the documents of Fuxi, the records of lineage and the runs of Shennong, so its core speaks in the terms of them all. */
+const factsForRepair: Rule = (target, from) => moduleOf(from) === 'services/repair' && (core(target) || isContract(target));
 const path =
   (name: string): Rule =>
   (target) =>
@@ -91,7 +93,7 @@ const path =
 /** The layers of `infra`, from the top. A folder imports only those after it, also for types and lazily. Other files at its root come last. */
 const INFRA_LAYERS = [
   ['manual', 'cli', 'with-cluster.ts', 'python', 'worker', 'gate', 'pages'],
-  ['repository', 'operations', 'repair', 'kept', 'pipelines', 'images'],
+  ['repository', 'operations', 'kept', 'pipelines', 'images'],
   ['hosts', 'backup', 'cluster', 'systemd'],
   ['roles', 'prometheus', 'postgres', 'temporal-server'],
   ['supervisor', 'connect', 'temporal', 'security', 'directory', 'setup', 'terminal', 'bin'],
@@ -119,6 +121,7 @@ const MAY_IMPORT: Record<Layer, { own: Rule; packages: Rule }> = {
       coreOfModule,
       contractOfModule,
       librariesForAce,
+      factsForRepair,
       isPureBase,
       types(base),
       (target, from, each) => datasetsForFuxi(target, from, each) && layerOf(target) !== 'shell',
@@ -303,9 +306,7 @@ describe('whether something has changed', () => {
   });
 
   test('is not stored in words, except by earlier releases', () => {
-    expect(having(/['"`]its (definition|hour|image digest|date or parameters)['"`]/)).toEqual([
-      'services/fuxi/core/record/released.ts',
-    ]);
+    expect(having(/['"`]its (definition|hour|image digest|date or parameters)['"`]/)).toEqual(['services/fuxi/core/record/released.ts']);
   });
 });
 

@@ -2,6 +2,7 @@
 
 import { assertOwnConnections, missingRight } from '../../activities/fuxi/admit/check-submitter.ts';
 import { selfAppendProblems } from '../../activities/fuxi/inputs/pending-tables.ts';
+import { findWatchProblem } from '../../activities/fuxi/repair/find-watch-problem.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import type { Problem } from '../../services/base/problems.ts';
 import { formatBytes } from '../../services/base/units.ts';
@@ -16,7 +17,6 @@ import { tableResources } from '../../services/odps/table-resources.ts';
 import { isDeclared } from '../../workflows/rights/decide.ts';
 import { isAdministrator } from '../../workflows/rights/needs.ts';
 import { isDeployedPipeline } from '../pipelines/versions.ts';
-import { findWatchProblem } from '../repair/watch-problem.ts';
 import { revisionOf } from '../temporal/job-schedules.ts';
 import { CONTROL, START } from '../temporal/workflow-access.ts';
 import type { RepositoryContext } from './context.ts';

@@ -1,6 +1,8 @@
 /** Reports the queries and loads of a job that would fail, and the tasks that can't be checked. */
 
-import { ownOutputNotes } from '../../activities/fuxi/schedule/match-outputs.ts';
+import { outputChecker } from '../../activities/fuxi/repair/check-outputs.ts';
+import { ownOutputNotes } from '../../activities/fuxi/schedule/changing-inputs.ts';
+import { append } from '../../services/base/append.ts';
 import type { Problem } from '../../services/base/problems.ts';
 import { withoutSql } from '../../services/datasets/duckdb/database.ts';
 import { usesConnection } from '../../services/fuxi/contract.ts';
@@ -13,8 +15,6 @@ import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
 import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
 import { findColumn } from '../../services/odps/core/table-columns.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
-import { append } from '../repair/append.ts';
-import { outputChecker } from '../repair/check-outputs.ts';
 import type { BoundTask, ColumnFlow, Columns } from './column-flow.ts';
 import type { JobNode } from './job-graph.ts';
 import { isAwaited, mentionOf } from './job-graph.ts';

@@ -14,7 +14,7 @@ import { hasOtherWork } from '../../services/fuxi/repository-contract.ts';
 import type { OutputMode } from '../../services/fuxi/tables-contract.ts';
 import type { Output } from '../../services/lineage/contract.ts';
 import { areOverlapping, isPath } from '../../services/lineage/core/locations.ts';
-import { outputsOfTask } from '../repair/job-outputs.ts';
+import { outputsOfTask } from '../../services/repair/core/job-outputs.ts';
 import { groupOf, maySee } from './context.ts';
 import type { JobNode } from './job-graph.ts';
 import { JobGraph, readsOnSomeDay } from './job-graph.ts';

@@ -9,7 +9,7 @@ import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
 import type { ApplyRequest } from '../../services/fuxi/repository-contract.ts';
 import type { LineageClient } from '../../services/lineage/client.ts';
 import type { Principal } from '../../workflows/rights/needs.ts';
-import type { PlannerSources } from '../repair/planner-sources.ts';
+import type { WorkerSources } from '../roles/repair-sources.ts';
 import { SEE } from '../temporal/workflow-access.ts';
 import type { SentJobs } from './sent-jobs.ts';
 
@@ -18,7 +18,7 @@ export interface RepositoryContext {
   sent: SentJobs;
   services: FuxiServices & Pick<DayuServices, 'dayuMaster'>;
   /** Its lineage is the caller's, and its programs include those that are not uploaded yet. */
-  sources: PlannerSources & { lineage: Pick<LineageClient, 'publishersOf'> };
+  sources: WorkerSources & { lineage: Pick<LineageClient, 'publishersOf'> };
   db: Database;
   /** Absent if the caller may do everything. */
   caller: Principal | undefined;

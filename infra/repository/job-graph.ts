@@ -3,9 +3,9 @@
 import { markNewSchema } from '../../activities/fuxi/admit/new-schema.ts';
 import type { ResolvedTask } from '../../activities/fuxi/inputs/resolve-task.ts';
 import { tryResolveTask, withViews } from '../../activities/fuxi/inputs/resolve-task.ts';
-import { mayRead, outputOf } from '../../activities/fuxi/schedule/match-outputs.ts';
 import type { FuxiServices } from '../../activities/fuxi/services.ts';
 import { TASKS_AT_ONCE } from '../../activities/fuxi/services.ts';
+import { append } from '../../services/base/append.ts';
 import { mapInParallel } from '../../services/base/in-parallel.ts';
 import { memoize } from '../../services/base/memoize.ts';
 import type { Problem } from '../../services/base/problems.ts';
@@ -27,8 +27,7 @@ import { isPath } from '../../services/lineage/core/locations.ts';
 import { allCopiesIn, schemaOfTable } from '../../services/odps/copies-contract.ts';
 import { sqlTokens } from '../../services/odps/core/sql-tokens.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
-import { append } from '../repair/append.ts';
-import { withoutDates } from '../repair/read-graph.ts';
+import { mayRead, outputOf, withoutDates } from '../../services/repair/core/match-outputs.ts';
 import type { JobSchedule } from '../temporal/job-schedules.ts';
 import type { RepositoryContext } from './context.ts';
 

@@ -1,6 +1,9 @@
 /** Plans one repair for all stale periods of a repository, so that a job after several changed ones runs once, and after them all. */
 
 import { ApplicationFailure } from '@temporalio/activity';
+import { planBackfill } from '../../activities/fuxi/repair/plan-backfill.ts';
+import { readHistory } from '../../activities/fuxi/repair/read-history.ts';
+import { readRecords } from '../../activities/fuxi/repair/read-records.ts';
 import { memoize } from '../../services/base/memoize.ts';
 import { describeProblems } from '../../services/base/problems.ts';
 import { withoutUndefined } from '../../services/base/without-undefined.ts';
@@ -9,10 +12,7 @@ import { repairOf } from '../../services/fuxi/backfill-contract.ts';
 import { topologicalOrder } from '../../services/fuxi/core/document/dag.ts';
 import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
 import { repairProblems } from '../../services/fuxi/core/schedule/repair-checks.ts';
-import { readRecords } from '../repair/check-periods.ts';
-import { readHistory } from '../repair/job-history.ts';
-import { hasData, periodsOf } from '../repair/periods.ts';
-import { planBackfill } from '../repair/plan-backfill.ts';
+import { hasData, periodsOf } from '../../services/repair/core/periods.ts';
 import { findSchedule } from '../temporal/job-schedules.ts';
 import { CONTROL } from '../temporal/workflow-access.ts';
 import type { RepositoryContext } from './context.ts';

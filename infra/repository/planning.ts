@@ -1,12 +1,12 @@
 /** What the checks of one plan share. */
 
+import { readHistory } from '../../activities/fuxi/repair/read-history.ts';
+import type { JobRecords } from '../../activities/fuxi/repair/read-records.ts';
+import { readRecords } from '../../activities/fuxi/repair/read-records.ts';
 import { memoize } from '../../services/base/memoize.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { hasOtherWork, type ProbeOutcome } from '../../services/fuxi/repository-contract.ts';
-import type { JobRecords } from '../repair/check-periods.ts';
-import { readRecords } from '../repair/check-periods.ts';
-import type { JobHistory } from '../repair/job-history.ts';
-import { readHistory } from '../repair/job-history.ts';
+import type { JobHistory } from '../../services/repair/core/job-history.ts';
 import { clientSchedules } from '../temporal/job-schedules.ts';
 import { nextTimeline } from '../temporal/parameter-timeline.ts';
 import type { RepositoryContext } from './context.ts';

@@ -8,7 +8,7 @@ import { ignoreCodes } from '../../services/base/errors.ts';
 import { formerNamesOf } from '../../services/fuxi/core/document/job-names.ts';
 import type { Rename } from '../../services/fuxi/repository-contract.ts';
 import { renameInLineage } from '../../services/lineage/rename-job.ts';
-import type { Sources } from '../repair/sources.ts';
+import type { WorkerSources } from '../roles/repair-sources.ts';
 import { findSchedule } from '../temporal/job-schedules.ts';
 import type { RepositoryContext } from './context.ts';
 import { groupOf } from './context.ts';
@@ -32,7 +32,7 @@ export async function beginRename({ db, services: { pangu } }: RepositoryContext
 /** A run that began before the rename records itself under its former name. @returns those that are still open */
 export async function finishRenames(
   db: Database,
-  { client, shennong }: Pick<Sources, 'client' | 'shennong'>,
+  { client, shennong }: Pick<WorkerSources, 'client' | 'shennong'>,
   renames: readonly Rename[],
 ): Promise<string[]> {
   const open: string[] = [];

@@ -7,14 +7,20 @@ import type { ShennongSettings } from '../../services/shennong/role.ts';
 import { type ShennongPorts, startShennong } from '../../services/shennong/server.ts';
 import { readHost } from '../directory/host-file.ts';
 import { storageWithBuckets } from './lineage-buckets.ts';
+import { serveStates } from './serve-states.ts';
 
-/** Starts the role `shennong`, which also serves lineage and the audit log. */
+/** Starts the role `shennong`, which also serves lineage, the states of outputs and periods, and the audit log. */
 export const start: StartRole = async (config) =>
   startShennong(config, {
     workflows: await config.workflows!(),
     replicas: monitoringReplicas(process.env.FEITIAN_DIR),
     audit: (role, log) => serveAudit(role, config.cluster, log),
-    lineage: (role, log) => serveLineage(role, storageWithBuckets(outsideObjectsClient(role.kuafu, config.cluster)), config.cluster, log),
+    async lineage(role, log) {
+      // These have their own connections, so that long calls don't hold up the role.
+      const db = await role.openDatabase({ connectionsMax: 3 });
+      const storage = storageWithBuckets(outsideObjectsClient(role.kuafu, config.cluster));
+      return [serveLineage(role, db, storage, config.cluster, log), await serveStates(role, config, db, storage)];
+    },
     ...(config.settings as ShennongSettings | undefined),
   });
 

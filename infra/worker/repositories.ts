@@ -19,8 +19,6 @@ import { isAdministrator } from '../../workflows/rights/needs.ts';
 import type { KeySources } from '../gate/authors.ts';
 import { authorOf } from '../gate/authors.ts';
 import { stampStart } from '../gate/stamp-start.ts';
-import { plannerSources } from '../repair/planner-sources.ts';
-import type { Sources } from '../repair/sources.ts';
 import type { RepositoryContext } from '../repository/context.ts';
 import { planApply } from '../repository/plan-apply.ts';
 import { planProbes } from '../repository/plan-probes.ts';
@@ -28,13 +26,15 @@ import { planApplyRepair } from '../repository/plan-repair.ts';
 import { finishRenames } from '../repository/rename-job.ts';
 import { unpackJobs } from '../repository/sent-jobs.ts';
 import { beginApply, writeSchedules } from '../repository/write-schedules.ts';
+import type { WorkerSources } from '../roles/repair-sources.ts';
+import { plannerSources } from '../roles/repair-sources.ts';
 import { memberRights, plannedTeamOf } from '../security/teams.ts';
 import type { Start } from '../temporal/find-runs.ts';
 import type { Author } from '../temporal/gate-contract.ts';
 import { guardClient } from '../temporal/guard-client.ts';
 import { interceptCalls } from '../temporal/intercept-calls.ts';
 
-interface Wiring extends Pick<Sources, 'client' | 'shennong'> {
+interface Wiring extends Pick<WorkerSources, 'client' | 'shennong'> {
   services: RepositoryContext['services'];
   db: Database | undefined;
   storage: Storage;

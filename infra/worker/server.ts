@@ -2,6 +2,8 @@ import { join } from 'node:path';
 import type { PatchActivationCallback } from '@temporalio/worker';
 import { type InjectedSinks, type NativeConnection, Worker } from '@temporalio/worker';
 import { activityCaller } from '../../activities/caller.ts';
+import { planBackfill } from '../../activities/fuxi/repair/plan-backfill.ts';
+import { findStepRisk } from '../../activities/fuxi/repair/step-risk.ts';
 import { createActivities } from '../../activities/index.ts';
 import { findRights, keyOfOwner } from '../../services/access-keys/client.ts';
 import { type Database, openDatabase } from '../../services/base/database.ts';
@@ -47,12 +49,10 @@ import { checkStamp } from '../gate/check-stamp.ts';
 import { agentProcesses } from '../hosts/status/agent-processes.ts';
 import { createPurger } from '../kept/purge.ts';
 import { startDeletingDeployments } from '../pipelines/delete-deployments.ts';
-import { planBackfill } from '../repair/plan-backfill.ts';
-import type { PlannerSources } from '../repair/planner-sources.ts';
-import { plannerSources } from '../repair/planner-sources.ts';
-import { findStepRisk } from '../repair/step-risk.ts';
 import { storageWithBuckets } from '../roles/lineage-buckets.ts';
 import { lineageStorage } from '../roles/lineage-storage.ts';
+import type { WorkerSources } from '../roles/repair-sources.ts';
+import { plannerSources } from '../roles/repair-sources.ts';
 import { connectClient } from '../temporal/connect.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
 import type { Author } from '../temporal/gate-contract.ts';
@@ -130,7 +130,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const lineage = lineageDatabase
     ? localLineage(lineageDatabase.db, storageWithBuckets(outsideObjects), cluster)
     : lineageClient(clusterConnection.kuafu, cluster);
-  const sourcesOf = (author?: Author): PlannerSources => plannerSources(services, { client, shennong, lineage }, author);
+  const sourcesOf = (author?: Author): WorkerSources => plannerSources(services, { client, shennong, lineage }, author);
   const services: Parameters<typeof createActivities>[0] = {
     pangu,
     sharedFiles: new SharedFiles(sharedDirectories),

@@ -99,8 +99,8 @@ export const recordSchema = runSchema.extend({
 });
 export type LineageRecord = z.output<typeof recordSchema>;
 
-/** The service judges data alone. The command and the pages add `programChanged`, from the job's schedule. */
-const checkedRecordSchema = recordSchema.extend({
+/** Lineage judges data alone. The service `states` adds `programChanged`, from the job's schedule. */
+export const checkedRecordSchema = recordSchema.extend({
   freshness: z.enum(FRESHNESS),
   reasons: z.array(reasonSchema),
   /** The outputs of the run that it has also read. Another run would apply its change to them once more. */
@@ -127,7 +127,7 @@ const checkedRecordsSchema = z.object({ records: z.array(checkedRecordSchema), w
 /** `madeFrom`: the outputs of the same job that it is directly made from. Their inputs are among its own. */
 const describedRecordSchema = checkedRecordSchema.extend({ inputs: z.array(inputSchema), madeFrom: z.array(outputSchema).optional() });
 
-const lineageSchema = z.object({
+export const lineageSchema = z.object({
   /** The outputs at, above or below the target. */
   records: z.array(describedRecordSchema),
   /** The outputs that those were made from, directly or not. */

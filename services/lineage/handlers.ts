@@ -20,6 +20,12 @@ import type { Storage } from './storage-contract.ts';
 /** The maximum size of a reply, measured as JSON. Kuafu's limit is 8 MiB of MessagePack, which is more compact. */
 const REPLY_BYTES_MAX = 8_000_000;
 
+/** Errors: TooManyRecords. */
+export function assertReplyFits(reply: unknown): void {
+  if (Buffer.byteLength(JSON.stringify(reply)) > REPLY_BYTES_MAX)
+    throw new LineageError('TooManyRecords', 'the lineage has more than 8 MB; ask for fewer days, or for one directory or partition');
+}
+
 export function implementLineage(db: Database, storage: Storage, cluster: string): Implementation {
   const guard = unavailableWhile(isDatabaseUnavailable, 'Postgres');
   const handle =
@@ -27,8 +33,7 @@ export function implementLineage(db: Database, storage: Storage, cluster: string
     async (request: Request, { caller }: CallContext): Promise<Reply> => {
       const rights = locationRights(storage, cluster, (operation, resource) => caller.refusal(operation, resource) === undefined);
       const reply = await guard(() => withSnapshot(db, storage, (snapshot) => op({ snapshot, cluster, ...rights }, request)))(request);
-      if (Buffer.byteLength(JSON.stringify(reply)) > REPLY_BYTES_MAX)
-        throw new LineageError('TooManyRecords', 'the lineage has more than 8 MB; ask for fewer days, or for one directory or partition');
+      assertReplyFits(reply);
       return reply;
     };
   return implement(lineageService, {

@@ -1,5 +1,5 @@
 import { systemClock } from '../base/clock.ts';
-import { isDatabaseUnavailable } from '../base/database.ts';
+import { type Database, isDatabaseUnavailable } from '../base/database.ts';
 import type { Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import type { Implementation } from '../kuafu/contract.ts';
@@ -10,9 +10,8 @@ import type { Storage } from './storage-contract.ts';
 
 const FORGET_INTERVAL_MS = 3_600_000;
 
-/** Serves lineage as a part of another role. It has its own connections, so that long calls don't hold up that role. */
-export async function serveLineage(role: RoleResources, storage: Storage, cluster: string, log: Logger): Promise<Implementation> {
-  const db = await role.openDatabase({ connectionsMax: 3 });
+/** Serves lineage as a part of another role. */
+export function serveLineage(role: RoleResources, db: Database, storage: Storage, cluster: string, log: Logger): Implementation {
   const loop = startLoop({
     name: 'lineage.forget',
     intervalMs: FORGET_INTERVAL_MS,

@@ -32,8 +32,8 @@ import { createAnomalyStore, createSharedAnomalyStore } from './store.ts';
 
 export interface ShennongPorts {
   workflows: WorkflowCounter & JobRunsPort;
-  /** Starts the lineage service, which this role hosts. */
-  lineage?(role: RoleResources, log: Logger): Promise<Implementation>;
+  /** Starts the services `lineage` and `states`, which this role hosts. */
+  lineage?(role: RoleResources, log: Logger): Promise<Implementation[]>;
   /** Starts the store of the audit log, which this role hosts. */
   audit?(role: RoleResources, log: Logger): Promise<Implementation>;
   /** Extra scrape targets that are not processes of Feitian: `<role>=<host>:<port>`, separated by commas. @default none */
@@ -107,7 +107,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
           ...jobs.handlers,
         }),
         ...(ports.audit ? [await ports.audit(role, log)] : []),
-        ...(ports.lineage ? [await ports.lineage(role, log)] : []),
+        ...(ports.lineage ? await ports.lineage(role, log) : []),
       ],
       registration: { attributes: { http: `http://${http.address}` } },
       begin: () => ({ http: http.address }),

@@ -7,7 +7,7 @@ import { type KeptIndex, keptDirectoryOf } from '../../../services/fuxi/core/reu
 import { rootOf } from '../../../services/lineage/core/locations.ts';
 import type { StepPosition } from '../../../services/lineage/publish-contract.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
-import { outputOf } from '../schedule/match-outputs.ts';
+import { outputOf } from '../../../services/repair/core/match-outputs.ts';
 import type { FuxiServices } from '../services.ts';
 
 /** Call it before the run lists any file, so that none of these is removed for space. @param job with what its views read */

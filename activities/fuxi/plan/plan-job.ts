@@ -38,7 +38,7 @@ import { findKeptScope, keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts
 import { readNeededMemory } from '../reuse/needed-memory.ts';
 import { planOrSkip, type SkippableTask } from '../reuse/plan-or-skip.ts';
 import { skipTasks, type Verdict } from '../reuse/skip-tasks.ts';
-import { ownOutputNotes } from '../schedule/match-outputs.ts';
+import { ownOutputNotes } from '../schedule/changing-inputs.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
 import { withTrials } from '../trials/read-trials.ts';

@@ -9,7 +9,7 @@ import { admittedInputs } from '../admit/admit-job.ts';
 import { partialInputNotes } from '../cursors/partial-input.ts';
 import { assertNoNamedView } from '../inputs/find-task-inputs.ts';
 import { planTask, type TaskToPlan } from '../plan/plan-task.ts';
-import { ownOutputNotes } from '../schedule/match-outputs.ts';
+import { ownOutputNotes } from '../schedule/changing-inputs.ts';
 import type { FuxiServices } from '../services.ts';
 import type { Verdict } from './skip-tasks.ts';
 

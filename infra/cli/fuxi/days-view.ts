@@ -2,7 +2,7 @@
 
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { describeParameters } from '../../../services/fuxi/core/document/run-fields.ts';
-import { PERIOD_STATES, type Period, type PeriodState } from '../../repair/periods.ts';
+import { PERIOD_STATES, type Period, type PeriodState } from '../../../services/repair/core/periods.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
 

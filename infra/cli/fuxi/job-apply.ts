@@ -1,6 +1,7 @@
 /** `feitian job apply` and `job schedule`: all documents are checked and uploaded before the first schedule changes. */
 
 import type { Client } from '@temporalio/client';
+import { findWatchProblem } from '../../../activities/fuxi/repair/find-watch-problem.ts';
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import { formerNamesOf } from '../../../services/fuxi/core/document/job-names.ts';
 import { describeParameters } from '../../../services/fuxi/core/document/run-fields.ts';
@@ -11,8 +12,6 @@ import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts
 import { shennongOf } from '../../connect/shennong.ts';
 import type { Temporal } from '../../connect/temporal.ts';
 import { pageUrlInWebUi, withTemporal } from '../../connect/temporal.ts';
-import { withSources } from '../../repair/sources.ts';
-import { findWatchProblem } from '../../repair/watch-problem.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
 import { applySchedule, editedRevisionOf, findSchedule } from '../../temporal/job-schedules.ts';
 import { describeLeftOutRuns, describePausedRuns, describeRepeatedRun, planScheduleChange } from '../../temporal/skipped-runs.ts';
@@ -49,7 +48,7 @@ export async function applyFiles(
     assertSchedulable(withParametersAndDate(withTimes(written), options), file),
   );
   return withTemporal(dir, async (client) => {
-    for (const { document } of jobs) await assertWatchable(client, dir, document);
+    for (const { document } of jobs) await assertWatchable(document);
     const plan = await checkJobs({ client, cluster }, jobs);
     const problems = plan?.problems.filter(({ level }) => level !== 'unchecked') ?? [];
     const harms = problems.filter(({ cause }) => cause === 'harm');
@@ -113,8 +112,11 @@ export async function applyJob(sent: PreparedJob, options: VerbOptions): Promise
   return scheduleView(applied);
 }
 
-export async function assertWatchable(client: Client, dir: string, document: JsonObject): Promise<void> {
-  const problem = onChangeOf(document) && (await withSources(client, dir, (sources) => findWatchProblem(sources, document)));
+export async function assertWatchable(document: JsonObject): Promise<void> {
+  if (!onChangeOf(document)) return;
+  // Imported lazily, since no other document needs DuckDB.
+  const { withJobAt } = await import('../../roles/sql-parser.ts');
+  const problem = await withJobAt((jobAt) => findWatchProblem({ jobAt }, document));
   if (problem) throw new UsageError(`${document.name} is not applied: ${problem}`);
 }
 

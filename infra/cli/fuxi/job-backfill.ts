@@ -15,9 +15,9 @@ import {
   repairOf,
 } from '../../../services/fuxi/backfill-contract.ts';
 import { localTime } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { dailyUnlessTimed } from '../../../services/repair/core/periods.ts';
 import { onTemporal, type Temporal } from '../../connect/temporal.ts';
 import { startAlone } from '../../operations/backfills.ts';
-import { dailyUnlessTimed } from '../../repair/periods.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';

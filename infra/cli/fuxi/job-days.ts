@@ -1,10 +1,10 @@
 /** `feitian job days`: the state of each period of a job. */
 import type { Command } from 'commander';
-import { onTemporal, type Temporal } from '../../connect/temporal.ts';
-import { checkPeriod, readRecords } from '../../repair/check-periods.ts';
-import { type JobChoice, periodsIn, rangeOf, readHistory } from '../../repair/job-history.ts';
-import type { DateRange } from '../../repair/periods.ts';
-import { withSources } from '../../repair/sources.ts';
+import { hasCode } from '../../../services/base/errors.ts';
+import { readJobPeriods, statesClient } from '../../../services/repair/client.ts';
+import type { PeriodsRequest } from '../../../services/repair/contract.ts';
+import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
+import { UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
 import { date } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
@@ -23,20 +23,23 @@ export function registerDays(job: Command): void {
     .option('--from <date>', 'the first day or time (default: that of its first run)', date)
     .option('--to <date>', 'the last day or time (default: today)', date)
     .option('--group <group>', 'its quota group (default: that of its schedule, or of its latest run)')
-    .run(onTemporal, readDays, describeDays);
+    .run(onCluster, readDays, describeDays);
 }
 
-function readDays({ client }: Temporal, name: string, options: VerbOptions & JobChoice & Partial<DateRange>): Promise<DaysView> {
-  return withSources(client, options.dir, async (sources) => {
-    const history = await readHistory(sources, name, options);
-    const unchecked = periodsIn(history, rangeOf(history, options));
-    const records = await readRecords(sources, history);
-    const periods: DaysView['periods'] = [];
-    for (const each of unchecked) {
-      const { run, ...period } = await checkPeriod(sources, history, records, each);
-      periods.push({ ...period, ...(run && { id: run.workflowId }) });
-    }
-    const { quotaGroup, parameters, document } = history;
-    return { job: name, quotaGroup, parameters, isScheduled: document !== undefined, periods };
-  });
+type DaysOptions = VerbOptions & Pick<PeriodsRequest, 'group' | 'set' | 'from' | 'to'>;
+
+async function readDays(
+  { kuafu, cluster, team }: ClusterConnection,
+  job: string,
+  { group, set, from, to }: DaysOptions,
+): Promise<DaysView> {
+  const request = { job, group, team, set, from, to };
+  const { quotaGroup, parameters, isScheduled, periods } = await readJobPeriods(statesClient(kuafu, cluster.name), request).catch(explain);
+  const shown = periods.map(({ run, ...period }) => ({ ...period, ...(run && { id: run.workflowId }) }));
+  return { job, quotaGroup, parameters, isScheduled, periods: shown };
+}
+
+function explain(error: unknown): never {
+  if (hasCode(error, 'InvalidRequest')) throw new UsageError(error.reason);
+  throw hasCode(error, 'UnknownJob') ? new Error(error.reason) : error;
 }

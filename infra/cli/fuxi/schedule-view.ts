@@ -1,10 +1,10 @@
 /** Formats job schedules for `feitian job schedules`. `described` is Temporal's description of a schedule. */
 
+import { append } from '../../../services/base/append.ts';
 import { localTime } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { onChangeOf } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
 import type { Revision } from '../../../services/fuxi/repository-contract.ts';
 import { describeRevision, revisionIn } from '../../../services/fuxi/repository-contract.ts';
-import { append } from '../../repair/append.ts';
 import { CANNOT_WATCH, HOW_TO_TAKE_OVER, type JobSchedule } from '../../temporal/job-schedules.ts';
 import { BUFFER_MAX } from '../../temporal/skipped-runs.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';

@@ -1,15 +1,11 @@
 /** `feitian lineage`: shows the inputs, the readers and the freshness of a path or table. */
+
 import type { Command } from 'commander';
-import { messageOf } from '../../../services/base/errors.ts';
-import { lineageClient } from '../../../services/lineage/client.ts';
 import type { Lineage } from '../../../services/lineage/contract.ts';
+import { statesClient } from '../../../services/repair/client.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { onCluster } from '../../connect/cluster.ts';
-import { withTemporal } from '../../connect/temporal.ts';
-import { withProgramChanges } from '../../repair/check-outputs.ts';
-import { useSources } from '../../repair/sources.ts';
 import { say, UsageError } from '../../terminal/action.ts';
-import type { VerbOptions } from '../../terminal/answer.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { verb } from '../shared/verb.ts';
 import { lineageText } from './lineage-view.ts';
@@ -27,16 +23,12 @@ export function register(program: Command): void {
   ).run(onCluster, readLineage, lineageText);
 }
 
-async function readLineage(connection: ClusterConnection, location: string, values: string[], { dir }: VerbOptions): Promise<Lineage> {
-  const { kuafu, cluster } = connection;
-  const found = await lineageClient(kuafu, cluster.name).describe(
-    { location, partition: parsePartition(values) },
-    { timeoutMs: TIMEOUT_MS },
-  );
-  return withTemporal(dir, (client) => useSources(client, connection, (sources) => withProgramChanges(sources, found))).catch((error) => {
-    say(`warning: these states are about data alone, because the schedules can't be read: ${sanitizeText(messageOf(error))}`);
-    return found;
-  });
+async function readLineage({ kuafu, cluster }: ClusterConnection, location: string, values: string[]): Promise<Lineage> {
+  const target = { location, partition: parsePartition(values) };
+  const { scheduleProblem, ...lineage } = await statesClient(kuafu, cluster.name).describe(target, { timeoutMs: TIMEOUT_MS });
+  if (scheduleProblem)
+    say(`warning: these states are about data alone, because the schedules can't be read: ${sanitizeText(scheduleProblem)}`);
+  return lineage;
 }
 
 function parsePartition(values: readonly string[]): Record<string, string> {

@@ -53,7 +53,7 @@ export async function deployPipeline(entry: string, options: VerbOptions & Value
   const document = await withUser(withParametersAndDate(pipeline.documentFor(application), options), cluster, false);
   assertValid(document.schedule ? document : withPlaceholderParameters(document));
   await withTemporal(dir, async (client) => {
-    await assertWatchable(client, dir, document);
+    await assertWatchable(document);
     const release = await uploadPipeline({ client, cluster }, dir, pipeline, document);
     const { user } = await callerOf(cluster);
     say(`feitian: starting the worker of ${name}`);

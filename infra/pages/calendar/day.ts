@@ -3,7 +3,7 @@ import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts
 import type { CheckedRecord } from '../../../services/lineage/contract.ts';
 import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
-import type { Period } from '../../repair/periods.ts';
+import type { Period } from '../../../services/repair/core/periods.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { button } from '../actions/button.ts';
 import type { Query, Viewer } from '../contract.ts';
@@ -19,11 +19,11 @@ export async function renderDay(viewer: Viewer, query: Query): Promise<Content> 
   const day = query.day!;
   const backfill = await openBackfill(viewer, query.job!);
   const history = await historyOf(viewer, query);
-  const { periods, records } = await readDays(viewer, history, { from: day, to: day });
-  const rows = periods.map((period) => rowOf(period, records.byPeriod.get(period.period) ?? []));
+  const { periods, recordsByPeriod } = await readDays(viewer, history, { from: day, to: day });
+  const rows = periods.map((period) => rowOf(period, recordsByPeriod.get(period.period) ?? []));
   rows.push(...otherFailures(history, day).map((period) => rowOf(period, [])));
   const hasStaleInput = periods.some(({ period }) =>
-    records.byPeriod
+    recordsByPeriod
       .get(period)
       ?.some(({ reasons }) => reasons.some(({ kind, subject = '' }) => kind === 'inputStale' && !isStepTable(subject))),
   );

@@ -1,9 +1,10 @@
 /** Draws a month as a row of days. */
+
+import { append } from '../../../services/base/append.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { addDays } from '../../../services/base/timetable.ts';
-import { append } from '../../repair/append.ts';
-import type { JobHistory } from '../../repair/job-history.ts';
-import type { DateRange, Period, PeriodState } from '../../repair/periods.ts';
+import type { JobHistory } from '../../../services/repair/core/job-history.ts';
+import type { DateRange, Period, PeriodState } from '../../../services/repair/core/periods.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { type Content, type Html, html } from '../html.ts';
 import { badge, hint, inRow, SYMBOLS } from '../widgets.ts';

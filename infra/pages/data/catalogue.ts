@@ -1,14 +1,14 @@
 /** The list of SQL tables. Their states come in a second request, because each needs a look at the table's inputs. */
+
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
-import { lineageClient } from '../../../services/lineage/client.ts';
 import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
-import { withProgramChanges } from '../../repair/check-outputs.ts';
-import { useSources } from '../../repair/sources.ts';
+import { statesClient } from '../../../services/repair/client.ts';
 import { formatBytes, formatCount, formatTime, quantity } from '../../terminal/units.ts';
 import type { Query, Viewer } from '../contract.ts';
 import { type Content, html } from '../html.ts';
 import { badge, heading, hint, inRow, link, pending, prose, shorten, table } from '../widgets.ts';
+import { assertComplete } from './complete-states.ts';
 import { scheduleReader } from './lateness.ts';
 import { badgeOf } from './lineage.ts';
 import { dataLink } from './links.ts';
@@ -60,14 +60,12 @@ function listOf(tables: readonly FoundTable[], states?: ReadonlyMap<string, Cont
 }
 
 async function statesOf(viewer: Viewer, tables: readonly FoundTable[]): Promise<Map<string, Content>> {
-  const { records } = await lineageClient(viewer.kuafu, viewer.cluster.name).tableStates(
+  const reply = await statesClient(viewer.kuafu, viewer.cluster.name).tableStates(
     { tables: tables.flatMap(({ name, publisher }) => (publisher ? name : [])) },
     { timeoutMs: LINEAGE_MS_MAX, signal: viewer.signal },
   );
-  const lineage = { records: [], upstream: [], downstream: records, omitted: 0, withheld: 0 };
-  const checked = (await useSources(viewer.client, viewer, (sources) => withProgramChanges(sources, lineage))).downstream;
   const readSchedule = scheduleReader(viewer);
-  const states = await mapInParallel(checked, JOBS_AT_ONCE, async (record): Promise<[string, Content]> => {
+  const states = await mapInParallel(assertComplete(reply).records, JOBS_AT_ONCE, async (record): Promise<[string, Content]> => {
     const late = (await readSchedule(record))?.late;
     const why = late ? `${record.job}: ${late.why}` : record.reasons[0] && describeReason(record.reasons[0]);
     return [record.output.location, html`<span title="${why}">${late ? badge('failed', 'late') : badgeOf(record)}</span>`];

@@ -1,7 +1,8 @@
 /** The attempts of a job by node over time, and the reasons of retries, backup attempts and skipped tasks. */
+
+import { append } from '../../../services/base/append.ts';
 import type { Decision } from '../../../services/fuxi/progress-contract.ts';
 import { type TracedAttempt, traceJob } from '../../operations/job-trace.ts';
-import { append } from '../../repair/append.ts';
 import { formatCount, formatMs, quantity } from '../../terminal/units.ts';
 import type { Query, Viewer } from '../contract.ts';
 import { type Content, type Html, html } from '../html.ts';

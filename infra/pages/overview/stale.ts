@@ -2,7 +2,7 @@
 
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
-import type { Period } from '../../repair/periods.ts';
+import type { Period } from '../../../services/repair/core/periods.ts';
 import { describeError } from '../../terminal/action.ts';
 import { formatTime, quantity } from '../../terminal/units.ts';
 import { repairButton } from '../calendar/controls.ts';
@@ -48,10 +48,10 @@ async function stalePeriods(viewer: Viewer, { job, group, isScheduled }: Calenda
   const history = await historyOf(viewer, { job, group });
   const stale: Period[] = [];
   for (let month = since; month <= history.now; month = addMonths(month, 1)) {
-    const { periods, records } = await readDays(viewer, history, daysOfMonth(month));
+    const { periods, recordsByPeriod } = await readDays(viewer, history, daysOfMonth(month));
     // Nobody misses the removed outputs of a one-off job.
     const hasStaleOutput = ({ period }: Period): boolean | undefined =>
-      records.byPeriod
+      recordsByPeriod
         .get(period)
         ?.some(({ freshness, reasons }) => freshness === 'stale' && reasons.every(({ kind }) => kind !== 'outputGone'));
     stale.push(...periods.filter((each) => each.state === 'stale' && (isScheduled || hasStaleOutput(each))));

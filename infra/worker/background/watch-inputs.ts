@@ -17,7 +17,7 @@ import { fileAccessesOf } from '../../../services/fuxi/core/document/submission.
 import { onChangeOf, watchedInputs } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
 import { FUXI_TRIGGER, triggerId } from '../../../services/fuxi/trigger-contract.ts';
 import type { LineageReader } from '../../../services/lineage/client.ts';
-import { watchProblem } from '../../repair/watch-problem.ts';
+import { watchProblem } from '../../../services/repair/core/watch-problem.ts';
 import { CANNOT_WATCH, findSchedule, type JobSchedule, jobNameOfSchedule, scheduleHandle } from '../../temporal/job-schedules.ts';
 import { hasEnded, runStatus } from '../../temporal/running-workflows.ts';
 

@@ -1,30 +1,9 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { GenerationCache } from '../../base/generation-cache.ts';
 import { quoted } from '../../base/sql-quote.ts';
+import type { Node, ParsedSql } from '../core/syntax-nodes.ts';
 
-/** A node of DuckDB's syntax tree or plan. */
-export type Node = Readonly<Record<string, unknown>>;
-
-export function nodesIn(value: unknown): Node[] {
-  const nodes: Node[] = [];
-  const visit = (each: unknown): void => {
-    if (typeof each !== 'object' || each === null) return;
-    if (!Array.isArray(each)) nodes.push(each as Node);
-    for (const below of Object.values(each)) visit(below);
-  };
-  visit(value);
-  return nodes;
-}
-
-/** The result of DuckDB's parser: an error, or the statements. DuckDB can serialise only queries, except pivots with data-dependent columns. */
-export interface ParsedSql {
-  error: boolean;
-  error_type?: string;
-  error_message?: string;
-  /** Byte offset of the error. */
-  position?: string;
-  statements?: { node: Node }[];
-}
+export { type Node, nodesIn, type ParsedSql } from '../core/syntax-nodes.ts';
 
 /** Planning and running a query parse it about eight times. The two limits keep this below 64 MB. */
 const trees = new GenerationCache<string>(1_000);

@@ -1,0 +1,111 @@
+/** Decides whether a successful period is stale, from the records of its job's outputs. */
+
+import { type DeclaredOutput, declaredOutputs } from '../../fuxi/core/document/declared-data.ts';
+import type { Job } from '../../fuxi/core/document/job.ts';
+import { isStepTable } from '../../fuxi/core/job-master/pipelines.ts';
+import type { CheckedRecord, Output } from '../../lineage/contract.ts';
+import { describeReason } from '../../lineage/core/describe-reason.ts';
+import { isStale } from '../../lineage/core/freshness.ts';
+import { outputName } from '../../lineage/core/locations.ts';
+import { areSameParameters } from '../../shennong/core/schedule-parameters.ts';
+import { supersededRecords } from './earlier-rows.ts';
+import type { Finding } from './findings.ts';
+import { stale, unknown } from './findings.ts';
+import type { JobHistory } from './job-history.ts';
+import { mergedOutputs } from './job-outputs.ts';
+import { outputKey, outputOf } from './match-outputs.ts';
+import { type Period, ranWith } from './periods.ts';
+
+export interface PeriodRecords {
+  byOutput: Map<string, CheckedRecord>;
+  byPeriod: Map<string, CheckedRecord[]>;
+  /** The user may not read some outputs of the job. */
+  isPartial: boolean;
+}
+
+export function withFindings(period: Period, findings: readonly Finding[]): Period {
+  const state = findings.some((finding) => finding.state === 'stale') ? 'stale' : findings.length > 0 ? 'unknown' : 'done';
+  const deciding = findings.filter((finding) => finding.state === state);
+  const inherited = state === 'stale' && deciding.every(({ isInherited }) => isInherited) && { isInherited: true as const };
+  return { ...period, state, reasons: [...new Set(deciding.map(({ reason }) => reason))], ...inherited };
+}
+
+export interface PeriodContext {
+  history: JobHistory;
+  records: PeriodRecords;
+  period: Period;
+}
+
+export const dataFindings = ({ reasons }: CheckedRecord): Finding[] =>
+  reasons.map((reason) => ({ ...(isStale(reason) ? stale : unknown)(describeReason(reason)), isInherited: reason.kind === 'inputStale' }));
+
+/** Checks the outputs that lineage has recorded for the period. Used if no document declares them: for pipelines and unscheduled jobs. */
+export function checkRecordedOutputs({ history, records, period }: PeriodContext, sinceMs = 0): Finding[] {
+  const all = (records.byPeriod.get(period.period) ?? []).filter((record) => areSameParameters(record.parameters, history.parameters));
+  const own = all.filter(({ publishedAtMs }) => publishedAtMs >= sinceMs);
+  const leftOver = all
+    .filter(({ publishedAtMs, output }) => publishedAtMs < sinceMs && !isStepTable(output.location))
+    .filter(({ reasons }) => !reasons.some(({ kind }) => kind === 'outputGone' || kind === 'outputChanged'))
+    .map(({ output }) => unknown(`${outputName(output)} still has the data of an earlier run, since the last run did not publish it`));
+  const findings = [...own.flatMap(dataFindings), ...leftOver];
+  if (records.isPartial) return [...findings, unknown('you may not read all outputs of the job')];
+  return own.length > 0 ? findings : [...findings, unknown('it has published nothing, or other runs have replaced its outputs')];
+}
+
+export interface DeclaredOutputsCheck {
+  findings: Finding[];
+  /** The records that the period has made, each with the task that makes its output now. They are yet to be judged. */
+  made: { record: CheckedRecord; task: string }[];
+  /** The records of other periods may change this result. */
+  needsAllRecords: boolean;
+}
+
+/** Finds the record of each output that the schedule's document has for this period. @param job that document, for the period's date */
+export function checkDeclaredOutputs({ history, records, period }: PeriodContext, job: Job): DeclaredOutputsCheck {
+  // Only lineage knows the copies of a mirror. Those of its last run stand for them all.
+  const copiesOf = (task: string): DeclaredOutput[] => {
+    const own = [...records.byOutput.values()].filter((record) => record.task === task);
+    const lastMs = own.reduce((max, { publishedAtMs }) => Math.max(max, publishedAtMs), 0);
+    return own.filter(({ publishedAtMs }) => publishedAtMs === lastMs).map(({ output }) => ({ task, table: output.location }));
+  };
+  const outputs = declaredOutputs(job).flatMap((output) => {
+    const copies = job.tasks[output.task]!.program.kind === 'mirror' ? copiesOf(output.task) : [];
+    return copies.length > 0 ? copies : [output];
+  });
+  const findings = outputs.length === 0 ? [unknown('it publishes nothing, so it has no lineage')] : [];
+  const made: DeclaredOutputsCheck['made'] = [];
+  let needsAllRecords = Object.values(job.tasks).some(({ program }) => program.kind === 'mirror');
+  const merged = mergedOutputs(history.document!, job).map(outputKey);
+  // The catalogue may spell the values of a partition in another way than the document.
+  const partitionLoadedBy = (task: string, { location }: Output): CheckedRecord | undefined =>
+    records.byPeriod
+      .get(period.period)
+      ?.find((record) => record.runId === period.run!.runId && record.task === task && record.output.location === location);
+  for (const declared of outputs) {
+    const output = outputOf(declared);
+    const name = outputName(output);
+    const record = records.byOutput.get(outputKey(output)) ?? partitionLoadedBy(declared.task, output);
+    if (!record) needsAllRecords = true;
+    const madeFor = record && history.timetable.periodOf(record.date);
+    if (!record && records.isPartial) findings.push(unknown(`you may not read the lineage of ${name}`));
+    else if (!record && records.byPeriod.has(period.period) && !output.location.startsWith('file:'))
+      findings.push(stale(`it has not published ${name}`));
+    else if (!record) findings.push(unknown(`${name} has no lineage from this job`));
+    else if (madeFor !== period.period && merged.includes(outputKey(output)))
+      findings.push(
+        madeFor! > period.period
+          ? unknown(`later periods have merged into ${name}, and lineage no longer knows whether its input has changed`)
+          : stale(`${madeFor} has merged into ${name} after it, which may have put older rows back`),
+      );
+    else if (madeFor! > period.period) {
+      // A later output that builds on this one still has its data, but only the later period has a record.
+      if (record.isFedBack || record.ownInputs?.some((each) => outputKey(each) === outputKey(record.output)))
+        findings.push(unknown(`later periods have built ${name} on its result, and lineage no longer knows whether its input has changed`));
+    } else if (madeFor !== period.period) findings.push(stale(`${name} has the data of ${madeFor}`));
+    else made.push({ record, task: declared.task });
+  }
+  for (const { output, parameters, reasons } of supersededRecords(history, job, records.byPeriod.get(period.period) ?? []))
+    if (!reasons.some(({ kind }) => kind === 'outputGone' || kind === 'outputChanged'))
+      findings.push(stale(`${output.location} still has its rows from when ${ranWith(parameters)}`));
+  return { findings, made, needsAllRecords };
+}
