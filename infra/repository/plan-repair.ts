@@ -63,7 +63,13 @@ export function joinRepairs(repairs: readonly Repair[], succeeded: ReadonlySet<s
       const join = (field: 'after' | 'behind'): string[] => [
         ...new Set([...(known?.[field] ?? []), ...(run[field] ?? []).map((i) => keyOf(own[i]!))]),
       ];
-      runs.set(keyOf(run), { run: { ...known?.run, ...withoutUndefined(run) }, after: join('after'), behind: join('behind') });
+      // Each plan spares the tasks whose inputs its own runs change.
+      const without = [...new Set([...(known?.run.without ?? []), ...(run.without ?? [])])];
+      runs.set(keyOf(run), {
+        run: { ...known?.run, ...withoutUndefined(run), ...(without.length > 0 && { without }) },
+        after: join('after'),
+        behind: join('behind'),
+      });
     }
   const needed = new Set(succeeded);
   for (const key of needed) for (const earlier of runs.get(key)!.after) needed.add(earlier);

@@ -132,7 +132,9 @@ function runsOf(run: WorkflowExecutionInfo, input: unknown, name: string): Ledge
   if (!backfill) return [];
   const identity = identityOfRun(run, { ...backfill.job, date: backfill.dates[0] });
   const timetable = timetableOf(backfill.job as JsonObject);
-  return backfill.dates.map((date) => ({
+  // A part is recorded under another name, so a job that waits for its period would wait until the backfill ends.
+  const dates = backfill.dates.filter((date) => !backfill.partialDates.includes(date));
+  return dates.map((date) => ({
     ...identity,
     ...dateAndPeriodOf(timetable, date),
     workflowId: backfilledJobId(name, date),

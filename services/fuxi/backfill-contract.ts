@@ -45,6 +45,8 @@ export interface PlannedRun {
   keepsRows?: string;
   /** The plan has not seen this pipeline's steps. A step fails instead of publishing if the plan would have spared the period. */
   checksSteps?: boolean;
+  /** The tasks that don't run, because that would harm their outputs, or because only such tasks need them. */
+  without?: string[];
   /** For the field of this name in the job's document. */
   supersedes?: Record<string, string>[];
 }
@@ -101,6 +103,7 @@ export const repairSchema = z.strictObject({
         behind: z.array(z.int().min(0)).optional(),
         keepsRows: z.string().optional(),
         checksSteps: z.boolean().optional(),
+        without: z.array(z.string()).optional(),
         supersedes: RUN_FIELDS.supersedes,
       }),
     )
@@ -118,10 +121,13 @@ export const repairOf = ({ job, atOnce }: Backfill, { jobs, runs, notes }: Backf
   ...(notes.length > 0 && { notes }),
 });
 
-/** The documents and dates in the input of either workflow. */
-export function backfilledJobs(input: unknown): { job: Backfill['job']; dates: string[] }[] {
+/** The documents and dates in the input of either workflow. `partialDates` are those for which only some tasks run. */
+export function backfilledJobs(input: unknown): { job: Backfill['job']; dates: string[]; partialDates: string[] }[] {
   const backfill = backfillSchema.safeParse(input).data;
-  if (backfill) return [{ job: backfill.job, dates: backfill.dates ?? [] }];
+  if (backfill) return [{ job: backfill.job, dates: backfill.dates ?? [], partialDates: [] }];
   const { jobs = [], runs = [] } = repairSchema.safeParse(input).data ?? {};
-  return jobs.map(({ document }) => ({ job: document, dates: runs.filter(({ job }) => job === document.name).map(({ date }) => date) }));
+  return jobs.map(({ document }) => {
+    const own = runs.filter(({ job }) => job === document.name);
+    return { job: document, dates: own.map(({ date }) => date), partialDates: own.flatMap(({ date, without }) => (without ? date : [])) };
+  });
 }

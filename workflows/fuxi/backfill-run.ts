@@ -19,6 +19,7 @@ import {
   KEEPS_ROWS_MEMO,
   type Repair,
 } from '../../services/fuxi/backfill-contract.ts';
+import { withoutTasks } from '../../services/fuxi/core/document/select-tasks.ts';
 import { progressQuery } from '../long-work.ts';
 import { pageUrlOf } from '../page-links.ts';
 import { rootCauseOf } from '../root-cause.ts';
@@ -54,9 +55,9 @@ export class BackfillRun {
     const running = new Map<number, Promise<void>>();
     const hasSucceeded = new Map<number, boolean>();
     const run = async (position: number): Promise<void> => {
-      const { job, date, keepsRows, checksSteps, supersedes } = runs[position]!;
+      const { job, date, keepsRows, checksSteps, supersedes, without } = runs[position]!;
       const { document, memo } = jobs.find((each) => each.document.name === job)!;
-      const planned = { ...document, ...(supersedes && { supersedes }) };
+      const planned = { ...(without ? withoutTasks(document, without) : document), ...(supersedes && { supersedes }) };
       const guards = { ...(keepsRows && { [KEEPS_ROWS_MEMO]: keepsRows }), ...(checksSteps && { [CHECKS_STEPS_MEMO]: true }) };
       hasSucceeded.set(position, await this.runJob(planned, date, { ...memo, ...guards }));
       running.delete(position);

@@ -27,6 +27,7 @@ async function checkTasks(sources: Sources, history: JobHistory, records: JobRec
   const { findings, made, needsAllRecords } = checkDeclaredOutputs({ history, records, period }, job);
   if (needsAllRecords && records.readAll) return checkTasks(sources, history, await records.readAll(), period);
   const compare = recordComparer(sources, job);
-  for (const { record, task } of made) findings.push(...(await compare(record, task)), ...dataFindings(record));
+  for (const { record, task } of made)
+    for (const finding of [...(await compare(record, task)), ...dataFindings(record)]) findings.push({ ...finding, task });
   return findings;
 }

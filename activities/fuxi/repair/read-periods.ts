@@ -58,7 +58,7 @@ export async function readPeriods(
   const presentReads = latest
     ? await readPresentReads(sources, document, latest.linked, withOtherDates(latest.linked))
     : await readPresentReads(sources, document, farFutureJob, await resolvedAt(OTHER_DATE));
-  const declare = periodDeclarer({ ...options, history, latest, presentReads, farFutureInputs });
+  const declare = periodDeclarer({ ...options, history, latest, presentReads, farFutureJob, farFutureInputs });
   const former = formerJobsOf(sources, history);
   const runsByPeriod = new Map<string, LedgerRun[]>();
   for (const run of history.runs.toSorted((a, b) => b.atMs - a.atMs)) append(runsByPeriod, timetable.periodOf(run.date), run);

@@ -35,7 +35,7 @@ async function readDays(
 ): Promise<DaysView> {
   const request = { job, group, team, set, from, to };
   const { quotaGroup, parameters, isScheduled, periods } = await readJobPeriods(statesClient(kuafu, cluster.name), request).catch(explain);
-  const shown = periods.map(({ run, ...period }) => ({ ...period, ...(run && { id: run.workflowId }) }));
+  const shown = periods.map(({ run, staleTasks: _, ...period }) => ({ ...period, ...(run && { id: run.workflowId }) }));
   return { job, quotaGroup, parameters, isScheduled, periods: shown };
 }
 

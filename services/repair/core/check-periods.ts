@@ -1,7 +1,7 @@
 /** Decides whether a successful period is stale, from the records of its job's outputs. */
 
 import { type DeclaredOutput, declaredOutputs } from '../../fuxi/core/document/declared-data.ts';
-import type { Job } from '../../fuxi/core/document/job.ts';
+import { type Job, ownerOf } from '../../fuxi/core/document/job.ts';
 import { isStepTable } from '../../fuxi/core/job-master/pipelines.ts';
 import type { CheckedRecord, Output } from '../../lineage/contract.ts';
 import { describeReason } from '../../lineage/core/describe-reason.ts';
@@ -27,7 +27,9 @@ export function withFindings(period: Period, findings: readonly Finding[]): Peri
   const state = findings.some((finding) => finding.state === 'stale') ? 'stale' : findings.length > 0 ? 'unknown' : 'done';
   const deciding = findings.filter((finding) => finding.state === state);
   const inherited = state === 'stale' && deciding.every(({ isInherited }) => isInherited) && { isInherited: true as const };
-  return { ...period, state, reasons: [...new Set(deciding.map(({ reason }) => reason))], ...inherited };
+  const tasks = findings.flatMap(({ state, isInherited, task }) => (state === 'stale' && !isInherited && task ? ownerOf(task) : []));
+  const staleTasks = tasks.length > 0 && { staleTasks: [...new Set(tasks)] };
+  return { ...period, state, reasons: [...new Set(deciding.map(({ reason }) => reason))], ...inherited, ...staleTasks };
 }
 
 export interface PeriodContext {
@@ -61,7 +63,8 @@ export interface DeclaredOutputsCheck {
 }
 
 /** Finds the record of each output that the schedule's document has for this period. @param job that document, for the period's date */
-export function checkDeclaredOutputs({ history, records, period }: PeriodContext, job: Job): DeclaredOutputsCheck {
+export function checkDeclaredOutputs(context: PeriodContext, job: Job): DeclaredOutputsCheck {
+  const { history, records, period } = context;
   // Only lineage knows the copies of a mirror. Those of its last run stand for them all.
   const copiesOf = (task: string): DeclaredOutput[] => {
     const own = [...records.byOutput.values()].filter((record) => record.task === task);
@@ -76,36 +79,60 @@ export function checkDeclaredOutputs({ history, records, period }: PeriodContext
   const made: DeclaredOutputsCheck['made'] = [];
   let needsAllRecords = Object.values(job.tasks).some(({ program }) => program.kind === 'mirror');
   const merged = mergedOutputs(history.document!, job).map(outputKey);
-  // The catalogue may spell the values of a partition in another way than the document.
-  const partitionLoadedBy = (task: string, { location }: Output): CheckedRecord | undefined =>
-    records.byPeriod
-      .get(period.period)
-      ?.find((record) => record.runId === period.run!.runId && record.task === task && record.output.location === location);
   for (const declared of outputs) {
+    const { task } = declared;
     const output = outputOf(declared);
-    const name = outputName(output);
-    const record = records.byOutput.get(outputKey(output)) ?? partitionLoadedBy(declared.task, output);
-    if (!record) needsAllRecords = true;
-    const madeFor = record && history.timetable.periodOf(record.date);
-    if (!record && records.isPartial) findings.push(unknown(`you may not read the lineage of ${name}`));
-    else if (!record && records.byPeriod.has(period.period) && !output.location.startsWith('file:'))
-      findings.push(stale(`it has not published ${name}`));
-    else if (!record) findings.push(unknown(`${name} has no lineage from this job`));
-    else if (madeFor !== period.period && merged.includes(outputKey(output)))
-      findings.push(
-        madeFor! > period.period
-          ? unknown(`later periods have merged into ${name}, and lineage no longer knows whether its input has changed`)
-          : stale(`${madeFor} has merged into ${name} after it, which may have put older rows back`),
-      );
-    else if (madeFor! > period.period) {
-      // A later output that builds on this one still has its data, but only the later period has a record.
-      if (record.isFedBack || record.ownInputs?.some((each) => outputKey(each) === outputKey(record.output)))
-        findings.push(unknown(`later periods have built ${name} on its result, and lineage no longer knows whether its input has changed`));
-    } else if (madeFor !== period.period) findings.push(stale(`${name} has the data of ${madeFor}`));
-    else made.push({ record, task: declared.task });
+    const record = records.byOutput.get(outputKey(output)) ?? partitionLoadedBy(context, task, output);
+    if (!record) {
+      needsAllRecords = true;
+      findings.push({ ...unrecordedFinding(context, output), task });
+    } else if (history.timetable.periodOf(record.date) === period.period) made.push({ record, task });
+    else {
+      const finding = replacedFinding(context, output, record, merged.includes(outputKey(output)));
+      if (finding) findings.push({ ...finding, task });
+    }
   }
   for (const { output, parameters, reasons } of supersededRecords(history, job, records.byPeriod.get(period.period) ?? []))
     if (!reasons.some(({ kind }) => kind === 'outputGone' || kind === 'outputChanged'))
       findings.push(stale(`${output.location} still has its rows from when ${ranWith(parameters)}`));
   return { findings, made, needsAllRecords };
+}
+
+/** The catalogue may spell the values of a partition in another way than the document. */
+function partitionLoadedBy({ history, records, period }: PeriodContext, task: string, { location }: Output): CheckedRecord | undefined {
+  const { runId, atMs } = period.run!;
+  // A part of the job may have run since.
+  const isCurrent = (record: CheckedRecord): boolean =>
+    record.runId === runId || (record.publishedAtMs > atMs && areSameParameters(record.parameters, history.parameters));
+  return records.byPeriod
+    .get(period.period)
+    ?.findLast((record) => record.task === task && record.output.location === location && isCurrent(record));
+}
+
+function unrecordedFinding({ records, period }: PeriodContext, output: Output): Finding {
+  const name = outputName(output);
+  if (records.isPartial) return unknown(`you may not read the lineage of ${name}`);
+  const hasOtherRecords = records.byPeriod.has(period.period) && !output.location.startsWith('file:');
+  return hasOtherRecords ? stale(`it has not published ${name}`) : unknown(`${name} has no lineage from this job`);
+}
+
+/** For an output whose record is of another period. */
+function replacedFinding(
+  { history, period }: PeriodContext,
+  output: Output,
+  record: CheckedRecord,
+  isMerged: boolean,
+): Finding | undefined {
+  const name = outputName(output);
+  const madeFor = history.timetable.periodOf(record.date);
+  if (madeFor < period.period)
+    return stale(
+      isMerged ? `${madeFor} has merged into ${name} after it, which may have put older rows back` : `${name} has the data of ${madeFor}`,
+    );
+  if (isMerged) return unknown(`later periods have merged into ${name}, and lineage no longer knows whether its input has changed`);
+  // A later output that builds on this one still has its data, but only the later period has a record.
+  const isBuiltOn = record.isFedBack || record.ownInputs?.some((each) => outputKey(each) === outputKey(record.output));
+  return isBuiltOn
+    ? unknown(`later periods have built ${name} on its result, and lineage no longer knows whether its input has changed`)
+    : undefined;
 }

@@ -14,6 +14,7 @@ import type { PeriodSteps } from './pipeline-steps.ts';
 import type { PresentRead } from './present-reads.ts';
 import { recordedData } from './recorded-data.ts';
 import { assessRerun } from './rerun-risk.ts';
+import { taskGraphOf } from './spare-tasks.ts';
 
 export type JobOwner = Pick<Job, 'quotaGroup' | 'parameters'>;
 
@@ -24,6 +25,7 @@ interface JobFacts {
   /** For a pipeline, if a run shows its steps. */
   latest: PeriodSteps | undefined;
   presentReads: readonly PresentRead[];
+  farFutureJob: Job;
   farFutureInputs: DeclaredInput[];
   isChosen(period: Period): boolean;
   scheduled(name: string): JobOwner | undefined;
@@ -42,6 +44,8 @@ export function periodDeclarer(jobFacts: JobFacts): (period: Period, facts: Peri
   const { history, records, latest, presentReads, farFutureInputs } = jobFacts;
   const document = history.document!;
   const isPipeline = document.pipeline !== undefined;
+  const hasPipes = Array.isArray(document.pipes) && document.pipes.length > 0;
+  const graph = isPipeline || hasPipes ? undefined : taskGraphOf(jobFacts.farFutureJob);
   const recorded = recordedData(history, records, latest);
   const mergedBySteps = new Set(latest && mergedOutputs(document, latest.steps).map(({ location }) => location));
   const stepOutputs = latest?.isCurrent ? writtenOutputs(latest.steps).map(outputKey) : undefined;
@@ -62,6 +66,7 @@ export function periodDeclarer(jobFacts: JobFacts): (period: Period, facts: Peri
       ...(isPipeline && !latest && { unknownSteps: { formerName } }),
       ownInputs,
       presentReads,
+      graph,
     });
     if (isPipeline && (!latest || latest.isOfOtherVersion)) rerun.checksSteps = true;
     const isChosen = jobFacts.isChosen(period);

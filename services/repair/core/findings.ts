@@ -3,6 +3,8 @@ export interface Finding {
   state: 'stale' | 'unknown';
   reason: string;
   isInherited?: boolean;
+  /** The task whose output it is about, if the document tells. */
+  task?: string;
 }
 export const stale = (reason: string): Finding => ({ state: 'stale', reason });
 export const unknown = (reason: string): Finding => ({ state: 'unknown', reason });

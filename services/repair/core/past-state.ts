@@ -38,7 +38,10 @@ const changes = (key: string, read: PresentRead): boolean =>
   (read.kind === 'table' && key === allCopiesIn(schemaOfTable(read.name)));
 
 /** The same for a table that is still as the period has read it, but that these runs are about to change, or may. */
-export function plannedStateRisk({ job, presentReads = [] }: PeriodNode, runs: readonly PeriodNode[]): string | undefined {
+export function plannedStateRisk(
+  { job, presentReads = [] }: Pick<PeriodNode, 'job' | 'presentReads'>,
+  runs: readonly PeriodNode[],
+): string | undefined {
   const keys = runs.flatMap(({ outputs, stepOutputs = [] }) => [...outputs, ...stepOutputs]);
   const read = presentReads.find((each) => keys.some((key) => changes(key, each)));
   if (read) return historyRisk(read);

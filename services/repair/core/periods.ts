@@ -25,6 +25,8 @@ export interface Period {
   isMadeUp?: true;
   /** It is stale only because one of its inputs is. */
   isInherited?: true;
+  /** The tasks of its document whose outputs are stale for a reason of their own. */
+  staleTasks?: string[];
 }
 
 /** Whether the period has published, or is about to. */

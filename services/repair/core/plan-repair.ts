@@ -7,6 +7,7 @@
 import { asWarnings, joinNotes } from '../../base/notes.ts';
 import { shellWord } from '../../base/shell-words.ts';
 import type { RepairPlan } from '../../fuxi/backfill-contract.ts';
+import { briefly } from '../../fuxi/core/job-master/warnings.ts';
 import { isPath } from '../../lineage/core/locations.ts';
 import { RepairError } from '../contract.ts';
 import { type LateMerge, MergeOrder } from './merge-order.ts';
@@ -15,6 +16,7 @@ import { hasData, type Period, type PeriodState, ranWith } from './periods.ts';
 import { PlannedRuns } from './planned-runs.ts';
 import type { Rerun } from './rerun-risk.ts';
 import { replacedBy, SharedOutputs } from './shared-outputs.ts';
+import { type Part, partWithout } from './spare-tasks.ts';
 
 export interface PeriodNode extends Period, Rerun {
   job: string;
@@ -58,7 +60,7 @@ export function planRepair(nodes: readonly PeriodNode[], choice: RepairChoice): 
   const harmful = new Map<PeriodNode, LateMerge>();
   for (;;) {
     const { planned, notes, warnings } = planRuns(nodes, choice, merges, harmful);
-    const late = merges.lateMerges((node) => planned.has(node));
+    const late = merges.lateMerges((node) => planned.has(node) && !planned.partialOutputsOf(node));
     const found = late.flat().filter(({ node }) => hasData(node) && !harmful.has(node));
     if (found.length === 0)
       return {
@@ -96,8 +98,9 @@ function planRuns(
   /** One planned period of each pipeline. Its readers may be unknown, and so not depend on it. */
   const pipelines = new Map<string, PeriodNode>();
   for (const node of sortTopologically(candidates, (each) => predecessorsOf(each, candidates))) {
-    const needed = neededBy(node).filter((other) => planned.has(other));
-    const overwriter = hasData(node) ? overwriters.get(node)?.find((other) => planned.has(other)) : undefined;
+    const needed = neededBy(node).filter((other) => renews(planned, other, node.upstream.get(other)!));
+    const replacers = hasData(node) ? (overwriters.get(node) ?? []).filter((other) => planned.has(other)) : [];
+    const overwriter = replacers.find((other) => planned.partialOutputsOf(other)?.some((key) => node.outputs.includes(key)) ?? true);
     if (only && node.isInherited && !overwriter && needed.length === 0 && neededBy(node).some((other) => spared.has(other))) {
       spared.add(node);
       continue;
@@ -108,16 +111,25 @@ function planRuns(
       covered.has(node) && isAskedFor(node) ? state : (overwrite ?? (downstream && needed[0] && `depends on ${nameOf(needed[0])}`));
     if (!why) continue;
 
-    const ownRisk = node.risk ?? plannedStateRisk(node, [...needed, ...pipelines.values()]);
+    const earlierRuns = [...needed.map((other) => asPlanned(planned, other)), ...pipelines.values()];
+    const ownRisk = node.risk ?? plannedStateRisk(node, earlierRuns);
     const merge = ownRisk || overwrite ? undefined : harmful.get(node);
     const risk = isNamed(node) && !node.riskKind ? undefined : merge ? `it ${mergeRisk(merge)}` : ownRisk;
     const isForced = dates && isRoot(node);
     const obstacle = isForced ? undefined : (whyBlocked(node, shared, planned) ?? risk);
-    if (obstacle === undefined) {
-      const guards = {
-        ...(node.doubt && !isNamed(node) && { keepsRows: node.doubt }),
-        ...(node.checksSteps && !isForced && !node.risk && { checksSteps: true }),
-      };
+    const guards = {
+      ...(node.doubt && !isNamed(node) && { keepsRows: node.doubt }),
+      ...(node.checksSteps && !isForced && !node.risk && { checksSteps: true }),
+    };
+    const replaced = replacers.flatMap((other) => asPlanned(planned, other).outputs).filter((key) => replacedBy(node).includes(key));
+    // Otherwise each repair would run the other tasks again, since the spared ones keep the period stale.
+    const isOnlyStale = only !== undefined && node.state === 'stale' && needed.length === 0 && !overwrite;
+    const part = obstacle && obstacle === ownRisk ? harmlessPart(node, earlierRuns, { replaced, isOnlyStale }) : undefined;
+    if (part) {
+      planned.add(node, { why, ...guards }, needed, predecessorsOf(node, planned), part);
+      spared.add(node);
+      notes.push(`${nameOf(node)} runs without ${briefly(part.spared)}: ${risk}; ${forceAdvice(node)}`);
+    } else if (obstacle === undefined) {
       planned.add(node, { why, ...guards }, needed, predecessorsOf(node, planned));
       if (node.isPipeline) pipelines.set(node.job, node);
       warnings.push(...warningsOn(node, nodes));
@@ -139,6 +151,34 @@ function planRuns(
     } else if (isAskedFor(node) || !shared.isReplaced(node)) notes.push(`${nameOf(node)} is left out: ${obstacle}`);
   }
   return { planned, notes, warnings };
+}
+
+/** Whether the plan gives a new result to a period that depends on `other` in this way. */
+function renews(planned: PlannedRuns, other: PeriodNode, { waits, reads }: Dependency): boolean {
+  const outputs = planned.partialOutputsOf(other);
+  return planned.has(other) && (!outputs || waits || reads.some((key) => outputs.includes(key)));
+}
+
+/** The period with only the outputs that its planned run writes. */
+const asPlanned = (planned: PlannedRuns, node: PeriodNode): PeriodNode => ({
+  ...node,
+  outputs: planned.partialOutputsOf(node) ?? node.outputs,
+});
+
+/**
+ * The tasks of a period with a risk that can run after `earlierRuns`, if they are worth a run. They must restore the `replaced` outputs, and with
+ * `isOnlyStale` one of them must be stale.
+ */
+function harmlessPart(
+  { job, tasks, presentReads = [], staleTasks = [] }: PeriodNode,
+  earlierRuns: readonly PeriodNode[],
+  { replaced, isOnlyStale }: { replaced: readonly string[]; isOnlyStale: boolean },
+): Part | undefined {
+  if (!tasks) return undefined;
+  const changed = presentReads.filter((read) => plannedStateRisk({ job, presentReads: [read] }, earlierRuns)).map(({ task }) => task);
+  const part = partWithout(tasks, [...tasks.atRisk, ...changed]);
+  if (!part || !replaced.every((key) => part.outputs.includes(key))) return undefined;
+  return !isOnlyStale || part.writers.some((task) => staleTasks.includes(task)) ? part : undefined;
 }
 
 /** The periods whose results it needs. Those that only change the same output before it, such as a balance, may fail or be missing. */

@@ -6,7 +6,7 @@
 
 import { quotedName } from '../../base/sql-quote.ts';
 import { type DeclaredInput, declaredInputs, declaredOutputs } from '../../fuxi/core/document/declared-data.ts';
-import { isExtract, type Job, readsDatabase, type Task } from '../../fuxi/core/document/job.ts';
+import { isExtract, type Job, ownerOf, readsDatabase, type Task } from '../../fuxi/core/document/job.ts';
 import { mirrorsOf } from '../../fuxi/core/document/mirror-task.ts';
 import { sourcesOf, upstreamOf } from '../../fuxi/core/document/task-graph.ts';
 import { isStepTable } from '../../fuxi/core/job-master/pipelines.ts';
@@ -29,9 +29,11 @@ export interface PresentRead {
   isByDay?: boolean;
   /** The table or directory follows a database. */
   isLive?: boolean;
+  /** The task of the document whose output is made from it. */
+  task: string;
 }
 
-type Read = Omit<PresentRead, 'isSnapshot'> | 'byDay';
+type Read = Omit<PresentRead, 'isSnapshot' | 'task'> | 'byDay';
 
 /** What the documents don't tell. */
 export interface ReadFacts {
@@ -84,7 +86,7 @@ export function findPresentReads(document: JsonObject, job: Job, other: Job, fac
   for (const task of Object.values(job.tasks)) {
     if (!outputsOfTask(job, task).some((output) => isOfPeriod(task, outputKey(output)))) continue;
     const reads = readsOf(task.name, UNBOUNDED, new Set());
-    for (const read of reads) if (read !== 'byDay') found.push({ ...read, isSnapshot: !reads.includes('byDay') });
+    for (const read of reads) if (read !== 'byDay') found.push({ ...read, task: ownerOf(task.name), isSnapshot: !reads.includes('byDay') });
   }
   return found;
 }

@@ -3,15 +3,19 @@
  * (past-state.ts), and one whose rows a run would not replace (earlier-rows.ts).
  */
 
+import { ownerOf } from '../../fuxi/core/document/job.ts';
 import { isStepTable } from '../../fuxi/core/job-master/pipelines.ts';
 import type { CheckedRecord, Output, Reason } from '../../lineage/contract.ts';
 import { describeReason } from '../../lineage/core/describe-reason.ts';
 import { outputName } from '../../lineage/core/locations.ts';
 import { findKeptRows, outsideAppendRisk, type PeriodWrites, parameterOrigin, supersededRecords } from './earlier-rows.ts';
 import type { JobHistory } from './job-history.ts';
+import { mergedOutputs } from './job-outputs.ts';
+import { outputKey } from './match-outputs.ts';
 import { pastStateRisk, presentStateCaveat } from './past-state.ts';
 import { hasData, type Period } from './periods.ts';
 import type { PresentRead } from './present-reads.ts';
+import { outputsByTask, type PeriodTasks, type TaskGraph } from './spare-tasks.ts';
 
 interface Evidence {
   records: readonly CheckedRecord[];
@@ -26,6 +30,8 @@ export interface Rerun {
   risk?: string | undefined;
   /** With one of these risks, only a backfill that is no repair runs it. */
   riskKind?: 'history' | 'keptRows' | undefined;
+  /** Set if the other tasks may run without those that have a risk. */
+  tasks?: PeriodTasks | undefined;
   /** A change of its input that may be a deletion. Unless the user names its date, it must then not empty an output. */
   doubt?: string | undefined;
   /** For a past period with data: it becomes history when one of these tables changes. */
@@ -41,6 +47,8 @@ export interface Rerun {
 interface PeriodFacts extends PeriodWrites, Pick<Evidence, 'ownInputs'> {
   records: readonly CheckedRecord[];
   presentReads: readonly PresentRead[];
+  /** Set for a document that can be cut into parts. */
+  graph?: TaskGraph | undefined;
   /** Set for a pipeline of which no run shows the steps. `formerName` is from former-names.ts, and counts only if not even the open run shows them. */
   unknownSteps?: { formerName: string | undefined };
 }
@@ -52,21 +60,41 @@ export function assessRerun(period: Period, facts: PeriodFacts): Rerun {
   const pastReads = facts.presentReads.length > 0 && isPast(history, period) ? facts.presentReads : [];
   const undatedReads = pastReads.filter(({ isByDay }) => !isByDay);
   const hasPublished = hasData(period) || records.length > 0;
-  const harm = rerunRisk(period, evidence);
+  const repetition = repetitionRisk(period, evidence);
+  const harm = repetition ?? deletionRisk(records);
   const pastState = pastStateRisk(period, pastReads, records);
   const keptRows = findKeptRows(facts);
   // The period's own rows may have been corrected in the database, so naming the period is enough to read them again.
   const isLost = hasPublished && pastStateRisk(period, undatedReads, records) !== undefined;
   const superseded = new Map(supersededRecords(history, job, records).map(({ parameters }) => [JSON.stringify(parameters), parameters]));
+  const outsideAppend = outsideAppendRisk(facts);
+  // A part of a run makes no period succeed.
+  const mayRunInPart = period.run?.outcome === 'done' && !repetition && !keptRows && !outsideAppend;
   return {
     risk:
-      [harm ?? pastState, keptRows].filter(Boolean).join(', and ') ||
-      (outsideAppendRisk(facts) ?? unknownStepsRisk(period, { ...facts, records })),
+      [harm ?? pastState, keptRows].filter(Boolean).join(', and ') || (outsideAppend ?? unknownStepsRisk(period, { ...facts, records })),
+    tasks: mayRunInPart ? tasksOf(period, { ...facts, records, presentReads: pastReads }) : undefined,
     riskKind: keptRows ? 'keptRows' : isLost ? 'history' : undefined,
     doubt: possibleDeletion(period, evidence),
     ...(hasPublished ? { presentReads: pastReads } : { caveat: presentStateCaveat(history.name, undatedReads) }),
     ...(superseded.size > 0 && { supersedes: [...superseded.values()] }),
   };
+}
+
+function tasksOf(period: Period, { graph, history, job, records, presentReads }: PeriodFacts): PeriodTasks | undefined {
+  const deleted = records.filter((record) => deletionRisk([record])).map(({ task }) => ownerOf(task));
+  if (!graph || presentReads.length + deleted.length === 0) return undefined;
+  const recorded = new Set(records.map(({ task }) => ownerOf(task)));
+  const historic = presentReads
+    .filter((read) => !recorded.has(read.task) || pastStateRisk(period, [read], records))
+    .map(({ task }) => task);
+  const outputs = outputsByTask(job);
+  // The order of merges is kept for whole periods only.
+  const merged = mergedOutputs(history.document!, job).map(outputKey);
+  const merging = [...outputs].filter(([, keys]) => keys.some((key) => merged.includes(key))).map(([task]) => task);
+  // A renamed task may have made any of the outputs.
+  if (deleted.some((task) => !outputs.has(task))) return undefined;
+  return { graph, outputs, atRisk: [...deleted, ...historic, ...merging] };
 }
 
 function unknownStepsRisk(period: Period, { unknownSteps, history, records }: PeriodFacts): string | undefined {
@@ -82,14 +110,18 @@ function unknownStepsRisk(period: Period, { unknownSteps, history, records }: Pe
 const isPast = ({ timetable, now }: JobHistory, { period, date }: Period): boolean =>
   timetable.dates(date, now, 1).some((each) => timetable.periodOf(each) > period);
 
-/** Says what harm another run of the period could do, if any. */
-function rerunRisk(period: Period, evidence: Evidence): string | undefined {
+/** Says why another run of the period would repeat a change, if so. */
+function repetitionRisk(period: Period, evidence: Evidence): string | undefined {
   const [own] = evidence.ownInputs;
   if (own && mayHavePublished(period, evidence))
     return `it reads and replaces ${outputName(own)}, so another run applies its change once more`;
   if (evidence.records.some(({ isFedBack }) => isFedBack))
     return 'another job has made its input from its own output or a later one, so another run applies its change once more';
-  const deletion = findDeletion(evidence.records, 'certain');
+  return undefined;
+}
+
+function deletionRisk(records: readonly CheckedRecord[]): string | undefined {
+  const deletion = findDeletion(records, 'certain');
   return deletion && `${deletion}, so another run loses what was made of it`;
 }
 

@@ -193,6 +193,39 @@ test('a repair keeps the past days that were counted in a live source, also thro
   expect(await all('mirrored')).toEqual([[1, 2]]);
 });
 
+test("a repair runs a day's other tasks without its history, and then only the jobs that read those", async () => {
+  await sql('create table bins as select 1 as id, 10 as v');
+  await putDay('mixed', 1, '1,1');
+  const daily = (table: string, query: string) => ({ run: { sql: query }, output: { table, partition: { day: '{date}' } } });
+  const tasks = {
+    rows: { run: { sql: "from '/mixed/{date}.csv'" } },
+    sold: daily('sold_daily', 'from rows'),
+    kept: daily('kept_daily', 'from bins'),
+    left: daily('left_daily', 'select id, kept.v - rows.v as v from kept join rows using (id)'),
+  };
+  const readerOf = (name: string, table: string) => ({
+    name,
+    schedule,
+    tasks: { t: daily(name, `select id, v from ${table} where day = '{date}'`) },
+  });
+  const readers = [{ ...readerOf('of_sold', 'sold_daily'), after: { jobs: ['mixed'], timeout: '1m' } }, readerOf('of_kept', 'kept_daily')];
+  await answer('apply', ...(await Promise.all([{ name: 'mixed', schedule, tasks }, ...readers].map((each) => saved(each)))));
+  await backfill('mixed', ...range(1, 1), '--downstream');
+  await sql('update bins set v = 30');
+  await putDay('mixed', 1, '1,2');
+
+  const repair = ['mixed', ...range(1, 1), '--only', 'stale', '--downstream'];
+  expect(await answer<RepairPlan>('backfill', ...repair, '--dry-run')).toMatchObject({
+    runs: [{ job: 'mixed', without: ['kept', 'left'] }, { job: 'of_sold' }],
+    notes: [expect.stringContaining('mixed 2026-01-01 runs without kept, left: it was made from the table bins as it was then')],
+  });
+  await backfill(...repair);
+  const tables = ['sold_daily', 'of_sold', 'kept_daily', 'left_daily', 'of_kept'];
+  expect((await Promise.all(tables.map(all))).join(' ')).toBe('1,2 1,2 1,10 1,9 1,10');
+  expect([(await states('mixed'))[0], (await states('of_sold'))[0]]).toEqual(['stale', 'done']);
+  expect(await answer<RepairPlan>('backfill', ...repair, '--dry-run')).toMatchObject({ runs: [] });
+});
+
 test('a repair spares the snapshots of a pipeline', async () => {
   await sql('create table shelf as select 1 as id, 10 as v');
   await mkdir(local('shelves'));

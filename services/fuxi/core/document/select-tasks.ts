@@ -8,6 +8,7 @@ import type { JsonObject } from '../schedule/job-dates.ts';
 import { inputsOf } from './inputs.ts';
 import type { Input, Job, Task } from './job.ts';
 import { ownerOf } from './job.ts';
+import { withQueryFiles } from './query-files.ts';
 import { INPUT_NAME } from './task-fields.ts';
 import { ancestorsOf, downstreamOf, plannedSourcesOf } from './task-graph.ts';
 
@@ -36,6 +37,13 @@ export function selectTasks(document: JsonObject, job: Job, names: readonly stri
     .filter(([name]) => chosen.has(name))
     .map(([name, fields]) => [name, withPublishedInputs(fields, job.tasks[name]!, job, chosen)]);
   return { document: { ...document, tasks: Object.fromEntries(tasks) }, added: [...chosen].filter((name) => !names.includes(name)) };
+}
+
+/** Leaves out tasks that no other task needs. The others keep their definitions, so `selection` needs no hashes. */
+export function withoutTasks<Document extends JsonObject>(given: Document, names: readonly string[]): Document {
+  const document = withQueryFiles(given).document as Document;
+  const tasks = Object.entries(Object(document.tasks)).filter(([name]) => !names.includes(name));
+  return { ...document, tasks: Object.fromEntries(tasks), selection: {} };
 }
 
 /** The tasks that must run if this one does. A cursor moves for all tasks that get its rows. */

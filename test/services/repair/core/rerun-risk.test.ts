@@ -88,7 +88,7 @@ test("a repair never stores a later state under a past day's date, and runs all 
     const reasons = change === 'earlier' ? [{ kind: 'inputChanged', subject: 'stock' }] : [];
     const records = state === 'stale' ? [{ output: writtenOutputs(job)[0], parameters: {}, reasons } as CheckedRecord] : [];
     const facts = { history, job, runs: [], records, tableOf: () => undefined, ownInputs: [] };
-    const rerun = assessRerun(nodeOf({ state }), { ...facts, presentReads: [{ kind, name: 'stock', isSnapshot: true }] });
+    const rerun = assessRerun(nodeOf({ state }), { ...facts, presentReads: [{ kind, name: 'stock', task: 't', isSnapshot: true }] });
     const copy = nodeOf({ job: 'copy', state: change === 'by the repair' ? 'stale' : 'done', outputs: ['stock'] });
     const node = nodeOf({ ...rerun, state, upstream: new Map([[copy, { waits: false, reads: ['stock'] }]]) });
     const { runs, notes } = planRepair([copy, node], { job: 'copy', only: ['stale', 'failed', 'missing'], downstream: true });
@@ -124,7 +124,7 @@ async function assessedNode(fields: Partial<PeriodNode>, more: { presentReads?: 
 }
 
 test('a repair spares the past days that were read from a database by day, unless it names them or they are missing', async () => {
-  const presentReads: PresentRead[] = [{ kind: 'database', name: 'shop', isSnapshot: false, isByDay: true }];
+  const presentReads: PresentRead[] = [{ kind: 'database', name: 'shop', task: 't', isSnapshot: false, isByDay: true }];
   const states = { [DAY]: 'stale', '2026-01-06': 'missing', '2026-01-09': 'stale' } as const;
   const nodes: PeriodNode[] = [];
   for (const [period, state] of Object.entries(states))
