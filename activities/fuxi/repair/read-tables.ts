@@ -1,4 +1,4 @@
-import assert from 'node:assert/strict';
+import { assertInvariant } from '../../../services/base/assert.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { PartitionedRows } from '../../../services/fuxi/tables-contract.ts';
 import type { StoredTables } from '../../../services/repair/core/stored-tables.ts';
@@ -10,7 +10,7 @@ export async function readTables(readTable: PlannerSources['readTable'], names: 
   for (const name of new Set(names))
     found.set(name, await readTable(name).catch((error) => (hasCode(error, 'PermissionDenied') ? error : Promise.reject(error))));
   return (name) => {
-    assert(found.has(name), `the table ${name} was not read`);
+    assertInvariant(found.has(name), `the table ${name} was not read`);
     const table = found.get(name);
     if (table instanceof Error) throw table;
     return table;
