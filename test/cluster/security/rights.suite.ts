@@ -98,6 +98,8 @@ export const rightsSuite = (cluster: () => TestCluster) =>
       await as('ann', (client) => applySchedule(client, document));
       await expect.poll(() => as('ann', jobSchedules)).toHaveLength(1);
       await ran('ann', 'job', 'days', JOB.name);
+      expect((await run('eve', 'job', 'days', JOB.name)).stderr).toContain('has no schedule and has never run');
+      expect((await run('eve', 'job', 'days', JOB.name, '--group', 'sales')).stderr).toMatch(/PermissionDenied.*quota\/sales/);
       await as('eve', async (client) => {
         expect(await jobSchedules(client)).toEqual([]);
         const handle = scheduleHandle(client, JOB.name);

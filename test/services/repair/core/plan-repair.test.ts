@@ -198,7 +198,7 @@ test.for<[string[] | undefined, RegExp | undefined]>([
 ])('history is spared after a pipeline whose latest run has published %j, if that may change it', ([stepOutputs, note]) => {
   const [pipeline, reader] = [period('a', 0, 'stale'), period('b', 0, 'done', { after: [{ name: 'a', date: dayOf(0) }] })];
   Object.assign(pipeline.node, { isPipeline: true, stepOutputs });
-  reader.node.presentReads = [{ kind: 'table', name: 'stock', isSnapshot: true }];
+  reader.node.presentReads = [{ kind: 'table', name: 'stock', task: 't', isSnapshot: true }];
   const { runs, notes } = planOf([pipeline, reader]);
   expect(runs.map(({ job }) => job)).toEqual(note ? ['a'] : ['a', 'b']);
   expect(notes).toEqual(note ? [expect.stringMatching(note)] : []);
