@@ -4,7 +4,7 @@ import type { Part, Workspace } from './database-contract.ts';
 
 export { applyExcept, nameOf as sourceNameOf, namesTable } from './core/choose-tables.ts';
 export { columnSettings, parseCopyType, TYPE_PROBLEM } from './core/column-settings.ts';
-export { fitDecimal, needsFitting } from './core/fit-decimal.ts';
+export { needsFitting, USUAL_DECIMAL } from './core/fit-decimal.ts';
 export { columnPatternProblem, patternProblem } from './core/name-patterns.ts';
 export { nulledWarnings, oddTypesOf, refusalAdvice, typeNotes } from './core/type-notes.ts';
 

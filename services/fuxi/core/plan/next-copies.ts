@@ -6,12 +6,12 @@ import {
   type Copy,
   columnSettings,
   copyNameOf,
-  fitDecimal,
   type MirrorProgram,
   namesTable,
   needsFitting,
   type SourceColumn,
   type SourceTable,
+  USUAL_DECIMAL,
 } from '../../mirror-contract.ts';
 
 export interface NextCopy {
@@ -21,8 +21,6 @@ export interface NextCopy {
   /** The columns of its source that `except` leaves out. */
   excepted: string[];
 }
-
-const NO_VALUES = { min: null, max: null, scale: null };
 
 /** @param tables the source's catalogue @param copies those that the schema has now */
 export function copiesOfCatalogue(program: MirrorProgram, tables: readonly SourceTable[], copies: readonly Copy[]): NextCopy[] {
@@ -43,7 +41,7 @@ function likelyType({ identity }: SourceTable, column: SourceColumn, copy: Copy 
   if (!needsFitting(column)) return column.isList ? `${column.type}[]` : column.type;
   const last = copy?.columns.find(({ name }) => name === column.name)?.type;
   const wasFitted = last?.startsWith('DECIMAL(38,') || (last === 'VARCHAR' && copy?.state.identity === identity);
-  return last && wasFitted ? last : fitDecimal(column, NO_VALUES, false).type;
+  return last && wasFitted ? last : USUAL_DECIMAL;
 }
 
 /** For a source that can't be asked: applies `tables`, `except` and `types` to the mirror's present copies. */
