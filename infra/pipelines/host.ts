@@ -2,12 +2,14 @@
  * The process of a deployed pipeline's service. It runs one worker for each version that is in use: the one that it was deployed with, the current one,
  * and those that open runs are pinned to. It has no state of its own, so it can be killed or moved at any time.
  */
+
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { systemClock } from '../../services/base/clock.ts';
 import { startLoop } from '../../services/base/loop.ts';
 import { DAY_MS } from '../../services/base/units.ts';
 import { BUILT_IN_TEMPORAL } from '../../services/dayu/contract.ts';
+import { deploymentOf } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { KeeperStart } from '../../services/keepers/contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import { createPangu } from '../../services/pangu/client.ts';
@@ -17,7 +19,7 @@ import { connectWorker } from '../temporal/connect-worker.ts';
 import { prepareRuntime } from '../temporal/runtime.ts';
 import { startIsolatedWorker } from './isolated-worker.ts';
 import { startVersionWorker } from './version-worker.ts';
-import { deploymentOf, isRegistered, isUploadedArchive, readVersions, type StoredVersion, versionPath } from './versions.ts';
+import { isRegistered, isUploadedArchive, readVersions, type StoredVersion, versionPath } from './versions.ts';
 
 const POLL_MS = 5_000;
 const REGISTER_POLL_MS = 200;

@@ -1,17 +1,14 @@
-/** The versions of a deployed pipeline. Each is a Worker Deployment Version in Temporal, and has its code in Pangu. */
 import { type Client, isGrpcServiceError } from '@temporalio/client';
 import type { Application } from '../../services/dayu/contract.ts';
 import { isPipelineRole } from '../../services/dayu/contract.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
+import { deploymentOf } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { OPEN_WORKFLOWS_QUERY } from '../temporal/running-workflows.ts';
 
 const GRPC_NOT_FOUND = 5;
 /** A value of Temporal's `VersionDrainageStatus`. */
 const DRAINING = 1;
-
-/** The name of a pipeline's service in Dayu, and of its task queue and Worker Deployment in Temporal. */
-export const deploymentOf = (name: string): string => `pipeline-${name}`;
 
 export const versionPath = (version: string): string => `${SENT_PROGRAMS_DIRECTORY}/${version}.pipeline.json`;
 
@@ -77,6 +74,3 @@ export function deployedJobOf({ releases, desired }: Application): { document: J
   const worker = releases.find(({ version }) => version === desired?.version)?.descriptor.roles.worker;
   return worker && isPipelineRole(worker) ? JSON.parse(worker.environment.PIPELINE_JOB!) : undefined;
 }
-
-export const isDeployedPipeline = ({ name, pipeline }: JsonObject): boolean =>
-  (pipeline as JsonObject | undefined)?.taskQueue === deploymentOf(String(name));

@@ -1,6 +1,8 @@
 /** Gives a job's new name its days: the records of its runs and outputs, and the input versions that it has run for. All else has its first name. */
 
 import { sql } from 'drizzle-orm';
+import { groupOf } from '../../activities/fuxi/repository/context.ts';
+import type { MatchedJob } from '../../activities/fuxi/repository/match-schedules.ts';
 import { versionsPath } from '../../activities/fuxi/schedule/watch-inputs.ts';
 import type { Database } from '../../services/base/database.ts';
 import { inTransaction } from '../../services/base/database.ts';
@@ -10,12 +12,10 @@ import type { Rename } from '../../services/fuxi/repository-contract.ts';
 import { renameInLineage } from '../../services/lineage/rename-job.ts';
 import type { WorkerSources } from '../roles/repair-sources.ts';
 import { findSchedule } from '../temporal/job-schedules.ts';
-import type { RepositoryContext } from './context.ts';
-import { groupOf } from './context.ts';
-import type { Change } from './match-schedules.ts';
+import type { WriterContext } from './applied.ts';
 
 /** Undefined if the job's schedule knows all of its former names already. */
-export function renameOf({ job, document = {}, stored, former }: Change): Rename | undefined {
+export function renameOf({ job, document = {}, stored, former }: MatchedJob): Rename | undefined {
   const known = [job, ...formerNamesOf(stored?.document ?? {})];
   const from = [...formerNamesOf(document).filter((name) => !known.includes(name)), ...former.map(({ name }) => name)];
   const all = [...formerNamesOf(document).filter((name) => name !== job), ...from];
@@ -23,7 +23,7 @@ export function renameOf({ job, document = {}, stored, former }: Change): Rename
 }
 
 /** Call it before the new schedule exists, or a job with `onChange` would run for all its days again. Idempotent. */
-export async function beginRename({ db, services: { pangu } }: RepositoryContext, rename: Rename): Promise<void> {
+export async function beginRename({ db, services: { pangu } }: WriterContext, rename: Rename): Promise<void> {
   const versions = await pangu.readFile(versionsPath(rename.from.at(-1)!)).catch(ignoreCodes('ENOENT'));
   if (versions) await pangu.writeFile(versionsPath(rename.to), versions);
   await moveRecords(db, rename);

@@ -4,20 +4,21 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ApplicationFailure, activityInfo, Context } from '@temporalio/activity';
 import type { Client } from '@temporalio/client';
 import { refuse } from '../../activities/fuxi/failures.ts';
+import { admitJobs, ownerProblems } from '../../activities/fuxi/repository/admit-jobs.ts';
+import type { MatchedJob } from '../../activities/fuxi/repository/match-schedules.ts';
+import { compareJobs, publicChange } from '../../activities/fuxi/repository/match-schedules.ts';
 import { hasCode, messageOf } from '../../services/base/errors.ts';
 import { inParallelUntilFailure } from '../../services/base/in-parallel.ts';
+import { deploymentOf } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { BegunApply, PlanProblem } from '../../services/fuxi/repository-contract.ts';
 import { applyId, hasOtherWork } from '../../services/fuxi/repository-contract.ts';
 import { refusalOf } from '../../workflows/rights/decide.ts';
 import { STATUS } from '../errors.ts';
-import { deploymentOf, setCurrentVersion } from '../pipelines/versions.ts';
+import { setCurrentVersion } from '../pipelines/versions.ts';
 import { applySchedule, editedRevisionOf, scheduleHandle, scheduleIdOfJob } from '../temporal/job-schedules.ts';
 import { describeLeftOutRuns, describePausedRuns, describeRepeatedRun, planScheduleChange } from '../temporal/skipped-runs.ts';
 import { START } from '../temporal/workflow-access.ts';
-import { admitJobs, ownerProblems } from './admit-jobs.ts';
-import type { RepositoryContext } from './context.ts';
-import type { Change } from './match-schedules.ts';
-import { compareJobs, publicChange } from './match-schedules.ts';
+import type { WritableSchedule, WriterContext } from './applied.ts';
 import { beginRename, renameOf } from './rename-job.ts';
 
 const SCHEDULES_AT_ONCE = 4;
@@ -26,10 +27,10 @@ const LIST_POLL_MS = 200;
 const LIST_WAIT_MS = 30_000;
 
 /** Failures: PlanOutdated, PermissionDenied, InvalidJob. */
-export async function beginApply(context: RepositoryContext): Promise<BegunApply> {
+export async function beginApply(context: WriterContext): Promise<BegunApply> {
   const {
     request: { repository, state },
-    caller,
+    principal,
   } = context;
   if (repository && activityInfo().workflowExecution!.workflowId !== applyId(repository))
     throw refuse('InvalidJob', `the workflow id must be ${applyId(repository)}`);
@@ -41,7 +42,7 @@ export async function beginApply(context: RepositoryContext): Promise<BegunApply
     isPipeline ? { application: deploymentOf(job), version: sent!.release! } : [],
   );
   for (const rollout of rollouts) {
-    const refusal = caller && refusalOf(caller, START, { type: 'dayuRollout', taskQueue: '', args: [rollout] });
+    const refusal = principal && refusalOf(principal, START, { type: 'dayuRollout', taskQueue: '', args: [rollout] });
     if (refusal) throw refuse('PermissionDenied', `you may not deploy ${rollout.application}: ${refusal}`);
   }
   return { jobs: comparison.changes.map(publicChange), rollouts, renames: changed.flatMap((change) => renameOf(change) ?? []) };
@@ -51,7 +52,7 @@ function assertNone([problem]: PlanProblem[]): void {
   if (problem) throw refuse(problem.cause === 'rights' ? 'PermissionDenied' : 'InvalidJob', `${problem.job}: ${problem.message}`);
 }
 
-export async function writeSchedules(context: RepositoryContext): Promise<string[]> {
+export async function writeSchedules(context: WriterContext): Promise<string[]> {
   const comparison = await compareJobs(context);
   assertNone(ownerProblems(context, comparison));
   const changes = comparison.changes.filter(({ kind }) => kind !== 'unchanged');
@@ -74,22 +75,22 @@ export async function writeSchedules(context: RepositoryContext): Promise<string
     throw refuse('InvalidJob', `only some schedules are saved: ${messageOf(cause)}`);
   }
   await awaitListed(
-    context.sources.client,
+    context.client,
     comparison.changes.flatMap(({ job, document }) => (document?.schedule ? job : [])),
   );
   return notes;
 }
 
-async function save(context: RepositoryContext, change: Change): Promise<string[]> {
-  const [{ request, writer, sources }, { job, stored, former, sent }, document] = [context, change, change.document!];
+async function save(context: WriterContext, change: MatchedJob<WritableSchedule>): Promise<string[]> {
+  const [{ request, writer, client }, { job, stored, former, sent }, document] = [context, change, change.document!];
   // An attempt that has timed out must not write beside the next one, or beside a later apply.
   Context.current().cancellationSignal.throwIfAborted();
   if (change.isPipeline && hasOtherWork(change)) await setCurrentVersion(writer, job, (document.pipeline as { version: string }).version);
   if (!document.schedule) return [];
   const [before, rename] = [stored ?? former[0], renameOf(change)];
   if (rename) await beginRename(context, rename);
-  const { leftOut = [], repeated, kept = [] } = before ? await planScheduleChange(sources.client, before, document) : {};
-  const paused = before?.described.state.paused ? await describePausedRuns(sources.client, { ...before, name: job }) : undefined;
+  const { leftOut = [], repeated, kept = [] } = before ? await planScheduleChange(client, before, document) : {};
+  const paused = before?.described.state.paused ? await describePausedRuns(client, { ...before, name: job }) : undefined;
   const memo = {
     source: { ...sent!.source, repository: request.repository ?? editedRevisionOf(before) },
     ...(kept.length > 0 && { leftOut: kept }),

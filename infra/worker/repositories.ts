@@ -2,11 +2,17 @@
 
 import type { Client } from '@temporalio/client';
 import { activityCaller } from '../../activities/caller.ts';
+import type { DayuServices } from '../../activities/dayu/services.ts';
 import { refuse } from '../../activities/fuxi/failures.ts';
 import { withCachedFunctions } from '../../activities/fuxi/inputs/resolve-task.ts';
 import { jobPrograms } from '../../activities/fuxi/record/observe-program.ts';
+import { planApply } from '../../activities/fuxi/repository/plan-apply.ts';
+import { planProbes } from '../../activities/fuxi/repository/plan-probes.ts';
+import { planApplyRepair } from '../../activities/fuxi/repository/plan-repair.ts';
+import { unpackJobs } from '../../activities/fuxi/repository/sent-jobs.ts';
 import { ProgramFiles } from '../../activities/fuxi/reuse/program-files.ts';
 import type { ApplyServices } from '../../activities/fuxi/schedule/apply.ts';
+import type { FuxiServices } from '../../activities/fuxi/services.ts';
 import type { Database } from '../../services/base/database.ts';
 import { memoize } from '../../services/base/memoize.ts';
 import type { ApplyRequest } from '../../services/fuxi/repository-contract.ts';
@@ -19,12 +25,8 @@ import { isAdministrator } from '../../workflows/rights/needs.ts';
 import type { KeySources } from '../gate/authors.ts';
 import { authorOf } from '../gate/authors.ts';
 import { stampStart } from '../gate/stamp-start.ts';
-import type { RepositoryContext } from '../repository/context.ts';
-import { planApply } from '../repository/plan-apply.ts';
-import { planProbes } from '../repository/plan-probes.ts';
-import { planApplyRepair } from '../repository/plan-repair.ts';
+import { appliedIn, type WriterContext } from '../repository/applied.ts';
 import { finishRenames } from '../repository/rename-job.ts';
-import { unpackJobs } from '../repository/sent-jobs.ts';
 import { beginApply, writeSchedules } from '../repository/write-schedules.ts';
 import type { WorkerSources } from '../roles/repair-sources.ts';
 import { plannerSources } from '../roles/repair-sources.ts';
@@ -35,7 +37,7 @@ import { guardClient } from '../temporal/guard-client.ts';
 import { interceptCalls } from '../temporal/intercept-calls.ts';
 
 interface Wiring extends Pick<WorkerSources, 'client' | 'shennong'> {
-  services: RepositoryContext['services'];
+  services: FuxiServices & Pick<DayuServices, 'dayuMaster'>;
   db: Database | undefined;
   storage: Storage;
   keys: KeySources;
@@ -43,7 +45,7 @@ interface Wiring extends Pick<WorkerSources, 'client' | 'shennong'> {
 
 export function createRepositories(wiring: () => Wiring): ApplyServices['repositories'] {
   const withContext =
-    <Result>(work: (context: RepositoryContext) => Promise<Result>, { isPlan = false } = {}) =>
+    <Result>(work: (context: WriterContext) => Promise<Result>, { isPlan = false } = {}) =>
     async (request: ApplyRequest): Promise<Result> =>
       work(contextOf(wiring(), request, isPlan));
   return {
@@ -56,7 +58,7 @@ export function createRepositories(wiring: () => Wiring): ApplyServices['reposit
   };
 }
 
-function contextOf({ services, client, shennong, db, storage, keys }: Wiring, request: ApplyRequest, isPlan: boolean): RepositoryContext {
+function contextOf({ services, client, shennong, db, storage, keys }: Wiring, request: ApplyRequest, isPlan: boolean): WriterContext {
   if (services.submitters) throw refuse('SubmitterUnknown', 'this cluster requires signed jobs, and a schedule has no key to sign them');
   if (!db) throw refuse('InvalidJob', 'the worker needs the database to plan and apply; start it with FEITIAN_DATABASE_URL');
   const proved = activityCaller() as Author | undefined;
@@ -70,7 +72,7 @@ function contextOf({ services, client, shennong, db, storage, keys }: Wiring, re
   const cached = { ...services, ...withCachedFunctions(services) };
   const planner = plannerSources(cached, { client, shennong, lineage }, caller);
   const unsent = memoize((path: string = '') => (Object.hasOwn(sent.uploads, path) ? new ProgramFiles(sent.uploads[path]!) : undefined));
-  const sources: RepositoryContext['sources'] = {
+  const sources: WriterContext['sources'] = {
     ...planner,
     lineage,
     programs: (job) => jobPrograms(services.pangu, job, unsent(Object.values(job.tasks).find((task) => task.programs)?.programs)),
@@ -82,8 +84,16 @@ function contextOf({ services, client, shennong, db, storage, keys }: Wiring, re
     sent,
     services: cached,
     sources,
+    applied: appliedIn(client, services),
     db,
-    caller,
+    client,
+    caller: caller && {
+      cluster: caller.cluster,
+      may: caller.may,
+      areJobsChecked: caller.areJobsChecked,
+      isAdministrator: isAdministrator(caller),
+    },
+    principal: caller,
     mayRead: rights.mayRead,
     writer: proved ? stamping(guarded, proved) : guarded,
   };

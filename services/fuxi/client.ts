@@ -1,5 +1,6 @@
 /** Fuxi's API for other services: signing jobs, the tasks of a query, and user-defined functions. */
 
+export { unpackCatalogue } from './connections/source-catalogue.ts';
 export { valueKind } from './core/columns/function-values.ts';
 export { queryTasks } from './core/document/query-tasks.ts';
 export { inputBytesFor, instancesFor, workBytes } from './core/plan/capacity.ts';

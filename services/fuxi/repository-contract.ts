@@ -157,4 +157,4 @@ export interface ApplyResult {
 /** The health check of a pipeline's rollout. A worker is healthy once Temporal has registered its version, so no bake time is needed. */
 export const PIPELINE_GATE = { healthyWithinMs: 120_000, bakeMs: 0 };
 
-export const hasOtherWork = ({ kind }: JobChange): boolean => kind === 'new' || kind === 'changed' || kind === 'renamed';
+export const hasOtherWork = ({ kind }: Pick<JobChange, 'kind'>): boolean => kind === 'new' || kind === 'changed' || kind === 'renamed';

@@ -42,5 +42,5 @@ export interface PlannerSources extends Sources {
   parseQueries(queries: readonly string[]): Promise<ParsedSql[] | undefined>;
   readTable(name: string): Promise<PartitionedRows | undefined>;
   /** Why the caller may not do this with the job, if so. */
-  refusal(action: { kind: 'see' | 'control' }, job: object): string | undefined;
+  refusal(action: { kind: 'see' | 'control' | 'start' }, job: object): string | undefined;
 }

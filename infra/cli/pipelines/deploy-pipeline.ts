@@ -1,9 +1,11 @@
 /** `feitian pipeline deploy` and `remove`. Each step is idempotent, so a command that was interrupted can be repeated. */
+
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { packDescriptor } from '../../../services/dayu/client.ts';
 import type { Application } from '../../../services/dayu/contract.ts';
 import { withPlaceholderParameters } from '../../../services/fuxi/core/document/placeholders.ts';
+import { deploymentOf, isDeployedPipeline } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import { PIPELINE_GATE } from '../../../services/fuxi/repository-contract.ts';
 import { teamDirectory } from '../../../services/zhongkui/owners-contract.ts';
 import { callerOf } from '../../connect/caller.ts';
@@ -11,15 +13,7 @@ import { readClusterFile, withClusterConnection, withPangu } from '../../connect
 import { claimName } from '../../connect/ownership.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
 import { type Temporal, withTemporal } from '../../connect/temporal.ts';
-import {
-  deployedJobOf,
-  deploymentOf,
-  isDeployedPipeline,
-  readVersions,
-  type StoredVersion,
-  setCurrentVersion,
-  versionPath,
-} from '../../pipelines/versions.ts';
+import { deployedJobOf, readVersions, type StoredVersion, setCurrentVersion, versionPath } from '../../pipelines/versions.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { findSchedule, JOB_WORKFLOW_TYPE, scheduleHandle } from '../../temporal/job-schedules.ts';
 import { OPEN_WORKFLOWS_QUERY } from '../../temporal/running-workflows.ts';

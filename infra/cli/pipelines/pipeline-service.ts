@@ -1,9 +1,11 @@
 /** A deployed pipeline as a service of Dayu. Its release also holds the job document of its runs. */
+
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import type { Application } from '../../../services/dayu/contract.ts';
+import { deploymentOf } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
-import { deployedJobOf, deploymentOf } from '../../pipelines/versions.ts';
+import { deployedJobOf } from '../../pipelines/versions.ts';
 import type { PreparedJob } from '../fuxi/send-job.ts';
 import { assertName, shortHash } from './read-pipeline.ts';
 

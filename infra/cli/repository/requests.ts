@@ -2,6 +2,8 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, WorkflowHandle } from '@temporalio/client';
+import { groupOf } from '../../../activities/fuxi/repository/context.ts';
+import type { SentJob, SentJobs } from '../../../activities/fuxi/repository/sent-jobs.ts';
 import { listArchive } from '../../../activities/fuxi/reuse/read-program-files.ts';
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import { MINUTE_MS } from '../../../services/base/units.ts';
@@ -15,9 +17,6 @@ import type { Temporal } from '../../connect/temporal.ts';
 import { pageUrlInWebUi } from '../../connect/temporal.ts';
 import type { ClusterInfo } from '../../directory/cluster-file.ts';
 import { resultOf } from '../../operations/trials.ts';
-import { groupOf } from '../../repository/context.ts';
-import type { SentJob, SentJobs } from '../../repository/sent-jobs.ts';
-import { packJobs } from '../../repository/sent-jobs.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { hasEnded, runStatus } from '../../temporal/running-workflows.ts';
 import { shortId, startWorkflow } from '../../temporal/start-workflow.ts';
@@ -29,6 +28,7 @@ import type { PackedPrograms } from '../fuxi/packing.ts';
 import type { Pipeline } from '../pipelines/read-pipeline.ts';
 import type { LocatedProblem } from './locate.ts';
 import { locate } from './locate.ts';
+import { packJobs } from './pack-jobs.ts';
 
 export interface LocalJob extends SentJob {
   /** Absent for standard input. */

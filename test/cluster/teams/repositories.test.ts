@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { packJobs } from '../../../infra/repository/sent-jobs.ts';
+import { packJobs } from '../../../infra/cli/repository/pack-jobs.ts';
 import { applySchedule, findSchedule } from '../../../infra/temporal/job-schedules.ts';
 import { startWorkflow } from '../../../infra/temporal/start-workflow.ts';
 import { newId } from '../../../services/base/ids.ts';

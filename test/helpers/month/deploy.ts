@@ -1,7 +1,7 @@
 /** Deploys a job as `feitian plan` and `feitian apply` do, through their workflows. */
 import assert from 'node:assert/strict';
 import type { Client } from '@temporalio/client';
-import { packJobs } from '../../../infra/repository/sent-jobs.ts';
+import { packJobs } from '../../../infra/cli/repository/pack-jobs.ts';
 import { findSchedule } from '../../../infra/temporal/job-schedules.ts';
 import { startWorkflow } from '../../../infra/temporal/start-workflow.ts';
 import { newId } from '../../../services/base/ids.ts';

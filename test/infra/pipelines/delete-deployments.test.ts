@@ -3,11 +3,12 @@ import { TestWorkflowEnvironment } from '@temporalio/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { descriptorOf } from '../../../infra/cli/pipelines/pipeline-service.ts';
 import { deleteDeployments } from '../../../infra/pipelines/delete-deployments.ts';
-import { deploymentOf, describeDeployment, isRegistered, readVersions, setCurrentVersion } from '../../../infra/pipelines/versions.ts';
+import { describeDeployment, isRegistered, readVersions, setCurrentVersion } from '../../../infra/pipelines/versions.ts';
 import { ensureTemporalCli } from '../../../infra/setup/temporal.ts';
 import { DYNAMIC_CONFIG } from '../../../infra/temporal-server/dev-server.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import type { Application } from '../../../services/dayu/contract.ts';
+import { deploymentOf } from '../../../services/fuxi/core/job-master/pipelines.ts';
 import { eventually } from '../../helpers/eventually.ts';
 
 const SETTINGS = {

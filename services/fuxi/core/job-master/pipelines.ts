@@ -1,4 +1,3 @@
-/** The names that pipelines use in Temporal and Pangu. The library in `../../pipeline/` can't import TypeScript, and repeats the first three. */
 import type { JsonObject } from '../schedule/job-dates.ts';
 import type { RunIdentity } from '../schedule/run-identity.ts';
 
@@ -52,3 +51,9 @@ export function whyNotRerun(id: string, { partOf, pipeline }: JsonObject): strin
   const isLocal = (pipeline as { taskQueue: string } | undefined)?.taskQueue.includes(LOCAL_QUEUE_PREFIX);
   return isLocal ? `the worker of ${id} has ended with its command; use: feitian pipeline run FILE` : undefined;
 }
+
+/** The name of a pipeline's service in Dayu, and of its task queue and Worker Deployment in Temporal. */
+export const deploymentOf = (name: string): string => `pipeline-${name}`;
+
+export const isDeployedPipeline = ({ name, pipeline }: JsonObject): boolean =>
+  (pipeline as JsonObject | undefined)?.taskQueue === deploymentOf(String(name));

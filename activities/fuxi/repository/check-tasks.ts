@@ -1,20 +1,20 @@
 /** Reports the queries and loads of a job that would fail, and the tasks that can't be checked. */
 
-import { outputChecker } from '../../activities/fuxi/repair/check-outputs.ts';
-import { ownOutputNotes } from '../../activities/fuxi/schedule/changing-inputs.ts';
-import { append } from '../../services/base/append.ts';
-import type { Problem } from '../../services/base/problems.ts';
-import { withoutSql } from '../../services/datasets/duckdb/database.ts';
-import { usesConnection } from '../../services/fuxi/contract.ts';
-import type { Task } from '../../services/fuxi/core/document/job.ts';
-import { ownerOf } from '../../services/fuxi/core/document/job.ts';
-import { queryPathOf } from '../../services/fuxi/core/document/link-tables.ts';
-import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
-import { runsUserCode } from '../../services/fuxi/core/document/task-options.ts';
-import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
-import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
-import { findColumn } from '../../services/odps/core/table-columns.ts';
-import { jobTableName } from '../../services/odps/core/table-name.ts';
+import { append } from '../../../services/base/append.ts';
+import type { Problem } from '../../../services/base/problems.ts';
+import { withoutSql } from '../../../services/datasets/client.ts';
+import { usesConnection } from '../../../services/fuxi/contract.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { ownerOf } from '../../../services/fuxi/core/document/job.ts';
+import { queryPathOf } from '../../../services/fuxi/core/document/link-tables.ts';
+import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import { runsUserCode } from '../../../services/fuxi/core/document/task-options.ts';
+import { briefly } from '../../../services/fuxi/core/job-master/warnings.ts';
+import type { PlanProblem } from '../../../services/fuxi/repository-contract.ts';
+import { findColumn } from '../../../services/odps/core/table-columns.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
+import { outputChecker } from '../repair/check-outputs.ts';
+import { ownOutputNotes } from '../schedule/changing-inputs.ts';
 import type { BoundTask, ColumnFlow, Columns } from './column-flow.ts';
 import type { JobNode } from './job-graph.ts';
 import { isAwaited, mentionOf } from './job-graph.ts';

@@ -1,13 +1,13 @@
 /** Applies the rules of the calendar and of `lineage` to a job's new document. */
 
-import { outputChecker } from '../../activities/fuxi/repair/check-outputs.ts';
-import { checkPeriod } from '../../activities/fuxi/repair/check-period.ts';
-import type { JobRecords } from '../../activities/fuxi/repair/read-records.ts';
-import type { Sources } from '../../activities/fuxi/repair/sources.ts';
-import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
-import type { StaleJob } from '../../services/fuxi/repository-contract.ts';
-import type { JobHistory } from '../../services/repair/core/job-history.ts';
-import { periodsIn, rangeOf } from '../../services/repair/core/job-history.ts';
+import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
+import type { StaleJob } from '../../../services/fuxi/repository-contract.ts';
+import type { JobHistory } from '../../../services/repair/core/job-history.ts';
+import { periodsIn, rangeOf } from '../../../services/repair/core/job-history.ts';
+import { outputChecker } from '../repair/check-outputs.ts';
+import { checkPeriod } from '../repair/check-period.ts';
+import type { JobRecords } from '../repair/read-records.ts';
+import type { Sources } from '../repair/sources.ts';
 
 const REASONS_MAX = 3;
 

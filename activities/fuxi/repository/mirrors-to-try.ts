@@ -1,7 +1,7 @@
 /** Tells `plan --try` which mirrors it can read as published. */
 
-import type { ApplyPlan, UnchangedMirror } from '../../services/fuxi/repository-contract.ts';
-import { jobTableName } from '../../services/odps/core/table-name.ts';
+import type { ApplyPlan, UnchangedMirror } from '../../../services/fuxi/repository-contract.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { isEdited } from './planned-mirrors.ts';
 import type { Planning } from './planning.ts';
 

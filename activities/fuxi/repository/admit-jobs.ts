@@ -1,24 +1,20 @@
 /** The first checks of a request: its documents, the caller's rights, and whose schedules it would replace. */
 
-import { assertOwnConnections, missingRight } from '../../activities/fuxi/admit/check-submitter.ts';
-import { selfAppendProblems } from '../../activities/fuxi/inputs/pending-tables.ts';
-import { findWatchProblem } from '../../activities/fuxi/repair/find-watch-problem.ts';
-import { messageOf } from '../../services/base/errors.ts';
-import type { Problem } from '../../services/base/problems.ts';
-import { formatBytes } from '../../services/base/units.ts';
-import { sqlTablesOf } from '../../services/fuxi/core/document/inputs.ts';
-import type { Job } from '../../services/fuxi/core/document/job.ts';
-import { lineageProblems } from '../../services/fuxi/core/job-master/task-origins.ts';
-import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
-import { onChangeOf, watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
-import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
-import { jobTableName } from '../../services/odps/core/table-name.ts';
-import { tableResources } from '../../services/odps/table-resources.ts';
-import { isDeclared } from '../../workflows/rights/decide.ts';
-import { isAdministrator } from '../../workflows/rights/needs.ts';
-import { isDeployedPipeline } from '../pipelines/versions.ts';
-import { revisionOf } from '../temporal/job-schedules.ts';
-import { CONTROL, START } from '../temporal/workflow-access.ts';
+import { messageOf } from '../../../services/base/errors.ts';
+import type { Problem } from '../../../services/base/problems.ts';
+import { formatBytes } from '../../../services/base/units.ts';
+import { sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { isDeployedPipeline } from '../../../services/fuxi/core/job-master/pipelines.ts';
+import { lineageProblems } from '../../../services/fuxi/core/job-master/task-origins.ts';
+import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { onChangeOf, watchedInputs } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
+import type { PlanProblem } from '../../../services/fuxi/repository-contract.ts';
+import { tableResources } from '../../../services/odps/client.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
+import { assertOwnConnections, missingRight } from '../admit/check-submitter.ts';
+import { selfAppendProblems } from '../inputs/pending-tables.ts';
+import { findWatchProblem } from '../repair/find-watch-problem.ts';
 import type { RepositoryContext } from './context.ts';
 import type { JobNode } from './job-graph.ts';
 import { compileJob, mentionOf, nodeOf } from './job-graph.ts';
@@ -81,22 +77,26 @@ async function withoutUnreadable(
 export function whyNotRunnable({ caller, sources }: RepositoryContext, { document, job, resolved }: JobNode): string | undefined {
   try {
     assertOwnConnections(resolved);
-    if (!caller?.areJobsChecked || isAdministrator(caller)) return undefined;
+    if (!caller?.areJobsChecked || caller.isAdministrator) return undefined;
     // A new pipeline's task queue becomes its team's only with the upload.
     const checked = isDeployedPipeline(document) ? { ...document, pipeline: undefined } : document;
-    return sources.refusal(START, checked) ?? missingRight(caller, resolved, onChangeOf(document) ? watchedInputs(document, job) : []);
+    return (
+      sources.refusal({ kind: 'start' }, checked) ??
+      missingRight(caller, resolved, onChangeOf(document) ? watchedInputs(document, job) : [])
+    );
   } catch (error) {
     return messageOf(error);
   }
 }
 
-async function scheduleProblems({ sources }: RepositoryContext, document: JsonObject): Promise<Problem[]> {
+async function scheduleProblems({ sources, applied }: RepositoryContext, document: JsonObject): Promise<Problem[]> {
   if (!document.schedule) return [];
   const problems = SINGLE_RUN_FIELDS.filter((path) => document[path]).map((path) => ({ path, message: 'is for a single run; remove it' }));
   if (Buffer.byteLength(JSON.stringify(document)) > DOCUMENT_BYTES_MAX)
     problems.push({ path: 'tasks', message: `have more than ${formatBytes(DOCUMENT_BYTES_MAX)} with their queries; divide the job` });
   const { workflow = '' } = (document.pipeline ?? {}) as { workflow?: string };
-  if (isDeclared(workflow)) problems.push({ path: 'pipeline', message: `${workflow} is a workflow type of Feitian; choose another name` });
+  if (applied.isOwnWorkflowType(workflow))
+    problems.push({ path: 'pipeline', message: `${workflow} is a workflow type of Feitian; choose another name` });
   const message = onChangeOf(document) && (await findWatchProblem(sources, document));
   return message ? [...problems, { path: 'schedule.onChange', message }] : problems;
 }
@@ -107,7 +107,8 @@ export function ownerProblems({ request: { repository }, sources }: RepositoryCo
     if (document?.schedule && others.some(({ name }) => name === job))
       return problem('a schedule that you may not see has this name; choose another', 'rights');
     return (stored ? [stored, ...former] : former).flatMap((schedule) => {
-      const [{ name }, owner, refusal] = [schedule, revisionOf(schedule), sources.refusal(CONTROL, schedule.document)];
+      const { name, revision: owner } = schedule;
+      const refusal = sources.refusal({ kind: 'control' }, schedule.document);
       if (refusal) return problem(`you may not change the schedule of ${name}: ${refusal}`, 'rights');
       if (isPipeline && !isDeployedPipeline(schedule.document))
         return problem(`a job that is no pipeline has the schedule ${name}; set another "config.name"`);

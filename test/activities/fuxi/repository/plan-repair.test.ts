@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { joinRepairs } from '../../../infra/repository/plan-repair.ts';
+import { joinRepairs } from '../../../../activities/fuxi/repository/plan-repair.ts';
 
 it('a job after two changed ones runs once, after both, and only if it has succeeded before', () => {
   const date = '2026-01-31';

@@ -1,17 +1,13 @@
 /** The field `packed` of a request to plan or apply. */
 
-import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
+import { brotliDecompressSync } from 'node:zlib';
 import { z } from 'zod';
-import { refuse } from '../../activities/fuxi/failures.ts';
-import { formatBytes } from '../../services/base/units.ts';
-import { isObject } from '../../services/fuxi/core/document/query-files.ts';
-import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
-import { manifestSchema } from '../../services/fuxi/project-contract.ts';
-import { UsageError } from '../terminal/action.ts';
+import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
+import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { manifestSchema } from '../../../services/fuxi/project-contract.ts';
+import { refuse } from '../failures.ts';
 
-/** What is left of a payload beside the other fields. */
-const PACKED_LENGTH_MAX = 2_000_000;
-const UNPACKED_BYTES_MAX = 64 << 20;
+export const UNPACKED_BYTES_MAX = 64 << 20;
 
 const sentJobsSchema = z.object({
   jobs: z.array(
@@ -30,19 +26,6 @@ const sentJobsSchema = z.object({
 });
 export type SentJobs = z.output<typeof sentJobsSchema>;
 export type SentJob = SentJobs['jobs'][number];
-
-/** Errors: UsageError. */
-export function packJobs(sent: SentJobs): string {
-  const json = Buffer.from(JSON.stringify(sent));
-  const packed =
-    json.length > UNPACKED_BYTES_MAX
-      ? undefined
-      : brotliCompressSync(json, { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } }).toString('base64');
-  if (packed && packed.length <= PACKED_LENGTH_MAX) return packed;
-  throw new UsageError(
-    `the documents, queries and file lists have ${formatBytes(json.length)}, which is too much for one request; divide them among several repositories`,
-  );
-}
 
 /** Failure: InvalidJob. */
 export function unpackJobs(packed: string): SentJobs {

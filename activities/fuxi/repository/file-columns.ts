@@ -1,10 +1,10 @@
 /** Infers the columns of the files that a task reads. */
 
-import { findTableFiles, readTableFiles } from '../../activities/fuxi/inputs/find-tables.ts';
-import type { ResolvedTask } from '../../activities/fuxi/inputs/resolve-task.ts';
-import { messageOf } from '../../services/base/errors.ts';
-import { addDays } from '../../services/base/timetable.ts';
-import { mentionsDate } from '../../services/fuxi/core/schedule/job-dates.ts';
+import { messageOf } from '../../../services/base/errors.ts';
+import { addDays } from '../../../services/base/timetable.ts';
+import { mentionsDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { findTableFiles, readTableFiles } from '../inputs/find-tables.ts';
+import type { ResolvedTask } from '../inputs/resolve-task.ts';
 import { whyNotRunnable } from './admit-jobs.ts';
 import type { Columns } from './column-flow.ts';
 import type { JobNode } from './job-graph.ts';

@@ -1,9 +1,8 @@
 /** The planner of `feitian plan`. It changes nothing, and its result has only what the caller may see. */
 
-import { mapInParallel } from '../../services/base/in-parallel.ts';
-import type { AffectedJob, ApplyPlan, PlanProblem, ProbeOutcome, StaleJob } from '../../services/fuxi/repository-contract.ts';
-import { hasOtherWork } from '../../services/fuxi/repository-contract.ts';
-import { revisionOf } from '../temporal/job-schedules.ts';
+import { mapInParallel } from '../../../services/base/in-parallel.ts';
+import type { AffectedJob, ApplyPlan, PlanProblem, ProbeOutcome, StaleJob } from '../../../services/fuxi/repository-contract.ts';
+import { hasOtherWork } from '../../../services/fuxi/repository-contract.ts';
 import { admitJobs } from './admit-jobs.ts';
 import { checkColumns } from './check-columns.ts';
 import { mergeWarnings } from './check-merges.ts';
@@ -44,7 +43,7 @@ export async function planApply(context: RepositoryContext, outcomes: readonly P
     stale,
     affected: repository ? await affectedJobs(planning) : [],
     unchangedMirrors: unchangedMirrors(planning, columns),
-    applied: distinct(own.map((each) => revisionOf(each)!)),
+    applied: distinct(own.map((each) => each.revision!)),
     state: comparison.state,
   };
 }

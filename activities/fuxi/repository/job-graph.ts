@@ -1,35 +1,34 @@
 /** Compiles documents for today, and finds out which jobs depend on which. */
 
-import { markNewSchema } from '../../activities/fuxi/admit/new-schema.ts';
-import type { ResolvedTask } from '../../activities/fuxi/inputs/resolve-task.ts';
-import { tryResolveTask, withViews } from '../../activities/fuxi/inputs/resolve-task.ts';
-import type { FuxiServices } from '../../activities/fuxi/services.ts';
-import { TASKS_AT_ONCE } from '../../activities/fuxi/services.ts';
-import { append } from '../../services/base/append.ts';
-import { mapInParallel } from '../../services/base/in-parallel.ts';
-import { memoize } from '../../services/base/memoize.ts';
-import type { Problem } from '../../services/base/problems.ts';
-import type { DeclaredInput } from '../../services/fuxi/core/document/declared-data.ts';
-import { declaredOutputs } from '../../services/fuxi/core/document/declared-data.ts';
-import { parseJob } from '../../services/fuxi/core/document/document.ts';
-import { fileSourcesOf, sqlTablesOf } from '../../services/fuxi/core/document/inputs.ts';
-import type { Job, Task } from '../../services/fuxi/core/document/job.ts';
-import { queryPathOf } from '../../services/fuxi/core/document/link-tables.ts';
-import { withPlaceholderParameters } from '../../services/fuxi/core/document/placeholders.ts';
-import { isObject } from '../../services/fuxi/core/document/query-files.ts';
-import type { JobPrerequisites } from '../../services/fuxi/core/document/run-fields.ts';
-import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
-import { withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
-import { onChangeOf, watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
-import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
-import type { Output } from '../../services/lineage/contract.ts';
-import { isPath } from '../../services/lineage/core/locations.ts';
-import { allCopiesIn, schemaOfTable } from '../../services/odps/copies-contract.ts';
-import { sqlTokens } from '../../services/odps/core/sql-tokens.ts';
-import { jobTableName } from '../../services/odps/core/table-name.ts';
-import { mayRead, outputOf, withoutDates } from '../../services/repair/core/match-outputs.ts';
-import type { JobSchedule } from '../temporal/job-schedules.ts';
-import type { RepositoryContext } from './context.ts';
+import { append } from '../../../services/base/append.ts';
+import { mapInParallel } from '../../../services/base/in-parallel.ts';
+import { memoize } from '../../../services/base/memoize.ts';
+import type { Problem } from '../../../services/base/problems.ts';
+import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
+import { declaredOutputs } from '../../../services/fuxi/core/document/declared-data.ts';
+import { parseJob } from '../../../services/fuxi/core/document/document.ts';
+import { fileSourcesOf, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
+import { queryPathOf } from '../../../services/fuxi/core/document/link-tables.ts';
+import { withPlaceholderParameters } from '../../../services/fuxi/core/document/placeholders.ts';
+import { isObject } from '../../../services/fuxi/core/document/query-files.ts';
+import type { JobPrerequisites } from '../../../services/fuxi/core/document/run-fields.ts';
+import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { withDate } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { onChangeOf, watchedInputs } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
+import type { PlanProblem } from '../../../services/fuxi/repository-contract.ts';
+import type { Output } from '../../../services/lineage/contract.ts';
+import { isPath } from '../../../services/lineage/core/locations.ts';
+import { allCopiesIn, schemaOfTable } from '../../../services/odps/copies-contract.ts';
+import { sqlTokens } from '../../../services/odps/core/sql-tokens.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
+import { mayRead, outputOf, withoutDates } from '../../../services/repair/core/match-outputs.ts';
+import { markNewSchema } from '../admit/new-schema.ts';
+import type { ResolvedTask } from '../inputs/resolve-task.ts';
+import { tryResolveTask, withViews } from '../inputs/resolve-task.ts';
+import type { FuxiServices } from '../services.ts';
+import { TASKS_AT_ONCE } from '../services.ts';
+import type { AppliedSchedule, RepositoryContext } from './context.ts';
 
 export interface JobNode {
   name: string;
@@ -76,7 +75,10 @@ export async function nodeOf(
 }
 
 /** Leaves out the schedules with invalid documents. */
-export async function compileSchedules(context: RepositoryContext, schedules: readonly JobSchedule[]): Promise<JobNode[]> {
+export async function compileSchedules(
+  context: RepositoryContext,
+  schedules: readonly Pick<AppliedSchedule, 'name' | 'document'>[],
+): Promise<JobNode[]> {
   const compiled = await mapInParallel(schedules, 1, ({ document }) => compileJob(context, document, false));
   return compiled.flatMap((each) => (Array.isArray(each) ? [] : each));
 }

@@ -1,20 +1,20 @@
 /** Checks who writes each output: no two jobs replace one, no rename doubles rows, and no reader is left with an output that nobody renews. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { loadsOverlap } from '../../services/fuxi/core/document/clashing-outputs.ts';
-import { describeExport } from '../../services/fuxi/core/document/connection-fields.ts';
-import type { Job, Task } from '../../services/fuxi/core/document/job.ts';
-import { isExport, outputModeOf } from '../../services/fuxi/core/document/job.ts';
-import { firstNameOf, formerNamesOf } from '../../services/fuxi/core/document/job-names.ts';
-import { groupAndName } from '../../services/fuxi/core/document/run-fields.ts';
-import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
-import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
-import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
-import { hasOtherWork } from '../../services/fuxi/repository-contract.ts';
-import type { OutputMode } from '../../services/fuxi/tables-contract.ts';
-import type { Output } from '../../services/lineage/contract.ts';
-import { areOverlapping, isPath } from '../../services/lineage/core/locations.ts';
-import { outputsOfTask } from '../../services/repair/core/job-outputs.ts';
+import { loadsOverlap } from '../../../services/fuxi/core/document/clashing-outputs.ts';
+import { describeExport } from '../../../services/fuxi/core/document/connection-fields.ts';
+import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
+import { isExport, outputModeOf } from '../../../services/fuxi/core/document/job.ts';
+import { firstNameOf, formerNamesOf } from '../../../services/fuxi/core/document/job-names.ts';
+import { groupAndName } from '../../../services/fuxi/core/document/run-fields.ts';
+import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { DEFAULT_GROUP } from '../../../services/fuxi/groups-contract.ts';
+import type { PlanProblem } from '../../../services/fuxi/repository-contract.ts';
+import { hasOtherWork } from '../../../services/fuxi/repository-contract.ts';
+import type { OutputMode } from '../../../services/fuxi/tables-contract.ts';
+import type { Output } from '../../../services/lineage/contract.ts';
+import { areOverlapping, isPath } from '../../../services/lineage/core/locations.ts';
+import { outputsOfTask } from '../../../services/repair/core/job-outputs.ts';
 import { groupOf, maySee } from './context.ts';
 import type { JobNode } from './job-graph.ts';
 import { JobGraph, readsOnSomeDay } from './job-graph.ts';

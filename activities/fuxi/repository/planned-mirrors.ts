@@ -1,13 +1,13 @@
 /** Collects what a plan knows of each mirror: its present copies, and the catalogue of its source if a probe has read it. */
 
-import { memoize } from '../../services/base/memoize.ts';
-import { unpackCatalogue } from '../../services/fuxi/connections/source-catalogue.ts';
-import { seriesOf } from '../../services/fuxi/core/document/row-changes.ts';
-import { copiesOfCatalogue, copiesOfLastRun } from '../../services/fuxi/core/plan/next-copies.ts';
-import type { MirrorClaim } from '../../services/fuxi/core/plan/shared-copies.ts';
-import { allCopiesIn, type Copy, type MirrorSnapshot, type SchemaContents } from '../../services/fuxi/mirror-contract.ts';
-import type { JobResult } from '../../services/fuxi/progress-contract.ts';
-import { PROBE_TASK, type ProbeOutcome } from '../../services/fuxi/repository-contract.ts';
+import { memoize } from '../../../services/base/memoize.ts';
+import { unpackCatalogue } from '../../../services/fuxi/client.ts';
+import { seriesOf } from '../../../services/fuxi/core/document/row-changes.ts';
+import { copiesOfCatalogue, copiesOfLastRun } from '../../../services/fuxi/core/plan/next-copies.ts';
+import type { MirrorClaim } from '../../../services/fuxi/core/plan/shared-copies.ts';
+import { isAmong, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
+import { allCopiesIn, type Copy, type MirrorSnapshot, type SchemaContents } from '../../../services/fuxi/mirror-contract.ts';
+import { PROBE_TASK, type ProbeOutcome } from '../../../services/fuxi/repository-contract.ts';
 import type { RepositoryContext } from './context.ts';
 import type { JobNode } from './job-graph.ts';
 import type { Comparison } from './match-schedules.ts';
@@ -48,11 +48,11 @@ export async function findMirrors(
 
 /** The catalogues of all probes would not fit one payload with the request, so each is read from its own job's result. */
 async function readAnswer(
-  { sources }: RepositoryContext,
+  { applied }: RepositoryContext,
   { workflowId, whyUnread = NOT_ANSWERED }: Partial<ProbeOutcome> = {},
 ): Promise<Pick<PlannedMirror, 'snapshot' | 'whyUnread'>> {
   if (!workflowId) return { whyUnread };
-  const { probes }: JobResult = await sources.client.workflow.getHandle(workflowId).result();
+  const { probes } = await applied.resultOf(workflowId);
   const { catalogue, notes = [] } = probes?.[PROBE_TASK] ?? {};
   return catalogue ? { snapshot: unpackCatalogue(catalogue) } : { whyUnread: notes[0] ?? NOT_ANSWERED };
 }
@@ -67,5 +67,7 @@ export function nameCopies({ node, program, next }: PlannedMirror): void {
 export function isEdited({ changes }: Comparison, { node, task }: PlannedMirror): boolean {
   const change = changes.find(({ job }) => job === node.name);
   if (!change) return node.isSent;
-  return change.kind === 'new' || change.parts.some((part) => [`task ${task}`, 'parameters', 'quotaGroup'].includes(part));
+  return (
+    change.kind === 'new' || change.edits.some(isAmong([keyOf('task', task), keyOf('field', 'parameters'), keyOf('field', 'quotaGroup')]))
+  );
 }

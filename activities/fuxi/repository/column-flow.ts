@@ -4,22 +4,22 @@
  * so those that it has last published stand in.
  */
 
-import { describableQuery } from '../../activities/fuxi/admit/check-columns.ts';
-import type { TableColumn } from '../../services/datasets/contract.ts';
-import { DatasetError } from '../../services/datasets/contract.ts';
-import type { DeclaredInput } from '../../services/fuxi/core/document/declared-data.ts';
-import { tablesOf } from '../../services/fuxi/core/document/inputs.ts';
-import type { FileSource, SqlTableSource, Task } from '../../services/fuxi/core/document/job.ts';
-import { publishedOutput, readsDatabase } from '../../services/fuxi/core/document/job.ts';
-import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
-import type { NextCopy } from '../../services/fuxi/core/plan/next-copies.ts';
-import { REJECTED_COLUMNS } from '../../services/fuxi/files-contract.ts';
-import type { StoredRows, TableDestination } from '../../services/fuxi/tables-contract.ts';
-import { replacesAll } from '../../services/fuxi/tables-contract.ts';
-import { plainPath } from '../../services/lineage/core/locations.ts';
-import { schemaOfTable } from '../../services/odps/copies-contract.ts';
-import { jobTableName } from '../../services/odps/core/table-name.ts';
-import { describeColumnChanges } from '../../services/odps/loads/follow-program.ts';
+import type { TableColumn } from '../../../services/datasets/contract.ts';
+import { DatasetError } from '../../../services/datasets/contract.ts';
+import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
+import { tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import type { FileSource, SqlTableSource, Task } from '../../../services/fuxi/core/document/job.ts';
+import { publishedOutput, readsDatabase } from '../../../services/fuxi/core/document/job.ts';
+import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import type { NextCopy } from '../../../services/fuxi/core/plan/next-copies.ts';
+import { REJECTED_COLUMNS } from '../../../services/fuxi/files-contract.ts';
+import type { StoredRows, TableDestination } from '../../../services/fuxi/tables-contract.ts';
+import { replacesAll } from '../../../services/fuxi/tables-contract.ts';
+import { plainPath } from '../../../services/lineage/core/locations.ts';
+import { describeColumnChanges } from '../../../services/odps/client.ts';
+import { schemaOfTable } from '../../../services/odps/copies-contract.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
+import { describableQuery } from '../admit/check-columns.ts';
 import { maySee } from './context.ts';
 import { readFileColumns } from './file-columns.ts';
 import type { JobNode } from './job-graph.ts';

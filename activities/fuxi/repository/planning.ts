@@ -1,14 +1,12 @@
 /** What the checks of one plan share. */
 
-import { readHistory } from '../../activities/fuxi/repair/read-history.ts';
-import type { JobRecords } from '../../activities/fuxi/repair/read-records.ts';
-import { readRecords } from '../../activities/fuxi/repair/read-records.ts';
-import { memoize } from '../../services/base/memoize.ts';
-import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
-import { hasOtherWork, type ProbeOutcome } from '../../services/fuxi/repository-contract.ts';
-import type { JobHistory } from '../../services/repair/core/job-history.ts';
-import { clientSchedules } from '../temporal/job-schedules.ts';
-import { nextTimeline } from '../temporal/parameter-timeline.ts';
+import { memoize } from '../../../services/base/memoize.ts';
+import { isStepTable } from '../../../services/fuxi/core/job-master/pipelines.ts';
+import { hasOtherWork, type ProbeOutcome } from '../../../services/fuxi/repository-contract.ts';
+import type { JobHistory } from '../../../services/repair/core/job-history.ts';
+import { readHistory } from '../repair/read-history.ts';
+import type { JobRecords } from '../repair/read-records.ts';
+import { readRecords } from '../repair/read-records.ts';
 import type { RepositoryContext } from './context.ts';
 import { groupOf, maySee } from './context.ts';
 import type { JobNode } from './job-graph.ts';
@@ -40,7 +38,7 @@ export async function beginPlanning(
   outcomes: readonly ProbeOutcome[],
 ): Promise<Planning> {
   const [{ sources }, { changes, others }] = [context, comparison];
-  const outside = [...others, ...(await clientSchedules(sources.client))].filter(
+  const outside = [...others, ...(await sources.schedules.ofClients())].filter(
     ({ document }) => !sentNodes.some(({ name }) => name === document.name),
   );
   const graph = new JobGraph([...sentNodes, ...(await compileSchedules(context, outside))]);
@@ -51,7 +49,7 @@ export async function beginPlanning(
     const recorded = [change?.from, name].find((each) => known.some((job) => job.name === each && job.quotaGroup === groupOf(document)));
     if (recorded === undefined) return undefined;
     const [history, schedule] = [await readHistory(sources, recorded, { document }), change?.stored ?? change?.former[0]];
-    return schedule ? { ...history, timeline: nextTimeline(schedule.described, document) } : history;
+    return schedule ? { ...history, timeline: schedule.timelineWith(document) } : history;
   });
   const recordsOf = memoize((name: string) => historyOf(name).then((history) => history && readRecords(sources, history)));
   // Only lineage knows what a pipeline publishes.

@@ -1,11 +1,11 @@
 /** Reports what would keep a mirror from reading, the copies that another job writes too, and the sources that were not read. */
 
-import { seriesOf } from '../../services/fuxi/core/document/row-changes.ts';
-import { mirrorProblems } from '../../services/fuxi/core/plan/mirror-problems.ts';
-import { findSharedCopy } from '../../services/fuxi/core/plan/shared-copies.ts';
-import type { MirrorSnapshot } from '../../services/fuxi/mirror-contract.ts';
-import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
-import { jobTableName } from '../../services/odps/core/table-name.ts';
+import { seriesOf } from '../../../services/fuxi/core/document/row-changes.ts';
+import { mirrorProblems } from '../../../services/fuxi/core/plan/mirror-problems.ts';
+import { findSharedCopy } from '../../../services/fuxi/core/plan/shared-copies.ts';
+import type { MirrorSnapshot } from '../../../services/fuxi/mirror-contract.ts';
+import type { PlanProblem } from '../../../services/fuxi/repository-contract.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import type { PlannedMirror } from './planned-mirrors.ts';
 import { isEdited } from './planned-mirrors.ts';
 import type { Planning } from './planning.ts';

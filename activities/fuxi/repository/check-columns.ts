@@ -1,15 +1,15 @@
 /** Reports the queries and loads that would fail, the tables whose columns change, and the other readers that this breaks. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { TableColumn } from '../../services/datasets/contract.ts';
-import { withoutSql } from '../../services/datasets/duckdb/database.ts';
-import { changedColumns } from '../../services/fuxi/core/diff/diff-query.ts';
-import type { DeclaredInput } from '../../services/fuxi/core/document/declared-data.ts';
-import { firstNameOf } from '../../services/fuxi/core/document/job-names.ts';
-import { columnsWithoutEdit } from '../../services/fuxi/core/plan/next-copies.ts';
-import type { ApplyPlan, PlanProblem } from '../../services/fuxi/repository-contract.ts';
-import { rootOf } from '../../services/lineage/core/locations.ts';
-import { jobTableName } from '../../services/odps/core/table-name.ts';
+import { withoutSql } from '../../../services/datasets/client.ts';
+import type { TableColumn } from '../../../services/datasets/contract.ts';
+import { changedColumns } from '../../../services/fuxi/core/diff/diff-query.ts';
+import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
+import { firstNameOf } from '../../../services/fuxi/core/document/job-names.ts';
+import { columnsWithoutEdit } from '../../../services/fuxi/core/plan/next-copies.ts';
+import type { ApplyPlan, PlanProblem } from '../../../services/fuxi/repository-contract.ts';
+import { rootOf } from '../../../services/lineage/core/locations.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { jobProblems } from './check-tasks.ts';
 import type { BoundTask, ColumnsByTable } from './column-flow.ts';
 import { ColumnFlow } from './column-flow.ts';

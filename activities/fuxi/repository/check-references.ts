@@ -1,13 +1,13 @@
 /** Checks the jobs, secrets and connections that documents name, and looks for cycles between jobs. */
 
 import { ApplicationFailure } from '@temporalio/activity';
-import { findSlots } from '../../activities/fuxi/admit/find-slots.ts';
-import { planSecrets } from '../../activities/fuxi/plan/plan-secrets.ts';
-import type { Job } from '../../services/fuxi/core/document/job.ts';
-import { isExport } from '../../services/fuxi/core/document/job.ts';
-import { onChangeOf, watchedInputs } from '../../services/fuxi/core/schedule/watched-inputs.ts';
-import type { PlanProblem } from '../../services/fuxi/repository-contract.ts';
-import { mayRead } from '../../services/repair/core/match-outputs.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { isExport } from '../../../services/fuxi/core/document/job.ts';
+import { onChangeOf, watchedInputs } from '../../../services/fuxi/core/schedule/watched-inputs.ts';
+import type { PlanProblem } from '../../../services/fuxi/repository-contract.ts';
+import { mayRead } from '../../../services/repair/core/match-outputs.ts';
+import { findSlots } from '../admit/find-slots.ts';
+import { planSecrets } from '../plan/plan-secrets.ts';
 import { maySee } from './context.ts';
 import type { JobNode } from './job-graph.ts';
 import { isAwaited } from './job-graph.ts';

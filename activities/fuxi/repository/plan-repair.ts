@@ -1,20 +1,18 @@
 /** Plans one repair for all stale periods of a repository, so that a job after several changed ones runs once, and after them all. */
 
 import { ApplicationFailure } from '@temporalio/activity';
-import { planBackfill } from '../../activities/fuxi/repair/plan-backfill.ts';
-import { readHistory } from '../../activities/fuxi/repair/read-history.ts';
-import { readRecords } from '../../activities/fuxi/repair/read-records.ts';
-import { memoize } from '../../services/base/memoize.ts';
-import { describeProblems } from '../../services/base/problems.ts';
-import { withoutUndefined } from '../../services/base/without-undefined.ts';
-import type { Backfill, Repair } from '../../services/fuxi/backfill-contract.ts';
-import { repairOf } from '../../services/fuxi/backfill-contract.ts';
-import { topologicalOrder } from '../../services/fuxi/core/document/dag.ts';
-import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
-import { repairProblems } from '../../services/fuxi/core/schedule/repair-checks.ts';
-import { hasData, periodsOf } from '../../services/repair/core/periods.ts';
-import { findSchedule } from '../temporal/job-schedules.ts';
-import { CONTROL } from '../temporal/workflow-access.ts';
+import { memoize } from '../../../services/base/memoize.ts';
+import { describeProblems } from '../../../services/base/problems.ts';
+import { withoutUndefined } from '../../../services/base/without-undefined.ts';
+import type { Backfill, Repair } from '../../../services/fuxi/backfill-contract.ts';
+import { repairOf } from '../../../services/fuxi/backfill-contract.ts';
+import { topologicalOrder } from '../../../services/fuxi/core/document/dag.ts';
+import { briefly } from '../../../services/fuxi/core/job-master/warnings.ts';
+import { repairProblems } from '../../../services/fuxi/core/schedule/repair-checks.ts';
+import { hasData, periodsOf } from '../../../services/repair/core/periods.ts';
+import { planBackfill } from '../repair/plan-backfill.ts';
+import { readHistory } from '../repair/read-history.ts';
+import { readRecords } from '../repair/read-records.ts';
 import type { RepositoryContext } from './context.ts';
 import { findStale } from './find-stale.ts';
 
@@ -25,8 +23,8 @@ export async function planApplyRepair({ sent, sources }: RepositoryContext): Pro
   const historyOf = memoize((name: string) => readHistory(sources, name));
   try {
     for (const { name } of sent.jobs.map(({ document }) => document).filter(({ schedule }) => schedule)) {
-      const schedule = await findSchedule(sources.client, name);
-      if (!schedule || sources.refusal(CONTROL, schedule.document)) continue;
+      const schedule = await sources.schedules.find(name);
+      if (!schedule || sources.refusal({ kind: 'control' }, schedule.document)) continue;
       const history = await historyOf(name);
       const stale = await findStale(sources, name, history, await readRecords(sources, history));
       if (!stale) continue;
@@ -36,7 +34,7 @@ export async function planApplyRepair({ sent, sources }: RepositoryContext): Pro
         downstream: true,
         atOnce: 1,
       };
-      repairs.push(repairOf(request, await planBackfill(sources, request, ''), schedule.described.action.memo));
+      repairs.push(repairOf(request, await planBackfill(sources, request, ''), schedule.memo));
     }
     const succeeded = new Set<string>();
     for (const { job, date } of repairs.flatMap(({ runs }) => runs))

@@ -1,7 +1,7 @@
-import { ownerOf } from '../../services/fuxi/core/document/job.ts';
-import { acceptsRows } from '../../services/fuxi/core/document/merge-fields.ts';
-import { hasOtherWork, type PlanProblem, type StaleJob } from '../../services/fuxi/repository-contract.ts';
-import { jobTableName } from '../../services/odps/core/table-name.ts';
+import { ownerOf } from '../../../services/fuxi/core/document/job.ts';
+import { acceptsRows } from '../../../services/fuxi/core/document/merge-fields.ts';
+import { hasOtherWork, type PlanProblem, type StaleJob } from '../../../services/fuxi/repository-contract.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import type { Planning } from './planning.ts';
 
 /** Warns of the merges that a change makes stale, because their repair removes no row. Only a trial can count the rows that stay. */

@@ -1,12 +1,12 @@
 /** Writes the jobs that ask the sources of a request's mirrors for their tables. Only a container may connect, and only for a caller who may run the mirror. */
 
-import { findSlots } from '../../activities/fuxi/admit/find-slots.ts';
-import type { Task } from '../../services/fuxi/core/document/job.ts';
-import { isOfMirror } from '../../services/fuxi/core/document/mirror-task.ts';
-import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
-import { quotaResource } from '../../services/fuxi/master-contract.ts';
-import type { MirrorProgram } from '../../services/fuxi/mirror-contract.ts';
-import { PROBE_TASK, type SourceProbe } from '../../services/fuxi/repository-contract.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { isOfMirror } from '../../../services/fuxi/core/document/mirror-task.ts';
+import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { quotaResource } from '../../../services/fuxi/master-contract.ts';
+import type { MirrorProgram } from '../../../services/fuxi/mirror-contract.ts';
+import { PROBE_TASK, type SourceProbe } from '../../../services/fuxi/repository-contract.ts';
+import { findSlots } from '../admit/find-slots.ts';
 import { whyNotRunnable } from './admit-jobs.ts';
 import type { RepositoryContext } from './context.ts';
 import type { JobNode } from './job-graph.ts';
