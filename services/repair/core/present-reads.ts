@@ -1,7 +1,7 @@
 /**
  * Finds what a job reads in its *present* state: databases, the live outputs that follow them (lineage's core/live-outputs.ts), and the tables that
- * it reads without regard to its date. It compares the job for two dates: an input is read by day
- * if its name or partition differs, if the date bounds its rows on both sides (date-bounds.ts), or if the date chooses its partitions.
+ * it reads without regard to its date. It compares the job for two dates: an input is read by day if its name or partition differs, if the date
+ * bounds its rows on both sides (date-bounds.ts), or if the date chooses its partitions.
  */
 
 import { quotedName } from '../../base/sql-quote.ts';

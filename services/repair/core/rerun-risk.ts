@@ -10,7 +10,7 @@ import { describeReason } from '../../lineage/core/describe-reason.ts';
 import { outputName } from '../../lineage/core/locations.ts';
 import { findKeptRows, outsideAppendRisk, type PeriodWrites, parameterOrigin, supersededRecords } from './earlier-rows.ts';
 import type { JobHistory } from './job-history.ts';
-import { mergedOutputs } from './job-outputs.ts';
+import { exportedOutputs, mergedOutputs } from './job-outputs.ts';
 import { outputKey } from './match-outputs.ts';
 import { pastStateRisk, presentStateCaveat } from './past-state.ts';
 import { hasData, type Period } from './periods.ts';
@@ -62,7 +62,7 @@ export function assessRerun(period: Period, facts: PeriodFacts): Rerun {
   const hasPublished = hasData(period) || records.length > 0;
   const repetition = repetitionRisk(period, evidence);
   const harm = repetition ?? deletionRisk(records);
-  const pastState = pastStateRisk(period, pastReads, records);
+  const pastState = pastStateRisk(period, pastReads, records) ?? unrecordedRisk(period, { ...facts, records, presentReads: pastReads });
   const keptRows = findKeptRows(facts);
   // The period's own rows may have been corrected in the database, so naming the period is enough to read them again.
   const isLost = hasPublished && pastStateRisk(period, undatedReads, records) !== undefined;
@@ -79,6 +79,17 @@ export function assessRerun(period: Period, facts: PeriodFacts): Rerun {
     ...(hasPublished ? { presentReads: pastReads } : { caveat: presentStateCaveat(history.name, undatedReads) }),
     ...(superseded.size > 0 && { supersedes: [...superseded.values()] }),
   };
+}
+
+/** An export has no record, and that of a merge goes to the next period. The records of other tasks don't show whether their input has changed. */
+function unrecordedRisk(period: Period, { history, job, records, presentReads }: PeriodFacts): string | undefined {
+  if (presentReads.length === 0 || !hasData(period)) return undefined;
+  const unrecorded = [...exportedOutputs(job), ...mergedOutputs(history.document!, job)].map(outputKey);
+  const outputs = outputsByTask(job);
+  const reads = presentReads
+    .filter(({ task }) => outputs.get(task)?.some((key) => unrecorded.includes(key)))
+    .filter(({ task }) => !records.some((record) => ownerOf(record.task) === task));
+  return pastStateRisk(period, reads, []);
 }
 
 function tasksOf(period: Period, { graph, history, job, records, presentReads }: PeriodFacts): PeriodTasks | undefined {

@@ -139,6 +139,16 @@ test('a repair spares the past days that were read from a database by day, unles
   });
 });
 
+test('a past merge from a live table is history, although only another task of its day has a record', async () => {
+  const merging = dailyJob("from app.sessions where day = '{date}'", { output: { table: 'o', key: ['day'] } });
+  const document = { ...merging, tasks: { ...merging.tasks, other: { run: { sql: 'select 1' }, output: '/other/{date}' } } };
+  const history = { document, timetable, parameters: {}, now: '2026-01-09T12:00' } as unknown as JobHistory;
+  const records = [{ task: 'other', output: { location: `/other/${DAY}` }, parameters: {}, reasons: [] } as unknown as CheckedRecord];
+  const presentReads: PresentRead[] = [{ kind: 'table', name: 'app.sessions', task: 't', isSnapshot: false, isByDay: true, isLive: true }];
+  const facts = { history, job: await jobAt(document, DAY), runs: [], records, tableOf: () => undefined, ownInputs: [], presentReads };
+  expect(assessRerun(nodeOf({}), facts).risk).toContain('it was made from the table app.sessions');
+});
+
 test('a repair spares a day that was appended under a former name, and a plain backfill warns', async () => {
   const node = await assessedNode({ state: 'missing' }, { formerRows: 'the rows of old' });
   expect(planRepair([node], { job: 'a', only: ['missing'] })).toMatchObject({
