@@ -25,6 +25,11 @@ const rebuild: Action = { kind: 'damage', side: 'inside', how: 'rebuild' };
 
 /** Shrunk failures: a job, and the events of each day. */
 const CASES: Record<string, [JobShape, ...Action[][]]> = {
+  'a changed merge behind a cursor is not fresh until its old row is removed or accepted': [
+    { reads: 'changes', mode: 'key', sides: ['inside', 'outside'] },
+    [run, { kind: 'row', id: 1 }, { kind: 'edit', edit: 'query' }, run],
+    [{ kind: 'rebuild' }, { kind: 'undo' }, { kind: 'acceptRows' }, { kind: 'rebuild' }, run],
+  ],
   'a repair does not append a day again after its parameter was corrected': [
     { reads: 'files', mode: 'append', sides: ['inside'] },
     [run],

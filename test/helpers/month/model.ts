@@ -71,6 +71,13 @@ export const followsProgram = ({ mode, replacesColumns }: JobShape, side: Side, 
 
 export const isReplacedBy = ({ replaces }: Load, { day, batch }: Row) => replaces.includes(String(day ?? batch));
 
+/** What a rebuild begins with. A job's table may lose the labels that its rows no longer have. */
+export const emptied = (table: Table, { columns: { label } }: Load): Table => ({
+  ...table,
+  columns: { ...table.columns, ...(table.isOfJob && label && { label }) },
+  rows: [],
+});
+
 export function write(shape: JobShape, side: Side, table: Table | undefined, load: Load): Table {
   if (!table || followsProgram(shape, side, table)) return { columns: load.columns, rows: load.rows, isOfJob: true };
   const { mode } = shape;

@@ -1,18 +1,22 @@
-/** Plays the events of a scenario, and compares the tables with the model after each. */
+/** Plays the events of a scenario, and compares the tables and their states with the model after each. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { promotionOf, resultOf, startUndo } from '../../../infra/operations/trials.ts';
 import { applySchedule, scheduleHandle } from '../../../infra/temporal/job-schedules.ts';
+import { lineageClient } from '../../../services/lineage/client.ts';
+import { FRESHNESS } from '../../../services/lineage/contract.ts';
+import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
 import { followAdvice } from './advice.ts';
 import { deploy, mistakesOf } from './deploy.ts';
 import { dateOf, documentOf, nameOf, taskOf, valueColumnOf } from './document.ts';
 import { write } from './model.ts';
-import { type EndedRun, isPublished, PlayedJob } from './played-job.ts';
+import { type EndedRun, isPublished, PlayedJob, type Run } from './played-job.ts';
 import { repair } from './repair.ts';
 import type { Edit, MonthEvent, Scenario } from './scenario.ts';
 import type { Servers } from './servers.ts';
 import type { Failure } from './shrink.ts';
 import { databaseSource, fileSource } from './source.ts';
+import { allowedStates } from './states.ts';
 
 /** Each table of a job may refuse two columns, a label and an append. */
 const REFUSALS_MAX = 7;
@@ -73,6 +77,18 @@ class Month {
     const runs = job.runs.length;
     await this.#act(job, event, dateOf(Math.max(0, event.day - (('ago' in event && event.ago) || 0))));
     if (job.runs.length > runs) for (const target of job.targets) await target.backUp();
+    for (const each of this.jobs) await this.#checkState(each);
+  }
+
+  async #checkState(job: PlayedJob): Promise<void> {
+    if (!job.target('inside')) return;
+    const { records } = await lineageClient(this.#servers.cluster.kuafu, 'local').tableStates({ tables: [job.id] });
+    const allowed = await allowedStates(job);
+    const [{ freshness, reasons } = { freshness: undefined, reasons: [] }] = records;
+    assert(
+      freshness ? allowed.includes(freshness) : allowed.length === FRESHNESS.length,
+      `${job.id} is ${freshness}, not ${allowed.join(' or ')}: ${reasons.map(describeReason).join('; ')}`,
+    );
   }
 
   async #act(job: PlayedJob, event: MonthEvent, date: string): Promise<unknown> {
@@ -97,6 +113,9 @@ class Month {
         return job.source?.setRow(date, 0, event.day);
       case 'failExport':
         return job.target('outside')!.whileClosed(async () => job.settle(await job.submit(await job.prepare(date)), 'ConnectionRefused'));
+      case 'rebuild':
+      case 'acceptRows':
+        return this.#settleKeptRows(job, date, event.kind);
       case 'retry':
         return this.#retry(job);
       case 'overlap':
@@ -158,6 +177,13 @@ class Month {
       assert(task.recordsOut < load!.rows.length, 'the run has read the unchanged rows too');
     if (job.shape.reads === 'files' && kinds.join().endsWith('run,run') && previous.date === date)
       assert(task.skipped, 'an unchanged task has run');
+  }
+
+  /** A rebuild may be refused only if it would remove a row. */
+  async #settleKeptRows(job: PlayedJob, date: string, keptRows: Run['keptRows'] & string): Promise<unknown> {
+    const run = await job.submit({ ...(await job.prepare(date)), keptRows }, { [keptRows]: [taskOf(job)] });
+    const removesRow = job.target('inside')!.expected?.rows.some((row) => !run.load?.rows.some(({ id }) => id === row.id));
+    return job.settle(run, ...(keptRows === 'rebuild' && removesRow ? ['InvalidJob'] : []));
   }
 
   async #retry(job: PlayedJob): Promise<unknown> {

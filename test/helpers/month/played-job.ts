@@ -4,10 +4,11 @@ import type { WorkflowHandle } from '@temporalio/client';
 import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { progressOf } from '../cluster.ts';
 import { documentOf, type JobDefinition, nameOf } from './document.ts';
-import { type Code, compute, followsProgram, isReplacedBy, type Load, lacksLabel, type Table, totalsOf, write } from './model.ts';
+import { type Code, compute, emptied, followsProgram, isReplacedBy, type Load, lacksLabel, type Table, totalsOf, write } from './model.ts';
 import type { JobShape, Side } from './scenario.ts';
 import type { Servers } from './servers.ts';
 import type { Source } from './source.ts';
+import { type Made, madeBy } from './states.ts';
 import { Target } from './target.ts';
 
 export interface Run {
@@ -17,6 +18,8 @@ export interface Run {
   /** Both are undefined if the input is missing, or a migration has broken the query. */
   input: Table | undefined;
   load: Load | undefined;
+  /** The field of the document that names its merge. */
+  keptRows?: 'rebuild' | 'acceptRows';
 }
 
 export interface EndedRun extends Run {
@@ -42,7 +45,7 @@ export class PlayedJob implements JobDefinition {
   readonly source: Source | undefined;
   readonly targets: Target[];
   /** The runs that were no trials, each with the tables before it. */
-  readonly runs: (EndedRun & Partial<Record<Side, Table>> & { isUndone?: true })[] = [];
+  readonly runs: (EndedRun & Partial<Record<Side, Table>> & { isUndone?: true; made?: Made })[] = [];
   /** The number of `runs` when somebody last changed each table in SQL. */
   readonly damagedAt = { inside: -1, outside: -1 };
   trial: EndedRun | undefined;
@@ -142,9 +145,13 @@ export class PlayedJob implements JobDefinition {
   record(run: EndedRun): void {
     if (run.progress.trial) return;
     this.runs.push({ ...run, ...Object.fromEntries(this.targets.map(({ side, expected }) => [side, expected])) });
-    for (const target of this.targets)
-      if (target.side === 'inside' ? isPublished(run) : !run.failure)
-        target.expected = write(this.shape, target.side, target.expected, run.load!);
+    const inside = this.target('inside');
+    const outside = this.target('outside');
+    if (outside && !run.failure) outside.expected = write(this.shape, 'outside', outside.expected, run.load!);
+    if (!inside || !isPublished(run)) return;
+    const before = inside.expected;
+    inside.expected = write(this.shape, 'inside', before && run.keptRows === 'rebuild' ? emptied(before, run.load!) : before, run.load!);
+    this.runs.at(-1)!.made = madeBy(this, run, before, inside.expected);
   }
 
   async difference(): Promise<string> {

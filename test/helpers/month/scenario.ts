@@ -54,6 +54,8 @@ export type Action =
   | { kind: 'repair'; downstream?: boolean; forces?: boolean }
   /** The source renames a column that the job's query reads, and the query is corrected. With `runsFirst`, a run fails in between. */
   | { kind: 'migration'; runsFirst?: boolean }
+  /** A run with this field for its merge. */
+  | { kind: 'rebuild' | 'acceptRows' }
   | { kind: 'sourceColumn' | 'sourceView' | 'failCheck' | 'failExport' | 'retry' | 'trial' | 'promote' | 'undo' };
 
 export type MonthEvent = Action & { day: number; job: number };
@@ -111,7 +113,7 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
 }
 
 /** Independent events would seldom meet: a retry needs a failure, and a restore needs a change. */
-function generateStory(random: Random, { reads, sides, hasChecks, hasEnum, hasMirror, pipeline }: JobShape): Action[] {
+function generateStory(random: Random, { reads, mode, sides, hasChecks, hasEnum, hasMirror, pipeline }: JobShape): Action[] {
   const run: Action = { kind: 'run' };
   const chance = () => random.int(2) === 0;
   const maybe = (...actions: Action[]) => (chance() ? actions : []);
@@ -123,6 +125,7 @@ function generateStory(random: Random, { reads, sides, hasChecks, hasEnum, hasMi
   const source = (): Action => ({ kind: pick(random, ['sourceColumn', 'sourceView']) });
   const change = () => pick(random, [row, row, edit, edit, damage, ...(reads === 'database' || reads === 'changes' ? [source] : [])])();
   const failures = [...(hasChecks ? ['failCheck' as const] : []), ...(sides.includes('outside') ? ['failExport' as const] : [])];
+  const mergesInside = mode === 'key' && sides.includes('inside') && !pipeline;
   const [ago, twice] = [1 + random.int(2), edit()];
   return pick<Action[]>(random, [
     [change(), ...maybe(change()), run],
@@ -140,6 +143,14 @@ function generateStory(random: Random, { reads, sides, hasChecks, hasEnum, hasMi
       ...maybe(change()),
       { kind: 'migration', runsFirst },
       ...maybe({ kind: 'retry' }),
+      run,
+    ]),
+    ...(mergesInside ? (['rebuild', 'acceptRows'] as const) : []).map((kind): Action[] => [
+      ...maybe(change()),
+      edit(),
+      ...maybe(run),
+      { kind },
+      ...maybe({ kind: 'undo' }),
       run,
     ]),
     ...failures.map((kind): Action[] => [row(), { kind }, ...maybe(change()), ...maybe(edit(), run), { kind: 'retry' }, run]),

@@ -13,6 +13,8 @@ const COLUMNS = { id: 'INTEGER', v: 'INTEGER' };
 export interface Source {
   read(date: string): Promise<Table>;
   setRow(date: string, id: number, v: number | null | undefined): Promise<unknown>;
+  /** How often its files were changed. */
+  writes?(): number;
   toggle?(what: 'sourceColumn' | 'sourceView'): Promise<unknown>;
   /** Renames the column of the table's values. The view keeps its name for them. */
   renameValues?(name: string): Promise<unknown>;
@@ -30,9 +32,12 @@ export function fileSource({ put }: Servers, directory: string): Source {
     }
     return days.get(date)!;
   }
+  let writes = 0;
   return {
+    writes: () => writes,
     read: async (date) => ({ columns: COLUMNS, rows: [...(await open(date))].map(([id, v]) => ({ id, v })) }),
     async setRow(date, id, v) {
+      writes++;
       change(await open(date), id, v);
       await save(date);
     },
