@@ -1,6 +1,6 @@
 /** What the merges into a table or partition have shown about the rows that they keep. Each merge passes it on to the next. */
 export interface MergeHistory {
-  /** The `LoadProgram.hash` of each writer's last merge. The latest comes last. */
+  /** A hash of the program of each writer's last merge. The latest comes last. */
   programs: { writer: string; hash: string }[];
   /** How many rows the last merge has not replaced. */
   keptRows?: number | undefined;

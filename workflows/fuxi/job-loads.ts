@@ -11,7 +11,7 @@ import { isSmallOutput } from '../../services/fuxi/core/plan/small-tasks.ts';
 import { withMovedTable } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { indexOutputs, outputsToIndex } from './job-kept.ts';
-import { mergeWriterOf, settleMerge } from './job-merges.ts';
+import { mergeRequestOf, settleMerge } from './job-merges.ts';
 import { mirrorLoadsOf } from './job-mirrors.ts';
 import { type JobRun, PUBLISH_OPTIONS, tableOf } from './job-run.ts';
 import { runStep } from './short-steps.ts';
@@ -35,7 +35,7 @@ export async function prepareLoads(run: JobRun, masters: TaskMasters, { isRepeat
     const loads = taskLoadsOf(run, waiting.splice(0, LOADS_IN_ACTIVITY_MAX)).map((load) => ({
       ...load,
       isForced: (isRepeated && sharesTable(run, load)) || isRebuilt(run.linkedJob, load.table.task),
-      ...(load.destination.key && { mergeWriter: mergeWriterOf(run, load.table.task) }),
+      ...(load.destination.key && { merge: mergeRequestOf(run, load.table.task) }),
     }));
     for (const [i, prepared] of (await beginLoads(run, loads)).entries()) {
       const load = loads[i]!;
@@ -71,7 +71,7 @@ async function finishLoad(run: JobRun, masters: TaskMasters, load: TaskLoad, pre
 /** A rebuild begins as a merge too, which counts the rows that it would remove. */
 async function finishMerge(run: JobRun, masters: TaskMasters, load: TaskLoad, prepared: PreparedLoad): Promise<PreparedLoad> {
   let finished = await finishLoad(run, masters, load, prepared);
-  const { history, notes, replacesTable } = settleMerge(run, load.table.task, prepared.earlierMerge, finished.loaded?.keptRows);
+  const { history, notes, replacesTable } = settleMerge(run, load.table.task, prepared, finished.loaded?.keptRows);
   if (replacesTable) {
     const replacing = { ...load, destination: asRebuilt(load.destination) };
     const [begun] = await beginLoads(run, [replacing]);

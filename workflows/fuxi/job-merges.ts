@@ -1,6 +1,7 @@
 /** Decides what becomes of the rows that a merge keeps: they are reported, accepted, or removed by a rebuild. */
 
 import { ApplicationFailure } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
 import { joinNotes, type Notes } from '../../services/base/notes.ts';
 import { textHash } from '../../services/base/text-hash.ts';
 import { sqlTablesOf } from '../../services/fuxi/core/document/inputs.ts';
@@ -17,11 +18,16 @@ import {
   partialTableWarnings,
   rebuildWarning,
 } from '../../services/fuxi/core/job-master/merge-warnings.ts';
+import { FILES } from '../../services/fuxi/core/record/compare.ts';
+import { readVersions } from '../../services/fuxi/core/record/released.ts';
 import { mentionsDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { MergeHistory } from '../../services/fuxi/merges-contract.ts';
 import type { EarlierMerge } from '../../services/lineage/publish-contract.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
 import type { JobRun } from './job-run.ts';
+
+type MergeRequest = NonNullable<Parameters<Activities['prepareLoads']>[0][number]['merge']>;
+type PreparedMerge = Pick<Awaited<ReturnType<Activities['prepareLoads']>>[number], 'earlierMerge' | 'readFilesHash'>;
 
 interface MergeOutcome {
   /** For the record of the table. */
@@ -32,17 +38,29 @@ interface MergeOutcome {
 }
 
 /** Names the merges of a job, with its parameters, into one partition. A renamed task goes on from its earlier name. */
-export const mergeWriterOf = ({ linkedJob }: JobRun, task: string): string =>
-  textHash(writerOf(linkedJob, '', linkedJob.tasks[task]!.load!));
+const mergeWriterOf = ({ linkedJob }: JobRun, task: string): string => textHash(writerOf(linkedJob, '', linkedJob.tasks[task]!.load!));
+
+export function mergeRequestOf(run: JobRun, name: string): MergeRequest {
+  const readers = upstreamOf(run.linkedJob.tasks, name).flatMap((task) => {
+    const files = readVersions(run.planned!.tasks[task.name]!.programs)[FILES];
+    return files === undefined ? [] : { files, used: run.state.usedFilesOf(task.name) };
+  });
+  return { writer: mergeWriterOf(run, name), readers, shared: run.sharedFiles };
+}
 
 /** @param keptRows undefined if the load is left out. Failure: InvalidJob. */
-export function settleMerge(run: JobRun, name: string, earlier: EarlierMerge | undefined, keptRows: number | undefined): MergeOutcome {
+export function settleMerge(
+  run: JobRun,
+  name: string,
+  { earlierMerge: earlier, readFilesHash = '' }: PreparedMerge,
+  keptRows: number | undefined,
+): MergeOutcome {
   const job = run.linkedJob;
   const task = job.tasks[name]!;
   const isIncremental = cursorReadsOf(run, name).includes(true);
   const merged = historyAfter(earlier?.history, {
     writer: mergeWriterOf(run, name),
-    program: run.loadProgramOf(name).hash,
+    program: run.mergeProgramOf(name).hash + readFilesHash,
     keptRows,
     isIncremental,
     isPartial: readsOwnTable(run, name) || isOfOtherPeriod(run, name, earlier),

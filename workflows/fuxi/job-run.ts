@@ -72,6 +72,7 @@ export class JobRun {
   secrets!: JobSecrets;
   needsNewNodes = false;
   loadProgramOf!: (task: string) => LoadProgram;
+  mergeProgramOf!: (task: string) => LoadProgram;
   /** Set once the outputs of its finished tasks are listed for later runs. */
   indexed: IndexedOutputs | undefined;
   indexRequest: IndexRequest | undefined;
@@ -125,6 +126,7 @@ export class JobRun {
     this.secrets = jobSecretsOf(this.linkedJob, planned);
     this.needsNewNodes = needsNewNodes(this.linkedJob);
     this.loadProgramOf = loadPrograms(this.origin, this.linkedJob, planned.tasks);
+    this.mergeProgramOf = loadPrograms(this.origin, this.linkedJob, planned.tasks, { withFiles: false });
     this.hasInlineTaskMasters = has('tasks-in-job') && this.#inlineInstances() <= INSTANCES_IN_JOB_MAX;
   }
 

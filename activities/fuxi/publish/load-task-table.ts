@@ -15,6 +15,7 @@ import { outputFiles } from '../inputs/output-files.ts';
 import { findCapacity } from '../plan/find-capacity.ts';
 import { planStageTasks } from '../plan/plan-task.ts';
 import { writeUniqueFile } from '../plan/store-plan.ts';
+import type { FileReads } from '../record/digests.ts';
 import type { FuxiServices } from '../services.ts';
 import { asLoadFailure, loadTable } from './load-table.ts';
 
@@ -34,8 +35,8 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   upload?: string | undefined;
   /** Load the rows even if the table has them already. */
   isForced?: boolean;
-  /** For a merge: its name in `MergeHistory`. */
-  mergeWriter?: string;
+  /** Set for a merge. `writer` is its name in `MergeHistory`. */
+  merge?: FileReads & { writer: string };
 }
 
 export interface BegunLoad extends LoadedTable {

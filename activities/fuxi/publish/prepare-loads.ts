@@ -6,6 +6,7 @@ import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import type { TableChanges } from '../plan/plan-carried.ts';
 import { readStored } from '../plan/store-plan.ts';
+import { hashReadFiles } from '../record/digests.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
 import { assertNotRestored, withoutExpiredClearance } from './check-restored.ts';
@@ -22,6 +23,8 @@ export interface PreparedLoad extends LoadNotes {
   /** Absent if the table has these rows already. */
   loaded: BegunLoad | undefined;
   earlierMerge?: EarlierMerge | undefined;
+  /** For a merge: a hash of the project's files that its tasks have read. */
+  readFilesHash?: string | undefined;
 }
 
 /** All steps between a job's last task and its commit, for some of its SQL tables. None makes anything visible. Idempotent. Failures: those of the steps. */
@@ -30,7 +33,7 @@ export function createPrepareLoads(services: FuxiServices) {
     withHeartbeats(() => mapInParallel(loads, TASKS_AT_ONCE, (load) => prepareLoad(services, load)));
 }
 
-export async function prepareLoad(services: FuxiServices, { isForced, upload, mergeWriter, ...given }: TaskLoad): Promise<PreparedLoad> {
+export async function prepareLoad(services: FuxiServices, { isForced, upload, merge, ...given }: TaskLoad): Promise<PreparedLoad> {
   const load = { ...given, destination: await withoutExpiredClearance(services, given.destination) };
   const inspected = await inspectLoad(services, load);
   if (upload)
@@ -43,8 +46,9 @@ export async function prepareLoad(services: FuxiServices, { isForced, upload, me
   if (compared.unchanged && target) await services.sqlTables.confirmProgram(load.destination, rows, target.version);
   const loaded = compared.unchanged ? undefined : await loadRows(services, load, rows, await findChanges(services, load, inspected));
   const output = { location: jobTableName(load.destination.table), partition: load.destination.partition };
-  const earlierMerge = mergeWriter && target ? await services.otherRuns?.earlierMerge(output, mergeWriter) : undefined;
-  return { ...loadNotes(load, inspected), compared, loaded, earlierMerge };
+  const earlierMerge = merge && target ? await services.otherRuns?.earlierMerge(output, merge.writer) : undefined;
+  const readFilesHash = merge && (await hashReadFiles(services.pangu, merge));
+  return { ...loadNotes(load, inspected), compared, loaded, earlierMerge, readFilesHash };
 }
 
 /** Undefined unless the table still has the task's earlier output, with the same columns, and with its keys as they were. */

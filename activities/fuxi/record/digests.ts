@@ -5,11 +5,13 @@
 
 import { createHash, type Hash } from 'node:crypto';
 import { readSplits } from '../../../services/datasets/client.ts';
+import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import type { InstanceValues } from '../../../services/fuxi/contract.ts';
 import { encodeJob } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import { callsStage } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import { dependsOnReads, versionOfPaths } from '../../../services/fuxi/core/record/compare.ts';
 import type { DependencyKey, Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { filterVersions, isAmong, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
@@ -19,6 +21,7 @@ import { definitionOf, isPythonFunction, withoutLimits } from '../../../services
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
 import { readStored } from '../plan/store-plan.ts';
+import { readProgramFiles } from '../reuse/read-program-files.ts';
 import type { ExaminedTask } from './observe-task.ts';
 
 /** The versions that can be hashed. Whether the others have changed depends on the files that a run has read. */
@@ -71,6 +74,19 @@ export async function instanceKeys(
   const ofAll = hashOf(Object.fromEntries(hashableEntries(versions)));
   const fileOf = (index: number): unknown => [identities.get(files[index]!) ?? ofAll, table?.forms?.[table.formOf?.[index] ?? 0]];
   return instances.map((ranges) => hashOf([shared, ranges.map(([file, ...range]) => [fileOf(file), range])]));
+}
+
+export interface FileReads {
+  /** For each task that can read files: the version of all of them, and those that it has read. */
+  readers: { files: string; used: UsedFiles | undefined }[];
+  shared: SharedFiles | undefined;
+}
+
+/** Changes with the files that tasks have read, but not with the others or with their upload. Undefined if no task has files. */
+export async function hashReadFiles(pangu: PanguClient, { readers, shared }: FileReads): Promise<string | undefined> {
+  if (readers.length === 0) return undefined;
+  const files = shared && (await readProgramFiles(pangu, shared));
+  return hashOf(readers.map((reader) => (files?.fingerprint() === reader.files ? files.fingerprint(reader.used) : reader.files)));
 }
 
 const digestOf = (...parts: unknown[]): string =>

@@ -50,6 +50,17 @@ export function keptRowsSuite(cluster: () => TestCluster): void {
       expect([(await run(corrected)).warnings, await stateOf('corrected')]).toEqual(['', 'fresh']);
     });
 
+    it('counts only the files that its task has read as its program', async () => {
+      const tasks = { ids: { run: { python: 'ids.py#ids' }, output: { table: 'by_script', key: ['id'] } } };
+      const script = (id: number) => `def ids():\n    return [{'id': ${id}}]\n`;
+      const warningsWith = async (id: number, other: string) =>
+        (await run(tasks, { files: { 'ids.py': script(id), 'other.py': other } })).warnings;
+      await warningsWith(1, '# a');
+      await sql('insert into by_script values (7)');
+      expect(await warningsWith(1, '# b')).toBe('');
+      expect(await warningsWith(2, '# b')).toContain('by_script keeps up to 2 rows from before');
+    });
+
     it('keeps the rows that are accepted, and then refuses to lose them', async () => {
       await putSales();
       await run(sales('accepted', 'true'));

@@ -220,6 +220,10 @@ export class JobState {
     return { winners: this.winners(task), ...this.#outcomes.get(task) };
   }
 
+  usedFilesOf(task: string): TaskOutcome['used'] {
+    return this.#outcomes.get(task)?.used;
+  }
+
   reportOf(task: string): AttemptReport {
     return this.#outcomes.get(task)?.report ?? {};
   }

@@ -11,7 +11,7 @@ const WRITERS_MAX = 50;
 
 export interface Merge {
   writer: string;
-  /** `LoadProgram.hash`. */
+  /** A hash of its program, with the files that this has read. */
   program: string;
   /** Undefined if the load was left out, because it repeats the last one. */
   keptRows: number | undefined;

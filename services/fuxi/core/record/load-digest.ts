@@ -12,6 +12,7 @@ import { sourcesOf } from '../document/task-graph.ts';
 import { STEP_TABLES_DIRECTORY } from '../job-master/pipelines.ts';
 import type { PlannedTask } from '../plan/planned-job.ts';
 import { definitionOf } from '../reuse/task-definition.ts';
+import { dependsOnReads } from './compare.ts';
 import { filterVersions, keyOf } from './dependency.ts';
 import { counts } from './policies.ts';
 import { readVersions, withReleasedNames } from './released.ts';
@@ -42,9 +43,15 @@ interface TaskDigest {
 
 /**
  * @param job linked to its tables
+ * @param withFiles whether all files of the project count. A merge has those that were read instead (`readFilesHash`).
  * @returns a function for the tasks whose plans are final. It hashes each task once, however many loads follow it.
  */
-export function loadPrograms(origin: Origin, job: Job, planned: Record<string, Plan>): (task: string) => LoadProgram {
+export function loadPrograms(
+  origin: Origin,
+  job: Job,
+  planned: Record<string, Plan>,
+  { withFiles = true } = {},
+): (task: string) => LoadProgram {
   const known = new Map<string, TaskDigest>();
   // The same text runs on each day, so a date in it is as much a part of the program as any other constant.
   const isTemplate = job.partOf === undefined && (origin.mentionsDate || origin.stepFields.schedule !== undefined);
@@ -57,7 +64,7 @@ export function loadPrograms(origin: Origin, job: Job, planned: Record<string, P
     const dates = textOf(written).match(DATE) ?? [];
     const upstreamDates = upstream.flatMap(({ datesHash }) => datesHash ?? []);
     known.set(name, {
-      hash: hashWithoutDates([[...written, ...plannedParts(job, task, planned[name]!)], upstream.map(({ hash }) => hash)]),
+      hash: hashWithoutDates([[...written, ...plannedParts(job, task, planned[name]!, withFiles)], upstream.map(({ hash }) => hash)]),
       dates: [...new Set([...dates, ...upstream.flatMap((each) => each.dates)])].slice(0, DATES_MAX),
       datesHash: dates.length + upstreamDates.length > 0 ? textHash(textOf([dates, upstreamDates])) : undefined,
       isTyped: declaresColumns(task, planned[name]!) && upstream.every((each) => each.isTyped),
@@ -80,10 +87,11 @@ export function withDatedColumns({ dates = [], ...program }: LoadProgram, column
 }
 
 /** The task's files, and the columns of its typed sources. */
-function plannedParts(job: Job, task: Task, { programs, sourceTypes }: Plan): unknown[] {
+function plannedParts(job: Job, task: Task, { programs, sourceTypes }: Plan, withFiles: boolean): unknown[] {
   // The versions of the definition depend on the date of the run, so the digest has the document's text in their place.
   const definition = definitionOf(task, false);
-  const files = filterVersions(readVersions(programs), ({ kind, id }) => counts('load', kind) && !(keyOf(kind, id) in definition));
+  const counted = filterVersions(readVersions(programs), ({ kind, id }) => counts('load', kind) && !(keyOf(kind, id) in definition));
+  const files = filterVersions(counted, (dependency) => withFiles || !dependsOnReads(dependency));
   const columns = Object.entries(sourceTypes?.tasks ?? {}).filter(([source]) => isExtract(job.tasks[source]!.program));
   return [Object.entries(withReleasedNames(files)), sourceTypes?.stored, columns.map(([, hash]) => hash)];
 }
