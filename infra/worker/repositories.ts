@@ -68,6 +68,7 @@ function contextOf({ services, client, shennong, db, storage, keys }: Wiring, re
   for (const { document } of proved && !isAdministrator(proved) ? sent.jobs : [])
     Object.assign(document, { quotaGroup: document.quotaGroup ?? caller?.team });
   const rights = caller ? locationRights(storage, keys.cluster, caller.may) : ALL_RIGHTS;
+  const ownRights = named ? locationRights(storage, keys.cluster, named.may) : ALL_RIGHTS;
   const lineage = localLineage(db, storage, keys.cluster, rights);
   const cached = { ...services, ...withCachedFunctions(services) };
   const planner = plannerSources(cached, { client, shennong, lineage }, caller);
@@ -95,6 +96,7 @@ function contextOf({ services, client, shennong, db, storage, keys }: Wiring, re
     },
     principal: caller,
     mayRead: rights.mayRead,
+    mayReadRows: ownRights.mayRead,
     writer: proved ? stamping(guarded, proved) : guarded,
   };
 }

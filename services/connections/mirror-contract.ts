@@ -1,4 +1,5 @@
 /** What a mirror does with an outside database: it reads many tables in one snapshot. All methods throw a ConnectionError. */
+import { ConnectionError } from './contract.ts';
 import type { IncomingColumn } from './core/incoming-columns.ts';
 import type { Part, Workspace } from './database-contract.ts';
 
@@ -6,9 +7,16 @@ export { applyExcept, nameOf as sourceNameOf, namesTable } from './core/choose-t
 export { columnSettings, parseCopyType, TYPE_PROBLEM } from './core/column-settings.ts';
 export { needsFitting, USUAL_DECIMAL } from './core/fit-decimal.ts';
 export { columnPatternProblem, patternProblem } from './core/name-patterns.ts';
-export { nulledWarnings, oddTypesOf, refusalAdvice, typeNotes } from './core/type-notes.ts';
+export { nulledWarnings, oddColumnsOf, refusalAdvice, typeNotes } from './core/type-notes.ts';
 
 export const MIRRORED_TABLES_MAX = 1_000;
+
+/** @param reason names the lock's holder */
+export const lockWaitFailure = (reason: string): ConnectionError =>
+  new ConnectionError('Unavailable', reason, { details: { isLockWait: true } });
+export const isLockWaitFailure = (error: unknown): error is ConnectionError =>
+  error instanceof ConnectionError && error.details.isLockWait === true;
+
 /** How long an attempt waits for a table that another session has locked. Most migrations end sooner. */
 export const LOCK_WAIT_MS = 60_000;
 
@@ -32,6 +40,14 @@ export interface SourceColumn extends IncomingColumn {
   isFitted?: true;
   /** Set if that is not the usual type: a value that has caused it, the key of its row, and a type for `types` that would hold it. */
   oddValue?: { value?: string; key?: string; steadyType: string };
+}
+
+/** A column of a copy whose type a value has decided. */
+export interface OddColumn {
+  name: string;
+  type: string;
+  /** It has the value, the key of its row, and the line of `types`. So it is only for those who may read the copy. */
+  sentence: string;
 }
 
 export interface SourceTable {

@@ -30,8 +30,8 @@ export interface CopyState {
   server: string;
   oldest?: string | undefined;
   bytes: number;
-  /** One sentence for each column whose type a value has decided. A job that reads the copy and fails repeats them. */
-  oddTypes?: string[];
+  /** The columns whose type a value has decided (services/connections/mirror-contract.ts). Its readers repeat the sentences. */
+  oddColumns?: { name: string; type: string; sentence: string }[];
 }
 
 export interface CopyFile {
@@ -92,6 +92,8 @@ export interface Mirrors {
   readSchema(schema: string): Promise<SchemaContents>;
   /** The states of a schema's copies. Those that are staged in `directories` count in place of the published ones. */
   readStates(schema: string, directories?: readonly string[]): Promise<CopyChange['state'][]>;
+  /** The published states of those of these tables that have `oddColumns`. */
+  readOddStates(tables: readonly string[]): Promise<CopyState[]>;
   /** Writes the manifest to `directory`, for `SqlTables.change` and `resolve`. @returns the name of a copy that has changed meanwhile, if any */
   stage(mirror: StagedMirror, directory: string): Promise<string | undefined>;
 }

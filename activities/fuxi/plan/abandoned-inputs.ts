@@ -1,16 +1,13 @@
-import { sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
-import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
+import type { Job } from '../../../services/fuxi/core/document/job.ts';
 import { schemaOfTable } from '../../../services/fuxi/mirror-contract.ts';
 import type { AbandonedCopy } from '../../../services/lineage/publish-contract.ts';
-import { jobTableName } from '../../../services/odps/core/table-name.ts';
+import { presentTablesOf } from '../inputs/present-tables.ts';
 import type { FuxiServices } from '../services.ts';
-
-const tablesReadBy = (task: Task): string[] => sqlTablesOf(task).flatMap(([, { sqlTable, at }]) => (at ? [] : jobTableName(sqlTable)));
 
 /** Warns of each task that reads a copy which its mirror no longer keeps. No version shows that, so skipped tasks count too. @param job resolved */
 export async function abandonedInputWarnings({ otherRuns }: Pick<FuxiServices, 'otherRuns'>, job: Job): Promise<string[]> {
   const tasks = Object.values(job.tasks);
-  const tables = [...new Set(tasks.flatMap(tablesReadBy))];
+  const tables = [...new Set(tasks.flatMap(presentTablesOf))];
   if (!otherRuns || tables.length === 0) return [];
   // Only the job's own mirror can tell whether the source has returned, and it warns by itself.
   const isMirroredNow = (copy: AbandonedCopy): boolean =>
@@ -19,7 +16,7 @@ export async function abandonedInputWarnings({ otherRuns }: Pick<FuxiServices, '
   const copies = (await otherRuns.abandonedCopies(tables)).filter((copy) => !isMirroredNow(copy));
   return copies.flatMap((copy) =>
     tasks
-      .filter((task) => tablesReadBy(task).includes(copy.table))
+      .filter((task) => presentTablesOf(task).includes(copy.table))
       .map(
         ({ name }) =>
           `${name}: it reads ${copy.table}, which the job ${copy.job} no longer updates, because its source has vanished or is left out`,

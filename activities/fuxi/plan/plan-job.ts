@@ -45,6 +45,7 @@ import { withTrials } from '../trials/read-trials.ts';
 import { abandonedInputWarnings } from './abandoned-inputs.ts';
 import { findCapacity } from './find-capacity.ts';
 import { logRun, logSteps } from './log-run.ts';
+import { numbersAsTextWarnings } from './numbers-as-text.ts';
 import { pinImages } from './pin-images.ts';
 import { planSecrets } from './plan-secrets.ts';
 import { planShuffle, type ShuffleWriter } from './plan-shuffle.ts';
@@ -164,6 +165,7 @@ async function planJob(
           trialNotes(resolved),
           asWarnings(await services.otherRuns?.replacedOutputNotes(job)),
           asWarnings(await abandonedInputWarnings(services, resolved)),
+          asWarnings(await numbersAsTextWarnings(services, resolved)),
         );
     const keys = await traceKeys(services, job);
     return {

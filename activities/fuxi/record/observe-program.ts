@@ -25,6 +25,7 @@ import { inlineFiles, joinFiles, NO_FILES, readProgramFiles, versionOf } from '.
 export interface TaskPrograms {
   versions: Versions;
   files: ProgramFiles;
+  isMirror?: boolean | undefined;
 }
 
 /** The programs of all tasks of a job, by task. `job` must be linked to its tables. @param unsent the files of its `programs`, if these may not be uploaded yet */
@@ -37,7 +38,7 @@ export async function jobPrograms(pangu: PanguClient, job: Job, unsent?: Program
   for (const task of tasks) {
     const files = !needsFiles(task) ? NO_FILES : task.programs === undefined ? inline : shared;
     const archive = sent || !needsFiles(task) ? undefined : task.programs;
-    programs[task.name] = { files, versions: await observeProgram(pangu, task, files, archive) };
+    programs[task.name] = { files, versions: await observeProgram(pangu, task, files, archive), isMirror: task.program.kind === 'mirror' };
   }
   return programs;
 }

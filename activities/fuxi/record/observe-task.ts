@@ -84,6 +84,7 @@ export async function examineTask(
 export const presentOf = ({ versions, programs }: Pick<ExaminedTask, 'versions' | 'programs'>): TaskPrograms => ({
   versions,
   files: programs.files,
+  isMirror: programs.isMirror,
 });
 
 /** What has changed since a kept run of the task. */

@@ -6,6 +6,8 @@ import { findSharedCopy } from '../../../services/fuxi/core/plan/shared-copies.t
 import type { MirrorSnapshot } from '../../../services/fuxi/mirror-contract.ts';
 import type { PlanProblem } from '../../../services/fuxi/repository-contract.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
+import { presentTablesOf } from '../inputs/present-tables.ts';
+import { maySee } from './context.ts';
 import type { PlannedMirror } from './planned-mirrors.ts';
 import { isEdited } from './planned-mirrors.ts';
 import type { Planning } from './planning.ts';
@@ -43,7 +45,7 @@ function sourceFindings(planning: Planning, mirror: PlannedMirror, snapshot: Mir
   for (const { name } of next) moved.delete(name);
   const given = { ...contents, copies: contents.copies.filter(({ state }) => !moved.has(state.name)), job: seriesOf(node.job) };
   const origin = { group, connection: program.connection, schema: program.schema };
-  const { problems, warnings } = mirrorProblems(snapshot, { ...given, isFresh: false }, origin);
+  const { problems, warnings } = mirrorProblems(snapshot, { ...given, isFresh: false }, origin, (copy) => readersOf(planning, copy));
   const mistakes = new Set(isEdited(planning, mirror) ? mirrorProblems(snapshot, { ...given, isFresh: true }, origin).problems : []);
   return [
     ...[...mistakes].map((message): Finding => ({ level: 'error', message })),
@@ -52,6 +54,16 @@ function sourceFindings(planning: Planning, mirror: PlannedMirror, snapshot: Mir
       .map((each): Finding => ({ level: 'warning', message: `its next run fails: ${each}` })),
     ...[...snapshot.warnings, ...warnings].map((message): Finding => ({ level: 'warning', message })),
   ];
+}
+
+/** Describes the tasks that read a table after the apply, also through views. */
+function readersOf(planning: Planning, table: string): string[] {
+  const readers = planning.graph.nodes.flatMap((node) => {
+    const tasks = Object.values(node.resolved.tasks).filter((task) => presentTablesOf(task).includes(table));
+    const job = describeJob(planning, node);
+    return tasks.map(({ owner }) => (maySee(planning, node.document) ? `the task ${owner} of ${job}` : job));
+  });
+  return [...new Set(readers)];
 }
 
 /** The request's mirrors come first, so each pair is found at one of them. */

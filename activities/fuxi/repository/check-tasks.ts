@@ -18,6 +18,7 @@ import { ownOutputNotes } from '../schedule/changing-inputs.ts';
 import type { BoundTask, ColumnFlow, Columns } from './column-flow.ts';
 import type { JobNode } from './job-graph.ts';
 import { isAwaited, mentionOf } from './job-graph.ts';
+import { possibleCauses } from './odd-types.ts';
 import type { Planning } from './planning.ts';
 import { describeJob, mayBeInBrokenJob } from './planning.ts';
 
@@ -30,9 +31,11 @@ export async function jobProblems(planning: Planning, flow: ColumnFlow, node: Jo
   for (const task of resolved.order.map((name) => resolved.tasks[name]!)) {
     const bound = await flow.ofTask(node, task.name);
     const report = async (path: string, text: string | undefined): Promise<void> => {
-      const doubt = text && (await findDoubt(planning, node, task, bound));
-      const remark = doubt ? `That holds unless ${doubt}.` : bound.assumed.length > 0 ? ASSUMED_COLUMNS : undefined;
-      if (text) problems.push({ level: doubt ? 'warning' : 'error', job, ...located({ path, message: text }, remark) });
+      if (!text) return;
+      const doubt = await findDoubt(planning, node, task, bound);
+      const remarks = doubt ? [`That holds unless ${doubt}.`] : bound.assumed.length > 0 ? [ASSUMED_COLUMNS] : [];
+      remarks.push(...(await possibleCauses(planning, bound.tables)));
+      problems.push({ level: doubt ? 'warning' : 'error', job, ...located({ path, message: text }, remarks) });
     };
     const isOfKey = task.checks?.key && lacksColumn(await flow.ofTask(node, task.checksOf!), task.checks.key);
     await report(isOfKey ? `tasks.${task.owner}.output.key` : queryPathOf(task), bound.problem);
@@ -69,11 +72,11 @@ export async function jobProblems(planning: Planning, flow: ColumnFlow, node: Jo
 const lacksColumn = ({ columns = [] }: Columns, names: readonly string[]): boolean => names.some((name) => !findColumn(columns, name));
 
 /** DuckDB ends its message with the number and the text of the line. */
-function located({ path, message }: Problem, remark?: string): Pick<PlanProblem, 'path' | 'message' | 'queryLine'> {
+function located({ path, message }: Problem, remarks: readonly string[] = []): Pick<PlanProblem, 'path' | 'message' | 'queryLine'> {
   const line = path.endsWith('.run.sql') ? /(?:\nLINE| in line) (\d+)(?::|$)/.exec(message)?.[1] : undefined;
   return {
     path,
-    message: withoutSql(message) + (remark ? `\n${remark}` : ''),
+    message: [withoutSql(message), ...remarks].join('\n'),
     queryLine: line ? Number(line) : undefined,
   };
 }

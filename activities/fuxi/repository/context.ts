@@ -45,6 +45,8 @@ export interface RepositoryContext<Schedule extends AppliedSchedule = AppliedSch
   /** Absent if the caller may do everything. */
   caller: RepositoryCaller | undefined;
   mayRead(location: string): boolean;
+  /** A key that can only plan gets the plan of someone who may read, but no value of a row. */
+  mayReadRows(location: string): boolean;
 }
 
 export const groupOf = ({ quotaGroup = DEFAULT_GROUP }: JsonObject): string => String(quotaGroup);

@@ -11,6 +11,7 @@ import { FORECAST_SIGNED_ID, type JobForecast, type TaskForecast } from '../../.
 import { admitJob, admittedPrograms } from '../admit/admit-job.ts';
 import { asJobFailure } from '../failures.ts';
 import { abandonedInputWarnings } from '../plan/abandoned-inputs.ts';
+import { numbersAsTextWarnings } from '../plan/numbers-as-text.ts';
 import { pinImages } from '../plan/pin-images.ts';
 import { uploadsIn, withFileNames } from '../record/explain-files.ts';
 import { examineTask } from '../record/observe-task.ts';
@@ -38,7 +39,8 @@ export function createForecastJob(services: FuxiServices) {
       };
       const [forecast, saving]: [JobForecast, WorkRequest['saving']] = [{}, { prefix: savingPrefixOf(job), shared: {} }];
       const replaced = (await services.otherRuns?.replacedOutputNotes(job)) ?? [];
-      const ofJob = [...replaced, ...(await abandonedInputWarnings(services, resolved))];
+      const abandoned = await abandonedInputWarnings(services, resolved);
+      const ofJob = [...replaced, ...abandoned, ...(await numbersAsTextWarnings(services, resolved, { isForecast: true }))];
       for (const [name, verdict] of await skipTasks(services, request)) {
         const ofTask = await forecastTaskWarnings(services, { runId, job, resolved }, name, verdict);
         const warnings = name === job.order[0] ? [...ofJob, ...ofTask] : ofTask;

@@ -29,7 +29,8 @@ export function createFindOddTypes(services: FuxiServices) {
     const sentences: string[] = [];
     for (const schema of new Set([...tables].map(schemaOfTable))) {
       const states = await services.sqlTables.mirrors.readStates(schema, directories);
-      sentences.push(...states.filter(({ name }) => tables.has(name)).flatMap(({ oddTypes = [] }) => oddTypes));
+      const columns = states.filter(({ name }) => tables.has(name)).flatMap(({ oddColumns = [] }) => oddColumns);
+      sentences.push(...columns.map(({ sentence }) => sentence));
     }
     return sentences;
   };

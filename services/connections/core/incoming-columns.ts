@@ -123,6 +123,9 @@ function listSql(column: IncomingColumn, text: string, rejections: Rejections): 
 
 function valueSql(column: IncomingColumn, text: string, { invalid, refused }: Rejections): string {
   const { type, scaleMax, spelling } = column;
+  // Text could hold these, but they must not come back when another value changes the column's type.
+  if (column.nullsInvalid && isNumberAsText(column))
+    return `case when ${text} in ('NaN', 'Infinity', '-Infinity') then ${invalid(text, type)} else ${text} end`;
   if (type === 'VARCHAR' || (TOTAL_TYPES.test(type) && !spelling)) return `${text}::${type}`;
   if (type === 'BLOB') return `unhex(ltrim(${text}, '\\x'))`;
   const cast = tryCastSql(spelling ? `if(regexp_full_match(${text}, ${quoted(spelling)}), ${text}, null)` : text, type);

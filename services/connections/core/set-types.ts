@@ -20,6 +20,8 @@ const DECIMAL = String.raw`\s*[-+]?(\d+\.?\d*|\.\d+)\s*`;
 const DOUBLE = String.raw`\s*[-+]?((\d{1,200}(\.\d*)?|\.\d+)([eE][-+]?\d\d?)?|NaN|Infinity)\s*`;
 const DATE = String.raw`\d{4}-\d\d-\d\d`;
 const TIME = String.raw`\d\d:\d\d(:\d\d(\.\d{1,6})?)?`;
+/** DuckDB checks the grammar, but also takes NaN, infinities and trailing commas. This allows no other words, and a comma only before a value. */
+const JSON_TOKENS = String.raw`([\s\]}]|(,\s*)?("([^"\\]|\\.)*"|true|false|null|[-+.\deE:\[{]))*`;
 const ANY = '(?s).*';
 
 const integers = (pattern: string) => ({ SMALLINT: pattern, INTEGER: pattern, BIGINT: pattern });
@@ -32,7 +34,7 @@ const CONVERSIONS: Record<Kind, Record<string, string>> = {
   date: { TIMESTAMP: ANY },
   timestamp: { DATE: ANY },
   interval: { INTERVAL: ANY, TIME },
-  text: { ...integers(INTEGER), DECIMAL, DOUBLE, DATE, TIME, TIMESTAMP: `${DATE}([ T]${TIME})?`, UUID: ANY, JSON: ANY },
+  text: { ...integers(INTEGER), DECIMAL, DOUBLE, DATE, TIME, TIMESTAMP: `${DATE}([ T]${TIME})?`, UUID: ANY, JSON: JSON_TOKENS },
   other: {},
 };
 

@@ -1,7 +1,7 @@
 /** What a mirror says about the types of a copy's columns, with the lines of the document that change them. */
 import { asWarnings, joinNotes, type Notes } from '../../base/notes.ts';
 import { quantity } from '../../base/units.ts';
-import type { RowsRead, SourceColumn } from '../mirror-contract.ts';
+import type { OddColumn, RowsRead, SourceColumn } from '../mirror-contract.ts';
 import { USUAL_DECIMAL } from './fit-decimal.ts';
 import { patternOf } from './name-patterns.ts';
 import { kindOf } from './set-types.ts';
@@ -51,16 +51,21 @@ function causeOf(table: string, column: SourceColumn): string {
   return `because ${key ? `the row with ${key}` : 'a row'} has ${value}. For a type that no value changes, ${cure}`;
 }
 
-/** One sentence for each column whose type a value has decided. */
-export const oddTypesOf = ({ copy, source }: CopyNames, columns: readonly SourceColumn[]): string[] =>
+export const oddColumnsOf = ({ copy, source }: CopyNames, columns: readonly SourceColumn[]): OddColumn[] =>
   columns
     .filter(({ oddValue }) => oddValue)
-    .map((column) => `${copy}.${column.name} has the type ${shownType(column.type)}, ${causeOf(source, column)}`);
+    .map((column) => ({
+      name: column.name,
+      type: column.type,
+      sentence: `${copy}.${column.name} has the type ${shownType(column.type)}, ${causeOf(source, column)}`,
+    }));
 
 function fittedNotes(names: CopyNames, column: SourceColumn, before: string | undefined): Notes {
   const { name, type, oddValue } = column;
-  if (before === undefined) return asWarnings(oddTypesOf(names, [column]));
-  if (before === type) return joinNotes(type === 'VARCHAR' ? oddTypesOf(names, [column]) : []);
+  // Numbers as text give wrong results without an error, so each run warns of them.
+  const staysText = before === type && type === 'VARCHAR';
+  if (before === undefined || staysText) return asWarnings(oddColumnsOf(names, [column]).map(({ sentence }) => sentence));
+  if (before === type) return {};
   const why = oddValue ? causeOf(names.source, column) : 'which fits its present values';
   return asWarnings([`${names.copy}.${name} changes its type from ${shownType(before)} to ${shownType(type)}, ${why}`]);
 }

@@ -2,6 +2,7 @@
 import { ignoreCodes } from '../../base/errors.ts';
 import { ConnectionError } from '../contract.ts';
 import { nameOf } from '../core/choose-tables.ts';
+import { lockWaitFailure } from '../mirror-contract.ts';
 import type { MysqlLink } from './link.ts';
 import { literal } from './load-rows.ts';
 
@@ -22,5 +23,5 @@ export async function lockWaitError(link: MysqlLink, table: { schema: string; na
     )
     .catch(ignoreCodes('Refused'));
   const cause = holders?.map(({ id, user }) => `the connection ${id} (user ${user}) has locked it`).join('; ') || UNKNOWN_HOLDER;
-  return new ConnectionError('Unavailable', `the read has waited ${waitedMs / 1_000} s for a lock on ${nameOf(table)}: ${cause}`);
+  return lockWaitFailure(`the read has waited ${waitedMs / 1_000} s for a lock on ${nameOf(table)}: ${cause}`);
 }

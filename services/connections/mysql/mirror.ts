@@ -21,12 +21,14 @@ import {
 } from '../mirror-contract.ts';
 import { streamRows } from '../stream-rows.ts';
 import { describeList, selectAs } from './columns.ts';
-import { findDependencies } from './dependencies.ts';
+import { findDependencies, findHiddenView } from './dependencies.ts';
 import type { MysqlLink } from './link.ts';
 import { isLockTimeout, lockWaitError } from './lock-holders.ts';
 import { sendRows } from './read.ts';
 
 const TABLES_IN_PROBE_MAX = 50;
+const UNKNOWN_ENGINES =
+  'the engines of its tables are not known, because the user lacks SHOW VIEW or may not select all that it reads. If one has no snapshots, such as MyISAM, its rows may be from a later instant';
 
 interface MysqlTable extends SourceTable {
   isView: boolean;
@@ -116,7 +118,7 @@ async function findWarnings(link: MysqlLink, chosen: readonly Listed[], listed: 
   for (const table of chosen) {
     const warn = (text: string): number => warnings.push(`${nameOf(table)}: ${text}`);
     if (!table.hasSnapshots) warn(`its engine ${table.engine} has no snapshots, so its rows may be from a later instant`);
-    const doubt = table.isView && withoutSnapshots.length > 0 && (await doubtAboutView(link, table, withoutSnapshots));
+    const doubt = table.isView && (await doubtAboutView(link, table, withoutSnapshots));
     if (doubt) warn(doubt);
     // The catalogue lists only the columns that the user has a privilege on.
     const seesAllColumns = await link.query(`select * from ${relationOf(table)} limit 0`).catch(ignoreCodes('Refused'));
@@ -131,7 +133,7 @@ async function doubtAboutView(link: MysqlLink, view: Listed, withoutSnapshots: r
   const isHidden = used.some(({ kind, definition }) => kind !== 'table' && !definition);
   const names = new Set(used.map(nameOf));
   const below = withoutSnapshots.filter((table) => names.has(nameOf(table)) || (isHidden && table.schema === view.schema));
-  if (below.length === 0) return undefined;
+  if (below.length === 0) return (await findHiddenView(link, used)) && UNKNOWN_ENGINES;
   const doubt = `it may read ${below.map(nameOf).join(', ')} without a snapshot, so its rows may be from a later instant`;
   return isHidden ? `${doubt}. With the privilege SHOW VIEW, the mirror can see what it reads` : doubt;
 }

@@ -1,6 +1,7 @@
 /** Says which sessions keep a read from locking its tables. */
 import { ConnectionError } from '../contract.ts';
 import type { TextRow } from '../database-socket.ts';
+import { lockWaitFailure } from '../mirror-contract.ts';
 import type { PostgresLink } from './link.ts';
 import { DATABASE_ID_SQL } from './source-tables.ts';
 
@@ -25,7 +26,7 @@ export async function lockWaitError(link: PostgresLink, waitedMs: number): Promi
   await link.query('rollback');
   const holders = (await link.query(HOLDERS_SQL)).map(describeHolder);
   const cause = holders.length > 0 ? holders.join('; ') : 'its holder has ended meanwhile';
-  return new ConnectionError('Unavailable', `the read has waited ${waitedMs / 1_000} s for a lock: ${cause}`);
+  return lockWaitFailure(`the read has waited ${waitedMs / 1_000} s for a lock: ${cause}`);
 }
 
 function describeHolder({ pid, usename, application_name, state, age, granted, tables }: TextRow): string {

@@ -87,8 +87,9 @@ export function duckDbMessage(error: unknown): string {
     .trim();
 }
 
-/** Truncates DuckDB's list of candidate overloads, which has over 40 entries for an operator. */
-export const withFewCandidates = (message: string): string => message.replace(/(Candidate functions:(?:\n\t.*){3})(?:\n\t.*)+/, '$1\n\t…');
+/** Truncates DuckDB's list of candidate overloads, which has over 40 entries for an operator. Its tabs would be printed as `\t`. */
+export const withFewCandidates = (message: string): string =>
+  message.replace(/(Candidate functions:(?:\n\t.*){3})(?:\n\t.*)+/, '$1\n\t…').replace(/\n\t/g, '\n  ');
 
 /** Strips the SQL excerpt from the end of DuckDB's message. Used for generated statements, which the user didn't write. */
 export const withoutSql = (message: string): string => message.replace(/\n\nLINE \d+:.*/s, '').trimEnd();

@@ -32,7 +32,7 @@ import {
   type MirrorSession,
   type MirrorSnapshot,
   nulledWarnings,
-  oddTypesOf,
+  oddColumnsOf,
   type ReaderResult,
   type RowChoice,
   type RowsRead,
@@ -166,7 +166,7 @@ function doneOf(run: MirrorRun, read: TableRead, { columns, source, nulled }: Ta
   const [{ runId, quotaGroup }, table] = [assignment.job, snapshot.tables[read.index]!];
   const { schema, name, comment, identity, settings, excepted, bytes, key } = table;
   const names = { copy: read.name, source: name };
-  const oddTypes = oddTypesOf(names, source);
+  const oddColumns = oddColumnsOf(names, source);
   const earlierTypes = earlierTypeNotes(
     source.filter(({ hasSetType }) => hasSetType),
     columns,
@@ -180,7 +180,7 @@ function doneOf(run: MirrorRun, read: TableRead, { columns, source, nulled }: Ta
     ...{ name: read.name, job: given.job, source: { group: quotaGroup!, connection: program.connection, schema, name } },
     ...{ runId, changedBy: !copy || copy.isEdited || changesRows(changes) ? runId : copy.state.changedBy },
     ...{ identity, settings, excepted, bytes, server: snapshot.server, oldest: snapshot.transactions?.oldest },
-    ...(oddTypes.length > 0 && { oddTypes }),
+    ...(oddColumns.length > 0 && { oddColumns }),
   };
   const { addedRows, removedRows } = changes;
   const rows = rowsOf(copy?.files ?? []) + addedRows - removedRows;
@@ -202,7 +202,7 @@ async function withWorkspace<T>(run: MirrorRun, { index }: TableRead, use: (work
   } catch (error) {
     const subject = sourceNameOf(snapshot.tables[index]!);
     throw error instanceof ConnectionError
-      ? new ConnectionError(error.code, `${subject}: ${error.reason}`)
+      ? new ConnectionError(error.code, `${subject}: ${error.reason}`, { details: error.details })
       : asTaskError(error, `${subject}: `);
   } finally {
     connection.closeSync();

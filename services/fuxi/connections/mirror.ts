@@ -23,6 +23,7 @@ import {
   sourceNameOf,
 } from '../mirror-contract.ts';
 import type { ProgramOutcome } from '../runner/runner-services.ts';
+import { lockWaitNotes, recordLockWait } from './lock-waits.ts';
 import { createTableReports } from './mirror-progress.ts';
 import { type MirrorRun, mirrorPart, mirrorTable } from './mirror-table.ts';
 import type { ConnectionAttempt } from './prepare-connection.ts';
@@ -37,6 +38,16 @@ interface Meeting extends MirrorPlan {
 }
 
 export async function mirror(database: DatabaseSession, program: MirrorProgram, attempt: ConnectionAttempt): Promise<ProgramOutcome> {
+  try {
+    return await runInstance(database, program, attempt);
+  } catch (error) {
+    // The attempt's own failure matters more than its note.
+    await recordLockWait(attempt, error).catch(() => {});
+    throw error;
+  }
+}
+
+async function runInstance(database: DatabaseSession, program: MirrorProgram, attempt: ConnectionAttempt): Promise<ProgramOutcome> {
   const [session, { assignment, services }, { readers }] = [database.mirror, attempt, program.run!];
   const { job, task, instance } = assignment;
   const [pangu, directory] = [await services.pangu(), mirrorDirectory(job.runId, task)];
@@ -75,7 +86,8 @@ export async function mirror(database: DatabaseSession, program: MirrorProgram, 
     reports.stop();
   }
   const ofSnapshot = instance === 0 ? joinNotes(snapshot.notes, asWarnings([...snapshot.warnings, ...meeting.warnings])) : undefined;
-  const result: ReaderResult = { tables, ...joinNotes(ofSnapshot, ...run.notes) };
+  const ofLocks = instance === 0 ? await lockWaitNotes(pangu, directory) : [];
+  const result: ReaderResult = { tables, ...joinNotes(ofSnapshot, ofLocks, ...run.notes) };
   await pangu.writeFile(readerResultPath(directory, instance, assignment.attempt), JSON.stringify(result));
   const written = tables.flatMap(({ change }) => change.add).filter(({ path }) => !vectorAt(path));
   return {

@@ -22,7 +22,7 @@ const TABLES_HINT = `"show tables" lists the tables. A file has its path in quot
 
 /** Converts DuckDB's error. Its first line becomes the message, and the rest the hint. */
 export function convertDuckDbError(sql: string, { error_type, error_message: text = '', position }: ParsedSql): SqlError {
-  const [first = '', ...more] = withFewCandidates(text).split('\n');
+  const [first = '', ...more] = withFewCandidates(text).split(/\n */);
   const [, file] = /^Cannot access file "(.*)"/.exec(first) ?? [];
   const isTable = file !== undefined || /^Table with name .* does not exist/.test(first);
   const ofKeyword = error_type === 'parser' && position !== undefined ? keywordHint(sql, Number(position)) : undefined;

@@ -6,7 +6,7 @@ import { newId } from '../../base/ids.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Copy, CopyChange, Mirrors } from '../copies-contract.ts';
 import { columnRanges } from '../core/table-columns.ts';
-import { isEdited, readSchemaTables, stampOf } from '../store/copy-states.ts';
+import { isEdited, readOddStates, readSchemaTables, stampOf } from '../store/copy-states.ts';
 import { readTables } from '../store/read-tables.ts';
 import type { TableFile } from '../store/stored-table.ts';
 import type { FormatGate, VectorGate } from '../store/table-format.ts';
@@ -59,6 +59,8 @@ export function createMirrors(
       const staged = manifests.flatMap(({ mirror }) => (mirror.schema === schema ? mirror.changes.map(({ state }) => state) : []));
       return [...new Map([...published, ...staged].map((state) => [state.name, state])).values()];
     },
+
+    readOddStates: (tables) => readOddStates(catalogue(), tables),
 
     async stage(mirror, directory) {
       const { tables, files } = await readWithFiles(mirror.schema);

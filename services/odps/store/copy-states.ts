@@ -5,6 +5,7 @@ import type { CopyChange, CopyState } from '../copies-contract.ts';
 import { DEFAULT_SCHEMA } from '../core/table-name.ts';
 import { TABLE_ROW_SQL } from './read-tables.ts';
 import type { TableRow } from './stored-table.ts';
+import { textRowsSql } from './text-list.ts';
 
 export type TableWithState = TableRow & { state: CopyState | null };
 
@@ -20,6 +21,16 @@ export async function readSchemaTables(db: Queryable, schema: string): Promise<M
 
 export const listCopies = (db: Queryable): Promise<Pick<CopyState, 'name' | 'job'>[]> =>
   rows(db, sql`select name, mirror ->> 'job' as job from odps.tables where mirror ->> 'name' = name`);
+
+export async function readOddStates(db: Queryable, names: readonly string[]): Promise<CopyState[]> {
+  if (names.length === 0) return [];
+  const found = await rows<{ state: CopyState }>(
+    db,
+    sql`select mirror as state from odps.tables
+      where name in (${textRowsSql(names)}) and mirror ->> 'name' = name and mirror -> 'oddColumns' is not null order by name`,
+  );
+  return found.map(({ state }) => state);
+}
 
 export const isEdited = ({ state, version }: TableWithState): boolean => state?.version !== version;
 

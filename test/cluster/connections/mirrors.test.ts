@@ -180,6 +180,50 @@ it('names the value that has changed a type, also when a reader fails, and the l
   ]);
 });
 
+it('warns in each run of the mirror and of its readers while a value keeps numbers as text', async () => {
+  await inSchema('texts', 'create table w (id int primary key, n numeric); insert into w values (1, 9), (2, 10), (3, 1e-45)');
+  const cause = /texts.w.n has the type text, because the row with id = 3 has .* types: { w.n: "decimal\(38,9\)" }/;
+  const top = (table: string) => query('select max(n) as n from texts.w', { output: { table } });
+  const own = (input?: object) => ({ copy: mirrorOf('texts', input), top: top('own_top') });
+  async function report() {
+    const handle = await start({ top: top('top') }, { name: 'top' });
+    await handle.result();
+    const { warnings, tasks } = await progressOf(handle);
+    return { warnings, isSkipped: tasks.top!.skipped === 1 };
+  }
+  const { job, saved } = jobCommand(() => test);
+  async function planned(name: string, tasks: object): Promise<string> {
+    const { stdout, stderr } = await job('plan', await saved({ name, tasks }));
+    return stdout + stderr;
+  }
+  await mirror(own());
+  expect((await mirror(own())).progress.warnings).toEqual([expect.stringMatching(cause)]);
+  expect(await report()).toEqual({ warnings: [expect.stringMatching(cause)], isSkipped: false });
+  expect(await report()).toEqual({ warnings: [expect.stringMatching(cause)], isSkipped: true });
+  expect(await planned('short', own())).toMatch(cause);
+
+  const corrected = own({ types: { 'w.n': 'decimal(38,9)' } });
+  expect(await planned('short', corrected)).not.toMatch(cause);
+  expect((await mirror(corrected)).warnings).not.toMatch(cause);
+  expect((await report()).warnings).toEqual([]);
+  expect(await sql('select n::int from top')).toEqual([[10]]);
+});
+
+it('names the holder of a lock that an earlier attempt has given up on', { timeout: 300_000 }, async () => {
+  await inSchema('locked', 'create table t (id int primary key)');
+  const tasks = { copy: mirrorOf('locked') };
+  await mirror(tasks);
+  const holder = await source.connect();
+  await holder.query("set application_name = 'slow_migration'; begin; lock locked.t");
+  const handle = await start(tasks);
+  await expect
+    .poll(async () => (await progressOf(handle)).tasks.copy?.failedAttempts ?? 0, { timeout: 200_000, interval: 2_000 })
+    .toBeGreaterThan(0);
+  await holder.query('commit').finally(holder.end);
+  await handle.result();
+  expect(String((await progressOf(handle)).notes)).toMatch(/an earlier attempt has failed: .*slow_migration.* has locked locked.t/);
+});
+
 it('fails at an invalid value, unless "invalid" names its column', async () => {
   await inSchema(
     'invalid',

@@ -117,6 +117,28 @@ it.each(['own', 'another'])('after a migration, the corrected model of the %s jo
   expect(await sql(`from of_${which}`)).toEqual([[1, 'Ann']]);
 });
 
+it('a plan names the value behind a mistake, and the readers of a copy whose table was renamed', async () => {
+  await inSchema('odd', 'create table w (id int primary key, n numeric); insert into w values (1, 9), (3, 1 / 1.19)');
+  const files = (text: string, input = {}) => ({
+    ...job('odd', { copy: mirrorOf('odd', input) }),
+    ...job('square', { m: model('squares', text) }),
+  });
+  const repository = await repositoryOf(files('select n * n as n from odd.w'));
+  await repository.apply();
+  await repository.run('odd');
+  expect(await repository.problems()).toEqual(matching(/Needed scale 40.*A possible cause: odd.w.n .* id = 3 .* types: { w.n: /s));
+  await repository.commit(files('select typo from odd.w', { types: { 'w.n': 'decimal(38,9)' } }));
+  const corrected = await repository.plan();
+  expect(JSON.stringify(corrected.problems)).toMatch(/^(?!.*possible cause).*typo/);
+  expect(JSON.stringify(corrected.stale)).toContain(JSON.stringify('task copy: its "input" or "output" changed'));
+
+  await repository.commit(files('select id from odd.w'));
+  await inSchema('odd', 'alter table w rename to v');
+  expect(await repository.problems('warning')).toEqual(matching(/odd.w keeps its last rows.* still read by the task m of the job square$/));
+  await repository.commit(files('select id from odd.v'));
+  expect(await repository.problems('warning')).toEqual(matching(/odd.w keeps its last rows.* drop that copy$/));
+});
+
 it('a plan whose source is down or has no free slot says so, and holds up no correction', { timeout: 300_000 }, async () => {
   await inSchema('down', 'create table users (id int primary key, name text)');
   await inSchema('down', "insert into users values (1, 'Ann')");

@@ -65,7 +65,7 @@ it('a member plans, tries, applies and repairs jobs and pipelines, and a key for
 it("a member's plan asks the source of a mirror, and a key for plans reaches none", { timeout: 300_000 }, async () => {
   const source = await startOutsideDatabase('postgres');
   onTestFinished(() => source.stop());
-  await source.query("create table users (id int primary key, name text); insert into users values (1, 'Ann')");
+  await source.query("create table users (id int primary key, name text, n numeric); insert into users values (1, 'Ann', 1 / 1.19)");
   await secretsClient(secure.kuafu, 'local').setConnection({ group: 'sales', name: 'app', url: source.url });
   const copy = { input: { connection: 'app', tables: 'users' }, output: { schema: 'sales' } };
   const files = (column: string) => ({
@@ -78,6 +78,8 @@ it("a member's plan asks the source of a mirror, and a key for plans reaches non
   const repository = await newRepository(secure.dir, variablesOf(secure.ann), files('name'));
   await repository.apply();
   await repository.answer('job', 'schedules', 'run', 'app', '--wait');
+  await repository.commit(files('n * n as n'));
+  expect(await repository.problems()).toEqual([expect.stringContaining('the row with id = 1 has 0.84')]);
   await source.query('alter table users rename name to full_name');
   await repository.commit(files('full_name'));
   expect(await repository.plan('--try')).toMatchObject({ code: 0, problems: [] });
@@ -91,6 +93,8 @@ it("a member's plan asks the source of a mirror, and a key for plans reaches non
     await repository.commit({ 'feitian.yaml': { name: repository.name, jobs: 'jobs', quotaGroup: 'sales' } });
     const { code, stdout } = await feitian(['plan', repository.directory], { FEITIAN_DIR: secure.dir, FEITIAN_IDENTITY: file });
     expect(stdout).toMatch(/unless the source of sales.users has other columns.*this key may not run the job, so it reaches no source/s);
+    expect(stdout).toContain('a value that this key may not read');
+    expect(stdout).not.toContain('0.84');
     expect(code).toBe(0);
   }
   await repository.apply();

@@ -10,6 +10,7 @@ import {
   type SourceTable,
   sourceNameOf,
 } from '../../mirror-contract.ts';
+import { briefly } from '../job-master/warnings.ts';
 import { possibleLeaks } from './mirror-leaks.ts';
 
 /** The mirror's connection in the job's quota group, and the schema of its copies. */
@@ -25,10 +26,12 @@ const isOfConnection = ({ source }: CopyState, { group, connection }: MirrorOrig
 export const isCopyOf = (state: CopyState, table: SourceTable, origin: MirrorOrigin): boolean =>
   isOfConnection(state, origin) && sourceNameOf(state.source) === sourceNameOf(table);
 
+/** @param readersOf describes those that are known to read a copy */
 export function mirrorProblems(
   snapshot: MirrorSnapshot,
   given: GivenMirror,
   origin: MirrorOrigin,
+  readersOf: (copy: string) => string[] = () => [],
 ): { problems: string[]; warnings: string[] } {
   const { tables, unmatched } = snapshot;
   const copies = new Map(given.copies.map((copy) => [copy.state.name, copy]));
@@ -67,10 +70,11 @@ export function mirrorProblems(
       : leaks.map((leak) => `${leak}; add it to "except". Only if it is meant to be copied, run the job once with --fresh`)),
     ...tables.flatMap((table, i) => problemOf(table, names[i]!) ?? []),
   ];
-  const warnings = left.map(
-    ({ name, source }) =>
-      `${name} keeps its last rows, because ${sourceNameOf(source)} has vanished or is left out now. If nothing needs them, drop that copy`,
-  );
+  const warnings = left.map(({ name, source }) => {
+    const readers = readersOf(name);
+    const advice = readers.length > 0 ? `These old rows are still read by ${briefly(readers)}` : 'If nothing needs them, drop that copy';
+    return `${name} keeps its last rows, because ${sourceNameOf(source)} has vanished or is left out now. ${advice}`;
+  });
   warnings.push(...leaks.map((leak) => `${leak}; this fresh run copies it`));
   return { problems, warnings };
 }

@@ -4,6 +4,7 @@ import type { TableColumn } from '../../../datasets/contract.ts';
 import {
   applyExcept,
   type Copy,
+  type CopyState,
   columnSettings,
   copyNameOf,
   type MirrorProgram,
@@ -45,7 +46,7 @@ function likelyType({ identity }: SourceTable, column: SourceColumn, copy: Copy 
 }
 
 /** For a source that can't be asked: applies `tables`, `except` and `types` to the mirror's present copies. */
-export function copiesOfLastRun(program: MirrorProgram, copies: readonly Copy[]): NextCopy[] {
+export function copiesOfLastRun(program: MirrorProgram, copies: readonly { state: CopyState; columns: TableColumn[] }[]): NextCopy[] {
   const tables = copies.map(({ state: { source }, columns }) => ({ schema: source.schema, name: source.name, columns }));
   const matched = tables.filter((table) => program.tables.some((pattern) => namesTable(pattern, table)));
   const { chosen } = applyExcept(matched, program);

@@ -19,6 +19,8 @@ export interface Change extends Dependency {
   /** For the `fileList`. */
   added?: string[];
   removed?: string[];
+  /** For `run`, which has a mirror's program too. */
+  isOfMirror?: true;
 }
 
 /** The files that a task would get now. `recorded` is the version of `files` in a record, which says which of them that run has read. */
@@ -32,6 +34,7 @@ export interface Present {
   versions: Versions;
   /** Needed if `versions` has `files`. */
   files?: PresentFiles;
+  isMirror?: boolean | undefined;
 }
 
 export const FILES = keyOf('files');
@@ -51,7 +54,8 @@ export function compareRecord(question: Question, stored: StoredVersions, presen
   const recorded = readVersions(stored);
   const keys = Object.keys({ ...present.versions, ...recorded }) as DependencyKey[];
   const changed = keys.filter((key) => hasOtherVersion(key, recorded, present.versions)).map(dependencyOf);
-  return [...changed, ...changesOfReads(recorded, present)].filter(({ kind }) => counts(question, kind));
+  const marked = changed.map((change): Change => (present.isMirror && change.kind === 'run' ? { ...change, isOfMirror: true } : change));
+  return [...marked, ...changesOfReads(recorded, present)].filter(({ kind }) => counts(question, kind));
 }
 
 function hasOtherVersion(key: DependencyKey, recorded: Versions, present: Versions): boolean {

@@ -53,7 +53,8 @@ const OTHER_NAMES: Record<Exclude<DependencyKind, ProgramKind>, (change: Change)
 export function nameOf(change: Change): string {
   const { kind, id } = change;
   if (!isProgramKind(kind)) return OTHER_NAMES[kind](change);
-  return id === '' ? `its ${PROGRAM_NOUNS[kind]}` : `the ${PROGRAM_NOUNS[kind]} of ${id}`;
+  const noun = change.isOfMirror ? '"input" or "output"' : PROGRAM_NOUNS[kind];
+  return id === '' ? `its ${noun}` : `the ${noun} of ${id}`;
 }
 
 /** Such as `its query, the table orders changed`. */

@@ -108,6 +108,10 @@ export function mirrorTypeTests(h: Harness): void {
     ['varchar(20)', 'decimal(9,2)', '7', '9e-10'],
     ['varchar(20)', 'date', '2020-01-02', '01/02/03'],
     ['varchar(20)', 'json', '{}', '{"a":\n'],
+    ['varchar(60)', 'json', '{"NaN,]": [-1.5E+3, true, null, {}]}', '[1, ]'],
+    ['varchar(20)', 'json', '"é, }"', '{"a":1,}'],
+    ['varchar(20)', 'json', ' [false]\n', 'NaN'],
+    ['varchar(20)', 'json', '1e5', '[-Infinity]'],
     ['varchar(20)', 'double', '1e3', '1e999'],
   ];
   test.each([
@@ -135,6 +139,29 @@ export function mirrorTypeTests(h: Harness): void {
     await expect(read(table, { types })).rejects.toThrow(/^Refused: the column "v" .* in the row with id = 1, which /s);
     expect(await read(table, { types, invalid: ['$.*'] })).toMatchObject({ nulled: { v: 2 }, key: ['id'] });
     expect(await h.duck('select id from copied where v is null order by id')).toEqual([[1], [3]]);
+  });
+
+  test.skipIf(h.kind !== 'postgres')('a text is JSON exactly if Postgres takes it as that', async () => {
+    const leaf = (): string => pick('1', '-0.5e3', 'true', 'null', '"a,]"', '"\\",}"', '"\\\\"', '"NaN"', 'NaN', 'inf', '-Infinity', '01');
+    const end = (): string => pick('', '', ' ', ',', ',\n');
+    const json = (): string =>
+      pick(
+        leaf,
+        leaf,
+        leaf,
+        () => `[${json()}, ${json()}${end()}]`,
+        () => `{"k":${json()}${end()}}`,
+      )();
+    const table = await tableOf('text', Array.from({ length: seeds(2_000) }, json));
+    await read(table, { types: { '$.v': 'json' }, invalid: ['$.v'] });
+    const valid = await h.query(`select id from ${table} where v is json order by id`);
+    expect((await h.duck('select id from copied where v is not null order by id')).flat()).toEqual(valid.map(({ id }) => Number(id)));
+  });
+
+  test.skipIf(h.kind !== 'postgres')('an invalid number stays null when another value makes its column text', async () => {
+    const table = await tableOf('numeric', ['9', 'NaN', '-Infinity', '1e40']);
+    expect((await read(table, { invalid: ['$.v'] })).nulled).toEqual({ v: 2 });
+    expect((await h.duck('select v from copied order by id')).flat()).toEqual(['9', null, null, `1${'0'.repeat(40)}`]);
   });
 
   test('a survey finds the row that has decided a type', async () => {

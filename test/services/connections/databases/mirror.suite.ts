@@ -163,12 +163,20 @@ function mysqlMirrorTests(h: Harness): void {
     expect(snapshot.warnings).toEqual([`shop.${tables[0]}: the user may select only some of its columns, so its copy lacks the others`]);
   });
 
+  test.each(['select', 'select, show view'])('a view whose table is hidden from a user with %s gets a warning', async (privileges) => {
+    const view = h.newName();
+    await h.query(`create table ${view}_log (id int) engine myisam; create view ${view} as select * from ${view}_log`);
+    const url = await h.user(`${privileges} on shop.${view}`);
+    expect((await begin(h, [view], { url })).snapshot.warnings).toEqual([expect.stringContaining('engines of its tables are not known')]);
+  });
+
   test('a view over a table without snapshots gets a warning, also if its definition is hidden', async () => {
     const table = await h.table('id int');
     await h.query(`create table old_log (id int) engine myisam; create view log_inner as select * from old_log;
       create view log_outer as select * from log_inner; create view safe_view as select * from ${table}`);
     const warning = expect.stringMatching(/^shop.log_outer: it may read .*shop.old_log.* without a snapshot/);
     expect((await begin(h, ['log_outer', 'safe_view'])).snapshot.warnings).toEqual([warning]);
+    expect((await begin(h, ['safe_view'], { url: await h.user('select, show view on shop.*') })).snapshot.warnings).toEqual([]);
     const url = await h.user('select on shop.*');
     expect((await begin(h, ['log_outer'], { url })).snapshot.warnings).toEqual([warning]);
   });

@@ -300,7 +300,7 @@ describe('each piece of advice can be run', () => {
 
 test('another type error lists only a few functions', async () => {
   const { details } = await ask('select 1 + [2]').catch((error) => error);
-  expect(details.hint).toMatch(/^Candidate functions:.{1,200}…$/);
+  expect(details.hint).toMatch(/^Candidate functions:[^\t]{1,200}…$/);
 });
 
 test('a row of only separators is a blank line, unlike one of empty texts in quotes', async () => {
