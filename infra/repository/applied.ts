@@ -6,6 +6,7 @@ import type { Database } from '../../services/base/database.ts';
 import { ignoreCodes } from '../../services/base/errors.ts';
 import { mapInParallel } from '../../services/base/in-parallel.ts';
 import { deploymentOf } from '../../services/fuxi/core/job-master/pipelines.ts';
+import type { Storage } from '../../services/lineage/storage-contract.ts';
 import { isDeclared } from '../../workflows/rights/decide.ts';
 import type { Principal } from '../../workflows/rights/needs.ts';
 import { deployedJobOf, readVersions } from '../pipelines/versions.ts';
@@ -16,6 +17,7 @@ export type WritableSchedule = AppliedSchedule & JobSchedule;
 
 export interface WriterContext extends RepositoryContext<WritableSchedule> {
   db: Database;
+  storage: Storage;
   /** The worker's own. */
   client: Client;
   /** Has the caller's rights, and makes the caller the author of the schedules that it writes. */

@@ -7,11 +7,13 @@ import { refuse } from '../../activities/fuxi/failures.ts';
 import { admitJobs, ownerProblems } from '../../activities/fuxi/repository/admit-jobs.ts';
 import type { MatchedJob } from '../../activities/fuxi/repository/match-schedules.ts';
 import { compareJobs, publicChange } from '../../activities/fuxi/repository/match-schedules.ts';
+import { removedMirrors } from '../../activities/fuxi/repository/removed-mirrors.ts';
 import { hasCode, messageOf } from '../../services/base/errors.ts';
 import { inParallelUntilFailure } from '../../services/base/in-parallel.ts';
 import { deploymentOf } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { BegunApply, PlanProblem } from '../../services/fuxi/repository-contract.ts';
 import { applyId, hasOtherWork } from '../../services/fuxi/repository-contract.ts';
+import { markAbandoned } from '../../services/lineage/abandoned-copies.ts';
 import { refusalOf } from '../../workflows/rights/decide.ts';
 import { STATUS } from '../errors.ts';
 import { setCurrentVersion } from '../pipelines/versions.ts';
@@ -57,6 +59,9 @@ export async function writeSchedules(context: WriterContext): Promise<string[]> 
   assertNone(ownerProblems(context, comparison));
   const changes = comparison.changes.filter(({ kind }) => kind !== 'unchanged');
   const notes: string[] = [];
+  // This comes first, because a repeated attempt no longer sees a change that is saved. The next run of a mirror clears the marks.
+  for (const change of changes)
+    await markAbandoned(context.storage, context.db, activityInfo().workflowExecution!.runId, removedMirrors(change));
   try {
     // A removed job must not write beside the one that takes its output over.
     for (const { job, isPipeline } of changes.filter(({ kind }) => kind === 'removed')) {

@@ -87,6 +87,7 @@ function contextOf({ services, client, shennong, db, storage, keys }: Wiring, re
     sources,
     applied: appliedIn(client, services),
     db,
+    storage,
     client,
     caller: caller && {
       cluster: caller.cluster,

@@ -1,6 +1,6 @@
 /**
- * A copy is *abandoned* when its mirror has published without it, because its source has vanished or is left out. Its record is marked with that run,
- * until the mirror writes the copy again or the run is undone.
+ * A copy is *abandoned* when its mirror has published without it, because its source has vanished or is left out, or when an apply has removed
+ * its mirror. Its record is marked with that run, until the mirror writes the copy again or the run is undone.
  */
 
 import { and, eq, isNotNull, isNull, ne, or } from 'drizzle-orm';
@@ -13,8 +13,8 @@ import type { Storage } from './storage-contract.ts';
 import { records } from './tables.ts';
 import { recordId } from './versions.ts';
 
-/** Call it after the publication's own records are written. */
-export async function markAbandoned(storage: Storage, tx: Queryable, { run, mirrors }: LineageChange): Promise<void> {
+/** Marks the mirrors' copies that this run has not written. Call it after a publication's own records are written. */
+export async function markAbandoned(storage: Storage, tx: Queryable, runId: string, mirrors: LineageChange['mirrors']): Promise<void> {
   if (!mirrors) return;
   const own = (await storage.listCopies(tx)).filter(
     ({ name, job }) => job === mirrors.job && mirrors.schemas.includes(schemaOfTable(name)),
@@ -24,8 +24,8 @@ export async function markAbandoned(storage: Storage, tx: Queryable, { run, mirr
   const isOfMirror = or(eq(records.mode, 'copy'), isNull(records.mode));
   await tx
     .update(records)
-    .set({ abandonedBy: run.runId })
-    .where(and(isAnyOf(records.id, ids), ne(records.runId, run.runId), isNull(records.abandonedBy), isOfMirror));
+    .set({ abandonedBy: runId })
+    .where(and(isAnyOf(records.id, ids), ne(records.runId, runId), isNull(records.abandonedBy), isOfMirror));
 }
 
 export async function unmarkAbandoned(tx: Queryable, runId: string): Promise<void> {

@@ -53,7 +53,7 @@ export const recordLineage = (storage: Storage): Participant<LineageChange, Prep
   async commit({ tx }, change, prepared) {
     const { run, failure } = change;
     if (change.outputs.length > 0) await writeRecords(storage, tx, withFailedSteps(change, await readSteps(tx, run, { onlyFailed: true })));
-    await markAbandoned(storage, tx, change);
+    await markAbandoned(storage, tx, change.run.runId, change.mirrors);
     await addStep(tx, run, readSetOf(change), failure);
     if (!prepared) return;
     const outputs = sharedOutputs(change);

@@ -40,7 +40,7 @@ export const records = lineage.table(
     mode: text('mode').$type<WriteMode>(),
     key: jsonb('key').$type<string[]>(),
     merges: jsonb('merges').$type<MergeHistory>(),
-    /** For a copy: the first run of its mirror that has published without it. */
+    /** For a copy: the first run of its mirror that has published without it, or the apply that has removed the mirror. */
     abandonedBy: text('abandoned_by'),
     programs: jsonb('programs').$type<PublishedOutput['programs']>().notNull(),
     untracked: jsonb('untracked').$type<string[]>().notNull(),

@@ -6,7 +6,7 @@
 import { ActivityFailure, ApplicationFailure, CancellationScope, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import type { Publication } from '../../services/fuxi/connections-contract.ts';
-import { seriesOf } from '../../services/fuxi/core/document/row-changes.ts';
+import { mirroredSchemas, seriesOf } from '../../services/fuxi/core/document/row-changes.ts';
 import { hasConnectionFields } from '../../services/fuxi/core/document/task-connections.ts';
 import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
 import { rowCountWarnings } from '../../services/fuxi/core/reuse/row-counts.ts';
@@ -69,7 +69,7 @@ export function commitRequestOf(run: JobRun, compared: ComparedLoads, tables: Lo
   const [publications, loads] = [run.state.publications(), run.state.loads()];
   const summary = `publish ${briefly([...publications.map(({ directory }) => directory), ...loads.map(({ destination }) => destination.table), ...tables.flatMap(({ table, isMirror }) => (isMirror ? table : []))])}`;
   const [cursors, forMs] = [cursorsOf(run), undoableMsOf(run.job)];
-  const schemas = Object.values(run.linkedJob.tasks).flatMap(({ program }) => (program.kind === 'mirror' ? program.schema : []));
+  const schemas = mirroredSchemas(run.linkedJob);
   const lineage = {
     ...lineageOf(run),
     loads: compared,

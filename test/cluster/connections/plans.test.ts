@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { PlanView } from '../../../infra/cli/repository/plan-view.ts';
 import { summarizeOutput } from '../../../services/fuxi/core/diff/describe-diff.ts';
+import { lineageClient } from '../../../services/lineage/client.ts';
 import { secretsClient } from '../../../services/secrets/client.ts';
 import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
 import { newTestDirectory } from '../../helpers/cluster-directories.ts';
@@ -67,6 +68,25 @@ it('mirrors share a schema unless they would write one table', async () => {
   expect(await other.problems()).toEqual(matching(/the job nightly copies shared.countries too/));
   await other.commit(job('weekly', { t: model('shared.orders', 'select 1 as id') }));
   expect(await other.problems()).toEqual(matching(/the job hourly copies shared.orders too/));
+});
+
+it('the copies of a mirror that an apply removes are not fresh, until it is back', async () => {
+  for (const schema of ['lone', 'first', 'second']) await inSchema(schema, 'create table t (id int primary key)');
+  const [lone, kept] = [job('lone', { copy: mirrorOf('lone') }), { first: mirrorOf('first') }];
+  const repository = await repositoryOf({ ...lone, ...job('pair', { ...kept, second: mirrorOf('second') }) });
+  const lineage = lineageClient(test.kuafu, 'local');
+  const stateOf = async (table: string) => (await lineage.tableStates({ tables: [table] })).records[0]!.freshness;
+  const states = () => Promise.all(['lone.t', 'first.t', 'second.t'].map(stateOf));
+  await repository.apply();
+  await repository.run('lone', 'pair');
+  expect(await states()).toEqual(['fresh', 'fresh', 'fresh']);
+  await repository.commit({ 'jobs/lone.yaml': null, ...job('pair', kept) });
+  await repository.apply();
+  expect(await states()).toEqual(['unknown', 'fresh', 'unknown']);
+  await repository.commit(lone);
+  await repository.apply();
+  await repository.run('lone');
+  expect(await states()).toEqual(['fresh', 'fresh', 'unknown']);
 });
 
 it('a plan foresees the columns that the first run gives, with "except" and "types"', async () => {

@@ -46,6 +46,9 @@ export function refuseVagueAppend(job: Job, task: Task, refuse: ReportProblem): 
     );
 }
 
+export const mirroredSchemas = ({ tasks }: Job): string[] =>
+  Object.values(tasks).flatMap(({ program }) => (program.kind === 'mirror' ? program.schema : []));
+
 /** Names the runs that write the same rows. The name of a pipeline's job varies with its branches, so appends and cursors belong to the pipeline. */
 export function seriesOf(job: Job): string {
   const { partOf, tasks, quotaGroup, parameters = {} } = job;
