@@ -106,6 +106,7 @@ export const SIGNALS = {
   containersLost: 'containersLost',
   giveBack: 'giveBack',
   resync: 'resync',
+  waiting: 'waiting',
   partial: 'partial',
   inputsRepaired: 'inputsRepaired',
   control: 'control',

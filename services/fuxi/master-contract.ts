@@ -68,6 +68,11 @@ export interface ResyncSignal {
   epoch: string;
 }
 
+/** Signal `waiting`, to a job: why these of its TaskMasters have no container. */
+export interface WaitingSignal {
+  waits: { taskMaster: string; why: string }[];
+}
+
 /** Signal `containersLost`: the node of these containers failed, or its Tubo restarted. */
 export interface ContainersLostSignal {
   containers: string[];

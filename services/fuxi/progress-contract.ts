@@ -32,7 +32,7 @@ export interface TaskProgress {
   lostMs?: number;
   startedAtMs?: number;
   finishedAtMs?: number;
-  /** Set while the task waits because no node is large enough for it: describes what it needs. */
+  /** Why the task has no container. Set at once if no node is large enough for it, and otherwise after about 15 seconds. */
   waits?: string;
   /** Containers that are installing libraries, if there are any. */
   installing?: number;

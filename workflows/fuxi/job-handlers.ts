@@ -18,6 +18,7 @@ import {
   setPriorityUpdate,
   shuffleLostSignal,
   taskProgressSignal,
+  waitingSignal,
   whyQuery,
 } from './messages.ts';
 import { refuseTaskControls } from './run-pipeline.ts';
@@ -55,6 +56,11 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
     else [...masters.inline.values()].find((task) => task.isRunningBatch(partial))?.onPartialResults(partial);
   });
   setHandler(resyncSignal, ({ epoch }) => masters.resync(epoch));
+  // Workers of earlier releases ignore this signal, and must be able to replay the run. So it must never cause a command.
+  setHandler(waitingSignal, ({ waits }) => {
+    const tasks = waits.flatMap(({ taskMaster, why }) => masters.tasksOf(taskMaster).map((task) => [task, why] as const));
+    run.state.recordWaits(new Map(tasks), Date.now());
+  });
   setHandler(pauseUpdate, (task?: string) => masters.setPaused(true, task), {
     validator: (task?: string) => run.state.assertCanPause(true, task),
     description: DESCRIPTIONS.pause,

@@ -2,7 +2,13 @@ import { defineQuery, defineSignal, defineUpdate } from '@temporalio/workflow';
 import type { PartialSignal } from '../../services/fuxi/batch-contract.ts';
 import { SIGNALS, type TaskInput } from '../../services/fuxi/contract.ts';
 import type { FinishedPart } from '../../services/fuxi/core/job-master/finished-instances.ts';
-import type { ContainersLostSignal, GiveBackSignal, GrantSignal, ResyncSignal } from '../../services/fuxi/master-contract.ts';
+import type {
+  ContainersLostSignal,
+  GiveBackSignal,
+  GrantSignal,
+  ResyncSignal,
+  WaitingSignal,
+} from '../../services/fuxi/master-contract.ts';
 import type { Decision, JobOverview, JobPlan, JobProgress, TaskProgress } from '../../services/fuxi/progress-contract.ts';
 
 /** Queries, updates and signals of `fuxiJob` and `fuxiTask`. A "backup" is a second attempt for a slow instance (speculative execution). */
@@ -22,7 +28,7 @@ export const setPriorityUpdate = defineUpdate<void, [number]>('setPriority');
 export const DESCRIPTIONS = {
   progress: 'The phase, and the counts of every task',
   plan: 'The DAG: tasks, instances, inputs, programs, outputs; null until the plan is made',
-  why: 'Retries, backups and re-runs so far, each with its rule and the numbers behind it',
+  why: 'Waits, retries, backups and re-runs so far, each with its rule and the numbers behind it',
   pause: 'Start no new attempts; running attempts are finished. With the name of a task: of this one only',
   resume: 'Continue after a pause; with the name of a task, only this one',
   retryInstance: 'The name of a task and the number of an instance: kill its running attempt and start another one, elsewhere if possible',
@@ -39,6 +45,9 @@ export const partialSignal = defineSignal<[PartialSignal]>(SIGNALS.partial);
 export const inputsRepairedSignal = defineSignal<[InputsRepaired]>(SIGNALS.inputsRepaired);
 export const controlSignal = defineSignal<[Control]>(SIGNALS.control);
 export const taskProgressQuery = defineQuery<TaskProgress>('progress');
+
+// ---- from FuxiMaster to a job ----
+export const waitingSignal = defineSignal<[WaitingSignal]>(SIGNALS.waiting);
 
 // ---- from a TaskMaster to its job ----
 export const taskProgressSignal = defineSignal<[TaskProgressSignal]>(SIGNALS.taskProgress);

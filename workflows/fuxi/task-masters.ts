@@ -43,6 +43,8 @@ export const restartsAsOne = ({ gang }: Task): boolean => gang === true && has('
 
 /** Handle on a running TaskMaster. `onInputRepaired` tells it that lost shuffle input has been produced again. */
 interface TaskMasterHandle {
+  /** As FuxiMaster knows it. */
+  name: string;
   task: string;
   control(control: Control): Promise<void> | void;
   onInputRepaired(repaired: InputsRepaired): Promise<void> | void;
@@ -166,6 +168,7 @@ export class TaskMasters {
     const runner = new TaskMasterRunner(input, owner);
     if (inherited) runner.master.inherit(inherited.container);
     const running = {
+      name,
       task: input.task.name,
       control: (control: Control) => runner.applyControls(control),
       onInputRepaired: (inputs: InputsRepaired) => runner.onInputRepaired(inputs),
@@ -227,6 +230,7 @@ export class TaskMasters {
       staticSummary: `${task.name}: ${count} ${count === 1 ? 'instance' : 'instances'}${part}${firstAttempt > 1 ? ', run again' : ''}`,
     });
     const running = {
+      name: `${name}${this.#run.childSuffix}`,
       task: task.name,
       control: (control: Control) => handle.signal(controlSignal, control),
       onInputRepaired: (inputs: InputsRepaired) => handle.signal(inputsRepairedSignal, inputs),
@@ -276,6 +280,11 @@ export class TaskMasters {
   }
 
   // ---- FuxiMaster ----
+
+  /** The task that a TaskMaster runs, or none if it has ended. */
+  tasksOf(taskMaster: string): string[] {
+    return [...this.running].flatMap(({ name, task }) => (name === taskMaster ? task : []));
+  }
 
   /** Releases the containers of ended tasks. If another task starts immediately, its first exchange releases them instead, so that it can get them. */
   releaseContainers(): void {

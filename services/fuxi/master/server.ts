@@ -15,6 +15,7 @@ import { fuxiMasterService } from '../master-contract.ts';
 import { storedDrains, storedGroups } from '../settings-contract.ts';
 import { tuboService } from '../tubo-contract.ts';
 import { recover } from './background/recover.ts';
+import { reportWaits } from './background/report-waits.ts';
 import { SWEEP_INTERVAL_MS, sweep } from './background/sweep.ts';
 import { watchLeases } from './background/watch-leases.ts';
 import { watchNodes } from './background/watch-nodes.ts';
@@ -138,6 +139,7 @@ async function beginTerm(epoch: number, address: string, nuwa: NuwaClient, ports
     leases.ended,
     nodes.ended,
     recover({ master, workflows, ...timing, log, signal }),
+    reportWaits({ master, workflows, ...timing, log, signal }),
     sweep({ master, workflows, ...timing, log, signal, intervalMs: sweepIntervalMs }),
   ]);
   log.info({ epoch, address, nodes: master.pool.nodes.size }, 'fuxi-master.started');

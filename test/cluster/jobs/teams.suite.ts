@@ -61,4 +61,32 @@ export const teamsSuite = (cluster: () => TestCluster, cpus: number) =>
       await wide.cancel();
       await wide.result().catch(() => {});
     });
+
+    it('a small and a large job say in Temporal why they wait, until they run', async () => {
+      const quotaGroup = 'narrow';
+      await master.setGroups({ groups: { [quotaGroup]: { max: { cpu: 1 }, order: 'fifo' } } });
+      const holder = await test.submit(sleeping('holder', 1, 600, { quotaGroup }));
+      await untilRunning(holder, 1);
+      const [small, large] = [
+        await test.submit(sleeping('small', 1, 600, { quotaGroup })),
+        await test.submit(sleeping('large', 1_000, 600, { quotaGroup })),
+      ];
+      const waitOf = async (job: typeof holder) => (await progressOf(job)).tasks.work?.waits;
+      for (const job of [small, large]) {
+        await expect.poll(() => waitOf(job), { interval: 500, timeout: 90_000 }).toMatch(/the group narrow may use at most cpu 1/);
+        const because = expect.stringContaining(`${holder.workflowId} holds 1 container`);
+        expect(await job.query('why')).toContainEqual(expect.objectContaining({ task: 'work', rule: 'wait', because }));
+        expect(await job.query('__temporal_workflow_metadata')).toMatchObject({ currentDetails: expect.stringContaining('work waits: ') });
+      }
+      for (const [ended, next] of [
+        [holder, small],
+        [small, large],
+      ] as const) {
+        await ended.cancel();
+        await untilRunning(next, 1);
+        expect(await waitOf(next)).toBeUndefined();
+      }
+      await large.cancel();
+      await large.result().catch(() => {});
+    });
   });

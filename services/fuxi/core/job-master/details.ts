@@ -52,7 +52,7 @@ export function taskDetails(task: string, progress: TaskProgress): string {
   return fencedLines([...taskTable([[task, progress]]), ...withBlankLines(waitLines({ [task]: progress }))]).join('\n');
 }
 
-/** One line for each task that needs more than any node has, or that installs libraries. */
+/** One line for each task that waits for a container, or that installs libraries. */
 export function waitLines(tasks: JobProgress['tasks']): string[] {
   return Object.entries(tasks).flatMap(([name, { waits, installing, running }]) => [
     ...(waits === undefined ? [] : [`${name} waits: ${waits}`]),

@@ -85,6 +85,8 @@ export class JobState {
   #planningAtMs: number;
   /** The latest progress of each TaskMaster, by task and shard. */
   readonly #reports = new Map<string, Map<number, TaskProgress>>();
+  /** By task: why FuxiMaster gives it no container. */
+  #waits = new Map<string, string>();
   readonly #winners = new Map<string, Winners>();
   readonly #outcomes = new Map<string, Omit<TaskOutcome, 'winners'>>();
   /** By task: the number of repairs so far (`last`), and the number of the repair that last reran each instance (`madeIn`). */
@@ -165,6 +167,19 @@ export class JobState {
     const reports = this.#reports.get(task) ?? new Map<number, TaskProgress>();
     reports.set(shard, progress);
     this.#reports.set(task, reports);
+    if (progress.containers > 0 || progress.finishedAtMs !== undefined) this.#waits.delete(task);
+    this.#addDecisions(decisions);
+  }
+
+  /** A reason holds until the next call, or until its task gets a container. Only the first one of a wait counts as a decision. */
+  recordWaits(reasons: ReadonlyMap<string, string>, nowMs: number): void {
+    const waits = [...reasons].filter(([task]) => this.taskProgress(task).containers === 0);
+    const begun = waits.filter(([task]) => !this.#waits.has(task));
+    this.#addDecisions(begun.map(([task, because]) => ({ atMs: nowMs, task, rule: 'wait', because })));
+    this.#waits = new Map(waits);
+  }
+
+  #addDecisions(decisions: readonly Decision[]): void {
     this.decisions.push(...decisions);
     this.decisions.splice(0, Math.max(0, this.decisions.length - DECISIONS_MAX));
   }
@@ -259,6 +274,7 @@ export class JobState {
 
   markFailed(message: string | undefined, nowMs: number): void {
     this.#failure = message;
+    this.#waits.clear();
     this.#finishedAtMs = nowMs;
     // All attempts have ended, even if their TaskMaster could no longer report it.
     for (const reports of this.#reports.values())
@@ -498,6 +514,7 @@ export class JobState {
       if (planned.inputBytes > 0) progress.bytesInTotal = planned.inputBytes;
     }
     if (this.#pausedTasks.has(task)) progress.paused = true;
+    if (this.#waits.has(task) && !this.isPaused(task)) progress.waits ??= this.#waits.get(task)!;
     for (const rerun of reruns) {
       progress.rerun += rerun.instances;
       progress.lostMs = (progress.lostMs ?? 0) + rerun.attemptMs + (rerun.lostMs ?? 0);

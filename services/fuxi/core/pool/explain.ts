@@ -49,7 +49,7 @@ export function explainJob(pool: Pool, workflowId: string): Explanation[] {
 }
 
 /** Counts the slots that each workflow holds of the connections that this requester waits for. */
-function slotHoldersOf(pool: Pool, requester: Requester): HeldSlots[] {
+export function slotHoldersOf(pool: Pool, requester: Requester): HeldSlots[] {
   const sums = new Map<string, HeldSlots>();
   for (const connection of awaitedConnections(pool, requester))
     for (const { container, taskWorkflowId, quotaGroup } of pool.slots.holdersOf(connection)) {
