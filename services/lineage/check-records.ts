@@ -106,7 +106,7 @@ async function ownReasons(snapshot: Snapshot, record: StoredRecord): Promise<Loc
 /** Another run would not correct these rows, so they make the output `unknown`. A repair would repeat a stale one in vain. */
 function outdatedRows({ output, abandonedBy, merges }: StoredRecord): string[] {
   const name = outputName(output);
-  if (abandonedBy) return [`${name} is no longer updated, because its source has vanished or is left out`];
+  if (abandonedBy) return [`${name} is no longer updated, because its source has vanished or is no longer mirrored`];
   return merges?.leftoverRows ? [`${name} keeps up to ${quantity(merges.leftoverRows, 'row')} from before the change of its program`] : [];
 }
 

@@ -19,7 +19,7 @@ export async function abandonedInputWarnings({ otherRuns }: Pick<FuxiServices, '
       .filter((task) => presentTablesOf(task).includes(copy.table))
       .map(
         ({ name }) =>
-          `${name}: it reads ${copy.table}, which the job ${copy.job} no longer updates, because its source has vanished or is left out`,
+          `${name}: it reads ${copy.table}, which the job ${copy.job} no longer updates, because its source has vanished or is no longer mirrored`,
       ),
   );
 }
