@@ -64,6 +64,8 @@ export const checkedRecord = ({ mayRead }: LineageContext, { record, reasons, ow
   ...publicRecord(record),
   ...(ownInputs.length > 0 && { ownInputs: ownInputs.filter(({ location }) => mayRead(location)) }),
   ...(isFedBack && { isFedBack }),
+  ...(record.abandonedBy && { isAbandoned: true }),
+  ...(record.merges?.hasOtherRows && { hasEarlierRows: true }),
   freshness: freshnessOf(reasons),
   reasons: reasons.map(({ location, ...reason }) =>
     mayRead(location) ? reason : { kind: reason.kind, ...(reason.deletion && { deletion: reason.deletion }) },

@@ -107,6 +107,10 @@ export const checkedRecordSchema = recordSchema.extend({
   ownInputs: z.array(outputSchema).optional(),
   /** Another job has made one of its inputs from the output of this run, or of a later period. */
   isFedBack: z.literal(true).optional(),
+  /** It is a copy that its mirror no longer keeps. */
+  isAbandoned: z.literal(true).optional(),
+  /** It has rows of earlier merges, whose inputs are not recorded. */
+  hasEarlierRows: z.literal(true).optional(),
 });
 export type CheckedRecord = z.output<typeof checkedRecordSchema>;
 

@@ -9,8 +9,8 @@ import { recordId } from './versions.ts';
 export async function readEarlierMerge(db: Queryable, output: Output, writer: string): Promise<EarlierMerge | undefined> {
   const hasWriter = sql`${records.merges} @> ${JSON.stringify({ programs: [{ writer }] })}::jsonb`;
   const [found] = await db
-    .select({ history: records.merges, period: records.period })
+    .select({ history: records.merges, job: records.job, period: records.period, mode: records.mode })
     .from(records)
     .where(and(eq(records.location, output.location), or(eq(records.id, recordId(output)), hasWriter)));
-  return found && { period: found.period, history: found.history ?? undefined };
+  return found && { ...found, mode: found.mode ?? undefined, history: found.history ?? undefined };
 }

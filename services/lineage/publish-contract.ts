@@ -3,7 +3,7 @@
 import type { InputVersions } from '../fuxi/inputs-contract.ts';
 import type { MergeHistory } from '../fuxi/merges-contract.ts';
 import type { StoredVersions } from '../fuxi/record-contract.ts';
-import type { LineageRecord, Output, Run } from './contract.ts';
+import type { LineageRecord, Output, Run, WriteMode } from './contract.ts';
 
 /** One file pattern or SQL table, as a task has read it. */
 export interface ReadInput extends Omit<InputVersions, 'files'> {
@@ -24,7 +24,8 @@ export interface PartNames {
 }
 
 /** The record that a merge replaces. It has no `history` if it is of another mode, or of a release before 0.5. */
-export interface EarlierMerge extends Pick<Run, 'period'> {
+export interface EarlierMerge extends Pick<Run, 'job' | 'period'> {
+  mode: WriteMode | undefined;
   history: MergeHistory | undefined;
 }
 

@@ -5,7 +5,7 @@ import type { Activities } from '../../activities/index.ts';
 import { joinNotes, type Notes } from '../../services/base/notes.ts';
 import { textHash } from '../../services/base/text-hash.ts';
 import { sqlTablesOf } from '../../services/fuxi/core/document/inputs.ts';
-import { ownerOf } from '../../services/fuxi/core/document/job.ts';
+import { type Job, ownerOf } from '../../services/fuxi/core/document/job.ts';
 import { writerOf } from '../../services/fuxi/core/document/link-cursors.ts';
 import { acceptsRows, isRebuilt } from '../../services/fuxi/core/document/merge-fields.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
@@ -15,13 +15,14 @@ import {
   incrementalRebuild,
   leftoverWarning,
   lossyRebuild,
+  newWriterNote,
   partialTableWarnings,
   rebuildWarning,
 } from '../../services/fuxi/core/job-master/merge-warnings.ts';
 import { FILES } from '../../services/fuxi/core/record/compare.ts';
 import { readVersions } from '../../services/fuxi/core/record/released.ts';
 import { mentionsDate } from '../../services/fuxi/core/schedule/job-dates.ts';
-import type { MergeHistory } from '../../services/fuxi/merges-contract.ts';
+import type { MergeHistory, MergeTemplate } from '../../services/fuxi/merges-contract.ts';
 import type { EarlierMerge } from '../../services/lineage/publish-contract.ts';
 import { jobTableName } from '../../services/odps/core/table-name.ts';
 import type { JobRun } from './job-run.ts';
@@ -38,14 +39,14 @@ interface MergeOutcome {
 }
 
 /** Names the merges of a job, with its parameters, into one partition. A renamed task goes on from its earlier name. */
-const mergeWriterOf = ({ linkedJob }: JobRun, task: string): string => textHash(writerOf(linkedJob, '', linkedJob.tasks[task]!.load!));
+const mergeWriterOf = (job: Job, task: string): string => textHash(writerOf(job, '', job.tasks[task]!.load!));
 
 export function mergeRequestOf(run: JobRun, name: string): MergeRequest {
   const readers = upstreamOf(run.linkedJob.tasks, name).flatMap((task) => {
     const files = readVersions(run.planned!.tasks[task.name]!.programs)[FILES];
     return files === undefined ? [] : { files, used: run.state.usedFilesOf(task.name) };
   });
-  return { writer: mergeWriterOf(run, name), readers, shared: run.sharedFiles };
+  return { writer: mergeWriterOf(run.linkedJob, name), readers, shared: run.sharedFiles };
 }
 
 /** @param keptRows undefined if the load is left out. Failure: InvalidJob. */
@@ -58,12 +59,15 @@ export function settleMerge(
   const job = run.linkedJob;
   const task = job.tasks[name]!;
   const isIncremental = cursorReadsOf(run, name).includes(true);
+  const writer = mergeWriterOf(job, name);
   const merged = historyAfter(earlier?.history, {
-    writer: mergeWriterOf(run, name),
+    writer,
+    template: templateOf(run, name),
+    hadOtherMode: hadOtherMode(run, earlier),
     program: run.mergeProgramOf(name).hash + readFilesHash,
     keptRows,
     isIncremental,
-    isPartial: readsOwnTable(run, name) || isOfOtherPeriod(run, name, earlier),
+    isPartial: earlier?.mode === 'append' || readsOwnTable(run, name) || isOfOtherPeriod(run, name, earlier),
   });
   if (isRebuilt(job, name) && keptRows) {
     if (isIncremental) throw ApplicationFailure.nonRetryable(incrementalRebuild(task), 'InvalidJob');
@@ -72,7 +76,19 @@ export function settleMerge(
   }
   if (acceptsRows(job, name)) return { history: withAcceptedRows(merged), notes: partialTableWarnings(job, task, merged) };
   const ofRows = merged.leftoverRows ? leftoverWarning(task, merged) : warnAfterFullRead(run, name, keptRows);
-  return { history: merged, notes: joinNotes(ofRows, partialTableWarnings(job, task, merged)) };
+  const isNewWriter = earlier?.history?.programs.every((each) => each.writer !== writer);
+  const ofWriters = isNewWriter && !merged.leftoverRows ? newWriterNote(task, merged) : {};
+  return { history: merged, notes: joinNotes(ofRows, ofWriters, partialTableWarnings(job, task, merged)) };
+}
+
+const templateOf = (run: JobRun, name: string): MergeTemplate => ({
+  writer: mergeWriterOf({ ...run.linkedJob, parameters: {} }, name),
+  hash: run.mergeTemplateOf(name).hash,
+});
+
+/** One step of a pipeline may fill a table that a later one merges into. */
+function hadOtherMode({ linkedJob: { name, partOf } }: JobRun, earlier: EarlierMerge | undefined): boolean {
+  return partOf === undefined && earlier?.job === name && (earlier.mode === 'replace' || earlier.mode === 'append');
 }
 
 export function warnAfterFullRead(run: JobRun, name: string, keptRows: number | undefined): Notes {

@@ -73,6 +73,8 @@ export class JobRun {
   needsNewNodes = false;
   loadProgramOf!: (task: string) => LoadProgram;
   mergeProgramOf!: (task: string) => LoadProgram;
+  /** The same without the job's parameters. */
+  mergeTemplateOf!: (task: string) => LoadProgram;
   /** Set once the outputs of its finished tasks are listed for later runs. */
   indexed: IndexedOutputs | undefined;
   indexRequest: IndexRequest | undefined;
@@ -127,6 +129,7 @@ export class JobRun {
     this.needsNewNodes = needsNewNodes(this.linkedJob);
     this.loadProgramOf = loadPrograms(this.origin, this.linkedJob, planned.tasks);
     this.mergeProgramOf = loadPrograms(this.origin, this.linkedJob, planned.tasks, { withFiles: false });
+    this.mergeTemplateOf = loadPrograms(this.origin, { ...this.linkedJob, parameters: {} }, planned.tasks, { withFiles: false });
     this.hasInlineTaskMasters = has('tasks-in-job') && this.#inlineInstances() <= INSTANCES_IN_JOB_MAX;
   }
 

@@ -34,6 +34,7 @@ export function outputChecker(sources: Sources, history: JobHistory): (record: C
     return pipelineFindings(sources, document!, period.run!, byPeriod.get(timetable.periodOf(date)) ?? []);
   });
   return async (record) => {
+    if (record.isAbandoned) return [];
     const origin = parameterOrigin(history, record);
     if (document!.pipeline) return origin === 'deliberate' ? [] : ofPipeline(record.date);
     const { job, makers, compare } = await ofDate(record.date);

@@ -25,7 +25,9 @@ export function writeDocument({ table: written, append, key, partition }: WriteT
     ...(hasPartition && { partition }),
     ...(!append && !key && !hasPartition && { replaceColumns: true }),
   };
-  return { name: jobNameOf(table), tasks: { rows: { run: { sql: 'from input' }, input: upload, output } } };
+  // Each call has another upload, which would count as a change of the merge's program.
+  const accepted = key && { acceptRows: ['rows'] };
+  return { name: jobNameOf(table), ...accepted, tasks: { rows: { run: { sql: 'from input' }, input: upload, output } } };
 }
 
 /** Each table has its own name, because `job undo --and-later` and warnings tell jobs apart by it. */

@@ -1,6 +1,6 @@
 /** Formats the result of `feitian lineage` as text. */
 import type { CheckedRecord, Lineage, RecordedInput } from '../../../services/lineage/contract.ts';
-import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
+import { describeReason, ONLY_LAST_MERGE } from '../../../services/lineage/core/describe-reason.ts';
 import { isDatabasePath, isPath, outputName } from '../../../services/lineage/core/locations.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
@@ -25,7 +25,7 @@ function details(record: Lineage['records'][number]): string {
   const fields = {
     output: [outputName(output)],
     description: record.description?.trim().split('\n') ?? [],
-    state: [freshness],
+    state: [freshness, ...(record.hasEarlierRows ? [ONLY_LAST_MERGE] : [])],
     because: reasons.map(describeReason),
     'made by': [`job ${job}, task ${task}${isDated ? `, for ${period}` : ''}`],
     run: [workflowId],

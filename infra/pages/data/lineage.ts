@@ -1,5 +1,6 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import type { CheckedRecord, Lineage, Output } from '../../../services/lineage/contract.ts';
+import { ONLY_LAST_MERGE } from '../../../services/lineage/core/describe-reason.ts';
 import { isOfConnection, isPath, outputName, rootOf } from '../../../services/lineage/core/locations.ts';
 import { formatTime, quantity } from '../../terminal/units.ts';
 import type { Viewer } from '../contract.ts';
@@ -45,7 +46,7 @@ function describeRecord(record: CheckedRecord): Content {
   const { job, quotaGroup: group, output, reasons, task, publishedAtMs, version } = record;
   return [
     inRow(badgeOf(record), link(pageUrl('calendar', { job, group }), `Calendar of ${job}`)),
-    lines(reasons.map(linkedReason)),
+    lines([...reasons.map(linkedReason), ...(record.hasEarlierRows ? [ONLY_LAST_MERGE] : [])]),
     facts({
       Output: outputName(output),
       Description: isPath(output.location) && record.description,

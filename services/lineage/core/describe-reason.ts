@@ -11,6 +11,8 @@ const PREDICATES: Readonly<Record<Exclude<Reason['kind'], 'untracked' | 'program
   inputUnknown: 'may be stale',
 };
 
+export const ONLY_LAST_MERGE = 'this covers the last merge; the inputs of the rows that it has kept are not checked';
+
 /** Such as `/orders/a.csv changed (and 7 more)`. */
 export function describeReason({ kind, subject, more }: Reason): string {
   const hidden = 'an input that you may not read';

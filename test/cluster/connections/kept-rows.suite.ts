@@ -50,6 +50,25 @@ export function keptRowsSuite(cluster: () => TestCluster): void {
       expect([(await run(corrected)).warnings, await stateOf('corrected')]).toEqual(['', 'fresh']);
     });
 
+    it('notices a correction that comes with a new mode or a new parameter, and notes the rows of other writers', async () => {
+      await putSales();
+      await run(sales('was_replaced', 'true', { output: { table: 'was_replaced' } }));
+      expect((await run(sales('was_replaced', 'amount > 0'))).warnings).toContain('keeps up to 1 row from before');
+      await run(sales('got_parameter', 'true'));
+      const atLeast = (table: string, least: string) => run(sales(table, 'amount > {least}'), { parameters: { least } });
+      expect((await atLeast('got_parameter', '0')).warnings).toContain('keeps up to 1 row from before');
+      await atLeast('other_value', '-9');
+      const { handle, warnings } = await atLeast('other_value', '0');
+      expect([warnings, (await progressOf(handle)).notes]).toEqual([
+        '',
+        expect.arrayContaining([expect.stringContaining('keeps 1 row of other jobs or parameters')]),
+      ]);
+      const states = await Promise.all(['was_replaced', 'got_parameter', 'other_value'].map(stateOf));
+      expect(states).toEqual(['unknown', 'unknown', 'fresh']);
+      const { records } = await lineageClient(cluster().kuafu, 'local').tableStates({ tables: ['other_value'] });
+      expect(records).toMatchObject([{ hasEarlierRows: true }]);
+    });
+
     it('counts only the files that its task has read as its program', async () => {
       const tasks = { ids: { run: { python: 'ids.py#ids' }, output: { table: 'by_script', key: ['id'] } } };
       const script = (id: number) => `def ids():\n    return [{'id': ${id}}]\n`;

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { PlanView } from '../../../infra/cli/repository/plan-view.ts';
 import { summarizeOutput } from '../../../services/fuxi/core/diff/describe-diff.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
+import { statesClient } from '../../../services/repair/client.ts';
 import { secretsClient } from '../../../services/secrets/client.ts';
 import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
 import { newTestDirectory } from '../../helpers/cluster-directories.ts';
@@ -87,6 +88,13 @@ it('the copies of a mirror that an apply removes are not fresh, until it is back
   await repository.apply();
   await repository.run('lone');
   expect(await states()).toEqual(['fresh', 'fresh', 'unknown']);
+
+  await inSchema('lone', 'create table u (id int primary key)');
+  await repository.commit(job('lone', { copy: mirrorOf('lone', { except: ['t'] }) }));
+  await repository.apply();
+  await repository.run('lone');
+  const { records } = await statesClient(test.kuafu, 'local').tableStates({ tables: ['lone.t'] });
+  expect(records).toMatchObject([{ freshness: 'unknown' }]);
 });
 
 it('a plan foresees the columns that the first run gives, with "except" and "types"', async () => {

@@ -124,7 +124,8 @@ for form in frames.REFUSED:
     await write("'stock', {'item': ['cups', 'tea'], 'n': [4, 9]}, partition={'day': dt.date(2026, 3, 1)}");
     await write("'stock', {'item': ['pots'], 'n': [1]}, partition={'day': '2026-03-02'}");
     await write("'stock', {'item': ['tea'], 'n': [2]}, partition={'day': '2026-03-02'}");
-    await write("'stock', {'item': 'tea', 'n': 7}, partition={'day': '2026-03-01'}, key='item'");
+    for (const n of [6, 7])
+      expect((await write(`'stock', {'item': 'tea', 'n': ${n}}, partition={'day': '2026-03-01'}, key='item'`)).warnings).toEqual([]);
     const twice = await notebook.cell("cluster.write('stock', [{'item': 'a', 'n': 1, 'day': dt.date.today()}] * 2, key=['item'])");
     expect(twice.error).toMatch(/^JobFailed: .*more than once/s);
     expect(await rowsOf('from stock order by day, item')).toEqual([

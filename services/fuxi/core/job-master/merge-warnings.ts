@@ -28,6 +28,13 @@ export function leftoverWarning(task: Task, { leftoverRows, hasOtherRows }: Merg
   );
 }
 
+/** Nothing shows whether a new job, or a new value of a parameter, adds to the earlier ones or corrects them. */
+export function newWriterNote(task: Task, { keptRows }: MergeHistory): Notes {
+  if (!keptRows) return {};
+  const kept = `${tableOf(task)} keeps ${quantity(keptRows, 'row')} of other jobs or parameters`;
+  return notesAbout(task.name, { notes: [`${kept}, which are outdated if this run corrects those. ${trialAdvice(task)}`] });
+}
+
 /** After a full read behind a cursor, the rows that a merge keeps are those that a run into an empty table would not give. */
 export function fullReadWarning(task: Task, keptRows: number | undefined): Notes {
   if (!keptRows) return {};

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { historyAfter } from '../../../../../services/fuxi/core/job-master/merge-history.ts';
 import type { MergeHistory } from '../../../../../services/fuxi/merges-contract.ts';
 
+const WHOLE = { isIncremental: false, isPartial: false, hadOtherMode: false };
 const merges = fc.array(fc.record({ writer: fc.constantFrom('a', 'b'), changesProgram: fc.boolean(), keys: fc.uniqueArray(fc.nat(4)) }), {
   maxLength: 12,
 });
@@ -17,7 +18,8 @@ test('the bound covers the rows of earlier programs, in a model whose rows know 
         if (changesProgram) versions[writer]!++;
         for (const key of keys) table.set(key, { writer, version: versions[writer]! });
         const keptRows = table.size - keys.length;
-        history = historyAfter(history, { writer, program: String(versions[writer]), keptRows, isIncremental: false, isPartial: false });
+        const program = String(versions[writer]);
+        history = historyAfter(history, { ...WHOLE, writer, program, template: { writer, hash: program }, keptRows });
 
         const rows = [...table.values()];
         const bound = history.leftoverRows ?? 0;
@@ -30,7 +32,7 @@ test('the bound covers the rows of earlier programs, in a model whose rows know 
 });
 
 test('a read that goes on from its cursor shows neither a change nor other rows', () => {
-  const merge = { writer: 'a', program: 'new', keptRows: 9, isIncremental: true, isPartial: false };
+  const merge = { ...WHOLE, writer: 'a', program: 'new', template: { writer: 'a', hash: 'new' }, keptRows: 9, isIncremental: true };
   const history = historyAfter({ programs: [{ writer: 'a', hash: 'old' }], keptRows: 0 }, merge);
-  expect(history).toEqual({ programs: [{ writer: 'a', hash: 'new' }], keptRows: 9 });
+  expect(history).toEqual({ programs: [{ writer: 'a', hash: 'new', template: merge.template }], keptRows: 9 });
 });
