@@ -64,8 +64,14 @@ export const nightlyModelSuite = (cluster: () => TestCluster) =>
     for (const table of ['fees (fee int', 'running (n int']) await sql(`create table ${table}, day date) partitioned by (day)`);
     await sql('create view running_view as from running');
     await sql('create table balance as select 0 as n');
-    for (const day of days)
-      await Promise.all([sell(day, random.int(3)), quote(day, -1), sql(`insert into fees values (${day.fee}, '${day.date}')`)]);
+    // One day has rows, or a correction would give the column its type. The readers of the other days would then need a second repair.
+    const filled = random.int(days.length);
+    for (const [i, day] of days.entries())
+      await Promise.all([
+        sell(day, i === filled ? 2 : random.int(3)),
+        quote(day, -1),
+        sql(`insert into fees values (${day.fee}, '${day.date}')`),
+      ]);
     for (const [name, tasks] of Object.entries(JOBS))
       await succeed('job', 'apply', await write(`${name}.json`, JSON.stringify({ name, schedule, tasks })));
     await succeed('pipeline', 'deploy', await write('rates.ts', RATES));
