@@ -38,7 +38,11 @@ export function refuseClashingOutputs(document: UsableDocument, tasks: Record<st
   for (const { name, program } of Object.values(tasks)) {
     if (program.kind !== 'mirror') continue;
     const other = mirrors.get(program.schema);
-    if (other) refuse(`tasks.${name}.output`, `is also the schema of ${other}; give each mirror its own, or give one a list of "tables"`);
+    if (other)
+      refuse(
+        `tasks.${name}.output`,
+        `is also the schema of ${other}; give each mirror its own, list all their "tables" in one, or put them in separate jobs`,
+      );
     mirrors.set(program.schema, name);
   }
   const exporters = new Map<string, string>();
