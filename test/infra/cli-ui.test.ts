@@ -300,6 +300,18 @@ describe('a job', () => {
     expect(describeStatus({ id: 'wc-1', runId: 'r', status: 'RUNNING', startedAtMs: 0 }, 1_000)).toContain('the workflow does not answer');
   });
 
+  test('blames no worker if the document was invalid', () => {
+    const failed = (type: string): JobStatus => ({
+      id: 'wc-1',
+      runId: 'r',
+      status: 'FAILED',
+      startedAtMs: 0,
+      failure: { type, message: 'm', because: [] },
+    });
+    expect(describeStatus(failed('InvalidJob'), 1_000, { withFailure: false })).not.toMatch(/no worker|InvalidJob/);
+    expect(describeStatus(failed('TaskFailed'), 1_000)).toContain('no worker answered');
+  });
+
   test('is one line for those who watch without a terminal', () => {
     expect(progressLine(progress)).toBe('running:  map 7/12 (3 running, 1 failed)  reduce 0/8');
   });

@@ -40,7 +40,7 @@ const waitAndReport: WaitStrategy['waitAndReport'] = async (handle, { id, runId 
   }
   const status = await jobStatus(client, cluster, id, dir);
   if (json) printStatusAsJson(status);
-  else print(describeStatus({ ...status, failure: undefined }, Date.now()));
+  else print(describeStatus(status, Date.now(), { withFailure: false }));
   if (status.status === 'COMPLETED') return;
   if (status.failure) process.stderr.write(`feitian: ${describeFailure(status.failure)}\n`);
   throw new SilentFailure();

@@ -53,7 +53,8 @@ export function withWarnings(report: string, warnings: readonly string[] = []): 
   return lines.join('\n');
 }
 
-export function describeStatus(job: JobStatus, nowMs: number): string {
+/** @param withFailure false if the caller prints the failure itself */
+export function describeStatus(job: JobStatus, nowMs: number, { withFailure = true } = {}): string {
   const { progress } = job;
   const tookMs = (job.closedAtMs ?? nowMs) - job.startedAtMs;
   const ended = ENDED_FROM_OUTSIDE[job.status];
@@ -85,13 +86,15 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
       '',
       'the workflow does not answer, so the state of its tasks is unknown: no worker is running, or the workflow is stuck (see the Web UI)',
     );
-  if (!progress && hasEnded(job.status))
+  // A job with an invalid document ends before it has any progress.
+  if (!progress && hasEnded(job.status) && job.failure?.type !== 'InvalidJob')
     lines.push('', 'no worker answered in time, so the outputs and the state of the tasks are missing here; ask again');
-  if (job.failure) lines.push('', describeFailure(job.failure));
-  const late = job.failure?.type === 'TimedOut' && progress?.failedTask;
+  const failure = withFailure ? job.failure : undefined;
+  if (failure) lines.push('', describeFailure(failure));
+  const late = failure?.type === 'TimedOut' && progress?.failedTask;
   if (late) lines.push('', `to go on with more time: feitian job retry ${shellWord(job.id)} --with ${ownerOf(late)}.timeout=TIME`);
-  if (job.failure?.call)
-    lines.push('', `to repeat the call on this computer: feitian job debug ${shellWord(job.id)} ${shellWord(job.failure.call.task)}`);
+  if (failure?.call)
+    lines.push('', `to repeat the call on this computer: feitian job debug ${shellWord(job.id)} ${shellWord(failure.call.task)}`);
   return withWarnings(sanitizeText(lines.join('\n')), progress?.warnings);
 }
 

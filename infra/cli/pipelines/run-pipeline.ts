@@ -46,7 +46,10 @@ export async function runHere(entry: string, options: RunOptions): Promise<void>
   if (!status) return;
   // The notes were printed as they came.
   if (json) printStatusAsJson(status);
-  else print(describeStatus({ ...status, failure: undefined, progress: status.progress && { ...status.progress, notes: [] } }, Date.now()));
+  else
+    print(
+      describeStatus({ ...status, progress: status.progress && { ...status.progress, notes: [] } }, Date.now(), { withFailure: false }),
+    );
   if (status.failure) say(`feitian: ${describeFailure(status.failure)}`);
   if (status.status !== 'COMPLETED') throw new SilentFailure();
 }
