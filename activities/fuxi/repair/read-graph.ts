@@ -1,4 +1,4 @@
-/** Reads the periods of a job and of the scheduled jobs that may depend on it, as the graph that a repair is planned on. */
+/** Reads the periods of some jobs and of the scheduled jobs that may depend on them, as the graph that a repair is planned on. */
 
 import { addDays } from '../../../services/base/timetable.ts';
 import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
@@ -15,11 +15,16 @@ import { FAR_FUTURE, inputsOf, readersOf, readPeriods } from './read-periods.ts'
 import { readRecords } from './read-records.ts';
 import type { PlannerSources } from './sources.ts';
 
+/** A job from which a repair starts, and its chosen days. */
+export interface RootJob {
+  history: JobHistory;
+  range: DateRange;
+}
+
 /** @param schedules the jobs among which dependants are looked for */
 export async function readGraph(
   sources: PlannerSources,
-  root: JobHistory,
-  range: DateRange,
+  roots: readonly RootJob[],
   schedules: readonly Pick<StoredSchedule, 'name' | 'document'>[],
 ): Promise<RepairGraph> {
   const farFutureJobs = new Map<string, { job: Job; inputs: DeclaredInput[] }>();
@@ -28,8 +33,8 @@ export async function readGraph(
     farFutureJobs.set(name, { job, inputs: inputsOf(document, await sources.resolve(job)) });
   }
   const jobs = new Map<string, { history: JobHistory; periods: Map<string, DeclaredPeriod> }>();
-  const read = async (name: string): Promise<DeclaredPeriod[]> => {
-    const history = name === root.name ? root : await readHistory(sources, name);
+  const read = async (name: string, range: DateRange): Promise<DeclaredPeriod[]> => {
+    const history = roots.find((root) => root.history.name === name)?.history ?? (await readHistory(sources, name));
     // A period of any date may read the chosen ones. The day before is there for other time zones, and for what the first one waits for.
     const known = rangeOf(history, {});
     const all = periodsIn(history, { from: [known.from, addDays(range.from, -1)].sort()[0]!, to: known.to });
@@ -47,9 +52,10 @@ export async function readGraph(
 
   const reads: RepairGraph['unscheduled'] = [];
   let withheld = 0;
-  const names = new Set([root.name]);
-  for (const name of names) {
-    const outputs = distinctOutputs((await read(name)).flatMap((period) => period.outputs));
+  // A dependant gets the range of the job through which it is found.
+  const ranges = new Map(roots.map(({ history, range }) => [history.name, range]));
+  for (const [name, range] of ranges) {
+    const outputs = distinctOutputs((await read(name, range)).flatMap((period) => period.outputs));
     for (const each of schedules.length > 0 ? await readersOf(sources, outputs) : [])
       if (sources.refusal({ kind: 'see' }, each.reader)) withheld++;
       else reads.push(each);
@@ -60,11 +66,12 @@ export async function readGraph(
         inputs.some((input) => outputsWithoutDates.some((output) => mayRead(inputWithoutDates(input), output))) ||
         reads.some(({ reader }) => reader.job === other)
       )
-        names.add(other);
+        ranges.set(other, ranges.get(other) ?? range);
   }
   // A run would wait for hours if another job that it needs has failed, so the plan must know those too.
-  for (const { name } of [...names].flatMap((each) => farFutureJobs.get(each)?.job.after?.jobs ?? []))
-    if (farFutureJobs.has(name) && !jobs.has(name)) await read(name);
+  for (const [waiting, range] of ranges)
+    for (const { name } of farFutureJobs.get(waiting)?.job.after?.jobs ?? [])
+      if (farFutureJobs.has(name) && !jobs.has(name)) await read(name, range);
 
   const unscheduled: RepairGraph['unscheduled'] = [];
   for (const { output, reader } of reads) {

@@ -3,6 +3,7 @@
 import { append } from '../../base/append.ts';
 import type { DeclaredInput } from '../../fuxi/core/document/declared-data.ts';
 import type { SqlTableSource } from '../../fuxi/core/document/job.ts';
+import { allCopiesIn, schemaOfTable } from '../../fuxi/mirror-contract.ts';
 import type { ColumnCondition } from '../../fuxi/tables-contract.ts';
 import type { Output } from '../../lineage/contract.ts';
 import { locationsAbove, rootOf } from '../../lineage/core/locations.ts';
@@ -34,8 +35,16 @@ export class OutputIndex {
   }
 
   readBy(input: DeclaredInput): Output[] {
-    const candidates = 'filePattern' in input ? this.#overlapping(rootOf({ pattern: input.filePattern })) : this.#partitions(input);
+    const candidates =
+      'filePattern' in input
+        ? this.#overlapping(rootOf({ pattern: input.filePattern }))
+        : [...this.#partitions(input), ...this.#mirrored(input)];
     return candidates.filter((output) => mayRead(input, output));
+  }
+
+  /** A mirror declares one output for all copies in its schema. */
+  #mirrored({ sqlTable }: SqlTableSource): Output[] {
+    return this.#byLocation.get(allCopiesIn(schemaOfTable(sqlTable))) ?? [];
   }
 
   #groupOf(table: string, column: string, month: string): PartitionGroup {

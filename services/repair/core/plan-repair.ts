@@ -1,7 +1,9 @@
 /**
  * Decides which periods a backfill runs, and in which order. The periods of all jobs are the nodes of one graph. The repair covers the chosen periods
- * of one job, the *roots*, and with `downstream` all that depends on them. Of these, a period runs if its state is asked for, or if one that it
+ * of some jobs, the *roots*, and with `downstream` all that depends on them. Of these, a period runs if its state is asked for, or if one that it
  * depends on runs. So the same command continues a repair that has failed halfway.
+ *
+ * Whether a run does harm depends on the runs before it. So two plans must never be joined: plan once, with the roots of both.
  */
 
 import { asWarnings, joinNotes } from '../../base/notes.ts';
@@ -43,9 +45,12 @@ export interface Dependency {
 }
 
 export interface RepairChoice {
-  job: string;
+  /** The job of the roots, or several. */
+  job: string | readonly string[];
   /** @default all roots run */
   only?: readonly PeriodState[] | undefined;
+  /** The jobs whose failed periods are asked for, beside the states in `only`. */
+  retried?: readonly string[] | undefined;
   downstream?: boolean | undefined;
   /** The dates of the roots, if all of them must run, preferably in this order. */
   dates?: readonly string[] | undefined;
@@ -74,13 +79,15 @@ export function planRepair(nodes: readonly PeriodNode[], choice: RepairChoice): 
 
 function planRuns(
   nodes: readonly PeriodNode[],
-  { job, only, downstream, dates }: RepairChoice,
+  { job, only, retried = [], downstream, dates }: RepairChoice,
   merges: MergeOrder,
   harmful: ReadonlyMap<PeriodNode, LateMerge>,
 ): { planned: PlannedRuns; notes: string[]; warnings: string[] } {
-  const isRoot = (node: PeriodNode): boolean => node.job === job && node.isChosen;
+  const rootJobs = new Set([job].flat());
+  const isRoot = (node: PeriodNode): boolean => rootJobs.has(node.job) && node.isChosen;
+  const isRetried = (node: PeriodNode): boolean => node.state === 'failed' && retried.includes(node.job);
   const isNamed = (node: PeriodNode): boolean => !only && isRoot(node);
-  const isAskedFor = (node: PeriodNode): boolean => (only ? only.includes(node.state) : isRoot(node));
+  const isAskedFor = (node: PeriodNode): boolean => (only ? only.includes(node.state) || isRetried(node) : isRoot(node));
   const covered = coveredBy(nodes, nodes.filter(isRoot), downstream ?? false);
   const shared = new SharedOutputs(nodes.filter((node) => hasData(node) || (covered.has(node) && node.isChosen && isAskedFor(node))));
   const overwriters = shared.overwritersAmong(nodes.filter((node) => covered.has(node) && (dates || !shared.isReplaced(node))));
@@ -95,8 +102,6 @@ function planRuns(
   const warnings: string[] = [];
   /** Periods that stay stale to keep their data, and those that are stale only because of them. */
   const spared = new Set<PeriodNode>();
-  /** One planned period of each pipeline. Its readers may be unknown, and so not depend on it. */
-  const pipelines = new Map<string, PeriodNode>();
   for (const node of sortTopologically(candidates, (each) => predecessorsOf(each, candidates))) {
     const needed = neededBy(node).filter((other) => renews(planned, other, node.upstream.get(other)!));
     const replacers = hasData(node) ? (overwriters.get(node) ?? []).filter((other) => planned.has(other)) : [];
@@ -111,7 +116,7 @@ function planRuns(
       covered.has(node) && isAskedFor(node) ? state : (overwrite ?? (downstream && needed[0] && `depends on ${nameOf(needed[0])}`));
     if (!why) continue;
 
-    const earlierRuns = [...needed.map((other) => asPlanned(planned, other)), ...pipelines.values()];
+    const earlierRuns = runsBefore(node, needed, planned);
     const ownRisk = node.risk ?? plannedStateRisk(node, earlierRuns);
     const merge = ownRisk || overwrite ? undefined : harmful.get(node);
     const risk = isNamed(node) && !node.riskKind ? undefined : merge ? `it ${mergeRisk(merge)}` : ownRisk;
@@ -131,7 +136,6 @@ function planRuns(
       notes.push(`${nameOf(node)} runs without ${briefly(part.spared)}: ${risk}; ${forceAdvice(node)}`);
     } else if (obstacle === undefined) {
       planned.add(node, { why, ...guards }, needed, predecessorsOf(node, planned));
-      if (node.isPipeline) pipelines.set(node.job, node);
       warnings.push(...warningsOn(node, nodes));
       for (const caveat of [node.caveat, isForced && unknownStepsCaveat(node)])
         if (caveat && !node.risk && !warnings.includes(caveat)) warnings.push(caveat);
@@ -159,11 +163,18 @@ function renews(planned: PlannedRuns, other: PeriodNode, { waits, reads }: Depen
   return planned.has(other) && (!outputs || waits || reads.some((key) => outputs.includes(key)));
 }
 
+/** The planned runs that may change the period's present reads. All of other jobs count, because the graph can lack what a pipeline reads or writes. */
+function runsBefore(node: PeriodNode, needed: readonly PeriodNode[], planned: PlannedRuns): PeriodNode[] {
+  if (!node.presentReads?.length) return [];
+  const others = planned.nodes().filter((other) => other.job !== node.job || other.isPipeline);
+  return [...new Set([...needed, ...others])].map((other) => asPlanned(planned, other));
+}
+
 /** The period with only the outputs that its planned run writes. */
-const asPlanned = (planned: PlannedRuns, node: PeriodNode): PeriodNode => ({
-  ...node,
-  outputs: planned.partialOutputsOf(node) ?? node.outputs,
-});
+function asPlanned(planned: PlannedRuns, node: PeriodNode): PeriodNode {
+  const outputs = planned.partialOutputsOf(node);
+  return outputs ? { ...node, outputs } : node;
+}
 
 /**
  * The tasks of a period with a risk that can run after `earlierRuns`, if they are worth a run. They must restore the `replaced` outputs, and with

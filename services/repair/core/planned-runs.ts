@@ -15,6 +15,10 @@ export class PlannedRuns {
     return this.#positions.has(node);
   }
 
+  nodes(): PeriodNode[] {
+    return [...this.#positions.keys()];
+  }
+
   /** The keys of the outputs that the period's run writes, if only a part of its tasks runs. */
   partialOutputsOf(node: PeriodNode): string[] | undefined {
     return this.#parts.get(node)?.outputs;

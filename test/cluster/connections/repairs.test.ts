@@ -12,7 +12,9 @@ import { secretsClient } from '../../../services/secrets/client.ts';
 import { openCluster, type TestCluster } from '../../helpers/cluster.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { jobCommand } from '../../helpers/job-command.ts';
+import { mirrorOf } from '../../helpers/mirrors.ts';
 import { type OutsideDatabase, startOutsideDatabase } from '../../helpers/outside-databases.ts';
+import { DAILY, daysAgo, newRepository } from '../../helpers/repositories.ts';
 import { shortJobs } from '../../helpers/short-jobs.ts';
 import { feitian } from '../../infra/feitian.ts';
 
@@ -336,4 +338,43 @@ test('`cleared` holds for one append, so a second restore is refused again', asy
     await run(tasks, fields);
   }
   expect((await all('restored')).join(' ')).toBe('1,1 2,2 2,2');
+});
+
+test.for([
+  ['before', 'a'],
+  ['after', 'z'],
+])("`apply --repair` keeps history whose file is %s that of its stale input, and runs a mirror's readers", async ([order, file]) => {
+  const [schema, day] = [`shop_${order}`, daysAgo(3)];
+  const [mirror, clean, total] = [`mirror_${order}`, `clean_${order}`, `total_${order}`];
+  await database.query(`create schema ${schema}; create table ${schema}.events (id int primary key, d date, note text);
+    insert into ${schema}.events select i, '${day}' from generate_series(1, 10) i`);
+  const mirrorFile = (input: object) => ({
+    'jobs/mirror.yaml': { name: mirror, schedule: DAILY, tasks: { copy: mirrorOf(schema, input) } },
+  });
+  const counting = `select count(*)::int as n from ${clean} where d = '{date}'`;
+  const repository = await newRepository(
+    home,
+    { FEITIAN_DIR: cluster.dir },
+    {
+      ...mirrorFile({}),
+      'jobs/clean.yaml': { ...jobOf(clean, { table: clean }, `select id, d from ${schema}.events`), schedule: DAILY },
+      [`jobs/${file}.yaml`]: { ...jobOf(total, { table: total, partition: { day: '{date}' } }, counting), schedule: DAILY },
+    },
+  );
+  const counts = async () => (await sql(`select (select count(*)::int from ${clean}), n from ${total}`))[0];
+  await repository.apply();
+  for (const name of [mirror, clean]) await answer('schedules', 'run', name, '--wait');
+  await backfill(total, '--from', day, '--to', day);
+
+  await database.query(`delete from ${schema}.events where id > 2`);
+  await answer('schedules', 'run', mirror, '--wait');
+  const output = JSON.stringify(await repository.apply('--repair'));
+  expect(await counts()).toEqual([2, 10]);
+  expect(output).toContain(`${total} ${day} is left out`);
+  expect(output).not.toContain(`${total}-${day}`);
+
+  await database.query(`delete from ${schema}.events where id > 1`);
+  await repository.commit(mirrorFile({ except: ['events.note'] }));
+  await repository.apply('--repair');
+  expect(await counts()).toEqual([1, 10]);
 });

@@ -203,3 +203,34 @@ test.for<[string[] | undefined, RegExp | undefined]>([
   expect(runs.map(({ job }) => job)).toEqual(note ? ['a'] : ['a', 'b']);
   expect(notes).toEqual(note ? [expect.stringMatching(note)] : []);
 });
+
+test('a job after two stale ones runs once, after both, and only the retried job runs its failed period', () => {
+  const nodes = linkPeriods([
+    period('report', 0, 'stale', { inputs: [{ filePattern: '/a' }, { filePattern: '/b' }] }),
+    period('a', 0, 'stale', writes('/a/0')),
+    period('a', 1, 'failed', writes('/a/1')),
+    period('b', 0, 'failed', writes('/b/0')),
+  ]);
+  const { runs } = planRepair(nodes, { job: ['report', 'a', 'b'], only: ['stale'], retried: ['b'], downstream: true });
+  expect(runs).toMatchObject([{ job: 'a', period: dayOf(0) }, { job: 'b' }, { job: 'report', after: [0, 1] }]);
+});
+
+test('the readers of its copies run after a mirror', () => {
+  const reader = (job: string, sqlTable: string) => period(job, 0, 'done', { inputs: [{ sqlTable }] });
+  expect(namesOf([period('a', 0, 'stale', writes('app.*')), reader('b', 'app.rides'), reader('c', 'rides')])).toEqual(['a 29', 'b 29']);
+});
+
+test('history never runs after a run that changes its input, in any order of the roots, and also without a known dependency', () => {
+  const orders = fc.shuffledSubarray(['a', 'b', 'c'], { minLength: 3 });
+  const property = fc.property(orders, fc.boolean(), fc.nat(1), (job, isLinked, day) => {
+    const history = period('b', 0, 'stale', { inputs: isLinked ? [{ sqlTable: 'app.rides' }] : [] });
+    history.node.presentReads = [{ kind: 'table', name: 'app.rides', task: 't', isSnapshot: false, isLive: true }];
+    const periods = [period('a', day, 'stale', writes('app.*')), history, period('c', 0, 'stale')];
+    const nodes = linkPeriods(job.flatMap((name) => periods.filter(({ node }) => node.job === name)));
+    const { runs, notes } = planRepair(nodes, { job, only: ['stale'], downstream: true });
+    const names = runs.map((run) => run.job);
+    expect(names.indexOf('b')).toBeLessThan(names.indexOf('a'));
+    expect(notes).toHaveLength(names.includes('b') ? 0 : 1);
+  });
+  fc.assert(property);
+});
