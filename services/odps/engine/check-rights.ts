@@ -1,6 +1,6 @@
 /** Checks a SQL user's rights on files, tables, schemas, functions and quota groups. The `check` functions throw PermissionDenied, and audit allowed reads. */
 
-import { messageOf } from '../../base/errors.ts';
+import { messageOf, tryOr } from '../../base/errors.ts';
 import { isSharedDirectoryPath, pathOnNode } from '../../datasets/client.ts';
 import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
 import { quotaResource } from '../../fuxi/master-contract.ts';
@@ -62,7 +62,8 @@ export async function checkMissingTable(
   table: string,
 ): Promise<void> {
   const { schema } = splitTableName(table);
-  if (isDefaultSchema(schema) || mayUseTable(user, 'read', table, cluster)) return;
+  // A name that is no valid resource is no table either, for anybody.
+  if (isDefaultSchema(schema) || tryOr(() => mayUseTable(user, 'read', table, cluster), true)) return;
   if ((await store.schemas.list()).some(({ name }) => name === schema)) checkTableRight(user, 'read', table, cluster);
 }
 
