@@ -59,7 +59,7 @@ test('a cluster is found from the subfolders of its project, but a new one is ma
 test('a shell is told of all verbs and options', async () => {
   const { stdout } = await feitian(['completion', 'bash']);
   const line = stdout.split('\n').find((each) => each.startsWith("    'job submit')"));
-  expect(line).toMatch(/--dir --json --id --date --trial --select --fresh --sign --set --wait --watch/);
+  expect(line).toMatch(/--dir --json --id --date --trial --select --fresh --rebuild --accept-rows --sign --set --wait --watch/);
   const places = completionContextsOf(createProgram([(program) => void verb(program.command('group'), 'look <what>', 'look; or not')]));
   expect(places.map(({ path }) => path)).toEqual(['', 'group', 'group look']);
   expect(places[1]!.verbs[0]).toEqual({ name: 'look', description: 'look' });

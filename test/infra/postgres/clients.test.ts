@@ -98,7 +98,9 @@ test('a commit that no standby has stays hidden after a crash, until commits are
 
   await writer`create table requests (id int)`;
   await configure('synchronous_standby_names', 'absent');
-  // The checkpointer applies this setting.
+  // The checkpointer applies this setting. The server accepts a new connection only after it has told all of its processes.
+  const probe = postgres(server.url, { max: 1 });
+  await probe`select 1`.finally(() => probe.end());
   await admin`checkpoint`;
   const written = writer`insert into requests values (1)`.catch(isDatabaseUnavailable);
   await oneWaits();
