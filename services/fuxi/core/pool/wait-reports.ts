@@ -24,14 +24,14 @@ interface WaitingJob {
   reported?: string;
 }
 
-type Place = { requester: Requester; position: number };
+type QueueEntry = { requester: Requester; position: number };
 
 export class WaitReports {
   readonly #jobs = new Map<string, WaitingJob>();
 
   /** @returns the signals to send now, by the workflow ids of their jobs */
   next(pool: Pool, nowMs: number): Map<string, WaitingSignal> {
-    const byJob = new Map<string, Place[]>();
+    const byJob = new Map<string, QueueEntry[]>();
     for (const [index, requester] of waitingRequesters(pool).entries())
       if (requester.containers.size === 0) append(byJob, jobIdOf(requester), { requester, position: index + 1 });
     for (const id of this.#jobs.keys()) if (!byJob.has(id)) this.#jobs.delete(id);
@@ -43,7 +43,7 @@ export class WaitReports {
       // The reply to an exchange already says that a request can never start.
       const first = byJob.get(id)!.slice(0, TASKS_PER_JOB);
       const listed = first.filter(({ requester }) => whyNeverFits(pool, requester) === undefined);
-      const waits = listed.map((place) => ({ taskMaster: taskMasterOf(place.requester), why: describeWait(pool, place) }));
+      const waits = listed.map((entry) => ({ taskMaster: taskMasterOf(entry.requester), why: describeWait(pool, entry) }));
       // A job forgets the reason when its task gets a container, so it needs the same one again after a grant.
       const report = JSON.stringify([waits, listed.map(({ requester }) => requester.grants)]);
       if (waits.length > 0 && report !== job.reported) signals.set(id, { waits });
@@ -59,7 +59,7 @@ const jobIdOf = ({ taskWorkflowId: id, task }: Pick<Requester, 'taskWorkflowId' 
 
 const taskMasterOf = ({ taskWorkflowId: id, task }: Requester): string => task ?? id.slice(id.lastIndexOf('/') + 1);
 
-function describeWait(pool: Pool, { requester, position }: Place): string {
+function describeWait(pool: Pool, { requester, position }: QueueEntry): string {
   const holders = waitsForSlots(pool, requester)
     ? describeHolders(requester, 'slot', slotHolders(pool, requester))
     : describeHolders(requester, 'container', containerHolders(pool));
