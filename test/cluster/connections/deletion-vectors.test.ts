@@ -127,7 +127,8 @@ it('seeded merges, statements, compactions, undos and kills give the rows of Pos
 
 it('a compaction in tasks, and a merge that changes no value, leave readers fresh and trials valid', async () => {
   await create('large', 700_000);
-  const change = async (rows: string) => Promise.all([run(merge('large', rows)), mergeInPeer('large', rows)]);
+  // Each merge has another query, so the rows that it keeps would count as leftovers.
+  const change = async (rows: string) => Promise.all([run(merge('large', rows), { acceptRows: ['rows'] }), mergeInPeer('large', rows)]);
   const [{ tasks }] = await change(rowsOf('1, 700000, 8', 1));
   expect(tasks['rows.merge']).toMatchObject({ recordsOut: 0, bytesOut: 0 });
   // Keeps the compaction back until the readers have run.
