@@ -37,13 +37,14 @@ export class WaitReports {
     for (const id of this.#jobs.keys()) if (!byJob.has(id)) this.#jobs.delete(id);
     for (const id of byJob.keys()) if (!this.#jobs.has(id)) this.#jobs.set(id, { sinceMs: nowMs, dueAtMs: nowMs + FIRST_REPORT_MS });
     const due = [...this.#jobs].filter(([, { dueAtMs }]) => dueAtMs <= nowMs).sort(([, a], [, b]) => a.dueAtMs - b.dueAtMs);
+    const ofContainers = due.length > 0 ? containerHolders(pool) : [];
     const signals = new Map<string, WaitingSignal>();
     for (const [id, job] of due.slice(0, JOBS_PER_ROUND)) {
       job.dueAtMs = nowMs + Math.min(INTERVAL_MS.max, Math.max(INTERVAL_MS.min, (nowMs - job.sinceMs) / 4));
       // The reply to an exchange already says that a request can never start.
       const first = byJob.get(id)!.slice(0, TASKS_PER_JOB);
       const listed = first.filter(({ requester }) => whyNeverFits(pool, requester) === undefined);
-      const waits = listed.map((entry) => ({ taskMaster: taskMasterOf(entry.requester), why: describeWait(pool, entry) }));
+      const waits = listed.map((entry) => ({ taskMaster: taskMasterOf(entry.requester), why: describeWait(pool, entry, ofContainers) }));
       // A job forgets the reason when its task gets a container, so it needs the same one again after a grant.
       const report = JSON.stringify([waits, listed.map(({ requester }) => requester.grants)]);
       if (waits.length > 0 && report !== job.reported) signals.set(id, { waits });
@@ -59,10 +60,10 @@ const jobIdOf = ({ taskWorkflowId: id, task }: Pick<Requester, 'taskWorkflowId' 
 
 const taskMasterOf = ({ taskWorkflowId: id, task }: Requester): string => task ?? id.slice(id.lastIndexOf('/') + 1);
 
-function describeWait(pool: Pool, { requester, position }: QueueEntry): string {
+function describeWait(pool: Pool, { requester, position }: QueueEntry, ofContainers: Holder[]): string {
   const holders = waitsForSlots(pool, requester)
     ? describeHolders(requester, 'slot', slotHolders(pool, requester))
-    : describeHolders(requester, 'container', containerHolders(pool));
+    : describeHolders(requester, 'container', ofContainers);
   return [whyWaiting(pool, requester, position), ...holders].join('; ');
 }
 
@@ -75,7 +76,8 @@ interface Holder {
 function containerHolders(pool: Pool): Holder[] {
   const holders = new Map<string, Holder>();
   for (const requester of pool.requesters.values()) {
-    const [job, { quotaGroup, containers }] = [jobIdOf(requester), requester];
+    const job = jobIdOf(requester);
+    const { quotaGroup, containers } = requester;
     if (containers.size > 0) holders.set(job, { job, quotaGroup, count: (holders.get(job)?.count ?? 0) + containers.size });
   }
   return [...holders.values()];
