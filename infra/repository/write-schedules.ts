@@ -87,7 +87,9 @@ export async function writeSchedules(context: WriterContext): Promise<string[]> 
 }
 
 async function save(context: WriterContext, change: MatchedJob<WritableSchedule>): Promise<string[]> {
-  const [{ request, writer, client }, { job, stored, former, sent }, document] = [context, change, change.document!];
+  const { request, writer, client } = context;
+  const { job, stored, former, sent } = change;
+  const document = change.document!;
   // An attempt that has timed out must not write beside the next one, or beside a later apply.
   Context.current().cancellationSignal.throwIfAborted();
   if (change.isPipeline && hasOtherWork(change)) await setCurrentVersion(writer, job, (document.pipeline as { version: string }).version);

@@ -44,7 +44,8 @@ export async function listVersions(services: InputServices, input: DeclaredInput
     const parts = Object.values(tables).map(({ source, rows }) => {
       if (!rows) return listingOf([]);
       const selected = { ...rows, files: selectFiles(rows, source) };
-      const [paths, [, ...partitions]] = [selected.files.map(({ path }) => path), tableVersionList(source.sqlTable, selected)];
+      const paths = selected.files.map(({ path }) => path);
+      const [, ...partitions] = tableVersionList(source.sqlTable, selected);
       // A table without rows has arrived, but a partition without rows has not.
       return { ...listingOf(rows.partitionedBy.length === 0 ? ['', ...paths] : paths, true), versions: [hashFileList(partitions)] };
     });
