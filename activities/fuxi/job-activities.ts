@@ -11,6 +11,7 @@ import { createBeginMerge, createFinishLoad } from './publish/load-task-table.ts
 import { createMoveCursor } from './publish/move-cursors.ts';
 import { createPrepareLoads } from './publish/prepare-loads.ts';
 import { createPublishJob } from './publish/publish-job.ts';
+import { createClaimRetry } from './reuse/claim-retry.ts';
 import { createIndexOutputs } from './reuse/keep-outputs.ts';
 import { createExchange } from './run/exchange.ts';
 import { createFindOddTypes } from './run/find-odd-types.ts';
@@ -27,6 +28,7 @@ import { createPromotion } from './trials/promote-trial.ts';
 /** The activities of the workflows `fuxiJob` and `fuxiTask`. */
 export const createJobActivities = (services: FuxiServices & ScheduleServices) => ({
   ...createScheduleActivities(services),
+  claimRetry: createClaimRetry(services),
   checkAfter: createCheckAfter(services),
   ...createPromotion(services),
   planJob: createPlanJob(services),

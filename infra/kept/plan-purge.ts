@@ -87,7 +87,8 @@ async function assertTable(db: Queryable, name: string, isUsed: boolean): Promis
 async function hasUnknownRuns({ db, pangu }: Services): Promise<boolean> {
   const kept = [
     ...(await keptEntries(pangu)).filter(({ type }) => type === 'directory'),
-    ...(await entriesOf(pangu, FAILED_JOBS_DIRECTORY)),
+    // The names with a dot are the claims of retries, which hold no rows.
+    ...(await entriesOf(pangu, FAILED_JOBS_DIRECTORY)).filter(({ path }) => !basename(path).includes('.')),
   ];
   const ids = [...new Set(kept.map(({ path }) => basename(path).split('.', 1)[0]!))];
   return (await rows(db, sql`${textRowsSql(ids)} except select run_id from lineage.runs limit 1`)).length > 0;

@@ -8,9 +8,7 @@ import { FAILED_KEPT_MS } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { type JsonObject, withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { withScheduleFields } from '../../services/fuxi/core/schedule/run-identity.ts';
 import { isJobRequest } from '../../services/fuxi/request-contract.ts';
-import { JOB_WORKFLOW_TYPE } from '../temporal/job-schedules.ts';
-import { hasEnded, quotedForQuery, workflowInputOf } from '../temporal/running-workflows.ts';
-import { ignoreNotFound } from '../temporal/workflow-access.ts';
+import { hasEnded } from '../temporal/running-workflows.ts';
 import { jobDocumentOf } from './existing-job.ts';
 
 const HOURS_KEPT = FAILED_KEPT_MS / 3_600_000;
@@ -44,35 +42,9 @@ export function forNewRun(earlier: JsonObject, { status }: WorkflowExecutionDesc
 }
 
 /** @param from a task that runs again with those after it. A job that can't be continued then starts anew */
-export async function assertMayRetry(client: Client, run: WorkflowExecutionDescription, from?: string): Promise<void> {
+export function assertMayRetry(run: WorkflowExecutionDescription, from?: string): void {
   const refusal = whyNoRetry(run);
   if (refusal && (from === undefined || !hasEnded(run.status.name))) throw new RerunRefusal(refusal);
-  const retryId = refusal ? undefined : await findRetry(client, run);
-  if (retryId !== undefined)
-    throw new RerunRefusal(
-      `this run of ${run.workflowId} has already been retried by a later run of ${retryId}; if that has failed too, retry that`,
-    );
-}
-
-/** The workflow id of the retry of a failed run. With another id it leaves the run looking failed, and a second one would append its rows again. */
-async function findRetry(
-  client: Client,
-  { runId, closeTime, searchAttributes }: WorkflowExecutionDescription,
-): Promise<string | undefined> {
-  const [name] = searchAttributes.FeitianJobName ?? [];
-  const [group] = searchAttributes.FeitianQuotaGroup ?? [];
-  if (typeof name !== 'string' || typeof group !== 'string' || !closeTime) return undefined;
-  const conditions = [
-    `WorkflowType = '${JOB_WORKFLOW_TYPE}'`,
-    `FeitianJobName = ${quotedForQuery(name)} AND FeitianQuotaGroup = ${quotedForQuery(group)}`,
-    `StartTime >= '${closeTime.toISOString()}'`,
-    'TemporalScheduledById IS NULL',
-  ];
-  for await (const later of client.workflow.list({ query: conditions.join(' AND ') })) {
-    const { retryOf } = Object(await workflowInputOf(client, later).catch(ignoreNotFound));
-    if (retryOf === runId) return later.workflowId;
-  }
-  return undefined;
 }
 
 export function whyNoSuchTask(id: string, { tasks = {} }: JsonObject, task: string | undefined): string | undefined {

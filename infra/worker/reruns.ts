@@ -10,7 +10,6 @@ import { withHeartbeats } from '../../activities/heartbeats.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { type RerunKind, type RerunRequest, rerunsIn } from '../../services/fuxi/request-contract.ts';
-import type { PanguClient } from '../../services/pangu/contract.ts';
 import { refusalOf } from '../../workflows/rights/decide.ts';
 import { jobDocumentOf } from '../operations/existing-job.ts';
 import { assertMayRetry, forNewRun, forRetry, notEnded, RerunRefusal, submittedJob, whyNoSuchTask } from '../operations/rerun-job.ts';
@@ -19,13 +18,12 @@ import type { Author } from '../temporal/gate-contract.ts';
 import { JOB_WORKFLOW_TYPE } from '../temporal/job-schedules.ts';
 import { hasEnded } from '../temporal/running-workflows.ts';
 import { START } from '../temporal/workflow-access.ts';
-import { claimRetry } from './claim-retry.ts';
 
 type Run = WorkflowExecutionDescription;
 
 const DOCUMENT_OF: Record<RerunKind, (client: Client, run: Run, request: RerunRequest) => Promise<JsonObject>> = {
   async retry(client, run, { from }) {
-    await assertMayRetry(client, run, from);
+    assertMayRetry(run, from);
     const { document, wasFresh } = await submittedJob(client, run);
     const mistake = whyNoSuchTask(run.workflowId, document, from);
     if (mistake) throw new RerunRefusal(mistake);
@@ -40,13 +38,13 @@ const DOCUMENT_OF: Record<RerunKind, (client: Client, run: Run, request: RerunRe
 };
 
 export const createPrepareRerun =
-  (client: Client, pangu: PanguClient): RerunServices['prepareRerun'] =>
+  (client: Client): RerunServices['prepareRerun'] =>
   (request) =>
-    withHeartbeats(() => prepare(client, pangu, request)).catch((error) => {
+    withHeartbeats(() => prepare(client, request)).catch((error) => {
       throw error instanceof RerunRefusal ? refuse('InvalidJob', error.message) : error;
     });
 
-async function prepare(client: Client, pangu: PanguClient, request: RerunRequest): ReturnType<RerunServices['prepareRerun']> {
+async function prepare(client: Client, request: RerunRequest): ReturnType<RerunServices['prepareRerun']> {
   const [rerun] = rerunsIn(request);
   if (!rerun) throw new RerunRefusal('the request names no job');
   const { run, earlier } = await findJob(client, rerun.id, request);
@@ -55,9 +53,6 @@ async function prepare(client: Client, pangu: PanguClient, request: RerunRequest
   const caller = activityCaller() as Author | undefined;
   const refusal = caller && refusalOf(caller, START, { type: JOB_WORKFLOW_TYPE, taskQueue: FEITIAN_QUEUE, args: [document] });
   if (refusal) throw refuse('PermissionDenied', `${caller.name} may not run this job: ${refusal}`);
-  const { workflowId = '', runId = '' } = activityInfo().workflowExecution ?? {};
-  if (document.retryOf && !(await claimRetry(pangu, client, run.runId, { workflowId, runId })))
-    throw new RerunRefusal(`another request is retrying ${run.workflowId}`);
   return { document, source: run.memo?.source };
 }
 

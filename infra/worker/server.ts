@@ -175,7 +175,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       db: lineageDatabase?.db,
       storage: storageWithBuckets(outsideObjects),
     })),
-    prepareRerun: createPrepareRerun(client, pangu),
+    prepareRerun: createPrepareRerun(client),
     findStepRisk: (step) => findStepRisk(sourcesOf(), step),
     repositories: createRepositories(() => ({
       services,

@@ -10,6 +10,9 @@ import { namesSource } from './source-contract.ts';
 const RERUN_KINDS = ['retry', 'promote', 'runAgain'] as const;
 export type RerunKind = (typeof RERUN_KINDS)[number];
 
+/** The type of the failure of a retry whose failed run has another retry. */
+export const ALREADY_RETRIED = 'AlreadyRetried';
+
 /** Zod's own patterns are frozen in workflows, where `z.guid` would fail. */
 const RUN_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 

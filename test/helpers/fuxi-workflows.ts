@@ -25,7 +25,7 @@ export interface Stage {
   close(): Promise<void>;
 }
 
-type JobActivities = Pick<Activities, 'planJob' | 'readFacts' | 'publishJob' | 'cleanupJob' | 'exchange' | 'packOverview'>;
+type JobActivities = Pick<Activities, 'claimRetry' | 'planJob' | 'readFacts' | 'publishJob' | 'cleanupJob' | 'exchange' | 'packOverview'>;
 
 export type RunBatch = (request: BatchRequest, signal: AbortSignal) => Promise<BatchResult> | BatchResult;
 
@@ -69,6 +69,7 @@ export async function play<T>(
       onPlan?.();
       return plan;
     },
+    claimRetry: async () => ({}),
     publishJob: async (publication) => void trace.published.push(publication),
     cleanupJob: async ({ runId, finished }) => {
       trace.cleaned.push(runId);

@@ -52,6 +52,7 @@ const PATCHES = {
   'output-warnings': 'one-plan',
   'paced-reports': 'one-plan',
   'resync-while-cancelled': undefined,
+  'retries-claim': undefined,
   'sized-by-cluster': 'one-plan',
   'tasks-on-files': 'one-plan',
   trials: 'one-plan',

@@ -11,7 +11,7 @@ import { confirmReplacing } from './confirm-replacing.ts';
 import { followJob } from './follow-job.ts';
 import { newJobId } from './job-document.ts';
 import { type JsonObject, type ValueOptions, withParametersAndDate, withSetOption } from './job-values.ts';
-import { prepareRetry, prepareRunAgain, type RerunOptions } from './retry-job.ts';
+import { isRefusedRetry, prepareRetry, prepareRunAgain, type RerunOptions } from './retry-job.ts';
 import { parseLimit } from './retry-limits.ts';
 import { type PreparedJob, prepareJob } from './send-job.ts';
 import { startJob } from './start-job.ts';
@@ -125,7 +125,11 @@ async function submit({ document: given, source }: PreparedJob, options: SubmitO
     await confirmReplacing({ client, cluster }, options.dir, document);
     return startJob({ client, cluster }, { document, source }, { id, sign: options.sign });
   };
-  await startAndFollow(options, start, { ...followJob, ...(hasData(document) || document.trial ? { reportStart: reportPlan } : {}) });
+  await startAndFollow(options, start, {
+    ...followJob,
+    ...(document.retryOf ? { waitForEarlyEnd: isRefusedRetry } : {}),
+    ...(hasData(document) || document.trial ? { reportStart: reportPlan } : {}),
+  });
 }
 
 /** Whether the job reads or publishes data. Only then is its plan worth waiting for. */

@@ -1,7 +1,11 @@
-import type { WorkflowExecutionDescription } from '@temporalio/client';
+import type { WorkflowExecutionDescription, WorkflowHandle } from '@temporalio/client';
+import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
+import { ALREADY_RETRIED } from '../../../services/fuxi/request-contract.ts';
 import type { Temporal } from '../../connect/temporal.ts';
 import { requireJob } from '../../operations/existing-job.ts';
 import { assertMayRetry, forNewRun, forRetry, notEnded, submittedJob, whyNoRetry, whyNoSuchTask } from '../../operations/rerun-job.ts';
+import { explainFailure } from '../../temporal/failure.ts';
+import { followProgress } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
 import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { ask } from '../../terminal/ask.ts';
@@ -20,6 +24,9 @@ export interface RerunOptions {
   with?: Limit[];
 }
 
+/** The claim is the first step of a retry, so only a busy or absent worker needs longer. */
+const CLAIM_MS_MAX = 5_000;
+
 const say = (text: string): void => void process.stderr.write(withNpxPrefix(`feitian: ${text}\n`));
 
 /** Prepares a failed job to continue. Throws if it still runs, has succeeded, left nothing to continue from, or has an invalid document. */
@@ -29,7 +36,7 @@ export async function prepareRetry(
   { dir, program, from, with: limits }: RerunOptions,
 ): Promise<PreparedJob> {
   const run = await requireJob(temporal.client, id);
-  await assertMayRetry(temporal.client, run, from);
+  assertMayRetry(run, from);
   const { job, present, wasFresh } = await loadSubmittedJob(temporal, run);
   // A mistake shows before anything is asked or uploaded.
   withLimits(job.document, limits);
@@ -44,6 +51,17 @@ export async function prepareRetry(
     source: sent === job.document ? job.source : withoutRevision(job),
     document: forRetry(withLimits(sent, limits), run, { wasFresh, from }),
   };
+}
+
+/** Waits for the start of a retry, and tells whether it has ended because its failed run has another retry. */
+export async function isRefusedRetry(handle: WorkflowHandle): Promise<boolean> {
+  const hasBegun = ({ phase }: JobProgress): boolean => phase !== 'planning' && phase !== 'failed';
+  const isOver = await followProgress(handle, hasBegun, { pollsAtEnd: false, signal: AbortSignal.timeout(CLAIM_MS_MAX) });
+  if (!isOver) return false;
+  return await handle.result().then(
+    () => false,
+    (error) => explainFailure(error).type === ALREADY_RETRIED,
+  );
 }
 
 /** Reruns a job from the start, with the same document and date but by default with the current programs. */

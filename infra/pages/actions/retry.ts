@@ -16,7 +16,7 @@ export const retry: Action = async (actor, { id = '', run: runId }) => ({
     const { client } = actor;
     const run = await requireJob(client, id);
     assertIsShown(run, runId);
-    await assertMayRetry(client, run);
+    assertMayRetry(run);
     const { document, wasFresh } = await submittedJob(client, run);
     actor.assertMayControl(id, document);
     const progress = await finalProgress(client.workflow.getHandle(id, runId), runId);

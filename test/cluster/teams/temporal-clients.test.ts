@@ -273,17 +273,34 @@ describe('a short request', { timeout: 300_000 }, () => {
     await sql('create table sales.valve as select false as is_open');
     const text = "select if(is_open, 5, error('it is closed')) as n from sales.valve";
     const tasks = { add: query(text, { output: { table: 'sales.added', append: true } }) };
-    await failureOf(await start(secure.ann, 'fuxiJob', { name: 'added', tasks }, 'added-1'));
+    const document = { name: 'added', tasks };
+    await failureOf(await start(secure.ann, 'fuxiJob', document, 'added-0'));
+    const failed = await start(secure.ann, 'fuxiJob', { retry: 'added-0' }, 'added-1');
+    expect(await failureOf(failed)).toMatchObject({ message: expect.stringContaining('it is closed') });
+    const { runId, staticSummary } = await failed.describe();
+    expect(await staticSummary()).toContain('added runs add');
     await sql('update sales.valve set is_open = true');
-    const ids = ['added-2', 'added-3', 'added-4'];
-    const outcomes = await Promise.allSettled(ids.map((id) => run({ retry: 'added-1' }, id)));
-    const [winner = '', ...others] = ids.filter((_, i) => outcomes[i]?.status === 'fulfilled');
-    expect(others).toEqual([]);
-    const refusal = expect.stringContaining(`has already been retried by a later run of ${winner}`);
-    expect(await refusalOf(secure.ann, 'fuxiJob', { retry: 'added-1' })).toMatchObject({ type: 'InvalidJob', message: refusal });
-    expect(await secure.ann.feitian('job', 'retry', 'added-1', '--wait')).toMatchObject({ code: 1, stderr: refusal });
+
+    const inputs = {
+      'added-2': { retry: 'added-1', runId },
+      'added-3': { retry: 'added-1', runId },
+      'added-4': { ...document, retryOf: runId },
+      'added-5': { ...document, retryOf: runId },
+    };
+    const command = secure.ann.feitian('job', 'retry', 'added-1', '--wait');
+    await Promise.allSettled([command, ...Object.entries(inputs).map(([id, input]) => run(input, id))]);
     expect(await sql('from sales.added')).toEqual([[5]]);
-    expect(await (await secure.ann.temporal.workflow.getHandle(winner).describe()).staticSummary()).toContain('added runs add');
+
+    const ids = ['added-1', ...Object.keys(inputs)];
+    const runs = await Promise.all(ids.map((id) => secure.ann.temporal.workflow.getHandle(id).describe()));
+    const winners = runs.filter(({ status }) => status.name === 'COMPLETED');
+    expect(winners).toHaveLength(1);
+    const message = expect.stringContaining(`has already been retried by a later run of ${winners[0]?.workflowId}`);
+    expect(await refusalOf(secure.ann, 'fuxiJob', { retry: 'added-1', runId })).toMatchObject({ type: 'AlreadyRetried', message });
+    // A refused retry has failed too. The command tells the refusal also without --wait.
+    const refused = winners[0]?.workflowId === 'added-2' ? 'added-3' : 'added-2';
+    expect(await secure.ann.feitian('job', 'retry', refused)).toMatchObject({ code: 1, stderr: message });
+    expect(await sql('from sales.added')).toEqual([[5]]);
   });
 
   it('selects tasks by the text of the flag', async () => {
