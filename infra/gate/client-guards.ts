@@ -111,9 +111,8 @@ export function clientGuards(call: GateCall): Guards {
       if (response.started) runs.remember({ workflowId: request.workflowId, runId: response.runId }, request);
       return response;
     },
-    async describeWorkflowExecution({ execution }, send) {
-      await access.assertOnRun('see', SEE, execution);
-      return await withJobSummary(runs, await send());
+    async describeWorkflowExecution(request, send) {
+      return await withJobSummary(runs, await shared.describeWorkflowExecution(request, send));
     },
     async signalWithStartWorkflowExecution(request, send) {
       await admitMessage('signal', request.signalName!, request);
