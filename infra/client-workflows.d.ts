@@ -314,7 +314,7 @@ export type JobInSource = {
 };
 
 export type ArchiveSource = {
-  /** A `.tgz`, `.tar.gz` or `.tar` file in Pangu or OSS. */
+  /** In place of `git`: a `.tgz`, `.tar.gz` or `.tar` file in Pangu or OSS. */
   archive: string;
   /** The directory of the source in which paths start. Default: its top */
   directory?: string;
@@ -323,7 +323,7 @@ export type ArchiveSource = {
 };
 
 export type GitSource = {
-  /** The URL of a Git repository, with `https://` or `http://`. */
+  /** The URL of a Git repository, with https:// or http://. */
   git: string;
   /** A branch, a tag or the whole hash of a commit. Default: the default branch */
   ref?: string;
@@ -1114,6 +1114,12 @@ export type StatesAnswer = {
 };
 
 export type LineageAnswer = {
+  /** The outputs at, above or below the target. */
+  records: RecordWithInputs[];
+  /** The outputs that those were made from, directly or not. */
+  upstream: RecordWithInputs[];
+  /** The outputs that were made directly from the target. */
+  downstream: CheckedRecord[];
   /** Why the schedules could not be read. The states are then about data alone. */
   scheduleProblem?: string;
   /** For a table that a job has published. */
@@ -1165,225 +1171,92 @@ export type LineageAnswer = {
     /** For a mirror's copy: the instant at which its source had exactly these rows. */
     snapshotAtMs?: number;
   };
-  /** The outputs at, above or below the target. */
-  records: {
-    job: string;
-    quotaGroup: string;
-    workflowId: string;
-    runId: string;
-    /** The run of the pipeline's workflow, if the job is a step of one. */
-    parentRunId?: string;
-    /** `date`, `period`, `isDated` and `parameters` are as in Shennong's record of the run. */
-    date: string;
-    period: string;
-    isDated: boolean;
-    parameters: Record<string, string>;
-    output: {
-      /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
-      location: string;
-      /** The values of the partition columns. Absent for a whole table. */
-      partition?: Record<string, string>;
-    };
-    /** A hash of the names and versions of the output's files, as they were published. */
-    version: string;
-    publishedAtMs: number;
-    task: string;
-    /** How the run has written the output. The records of releases before 0.5 lack it. */
-    mode?: 'append' | 'copy' | 'merge' | 'replace';
-    /** The columns by which a merge or a copy has matched rows. */
-    key?: string[];
-    description?: string;
-    /** The versions of the programs of the task and of its ancestors, by task. Clients of all releases compare them, so they have released names. */
-    programs: Record<string, Record<string, string>>;
-    freshness: 'fresh' | 'stale' | 'unknown';
-    reasons: {
-      kind: 'inputChanged' | 'inputGone' | 'inputNew' | 'inputStale' | 'inputUnknown' | 'outputChanged' | 'outputGone' | 'programChanged' | 'untracked' | 'unversioned';
-      /** The file, table or output that the reason is about; for `untracked` and `programChanged`, a sentence. Absent if the caller may not read it. */
-      subject?: string;
-      /** How many further files of the same input have this reason, but are not listed. */
-      more?: number;
-      /** Rows of the input were removed, and not by a job. `certain`: the run's days, or a whole partition or directory, are gone. */
-      deletion?: 'certain' | 'possible';
-    }[];
-    /** The outputs of the run that it has also read. Another run would apply its change to them once more. */
-    ownInputs?: {
-      /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
-      location: string;
-      /** The values of the partition columns. Absent for a whole table. */
-      partition?: Record<string, string>;
-    }[];
-    /** Another job has made one of its inputs from the output of this run, or of a later period. */
-    isFedBack?: true;
-    /** It is a copy that its mirror no longer keeps. */
-    isAbandoned?: true;
-    /** Its table is late (services/repair/core/late-records.ts). `freshness` only compares it with its inputs. */
-    isLate?: true;
-    /** It has rows of earlier merges, whose inputs are not recorded. */
-    hasEarlierRows?: true;
-    inputs: {
-      /** The file pattern or the SQL table. Absent if the caller may not read it. */
-      source?: string;
-      /** The number of files, or of a table's partitions. */
-      files: number;
-      /** A hash of the names and versions of the files, as they were read. */
-      version: string;
-      /** The recorded outputs among these files. */
-      outputs: {
-        /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
-        location: string;
-        /** The values of the partition columns. Absent for a whole table. */
-        partition?: Record<string, string>;
-      }[];
-    }[];
-    /** The outputs of the same job that it is directly made from. Their inputs are among its own. */
-    madeFrom?: {
-      /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
-      location: string;
-      /** The values of the partition columns. Absent for a whole table. */
-      partition?: Record<string, string>;
-    }[];
-    /** For the copy of a mirror: the time at which its source had its present rows. Absent after an edit, and if it is unknown. */
-    snapshotAtMs?: number;
-  }[];
-  /** The outputs that those were made from, directly or not. */
-  upstream: {
-    job: string;
-    quotaGroup: string;
-    workflowId: string;
-    runId: string;
-    /** The run of the pipeline's workflow, if the job is a step of one. */
-    parentRunId?: string;
-    /** `date`, `period`, `isDated` and `parameters` are as in Shennong's record of the run. */
-    date: string;
-    period: string;
-    isDated: boolean;
-    parameters: Record<string, string>;
-    output: {
-      /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
-      location: string;
-      /** The values of the partition columns. Absent for a whole table. */
-      partition?: Record<string, string>;
-    };
-    /** A hash of the names and versions of the output's files, as they were published. */
-    version: string;
-    publishedAtMs: number;
-    task: string;
-    /** How the run has written the output. The records of releases before 0.5 lack it. */
-    mode?: 'append' | 'copy' | 'merge' | 'replace';
-    /** The columns by which a merge or a copy has matched rows. */
-    key?: string[];
-    description?: string;
-    /** The versions of the programs of the task and of its ancestors, by task. Clients of all releases compare them, so they have released names. */
-    programs: Record<string, Record<string, string>>;
-    freshness: 'fresh' | 'stale' | 'unknown';
-    reasons: {
-      kind: 'inputChanged' | 'inputGone' | 'inputNew' | 'inputStale' | 'inputUnknown' | 'outputChanged' | 'outputGone' | 'programChanged' | 'untracked' | 'unversioned';
-      /** The file, table or output that the reason is about; for `untracked` and `programChanged`, a sentence. Absent if the caller may not read it. */
-      subject?: string;
-      /** How many further files of the same input have this reason, but are not listed. */
-      more?: number;
-      /** Rows of the input were removed, and not by a job. `certain`: the run's days, or a whole partition or directory, are gone. */
-      deletion?: 'certain' | 'possible';
-    }[];
-    /** The outputs of the run that it has also read. Another run would apply its change to them once more. */
-    ownInputs?: {
-      /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
-      location: string;
-      /** The values of the partition columns. Absent for a whole table. */
-      partition?: Record<string, string>;
-    }[];
-    /** Another job has made one of its inputs from the output of this run, or of a later period. */
-    isFedBack?: true;
-    /** It is a copy that its mirror no longer keeps. */
-    isAbandoned?: true;
-    /** Its table is late (services/repair/core/late-records.ts). `freshness` only compares it with its inputs. */
-    isLate?: true;
-    /** It has rows of earlier merges, whose inputs are not recorded. */
-    hasEarlierRows?: true;
-    inputs: {
-      /** The file pattern or the SQL table. Absent if the caller may not read it. */
-      source?: string;
-      /** The number of files, or of a table's partitions. */
-      files: number;
-      /** A hash of the names and versions of the files, as they were read. */
-      version: string;
-      /** The recorded outputs among these files. */
-      outputs: {
-        /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
-        location: string;
-        /** The values of the partition columns. Absent for a whole table. */
-        partition?: Record<string, string>;
-      }[];
-    }[];
-    /** The outputs of the same job that it is directly made from. Their inputs are among its own. */
-    madeFrom?: {
-      /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
-      location: string;
-      /** The values of the partition columns. Absent for a whole table. */
-      partition?: Record<string, string>;
-    }[];
-    /** For the copy of a mirror: the time at which its source had its present rows. Absent after an edit, and if it is unknown. */
-    snapshotAtMs?: number;
-  }[];
-  /** The outputs that were made directly from the target. */
-  downstream: {
-    job: string;
-    quotaGroup: string;
-    workflowId: string;
-    runId: string;
-    /** The run of the pipeline's workflow, if the job is a step of one. */
-    parentRunId?: string;
-    /** `date`, `period`, `isDated` and `parameters` are as in Shennong's record of the run. */
-    date: string;
-    period: string;
-    isDated: boolean;
-    parameters: Record<string, string>;
-    output: {
-      /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
-      location: string;
-      /** The values of the partition columns. Absent for a whole table. */
-      partition?: Record<string, string>;
-    };
-    /** A hash of the names and versions of the output's files, as they were published. */
-    version: string;
-    publishedAtMs: number;
-    task: string;
-    /** How the run has written the output. The records of releases before 0.5 lack it. */
-    mode?: 'append' | 'copy' | 'merge' | 'replace';
-    /** The columns by which a merge or a copy has matched rows. */
-    key?: string[];
-    description?: string;
-    /** The versions of the programs of the task and of its ancestors, by task. Clients of all releases compare them, so they have released names. */
-    programs: Record<string, Record<string, string>>;
-    freshness: 'fresh' | 'stale' | 'unknown';
-    reasons: {
-      kind: 'inputChanged' | 'inputGone' | 'inputNew' | 'inputStale' | 'inputUnknown' | 'outputChanged' | 'outputGone' | 'programChanged' | 'untracked' | 'unversioned';
-      /** The file, table or output that the reason is about; for `untracked` and `programChanged`, a sentence. Absent if the caller may not read it. */
-      subject?: string;
-      /** How many further files of the same input have this reason, but are not listed. */
-      more?: number;
-      /** Rows of the input were removed, and not by a job. `certain`: the run's days, or a whole partition or directory, are gone. */
-      deletion?: 'certain' | 'possible';
-    }[];
-    /** The outputs of the run that it has also read. Another run would apply its change to them once more. */
-    ownInputs?: {
-      /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
-      location: string;
-      /** The values of the partition columns. Absent for a whole table. */
-      partition?: Record<string, string>;
-    }[];
-    /** Another job has made one of its inputs from the output of this run, or of a later period. */
-    isFedBack?: true;
-    /** It is a copy that its mirror no longer keeps. */
-    isAbandoned?: true;
-    /** Its table is late (services/repair/core/late-records.ts). `freshness` only compares it with its inputs. */
-    isLate?: true;
-    /** It has rows of earlier merges, whose inputs are not recorded. */
-    hasEarlierRows?: true;
-  }[];
   /** The records beyond `LISTED_MAX`: the oldest ones, and those furthest upstream. */
   omitted: number;
   withheld: number;
+};
+
+export type RecordWithInputs = CheckedRecord & {
+  inputs: {
+    /** The file pattern or the SQL table. Absent if the caller may not read it. */
+    source?: string;
+    /** The number of files, or of a table's partitions. */
+    files: number;
+    /** A hash of the names and versions of the files, as they were read. */
+    version: string;
+    /** The recorded outputs among these files. */
+    outputs: {
+      /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
+      location: string;
+      /** The values of the partition columns. Absent for a whole table. */
+      partition?: Record<string, string>;
+    }[];
+  }[];
+  /** The outputs of the same job that it is directly made from. Their inputs are among its own. */
+  madeFrom?: {
+    /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
+    location: string;
+    /** The values of the partition columns. Absent for a whole table. */
+    partition?: Record<string, string>;
+  }[];
+  /** For the copy of a mirror: the time at which its source had its present rows. Absent after an edit, and if it is unknown. */
+  snapshotAtMs?: number;
+};
+
+export type CheckedRecord = {
+  job: string;
+  quotaGroup: string;
+  workflowId: string;
+  runId: string;
+  /** The run of the pipeline's workflow, if the job is a step of one. */
+  parentRunId?: string;
+  /** `date`, `period`, `isDated` and `parameters` are as in Shennong's record of the run. */
+  date: string;
+  period: string;
+  isDated: boolean;
+  parameters: Record<string, string>;
+  output: {
+    /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
+    location: string;
+    /** The values of the partition columns. Absent for a whole table. */
+    partition?: Record<string, string>;
+  };
+  /** A hash of the names and versions of the output's files, as they were published. */
+  version: string;
+  publishedAtMs: number;
+  task: string;
+  /** How the run has written the output. The records of releases before 0.5 lack it. */
+  mode?: 'append' | 'copy' | 'merge' | 'replace';
+  /** The columns by which a merge or a copy has matched rows. */
+  key?: string[];
+  description?: string;
+  /** The versions of the programs of the task and of its ancestors, by task. Clients of all releases compare them, so they have released names. */
+  programs: Record<string, Record<string, string>>;
+  freshness: 'fresh' | 'stale' | 'unknown';
+  reasons: {
+    kind: 'inputChanged' | 'inputGone' | 'inputNew' | 'inputStale' | 'inputUnknown' | 'outputChanged' | 'outputGone' | 'programChanged' | 'untracked' | 'unversioned';
+    /** The file, table or output that the reason is about; for `untracked` and `programChanged`, a sentence. Absent if the caller may not read it. */
+    subject?: string;
+    /** How many further files of the same input have this reason, but are not listed. */
+    more?: number;
+    /** Rows of the input were removed, and not by a job. `certain`: the run's days, or a whole partition or directory, are gone. */
+    deletion?: 'certain' | 'possible';
+  }[];
+  /** The outputs of the run that it has also read. Another run would apply its change to them once more. */
+  ownInputs?: {
+    /** `/a/b` for a directory, `oss://bucket/a/b` for a prefix, or the name of a SQL table. */
+    location: string;
+    /** The values of the partition columns. Absent for a whole table. */
+    partition?: Record<string, string>;
+  }[];
+  /** Another job has made one of its inputs from the output of this run, or of a later period. */
+  isFedBack?: true;
+  /** It is a copy that its mirror no longer keeps. */
+  isAbandoned?: true;
+  /** Its table is late (services/repair/core/late-records.ts). `freshness` only compares it with its inputs. */
+  isLate?: true;
+  /** It has rows of earlier merges, whose inputs are not recorded. */
+  hasEarlierRows?: true;
 };
 
 export type JobDays = {

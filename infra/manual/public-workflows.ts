@@ -16,6 +16,7 @@ import type { JobDocument, JobTask } from '../../services/fuxi/job-document.d.ts
 import type { Decision, JobOverview, JobPlan, JobProgress } from '../../services/fuxi/progress-contract.ts';
 import type { ApplyInput } from '../../services/fuxi/repository-contract.ts';
 import type { rerunSchema, selectSchema } from '../../services/fuxi/request-contract.ts';
+import type { Source } from '../../services/fuxi/source-contract.ts';
 import type { RunRequest, UndoRequest } from '../../services/fuxi/trials-contract.ts';
 import type { TryInput, TryProgress } from '../../services/fuxi/try-contract.ts';
 import type * as hosts from '../../services/hosts/upgrade-contract.ts';
@@ -40,26 +41,8 @@ type WithJobs<Input> = Omit<Public<Input>, 'jobs'> & { jobs: AnyJobDocument[] };
 
 type WithSource<Input> = Omit<Input, 'source'> & { source: GitSource | ArchiveSource };
 
-interface SourceOptions {
-  /** The directory of the source in which paths start. @default its top */
-  directory?: string;
-  /** Only nodes with these labels fetch it. */
-  labels?: Record<string, string>;
-}
-
-interface GitSource extends SourceOptions {
-  /** The URL of a Git repository, with `https://` or `http://`. */
-  git: string;
-  /** A branch, a tag or the whole hash of a commit. @default the default branch */
-  ref?: string;
-  /** The name of a secret with `user:password` or a token for the Git server. */
-  login?: string;
-}
-
-interface ArchiveSource extends SourceOptions {
-  /** A `.tgz`, `.tar.gz` or `.tar` file in Pangu or OSS. */
-  archive: string;
-}
+interface GitSource extends Required<Pick<Source, 'git'>>, Omit<Source, 'git' | 'archive'> {}
+interface ArchiveSource extends Required<Pick<Source, 'archive'>>, Omit<Source, 'archive' | 'git' | 'ref' | 'login'> {}
 
 /** `Queries` has the answer of each query, and `Updates` the arguments of each update. */
 interface Workflow<Type extends keyof typeof workflows, Input, Queries = object, Updates = object> {

@@ -2,6 +2,8 @@
 
 import { fileURLToPath } from 'node:url';
 import { API, type Checker, SymbolFlags, type Type, TypeFlags, type Symbol as TypeSymbol } from 'typescript/unstable/sync';
+import type { z } from 'zod';
+import { sourceSchema } from '../../services/fuxi/source-contract.ts';
 
 /** The part of JSON Schema that the types need. `{}` is any value. */
 export interface Schema {
@@ -10,7 +12,7 @@ export interface Schema {
   type?: 'string' | 'number' | 'boolean' | 'null' | 'array' | 'object';
   enum?: unknown[];
   anyOf?: Schema[];
-  /** Only for a job document with further fields. */
+  /** Only for a type that extends one of `SHARED_BASES`. */
   allOf?: Schema[];
   items?: Schema | false;
   prefixItems?: Schema[];
@@ -40,6 +42,10 @@ export interface WorkflowTypes {
 
 /** It has a schema and types of its own, which are generated from its Zod schema. */
 export const JOB_DOCUMENT = 'AnyJobDocument';
+/** A type that extends one of these refers to it. Any other repeats the fields of its base. */
+const SHARED_BASES = [JOB_DOCUMENT, 'CheckedRecord'];
+/** The types whose fields are described in a Zod schema, which the compiler does not see. */
+const DESCRIBED_FIELDS: Record<string, Record<string, z.ZodType>> = { GitSource: sourceSchema.shape, ArchiveSource: sourceSchema.shape };
 /** A union with all of these is taken for the recursive type of any JSON value. */
 const ANY_VALUE = [TypeFlags.String, TypeFlags.Number, TypeFlags.Null, TypeFlags.Object];
 
@@ -162,11 +168,12 @@ class SchemaWriter {
   #writeObject(type: Type): Schema {
     const properties: Record<string, Schema> = {};
     const required: string[] = [];
-    const document = type.getBaseTypes()?.find((base) => declaredNameOf(base) === JOB_DOCUMENT);
-    const own = this.#checker.getPropertiesOfType(type).filter(({ name }) => !document || !this.#checker.getPropertyOfType(document, name));
+    const base = type.getBaseTypes()?.find((each) => SHARED_BASES.includes(declaredNameOf(each) ?? ''));
+    const own = this.#checker.getPropertiesOfType(type).filter(({ name }) => !base || !this.#checker.getPropertyOfType(base, name));
+    const described = DESCRIBED_FIELDS[declaredNameOf(type) ?? ''];
     for (const symbol of own) {
       const field = this.#typeOf(symbol);
-      const description = this.#commentOf(symbol);
+      const description = described?.[symbol.name]?.description ?? this.#commentOf(symbol);
       properties[symbol.name] = { ...this.#write(field), ...(description && { description }) };
       const mayBeUndefined = field.isUnionType() && field.getTypes().some(({ flags }) => flags & TypeFlags.Undefined);
       if (!(symbol.flags & SymbolFlags.Optional) && !mayBeUndefined) required.push(symbol.name);
@@ -174,7 +181,7 @@ class SchemaWriter {
     const [index] = this.#checker.getIndexInfosOfType(type);
     return {
       type: 'object',
-      ...(document && { allOf: [refTo(JOB_DOCUMENT)] }),
+      ...(base && { allOf: [this.#write(base)] }),
       ...(Object.keys(properties).length > 0 && { properties }),
       ...(required.length > 0 && { required }),
       ...(index && { additionalProperties: this.#write(index.valueType) }),

@@ -1,6 +1,6 @@
 /** The workflow `fuxiStates` gives a Temporal client the answers of `feitian lineage` and `job days`, and Shennong's statuses, with its caller's rights. */
 import { z } from 'zod';
-import { type Lineage, outputSchema } from '../lineage/contract.ts';
+import { type Lineage, outputSchema, type CheckedRecord as RecordFields } from '../lineage/contract.ts';
 import { type Statuses, statusesRequestSchema, type TableStatus } from '../shennong/status-contract.ts';
 import { periodsRequestSchema } from './contract.ts';
 import type { Period } from './core/periods.ts';
@@ -38,7 +38,17 @@ export interface JobDays {
   next?: string | undefined;
 }
 
+/** These are interfaces so that the types of `feitian/client` have their names, and list each field once. */
+interface CheckedRecord extends RecordFields {}
+interface RecordWithInputs extends CheckedRecord, Omit<Lineage['records'][number], keyof CheckedRecord> {}
+
 export interface LineageAnswer extends Lineage {
+  /** The outputs at, above or below the target. */
+  records: RecordWithInputs[];
+  /** The outputs that those were made from, directly or not. */
+  upstream: RecordWithInputs[];
+  /** The outputs that were made directly from the target. */
+  downstream: CheckedRecord[];
   /** Why the schedules could not be read. The states are then about data alone. */
   scheduleProblem?: string | undefined;
   /** For a table that a job has published. */

@@ -2,7 +2,8 @@
 import type { CheckedRecord, Lineage, RecordedInput } from '../../../services/lineage/contract.ts';
 import { describeReason, ONLY_LAST_MERGE } from '../../../services/lineage/core/describe-reason.ts';
 import { isDatabasePath, isPath, outputName } from '../../../services/lineage/core/locations.ts';
-import { type LineageWithStatus, shownState } from '../../../services/repair/core/late-records.ts';
+import { shownState } from '../../../services/repair/core/late-records.ts';
+import type { LineageAnswer } from '../../../services/repair/question-contract.ts';
 import { describeStatus } from '../../../services/shennong/core/status/describe.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable } from '../../terminal/table.ts';
@@ -10,7 +11,7 @@ import { formatTime, quantity } from '../../terminal/units.ts';
 
 const LABEL_WIDTH = 12;
 
-export function lineageText({ records, upstream, downstream, withheld, omitted, status }: LineageWithStatus): string {
+export function lineageText({ records, upstream, downstream, withheld, omitted, status }: LineageAnswer): string {
   // The records have the present staleness.
   const isBehind = status && status.state !== 'onTime' && status.state !== 'stale';
   const own = records.length === 1 ? details(records[0]!) : recordTable('output', records) || 'no job has published this';

@@ -2,7 +2,8 @@
 
 import type { Command } from 'commander';
 import { statesClient } from '../../../services/repair/client.ts';
-import { type LineageWithStatus, tablesIn, withStatuses } from '../../../services/repair/core/late-records.ts';
+import { tablesIn, withStatuses } from '../../../services/repair/core/late-records.ts';
+import type { LineageAnswer } from '../../../services/repair/question-contract.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { onCluster } from '../../connect/cluster.ts';
 import { readStatuses } from '../../connect/statuses.ts';
@@ -24,7 +25,7 @@ export function register(program: Command): void {
   ).run(onCluster, readLineage, lineageText);
 }
 
-async function readLineage(connection: ClusterConnection, location: string, values: string[]): Promise<LineageWithStatus> {
+async function readLineage(connection: ClusterConnection, location: string, values: string[]): Promise<LineageAnswer> {
   const { kuafu, cluster } = connection;
   const target = { location, partition: parsePartition(values) };
   const { scheduleProblem, ...lineage } = await statesClient(kuafu, cluster.name).describe(target, { timeoutMs: TIMEOUT_MS });

@@ -2,9 +2,7 @@
 import type { CheckedRecord, Freshness, Lineage } from '../../lineage/contract.ts';
 import { isPath } from '../../lineage/core/locations.ts';
 import type { TableStatus } from '../../shennong/status-contract.ts';
-
-/** `status` is that of the whole table, if the target is one. */
-export type LineageWithStatus = Lineage & { status?: TableStatus | undefined };
+import type { LineageAnswer } from '../question-contract.ts';
 
 export function tablesIn({ records, upstream, downstream }: Lineage): string[] {
   const locations = [...records, ...upstream, ...downstream].map(({ output }) => output.location);
@@ -12,7 +10,7 @@ export function tablesIn({ records, upstream, downstream }: Lineage): string[] {
 }
 
 /** Marks the newest record of each late table. Its earlier partitions are not late. */
-export function withStatuses<Given extends Lineage>(lineage: Given, statuses: readonly TableStatus[]): Given & LineageWithStatus {
+export function withStatuses<Given extends Lineage>(lineage: Given, statuses: readonly TableStatus[]): Given & LineageAnswer {
   const late = new Set(statuses.filter(({ state }) => state === 'late').map(({ name }) => name));
   const mark = <Each extends CheckedRecord>(records: Each[]): Each[] => {
     const oldestFirst = records.toSorted((a, b) => a.date.localeCompare(b.date) || a.publishedAtMs - b.publishedAtMs);
