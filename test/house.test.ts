@@ -312,8 +312,7 @@ describe('kinds and modes', () => {
   test('of tasks are no branches in the steps of a job', () => {
     const branch = /kind [!=]== '(mirror|export|extract|probe)'|\bisExport\(|\b(cacheKey|byKey)\b/;
     const steps = having(branch).filter((path) => /^workflows\/fuxi\/[^/]+$/.test(path));
-    // It keeps the stages of a keyed function for later runs.
-    expect(steps).toEqual(['workflows/fuxi/job-kept.ts']);
+    expect(steps).toEqual([]);
   });
 
   test('of tasks are reached through their lists', () => {

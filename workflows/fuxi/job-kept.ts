@@ -4,11 +4,11 @@ import { workflowInfo } from '@temporalio/workflow';
 import { asWarnings, joinNotes } from '../../services/base/notes.ts';
 import { outputsOf } from '../../services/fuxi/contract.ts';
 import { type OneDestination, publishedOutput, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
-import { stageNameOf } from '../../services/fuxi/core/plan/key-stages.ts';
 import type { FinishedTasks, PlannedTask } from '../../services/fuxi/core/plan/planned-job.ts';
 import type { IndexedOutputs, IndexRequest, TaskToKeep } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { hasShuffle } from '../../services/fuxi/core/reuse/skipping.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
+import { taskKindOf } from './kinds/index.ts';
 import { isShortFor, runStep } from './short-steps.ts';
 
 /** Records the finished tasks' files in the job's indexes of kept outputs. Call it before publishing. Failures: StorageFailed, KeptOutputLost. */
@@ -63,23 +63,19 @@ function tasksToKeep({ planned, state, linkedJob, smallTables, finishedInstances
 
 /** For the clean-up: the tasks whose private directories have files that later runs can use. */
 export async function outputsToKeep(run: JobRun): Promise<ReturnType<typeof directoriesToKeep>> {
-  if (run.job.trial) return keepOf(run, debuggedInputs(run));
+  if (run.job.trial) return keepOf(run, debuggedStages(run));
   // An unpublished job has failed or was cancelled. Ignore an indexing error, so that it does not hide that outcome.
   if (!run.state.isPublished && !run.planned?.finished?.isPublished) await indexOutputs(run).catch(() => {});
   return directoriesToKeep(run);
 }
 
-export const directoriesToKeep = (run: JobRun): ReturnType<typeof keepOf> => keepOf(run, [...tasksToMove(run), ...debuggedInputs(run)]);
+export const directoriesToKeep = (run: JobRun): ReturnType<typeof keepOf> => keepOf(run, [...tasksToMove(run), ...debuggedStages(run)]);
 
 const keepOf = ({ planned }: JobRun, tasks: string[]): { keep?: { directory: string; tasks: string[] } } =>
   tasks.length > 0 ? { keep: { directory: planned!.kept!.directory, tasks } } : {};
 
-/** The stages with the input of calls that have failed, which `job debug` reads. */
-const debuggedInputs = ({ linkedJob, state }: JobRun): string[] =>
-  Object.values(linkedJob.tasks)
-    .filter(({ name, cacheKey }) => cacheKey && (!state.isFinished(name) || state.outcomeOf(name).failed))
-    .map(({ name }) => stageNameOf(name, 'changes'))
-    .filter((stage) => state.isFinished(stage));
+const debuggedStages = (run: JobRun): string[] =>
+  Object.values(run.linkedJob.tasks).flatMap((task) => taskKindOf(task).debuggedStages?.(run, task) ?? []);
 
 /**
  * The tasks whose private directories move to the kept directory. After publishing, only tasks with a table or attachments still have files to keep. After a
@@ -90,9 +86,9 @@ function tasksToMove({ indexed, indexRequest, linkedJob, planned, state }: JobRu
   return Object.keys(indexed?.files ?? {}).filter((name) => {
     const task = linkedJob.tasks[name]!;
     if (planned!.tasks[name]!.hasPassed) return false;
-    return state.isPublished || linkedJob.trial
-      ? (tablePositionOf(task) >= 0 && !movedToTables.has(name)) || task.batchFiles || task.cacheKey || publishedOutput(task)?.isTree
-      : !hasShuffle(task);
+    if (!state.isPublished && !linkedJob.trial) return !hasShuffle(task);
+    const hasOwnTable = tablePositionOf(task) >= 0 && !movedToTables.has(name);
+    return hasOwnTable || task.batchFiles || taskKindOf(task).keepsDirectory || publishedOutput(task)?.isTree;
   });
 }
 
@@ -112,7 +108,8 @@ export function withKeptFiles(run: JobRun, planned: Record<string, PlannedTask>)
 export function completeTasks({ planned, state, linkedJob }: JobRun): { complete?: string[] } {
   const complete = Object.entries(state.finishedTasks()).flatMap(([name, { failed = [] }]) => {
     const task = linkedJob.tasks[name]!;
-    if (task.cacheKey) return stageNameOf(name, 'calls');
+    const stage = taskKindOf(task).savingStage?.(task);
+    if (stage) return stage;
     // The calls on files are kept with the output, and the files of a tree are published.
     const needsJournals = failed.length > 0 && !task.batchFiles && !publishedOutput(task)?.isTree;
     return planned!.tasks[name]!.skipping?.savedWork && !needsJournals ? name : [];

@@ -17,7 +17,16 @@ import type { StageRunner, TaskKind } from './task-kind.ts';
 export const KEYED_FUNCTION: TaskKind<FunctionProgram> = {
   runInStages: (run, task, runner) => (run.planned!.tasks[task.name]!.byKey ? runByKey(run, task, runner) : undefined),
   loadOptions: (run, { name }) => ({ isReadByKey: true, changes: changesOf(run, name) }),
+  keepsDirectory: true,
+  debuggedStages: inputOfFailedCalls,
+  savingStage: ({ name }) => stageNameOf(name, 'calls'),
 };
+
+function inputOfFailedCalls({ state }: JobRun, { name }: Task): string[] {
+  const mayHaveFailed = !state.isFinished(name) || state.outcomeOf(name).failed;
+  const stage = stageNameOf(name, 'changes');
+  return mayHaveFailed && state.isFinished(stage) ? [stage] : [];
+}
 
 /** A retry has the table of a finished task, but not the files of its stages. */
 function changesOf({ planned }: JobRun, task: string): string | undefined {

@@ -54,4 +54,11 @@ export interface TaskKind<P extends Program = Program> {
   afterPublishing?(run: JobRun, masters: TaskMasters): Promise<void>;
   /** What all tasks of this kind add to the job's result. Empty if there are none. */
   result?(run: JobRun): Partial<JobResult>;
+
+  /** The task's private directory has files for later runs, even if its table was published. */
+  keepsDirectory?: true;
+  /** The stages whose private directories are kept for `job debug`. */
+  debuggedStages?(run: JobRun, task: TaskOf<P>): string[];
+  /** The stage that saves the task's work. No run needs that work once the task has finished. */
+  savingStage?(task: TaskOf<P>): string;
 }
