@@ -18,13 +18,14 @@ import { plan } from './job-plan.ts';
 import { publish } from './job-publish.ts';
 import { documentForRestart, mayHaveLostTable, recordConflict } from './job-restart.ts';
 import { claimRetry } from './job-retry.ts';
-import type { JobPath, JobRun } from './job-run.ts';
+import { isSingleLightInstance, type JobPath, type JobRun } from './job-run.ts';
 import { endAsDuplicate, resolveJobStart, validate } from './job-start.ts';
 import { TASK_KINDS } from './kinds/index.ts';
 import { beginCountingJob } from './metrics.ts';
 import { runPipeline } from './run-pipeline.ts';
 import { startTasks } from './run-task.ts';
 import { runTasks } from './run-tasks.ts';
+import { isShortFor } from './short-steps.ts';
 import { withCalls } from './task-calls.ts';
 import { withFiles } from './task-files.ts';
 import { TaskMasters } from './task-masters.ts';
@@ -36,6 +37,9 @@ const CURRENT_PATH: JobPath = {
   plan,
   startTasks,
   completeInput: (run, task, input) => withCalls(run, task, withFiles(run, task, input)),
+  isAlwaysInline: isSingleLightInstance,
+  sparesMax: () => Number.POSITIVE_INFINITY,
+  isLocal: { finishLoad: () => true, indexOutputs: isShortFor, cleanupJob: isShortFor },
   kinds: TASK_KINDS,
   publish,
   mayHaveLostOutput: mayHaveLostTable,

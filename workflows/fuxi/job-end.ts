@@ -18,10 +18,9 @@ import { isConflict } from './job-restart.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { jobRecordOf, startReport } from './job-times.ts';
 import { countMetric } from './metrics.ts';
-import { isShortFor, runStep } from './short-steps.ts';
+import { runStep } from './short-steps.ts';
 import { failedTaskOf } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
-import { has } from './version.ts';
 
 /** The failure with which the job ends. It shows the root cause, which tells a person what to do, and keeps the chain of causes. */
 export function jobFailureOf(run: JobRun, error: unknown): unknown {
@@ -88,7 +87,7 @@ export async function cleanUp(
       ? 'record the trial'
       : `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
   const cleaned = await runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {
-    isLocal: has('short-steps') && isShortFor(run.job),
+    isLocal: run.path.isLocal.cleanupJob(run.job),
   });
   if (cleaned?.notKept !== undefined) noteNotKept(run, cleaned.notKept);
   await Promise.all(masters.pendingReleases);

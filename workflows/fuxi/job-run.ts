@@ -56,6 +56,12 @@ export interface JobPath {
   startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Task[]): Promise<void>[];
   /** Adds what a TaskMaster needs for files, saved work and rates. */
   completeInput(run: JobRun, task: Task, input: TaskMasterRunnerInput): TaskMasterRunnerInput;
+  /** Whether the task's TaskMaster runs in the job's workflow, however large the job is. */
+  isAlwaysInline(run: JobRun, task: string): boolean;
+  /** How many idle containers the job keeps for its next tasks. */
+  sparesMax(): number;
+  /** Whether these steps are tried as local activities. */
+  isLocal: Record<'finishLoad' | 'indexOutputs' | 'cleanupJob', (job: Job) => boolean>;
   /** The kinds whose steps before and after publishing it takes. */
   kinds: readonly TaskKind[];
   publish(run: JobRun, masters: TaskMasters): Promise<void>;
@@ -151,7 +157,7 @@ export class JobRun {
     const planned = this.planned!;
     Object.assign(planned.tasks, tasks);
     if (stages) this.#recordPlan({ ...planned, stages: { ...planned.stages, ...stages } });
-    if (Object.keys(tasks).every((name) => this.#isAlwaysInline(name))) return;
+    if (Object.keys(tasks).every((name) => this.path.isAlwaysInline(this, name))) return;
     if (this.#inlineInstances() > INSTANCES_IN_JOB_MAX) for (const name of Object.keys(tasks)) this.#childTasks.add(name);
   }
 
@@ -162,13 +168,7 @@ export class JobRun {
   }
 
   runsInline(task: string): boolean {
-    return this.#isAlwaysInline(task) || (this.hasInlineTaskMasters && !this.#childTasks.has(task));
-  }
-
-  /** A child workflow would add more to the history than a single instance does. */
-  #isAlwaysInline(name: string): boolean {
-    const task = this.job.tasks[name];
-    return has('one-plan') && this.planned!.tasks[name]!.instances <= 1 && !(task && (isDivided(task) || historyWeightOf(task) > 1));
+    return this.path.isAlwaysInline(this, task) || (this.hasInlineTaskMasters && !this.#childTasks.has(task));
   }
 
   #recordPlan(planned: PlannedJob): void {
@@ -183,7 +183,7 @@ export class JobRun {
     return Object.entries(this.planned!.tasks).reduce(
       (sum, [name, { instances, skipping }]) =>
         sum +
-        (this.#childTasks.has(name) || this.#isAlwaysInline(name)
+        (this.#childTasks.has(name) || this.path.isAlwaysInline(this, name)
           ? 0
           : (instances - (skipping?.reuse?.counts.instances ?? 0)) * weightOf(name)),
       0,
@@ -217,6 +217,13 @@ export class JobRun {
     upsertSearchAttributes([...(isFirst ? fixed : []), { key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
     this.#hasSearchAttributes = true;
   }
+}
+
+/** A child workflow would add more to the history than a single light instance does. */
+export function isSingleLightInstance({ job, planned }: JobRun, name: string): boolean {
+  if (planned!.tasks[name]!.instances > 1) return false;
+  const task = job.tasks[name];
+  return !task || (!isDivided(task) && historyWeightOf(task) <= 1);
 }
 
 export const tableOf = (run: JobRun, task: string, winners = run.state.winners(task)): TaskTable => ({

@@ -73,4 +73,4 @@ export const exchangeOf = (
 const LOCAL_TASKS_MAX = 100;
 
 /** Whether a step that works on all tasks of the job is likely to end within the time of a local activity. */
-export const isShortFor = ({ order }: Job): boolean => order.length <= LOCAL_TASKS_MAX || !has('one-plan');
+export const isShortFor = ({ order }: Job): boolean => order.length <= LOCAL_TASKS_MAX;

@@ -15,7 +15,6 @@ import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { runTasks } from './run-tasks.ts';
 import { runStep } from './short-steps.ts';
 import type { TaskMasters } from './task-masters.ts';
-import { has } from './version.ts';
 
 export function writerOf({ linkedJob, state }: JobRun, source: string, step = 'load'): EncodedTask {
   const task = linkedJob.tasks[source]!;
@@ -84,6 +83,6 @@ export async function runWriter(
   const written = { task: task.name, position: 0, winners: run.state.winners(task.name) };
   const [summary, request] = [`list the new files of the table ${loaded.table}`, { runId: workflowInfo().runId, loaded, written }];
   return runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.finishLoad.executeWithOptions({ summary }, [request]), {
-    isLocal: has('one-plan'),
+    isLocal: run.path.isLocal.finishLoad(run.job),
   });
 }

@@ -471,6 +471,7 @@ export class TaskMasterRunner {
     this.#queueRevocation(this.#batches.takeLostAttempts());
     const toRevoke = this.#toRevoke;
     this.#toRevoke = [];
+    const isShortStep = has('short-steps');
     const request = {
       taskWorkflowId: workflowId,
       taskRunId: runId,
@@ -486,10 +487,10 @@ export class TaskMasterRunner {
       ...(task.labels ? { labels: task.labels } : {}),
       ...(task.resources.slots ? { labels: { ...task.labels, ...SLOTS_NODE_LABEL } } : {}),
       ...(task.gang ? { gang: true } : {}),
-      ...(has('short-steps') ? { grantInReply: true } : {}),
+      ...(isShortStep ? { grantInReply: true } : {}),
       ...exchanged,
     };
-    let isLocal = has('short-steps');
+    let isLocal = isShortStep;
     if (isLocal) this.#localExchanges++;
     const endLocal = (): void => {
       if (!isLocal) return;
@@ -502,10 +503,10 @@ export class TaskMasterRunner {
       const answer: { never?: string; grant?: GrantSignal } | undefined = await runStep(
         EXCHANGE_OPTIONS,
         (steps) => exchangeOf(steps, request).executeWithOptions({ summary }, toRevoke.length > 0 ? [request, toRevoke] : [request]),
-        { isLocal: has('short-steps'), onFallback: endLocal },
+        { isLocal: isShortStep, onFallback: endLocal },
       );
       this.#grantedMiB = request.resources.memoryMiB;
-      if (has('short-steps')) this.#applyEvent(() => this.master.acknowledge());
+      if (isShortStep) this.#applyEvent(() => this.master.acknowledge());
       if (answer?.grant) this.onGrant(answer.grant);
       const unsatisfiableReason = this.#grantedMiB === this.master.memoryMiB ? answer?.never : undefined;
       if (unsatisfiableReason !== undefined) this.#applyEvent(() => this.master.waitsFor(unsatisfiableReason, Date.now()));

@@ -184,9 +184,10 @@ export class TaskMasters {
     } finally {
       this.inline.delete(name);
       this.running.delete(running);
-      if (!has('one-plan')) this.#dropSpares();
+      const sparesMax = this.#run.path.sparesMax();
+      if (this.#spares.length >= sparesMax) this.#dropSpares();
       if (inherited && holder === name) this.#ended.push(inherited.holder);
-      const container = has('quick-steps') && runner.master.spare;
+      const container = sparesMax > 0 && runner.master.spare;
       if (container)
         this.#spares.push({ container, holder, shape: shapeOf(input), grantedAtMs: runner.grantedAtMs ?? inherited!.grantedAtMs });
       else this.#ended.push(holder);

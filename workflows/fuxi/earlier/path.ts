@@ -1,6 +1,7 @@
 /** The steps of the runs that began before 0.4, or during an upgrade. Their histories must replay, so don't change their commands. */
 
 import type { JobPath } from '../job-run.ts';
+import { has } from '../version.ts';
 import { EXPORT } from './export.ts';
 import { plan } from './job-plan.ts';
 import { publish } from './job-publish.ts';
@@ -14,6 +15,9 @@ export const EARLIER_PATH: JobPath = {
   plan,
   startTasks,
   completeInput,
+  isAlwaysInline: () => false,
+  sparesMax: () => (has('quick-steps') ? 1 : 0),
+  isLocal: { finishLoad: () => false, indexOutputs: () => true, cleanupJob: () => has('short-steps') },
   kinds: [EXPORT],
   publish,
   mayHaveLostOutput: (_run, _reader, cause) => mentionsKeptOutput(cause),
