@@ -6,7 +6,8 @@ import type { LibraryRequest } from '../libraries/contract.ts';
 import type { Container, FuxiCode, InstanceValues, Program, Resources, SideInputs, TaskInput, TaskOutput } from './contract.ts';
 import type { InputRight } from './debug-contract.ts';
 import type { FileSettings, Rejected, Rest, SliceOrder, UnitRange } from './files-contract.ts';
-import type { MirroredTable, MirrorProgress } from './mirror-contract.ts';
+import type { MirroredTable } from './mirror-contract.ts';
+import type { BuiltTable, TableProgress } from './progress-contract.ts';
 import type { AttemptWait } from './wait-contract.ts';
 
 export interface BatchRequest extends FileSettings {
@@ -115,6 +116,10 @@ export interface AttemptReport {
   looseColumns?: LooseColumn[] | undefined;
   /** The tables of a mirror. The workflow adds them. */
   mirrored?: MirroredTable[];
+  /** The same for any other task that publishes a schema. */
+  built?: BuiltTable[];
+  /** The attempt has stopped, because it needs inputs that it was not given. Its kind says how the task goes on. */
+  lacksInputs?: true;
 }
 
 export interface AttemptOutcome {
@@ -192,8 +197,8 @@ export interface PartialSignal extends BatchResult {
   wait?: AttemptWait;
   /** If set, the signal only says that the running attempt leaves these units to others. */
   left?: { instance: number; attempt: number; rest: Rest };
-  /** If set, the signal only says how far an attempt of a mirror is. */
-  mirrored?: MirrorProgress;
+  /** If set, the signal only says how far an attempt is with the tables of its schema. */
+  mirrored?: TableProgress;
   /** If set, the signal only has this warning for the job. */
   warning?: { task: string; text: string };
 }

@@ -1,6 +1,7 @@
 /** What the runner of a container needs of the engine behind SQL tables. ODPS implements it, and `infra/runner.ts` plugs that in. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
+import type { Relation, RelationChange, RelationColumn } from '../odps/relations-contract.ts';
 import type { PanguClient } from '../pangu/contract.ts';
 import type { Copy, CopyChange, CopyFile, FileChanges } from './mirror-contract.ts';
 import type { NamedPath } from './tables-contract.ts';
@@ -9,6 +10,7 @@ import type { NamedPath } from './tables-contract.ts';
 export interface TableEngine {
   loadTableWork(): Promise<DoTableWork>;
   loadCopyWriter(): Promise<CopyWriter>;
+  loadRelationWriter(): Promise<RelationWriter>;
   loadArchiveFinder(): Promise<FindSentArchives>;
 }
 
@@ -83,4 +85,34 @@ export interface CopyWriter {
   applyChanges(workspace: CopyWorkspace, copy: Copy, changes: SourceChanges): Promise<FileChanges | undefined>;
   /** Gives the errors of DuckDB the codes of a task's failure. */
   asTaskError(cause: unknown, prefix?: string): unknown;
+}
+
+export interface WrittenRelation extends Pick<RelationChange, 'columns' | 'content'> {
+  /** Absent for a view. */
+  rows?: number;
+}
+
+export interface ViewNames {
+  /** The catalogue's name for a table that the view names with these parts. Undefined if the cluster won't have it. */
+  nameOf(parts: readonly string[]): string | undefined;
+  isBuiltIn(functionName: string): boolean;
+}
+
+export interface ViewQuery {
+  /** As the catalogue stores it. */
+  query: string;
+  /** As it runs, with one identifier for each relation. */
+  resolved: string;
+  /** The names of these relations, by their identifiers. */
+  tables: Record<string, string>;
+}
+
+/** Turns the tables and views of a DuckDB into changes of relations. */
+export interface RelationWriter {
+  /** Writes the files of a table, unless `before` has the same columns and rows. @param query returns the rows */
+  writeTable(workspace: CopyWorkspace, before: Relation | undefined, columns: RelationColumn[], query: string): Promise<WrittenRelation>;
+  writeView(before: Relation | undefined, columns: RelationColumn[], view: { query: string; reads: string[] }): WrittenRelation;
+  /** @param statement a `create view`. @returns `whyNot` if the cluster can't have that view */
+  readViewQuery(connection: DuckDBConnection, statement: string, names: ViewNames): Promise<ViewQuery | { whyNot: string }>;
+  asTaskError: CopyWriter['asTaskError'];
 }

@@ -38,12 +38,6 @@ export interface MirroredTable {
   snapshotAtMs?: number | undefined;
 }
 
-export interface MirrorProgress {
-  task: string;
-  attempt: number;
-  tables: MirroredTable[];
-}
-
 /** The file that each reader leaves for the worker. */
 export interface ReaderResult extends Notes {
   tables: { summary: MirroredTable; change: CopyChange }[];

@@ -71,6 +71,38 @@ export interface WarnedChecks {
   ranIn?: string | undefined;
 }
 
+export type TestCounts = Record<'passed' | 'warned' | 'failed', number>;
+
+/** The record of a run has the results of a table's own tests under this key, beside those of the tasks. */
+export const testedTableKey = (task: string, table: string): string => `${task}/${table}`;
+
+/** A table or view that a task builds beside others, such as a model of a dbt project. */
+export interface BuiltTable {
+  table: string;
+  /** Such as `table`, `view`, `seed`, `incremental` or `snapshot`. */
+  kind: string;
+  /** `skipped`: something before it has failed. */
+  state: 'waiting' | 'running' | 'built' | 'failed' | 'skipped';
+  /** How long it took to build. */
+  ms?: number | undefined;
+  /** Absent until a test of it has run. */
+  tests?: TestCounts | undefined;
+  /** The other fields are set when the task is done. A view has no `rows`. */
+  rows?: number | undefined;
+  isChanged?: boolean | undefined;
+  /** A column whose values a test has found to be unique. */
+  key?: string[] | undefined;
+}
+
+export type ReportedTable = MirroredTable | BuiltTable;
+
+/** How far an attempt is with some of its tables. */
+export interface TableProgress<Table = ReportedTable> {
+  task: string;
+  attempt: number;
+  tables: Table[];
+}
+
 /** Answer of the query `progress`. */
 export interface JobProgress extends JobNotes {
   name: string;
@@ -93,6 +125,8 @@ export interface JobProgress extends JobNotes {
   warnedChecks?: WarnedChecks[];
   /** The tables of each mirror, by task, as far as they are known. */
   mirrors?: Record<string, MirroredTable[]>;
+  /** The same for the tasks with a private DuckDB. */
+  built?: Record<string, BuiltTable[]>;
   /** The outputs with a connection, if there are any. They are written after the publication. */
   exports?: { to: string; isDone: boolean }[];
   /** Set if the outputs are published, but the job is not done: it runs the tasks that come after that, or one of them has failed. */

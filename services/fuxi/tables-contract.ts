@@ -3,6 +3,7 @@
 import { keepsRows } from '../base/output-mode.ts';
 import type { LooseColumn } from '../connections/keys-contract.ts';
 import type { TableColumn, TableFormat } from '../datasets/contract.ts';
+import type { RelationOrigin, Relations } from '../odps/relations-contract.ts';
 import type { TaskCursor } from './connections-contract.ts';
 import type { SqlTableSource } from './core/document/job.ts';
 import type { StoredCursor } from './cursors-contract.ts';
@@ -33,6 +34,12 @@ export interface TableDestination {
   needsAllColumns?: true;
   /** The table's schema was missing when the job began, and the load creates it. */
   createsSchema?: true;
+}
+
+/** A destination as the catalogue names it. */
+export interface WrittenDestination extends TableDestination {
+  /** Set for a relation. */
+  origin?: RelationOrigin;
 }
 
 export const replacesAll = (load: TableDestination): boolean => !keepsRows(load) && Object.keys(load.partition ?? {}).length === 0;
@@ -156,7 +163,7 @@ export interface LoadedTable {
   keptRows?: number | undefined;
   /** It has only the changes of a table's rows, and needs `beginMerge` for those that it removes. */
   isChange?: true;
-  /** It stands for all copies of a mirror, and `table` is their schema. */
+  /** It stands for all copies of a mirror, or all relations of a task, and `table` is the task's schema. */
   isMirror?: true;
 }
 
@@ -188,11 +195,11 @@ export interface LoadOptions {
   instances?: number;
 }
 
-/** What a trial would do to a table. `files` counts those that it would remove, and add. */
+/** What a trial would do to a table. `files` counts those that it would remove, and add. A view has a `query`. */
 export interface TriedTable {
   name: string;
   before: TriedTable['after'] | undefined;
-  after: { columns: Pick<TableColumn, 'name' | 'type'>[]; files: number };
+  after: { columns: Pick<TableColumn, 'name' | 'type'>[]; files: number; query?: string };
 }
 
 export type TrialRefusal = 'Conflict' | 'TransactionConflict' | 'ReadChanged';
@@ -230,13 +237,14 @@ export interface SqlTables {
   ): Promise<LoadedTable & { plan?: QueryPlan }>;
   readCursor(cursor: TaskCursor): Promise<StoredCursor>;
   mirrors: Mirrors;
+  relations: Relations;
   /**
    * The change for the participant `tables` of Pangu's `publish`, which makes the loads visible. It refuses with the code `Conflict` if a table's
    * columns are not those that a load has expected. Call `reload` then. After `TransactionConflict`, a merge must begin again.
-   * `destinations` has the names and values as the catalogue has them, one for each copy of a mirror,
+   * `destinations` has the names and values as the catalogue has them, one for each copy of a mirror and each relation,
    * and nothing for a load that is committed already.
    */
-  change(loads: readonly LoadedTable[]): Promise<{ change: unknown; destinations: (TableDestination | undefined)[] }>;
+  change(loads: readonly LoadedTable[]): Promise<{ change: unknown; destinations: (WrittenDestination | undefined)[] }>;
   /** Writes the files of these loads again, if their table was created, altered or dropped since. */
   reload(loads: readonly LoadedTable[], signal: AbortSignal): Promise<void>;
   /** Lets queries read the tables as `change` would leave them, with `at (version => '<runId>')`. It returns the codes of a refusal as above. */

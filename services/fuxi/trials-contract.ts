@@ -64,6 +64,8 @@ export interface OutputDiff {
   /** A table, directory or prefix. */
   name: string;
   isNew: boolean;
+  /** Set if either side is a view, whose rows are not compared. `view` alone means that it is new, or has the same query. */
+  view?: 'view' | 'has another query' | 'was a table' | 'was a view';
   /** The columns that differ, with their types. */
   columns: { name: string; before?: string | undefined; after?: string | undefined }[];
   /** Without it, a changed row counts as removed and added. */

@@ -92,9 +92,11 @@ async function ownReasons(snapshot: Snapshot, record: StoredRecord): Promise<Loc
   const hasExpired = version === undefined && isStepTable(location);
   if (version !== record.version && !hasExpired)
     reasons.push({ kind: version ? 'outputChanged' : 'outputGone', subject: outputName(output), location });
-  for (const input of inputs)
+  // A view shows the present rows of its inputs.
+  const isView = (await snapshot.viewQuery(location)) !== undefined;
+  for (const input of isView ? [] : inputs)
     for (const reason of await inputReasons(snapshot, record, input)) reasons.push({ ...reason, location: input.root });
-  for (const source of await snapshot.recordsBefore(record))
+  for (const source of isView ? [] : await snapshot.recordsBefore(record))
     if (source.version !== record.madeFrom![source.id] && isRerunOf(source, record))
       reasons.push({ kind: 'inputChanged', subject: outputName(source.output), location: source.location });
   for (const copy of inputs.some(({ root }) => isDatabasePath(root)) ? await abandonedBefore(snapshot, record) : [])

@@ -130,7 +130,8 @@ export interface RunLog {
   begin(
     run: Record<'runId' | 'workflowId' | 'job' | 'quotaGroup' | 'keptDirectory', string> & Record<'reads' | 'writes' | 'reused', string[]>,
   ): Promise<void>;
-  /** For the copies of a mirror, which its document does not name. */
+  /** For what only the run shows, such as the copies of a mirror. */
+  addReads(runId: string, locations: string[]): Promise<void>;
   addWrites(runId: string, tables: string[]): Promise<void>;
   end(runId: string): Promise<void>;
   keepExamples(runId: string, task: string, examples: string[]): Promise<void>;

@@ -1,6 +1,6 @@
 /** Records what runs use. While a run is open, nothing that it reads is removed for space. Afterwards, a purge finds by this what the run has kept. */
 
-import { eq, sql } from 'drizzle-orm';
+import { eq, type SQL, sql } from 'drizzle-orm';
 import type { Queryable } from '../base/database.ts';
 import { packJson } from './packed-json.ts';
 import type { RunLog } from './publish-contract.ts';
@@ -18,12 +18,8 @@ export const createRunLog = (db: Queryable): RunLog => ({
   async begin(run) {
     await db.insert(runs).values(run).onConflictDoNothing();
   },
-  async addWrites(runId, tables) {
-    await db.execute(
-      sql`update lineage.runs set writes = (select coalesce(jsonb_agg(distinct name), '[]') from jsonb_array_elements(writes || ${JSON.stringify(tables)}::jsonb) as name)
-        where run_id = ${runId}`,
-    );
-  },
+  addReads: (runId, locations) => addLocations(db, runId, sql`reads`, locations),
+  addWrites: (runId, tables) => addLocations(db, runId, sql`writes`, tables),
   async end(runId) {
     await db.update(runs).set({ isOpen: false, reused: [] }).where(eq(runs.runId, runId));
   },
@@ -33,6 +29,13 @@ export const createRunLog = (db: Queryable): RunLog => ({
     );
   },
 });
+
+async function addLocations(db: Queryable, runId: string, column: SQL, locations: string[]): Promise<void> {
+  const all = sql`jsonb_array_elements(${column} || ${JSON.stringify(locations)}::jsonb)`;
+  await db.execute(
+    sql`update lineage.runs set ${column} = (select coalesce(jsonb_agg(distinct name), '[]') from ${all} as name) where run_id = ${runId}`,
+  );
+}
 
 /** It first ends the runs that were terminated, which could not do so themselves. */
 export async function readOpenRuns(db: Queryable, isRunning: (workflowId: string, runId: string) => Promise<boolean>): Promise<OpenRun[]> {

@@ -15,7 +15,7 @@ import { overlaps, readRecords, type StoredRecord } from './read-records.ts';
 import type { FileVersion, InputSource, Storage } from './storage-contract.ts';
 import { isTableSelection } from './storage-contract.ts';
 import { fileLists, records } from './tables.ts';
-import { definitionVersionList, hashFileList, tableVersionList, tableVersions, unpackFileList } from './versions.ts';
+import { definitionVersionList, hashFileList, tableVersionList, tableVersions, unpackFileList, viewVersion } from './versions.ts';
 
 export interface NamedOutput {
   output: Output;
@@ -51,10 +51,16 @@ export class Snapshot {
 
   /** Undefined if the output does not exist. */
   async outputVersion(output: Output): Promise<string | undefined> {
-    if (!isPath(output.location)) return (await this.table(output.location))?.versionOf(output);
-    const files = await this.storage.listFiles(this.db, output.location);
+    const { location } = output;
+    if (!isPath(location)) return (await this.table(location))?.versionOf(output) ?? viewVersion(location, await this.viewQuery(location));
+    const files = await this.storage.listFiles(this.db, location);
     return files && hashFileList(files);
   }
+
+  /** Undefined unless the location is a view. */
+  readonly viewQuery = memoize(async (location: string) =>
+    isPath(location) || (await this.table(location)) ? undefined : this.storage.readDefinitionText(this.db, location),
+  );
 
   /** What a task would read now. Errors: NotListed. */
   readonly currentInput = memoize(async (source: InputSource): Promise<{ files: FileVersion[]; version: string }> => {

@@ -75,3 +75,7 @@ export function tableVersions(location: string, table: PartitionedRows): (output
 
 /** The file list of a view or function. */
 export const definitionVersionList = (location: string, text: string): FileVersion[] => [[`the definition of ${location}`, hashOf(text)]];
+
+/** @param query undefined if there is no such view */
+export const viewVersion = (location: string, query: string | undefined): string | undefined =>
+  query === undefined ? undefined : hashFileList(definitionVersionList(location, query));

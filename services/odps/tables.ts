@@ -42,7 +42,7 @@ export const sqlTables = odps.table('tables', {
   /** The columns before each schema change, for the versions below `until`. Kept forever, so that ids and keys are never reused. */
   pastColumns: jsonb('past_columns').$type<{ until: number; columns: TableColumn[] }[]>().notNull().default([]),
   comment: text('comment'),
-  /** A view's query. Views have no files. */
+  /** A view's query. Views have no files, and versions only if a job has published them (relations-contract.ts). */
   query: text('query'),
   /** Ids of the tables and views that a view's query named when it was created. Only `drop … cascade` follows them; queries go by name. */
   dependsOn: jsonb('depends_on').$type<string[]>().notNull().default([]),

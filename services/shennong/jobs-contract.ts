@@ -31,7 +31,7 @@ export type CheckCounts = z.output<typeof checkCountsSchema>;
 
 /** What repairs and statuses must know of a run, when Temporal may have deleted its history. */
 const runFactsSchema = z.object({
-  /** By task, for those with checks that have a result. */
+  /** By task, for those with checks that have a result, and by `testedTableKey` for the tables with tests of their own. */
   checks: z.record(z.string(), checkCountsSchema).optional(),
   /** The first warnings of a successful run. A `key` stays the same from run to run, also if the numbers in its `text` change. */
   warnings: z.array(z.object({ key: z.string(), text: z.string() })).optional(),

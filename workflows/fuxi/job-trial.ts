@@ -6,6 +6,7 @@ import { shellWord } from '../../services/base/shell-words.ts';
 import type { AttemptReport } from '../../services/fuxi/batch-contract.ts';
 import { checksNameOf } from '../../services/fuxi/core/document/checks.ts';
 import { publishedOutput } from '../../services/fuxi/core/document/job.ts';
+import type { ReportedTable } from '../../services/fuxi/progress-contract.ts';
 import { TRIAL_DAYS } from '../../services/fuxi/trials-contract.ts';
 import { jobActivities } from './job-activities.ts';
 import { cursorsOf } from './job-cursors.ts';
@@ -35,7 +36,7 @@ export async function hold(run: JobRun, publish: Parameters<Activities['holdTria
   await publishing.holdTrial.executeWithOptions({ summary: 'keep the outputs for a promotion' }, [
     { publish, cleanup, notes, index: run.indexRequest, rows: Object.fromEntries(rows) },
   ]);
-  const table = run.state.loads()[0]?.destination.table ?? Object.values(run.state.mirrors.byTask()).flat()[0]?.table;
+  const table = run.state.loads()[0]?.destination.table ?? schemaTablesOf(run).find(({ rows }) => rows !== undefined)?.table;
   run.state.endNotes.push(
     ...notes,
     `a trial publishes nothing. Within ${TRIAL_DAYS} days, see the changes with "feitian job diff ${shellWord(workflowId)}", and publish them with "feitian job promote ${shellWord(workflowId)}"`,
@@ -43,7 +44,12 @@ export async function hold(run: JobRun, publish: Parameters<Activities['holdTria
   );
 }
 
-const keysOf = ({ mirrored }: AttemptReport) => mirrored && { keys: Object.fromEntries(mirrored.map(({ table, key }) => [table, key])) };
+const schemaTablesOf = ({ state }: JobRun): ReportedTable[] => Object.values({ ...state.mirrors.byTask(), ...state.built.byTask() }).flat();
+
+function keysOf({ mirrored, built }: AttemptReport): { keys: Record<string, string[] | undefined> } | undefined {
+  const tables: ReportedTable[] | undefined = mirrored ?? built;
+  return tables && { keys: Object.fromEntries(tables.map(({ table, key }) => [table, key])) };
+}
 
 export async function promote(run: JobRun, trialRunId: string): Promise<void> {
   run.enter('publishing');

@@ -120,7 +120,8 @@ async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<v
 async function runShards(run: JobRun, masters: TaskMasters, task: Task, indexes: number[]): Promise<TaskRunResult[]> {
   run.state.waitTime.beginTask(task.name, Date.now());
   try {
-    return await Promise.all(startShards(run, masters, task, indexes));
+    const own = taskKindOf(task).runAttempts?.(run, masters, task);
+    return await Promise.all(own ? [own] : startShards(run, masters, task, indexes));
   } finally {
     run.state.waitTime.endTask(task.name, Date.now());
   }

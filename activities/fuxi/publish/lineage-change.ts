@@ -13,7 +13,7 @@ import type { InputVersions } from '../../../services/fuxi/inputs-contract.ts';
 import { isTableSelection } from '../../../services/fuxi/inputs-contract.ts';
 import { QUERIES_DIRECTORY } from '../../../services/fuxi/query-contract.ts';
 import { isFetchOutput } from '../../../services/fuxi/source-contract.ts';
-import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
+import type { WrittenDestination } from '../../../services/fuxi/tables-contract.ts';
 import { recordedPartition } from '../../../services/fuxi/tables-contract.ts';
 import { hashFileList, packFileList } from '../../../services/lineage/client.ts';
 import type { Output, Run } from '../../../services/lineage/contract.ts';
@@ -30,6 +30,7 @@ import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { withUsedFiles } from '../record/observe-program.ts';
 import type { ComparedLoad } from './compare-loads.ts';
+import { narrowOrigins } from './relation-origins.ts';
 
 export interface JobLineage extends Pick<LineageChange, 'undoable' | 'expected' | 'mirrors'> {
   run: Run;
@@ -50,14 +51,16 @@ const FILE_LISTS_LENGTH_MAX = 16 << 20;
 /** SQL statements and the builds of apps run as jobs, whose outputs are temporary. */
 const UNRECORDED_DIRECTORIES = [QUERIES_DIRECTORY, BUILDS_DIRECTORY];
 
-type Written = Omit<PublishedOutput, 'programs' | 'inputs' | 'untracked'> & Pick<ComparedLoad, 'source'>;
+type Written = Omit<PublishedOutput, 'programs' | 'inputs' | 'untracked'> &
+  Pick<ComparedLoad, 'source'> &
+  Pick<WrittenDestination, 'origin'>;
 
 /** @param destinations of the loaded tables. @returns undefined if there is nothing to record */
 export async function lineageChange(
   pangu: PanguClient,
   { run, startedAtMs, tasks, shared, loads, valuesFrom = [], undoable, expected, mirrors }: JobLineage,
   publications: readonly ComparedPublication[],
-  destinations: readonly (TableDestination | undefined)[],
+  destinations: readonly (WrittenDestination | undefined)[],
 ): Promise<LineageChange | undefined> {
   const written = [...writtenFiles(publications), ...writtenTables(loads, destinations), ...removedBatches(loads, destinations)];
   if (written.length === 0 && !undoable?.cursors.length && !mirrors) return undefined;
@@ -66,20 +69,25 @@ export async function lineageChange(
   for (const [name, { programs: hashes, used }] of Object.entries(tasks))
     if (hashes) programs.set(name, await withUsedFiles(pangu, shared, hashes, used));
   const madeFrom = nearestOutputs(tasks, written);
-  const outputs = written.map(({ source, ...output }): PublishedOutput => {
-    const taskAndAncestors = new Set([output.task]);
+  const ofTasks = written.map(({ source, task, output, origin }) => {
+    const taskAndAncestors = new Set([task]);
     for (const name of taskAndAncestors) for (const earlier of tasks[name]!.predecessors) taskAndAncestors.add(earlier);
-    const names = [...taskAndAncestors];
-    const reads = names.flatMap((name) =>
-      inputs.get(name)!.map((read) => (source && name === output.task ? { ...read, source: { pattern: source } } : read)),
+    const reads = [...taskAndAncestors].flatMap((name) =>
+      inputs.get(name)!.map((read) => (source && name === task ? { ...read, source: { pattern: source } } : read)),
     );
+    const ofTask = { inputs: distinctReads(reads), madeFrom: madeFrom(task) };
+    return { task, output, parents: origin?.parents, tasks: taskAndAncestors, origin: ofTask };
+  });
+  const origins = narrowOrigins(ofTasks, (task) => inputs.get(task)!);
+  const outputs = written.map(({ source: _, origin, ...output }, i): PublishedOutput => {
+    const names = ofTasks[i]!.tasks;
     return {
       ...output,
-      madeFrom: madeFrom(output.task),
-      description: tasks[output.task]!.description,
-      programs: Object.fromEntries([...programs].filter(([name]) => taskAndAncestors.has(name))),
-      inputs: distinctReads(reads).filter(({ isOnlyChecked }) => !isOnlyChecked),
-      untracked: names.flatMap((name) => (tasks[name]!.untracked ? [`task ${name}: ${tasks[name]!.untracked}`] : [])),
+      madeFrom: origins[i]!.madeFrom,
+      description: origin?.description ?? tasks[output.task]!.description,
+      programs: Object.fromEntries([...programs].filter(([name]) => names.has(name))),
+      inputs: origins[i]!.inputs.filter(({ isOnlyChecked }) => !isOnlyChecked),
+      untracked: [...names].flatMap((name) => (tasks[name]!.untracked ? [`task ${name}: ${tasks[name]!.untracked}`] : [])),
     };
   });
   return {
@@ -98,7 +106,8 @@ function nearestOutputs(tasks: JobLineage['tasks'], written: readonly Written[])
     if (!each.isRemoved && !isStepTable(each.output.location)) byTask.get(each.task)?.push(each) ?? byTask.set(each.task, [each]);
   const nearest: (task: string) => Output[] = memoize((task) => {
     const { sources = [], copies = [] } = tasks[task]!;
-    const isRead = ({ source, output }: Written): boolean => !source || copies.some((copy) => jobTableName(copy) === output.location);
+    const isRead = ({ source, origin, output }: Written): boolean =>
+      !(source ?? origin) || copies.some((copy) => jobTableName(copy) === output.location);
     return [
       ...new Set(
         sources.flatMap(
@@ -143,17 +152,19 @@ export const writtenFiles = (publications: readonly ComparedPublication[]): Writ
     .filter(({ output }) => !UNRECORDED_DIRECTORIES.some((directory) => isWithin(output.location, directory)))
     .filter(({ output }) => !isFetchOutput(output.location));
 
-export function writtenTables(loads: readonly ComparedLoad[], destinations: readonly (TableDestination | undefined)[]): Written[] {
+export function writtenTables(loads: readonly ComparedLoad[], destinations: readonly (WrittenDestination | undefined)[]): Written[] {
   const remaining = [...destinations];
   return loads.flatMap(({ unchanged, ...load }): Written[] => {
     if (unchanged) return [{ ...load, output: unchanged.output, keptVersion: unchanged.version }];
     const destination = remaining.shift();
-    return destination ? [{ ...load, output: { location: destination.table, partition: recordedPartition(destination) } }] : [];
+    if (!destination) return [];
+    const { table: location, origin } = destination;
+    return [{ ...load, output: { location, partition: recordedPartition(destination) }, ...(origin && { origin }) }];
   });
 }
 
 /** With `keptVersion`, a master of an older version refuses the publication instead of keeping their rows. */
-function removedBatches(loads: readonly ComparedLoad[], destinations: readonly (TableDestination | undefined)[]): Written[] {
+function removedBatches(loads: readonly ComparedLoad[], destinations: readonly (WrittenDestination | undefined)[]): Written[] {
   const changed = loads.filter(({ unchanged }) => !unchanged);
   return destinations.flatMap(
     (destination, i) =>

@@ -9,7 +9,7 @@ import { jobDirectory, taskDirectory } from '../../../services/fuxi/contract.ts'
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { type Job, ownerOf } from '../../../services/fuxi/core/document/job.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
-import { readsDatabase } from '../../../services/fuxi/core/kinds/program-facts.ts';
+import { publishesSchema, readsDatabase } from '../../../services/fuxi/core/kinds/program-facts.ts';
 import type { FinishedTasks, PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import type { Change } from '../../../services/fuxi/core/record/compare.ts';
@@ -123,8 +123,8 @@ async function dropOutdated(
   const changes = new Map<string, Change[] | undefined>();
   for (const name of Object.keys(finished.done)) {
     const task = job.tasks[name]!;
-    // The tables that such a task has read are gone with its mirror's files.
-    const examined = task.mirrors ? undefined : await examineTask(services, runId, task, programs[name]!);
+    // The staged tables of a schema are not kept.
+    const examined = task.mirrors || publishesSchema(task.program) ? undefined : await examineTask(services, runId, task, programs[name]!);
     const planned = finished.planned[name]!;
     const changed = examined && changesSincePlan(task, planned, examined);
     changes.set(name, changed && (await withFileNames(changed, planned.programs ?? {}, programs[name]!, uploadsIn(services.pangu))));

@@ -25,7 +25,7 @@ import type { FuxiServices } from '../services.ts';
 import type { StoredTrial } from './stored-trial.ts';
 
 export interface Comparison {
-  diff: Pick<OutputDiff, 'name' | 'isNew' | 'files'>;
+  diff: Pick<OutputDiff, 'name' | 'isNew' | 'files' | 'view'>;
   /** Absent if the output is no table. `sources` are those of the pipes that a side needs. */
   sides?: (DiffSide & { sources?: object[] })[];
   key?: string[] | undefined;

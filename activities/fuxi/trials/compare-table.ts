@@ -20,14 +20,25 @@ export function compareTable(trial: StoredTrial, table: TriedTable, baseline?: S
   const { keys, key = keys?.[name] } = trial.rows[loads[0]!.task]!;
   const partitionColumns = loads.length > 1 ? Object.keys(loads[0]!.output.partition!) : [];
   const other = baseline?.tables.find((each) => each.name === name);
+  const diff = { name, isNew: !before && !other };
+  const earlier = other?.after ?? before;
+  if (earlier?.query !== undefined || table.after.query !== undefined) return compareView(diff, earlier, table.after);
   return {
-    diff: { name, isNew: !before && !other },
+    diff,
     key: key && [...new Set([...partitionColumns, ...key])],
     sides:
       baseline && other && !isAsPublished(other, baseline, trial)
         ? betweenTrials(baseline, other, trial, table)
         : againstPublished(trial, table),
   };
+}
+
+/** A view has no rows of its own, so only its columns and its query are compared. */
+function compareView(diff: Comparison['diff'], before: TriedTable['before'], after: TriedTable['after']): Comparison {
+  const wasView = before?.query !== undefined;
+  const change = after.query === undefined ? 'was a view' : wasView ? 'has another query' : 'was a table';
+  const view = !before || before.query === after.query ? 'view' : change;
+  return { diff: { ...diff, view }, sides: [{ columns: before?.columns ?? [] }, { columns: after.columns }] };
 }
 
 function againstPublished({ publish: { runId } }: StoredTrial, { name, before, after }: TriedTable): DiffSide[] {

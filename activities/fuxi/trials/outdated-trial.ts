@@ -1,14 +1,17 @@
 /** A trial is outdated when something that it has read or would replace has changed. */
 
 import { ApplicationFailure } from '@temporalio/activity';
+import { decodeTask, type EncodedTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { isExport, type Job } from '../../../services/fuxi/core/document/job.ts';
 import type { FinishedTasks } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { Change } from '../../../services/fuxi/core/record/compare.ts';
 import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
+import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
 import { asJobFailure, refuse } from '../failures.ts';
 import { findTaskInputs } from '../inputs/find-task-inputs.ts';
 import { withMirroredTables } from '../inputs/resolve-task.ts';
+import { readStored } from '../plan/store-plan.ts';
 import { dataVersions } from '../record/observe-task.ts';
 import type { FuxiServices } from '../services.ts';
 import { changedTargets, otherRunsOf, type StoredTrial } from './stored-trial.ts';
@@ -23,9 +26,12 @@ const outdated = (reason: string): Error =>
 export async function changedInputs(services: FuxiServices, job: Job, { runId, planned, done }: FinishedTasks): Promise<Change[]> {
   const changed: Change[] = [];
   for (const task of Object.keys(done).map((name) => job.tasks[name]!)) {
-    const { observed } = await findTaskInputs(withMirroredTables(services, runId, task), task);
-    const recorded = dataVersions(task, planned[task.name]!.fingerprints);
-    changed.push(...compareRecord('trial', recorded, { versions: dataVersions(task, observed.versions) }));
+    const { fingerprints, foundInputs } = planned[task.name]!;
+    const readers = foundInputs ? [task, decodeTask(await readStored<EncodedTask>(services.pangu, foundInputs))] : [task];
+    const present: Versions = {};
+    for (const reader of readers)
+      Object.assign(present, (await findTaskInputs(withMirroredTables(services, runId, reader), reader)).observed.versions);
+    changed.push(...compareRecord('trial', dataVersions(task, fingerprints), { versions: dataVersions(task, present) }));
   }
   return changed;
 }

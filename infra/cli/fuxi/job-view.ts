@@ -3,10 +3,11 @@
 import { shellWord } from '../../../services/base/shell-words.ts';
 import { describeValues } from '../../../services/fuxi/core/document/for-each.ts';
 import { ownerOf } from '../../../services/fuxi/core/document/job.ts';
+import { builtCells, describeBuilt, shownTables } from '../../../services/fuxi/core/job-master/built-tables.ts';
 import { waitLines } from '../../../services/fuxi/core/job-master/details.ts';
 import { describeMirror, mirrorCells } from '../../../services/fuxi/core/job-master/mirror-tables.ts';
 import { plainNotes } from '../../../services/fuxi/core/job-master/warnings.ts';
-import type { JobProgress, JobResult } from '../../../services/fuxi/progress-contract.ts';
+import type { BuiltTable, JobProgress, JobResult } from '../../../services/fuxi/progress-contract.ts';
 import type { Revision } from '../../../services/fuxi/repository-contract.ts';
 import { describeRevision } from '../../../services/fuxi/repository-contract.ts';
 import type { ListedJob } from '../../operations/job-list.ts';
@@ -70,6 +71,8 @@ export function describeStatus(job: JobStatus, nowMs: number, { withFailure = tr
   for (const table of (published && progress?.tables) || []) lines.push(`table    ${table}${state}`);
   const mirrors = Object.entries((published && progress?.mirrors) || {});
   for (const [task, tables] of mirrors) lines.push(`mirror   ${task}: ${describeMirror(tables)}${state}`);
+  const built = Object.entries(progress?.built ?? {});
+  for (const [task, tables] of built) lines.push(`tables   ${task}: ${describeBuilt(tables)}${published ? state : ' (not published)'}`);
   for (const { to, isDone } of progress?.exports ?? []) lines.push(`export   ${to}${isDone ? '' : `: ${whyNotExported(job)}`}`);
   for (const [task, rows] of Object.entries(job.values ?? {}))
     for (const row of rows) lines.push(`result   ${task}: ${describeValues(row)}`);
@@ -79,6 +82,7 @@ export function describeStatus(job: JobStatus, nowMs: number, { withFailure = tr
   for (const note of plainNotes(progress)) lines.push(`note     ${note}`);
   if (progress && Object.keys(progress.tasks).length > 0) lines.push('', taskTable(progress, nowMs));
   for (const [, tables] of mirrors) lines.push('', renderTable(MIRROR_COLUMNS, tables.map(mirrorCells)));
+  for (const [, tables] of built) lines.push('', builtTable(tables));
   if (progress && !ended) for (const line of waitLines(progress.tasks)) lines.push('', line);
   if (job.status === 'PAUSED') lines.push('', 'the workflow is paused in Temporal. After a restore, see: feitian restored');
   else if (!progress && !hasEnded(job.status))
@@ -116,6 +120,15 @@ function timeOfPhases(progress: JobProgress | undefined): string {
 
 const MIRROR_COLUMNS = ['copy', right('rows'), right('added'), right('removed'), 'read'];
 
+const BUILT_COLUMNS = ['name', 'kind', 'state', right('rows'), 'tests'];
+/** `--json` and the job's page have all. */
+const BUILT_SHOWN_MAX = 30;
+
+function builtTable(tables: readonly BuiltTable[]): string {
+  const { shown, more } = shownTables(tables, BUILT_SHOWN_MAX);
+  return renderTable(BUILT_COLUMNS, shown.map(builtCells)) + (more ? `\n${more}; see --json, or the job's page` : '');
+}
+
 const COLUMNS = [
   'task',
   right('done'),
@@ -151,6 +164,7 @@ export function progressLine(progress: JobProgress): string {
   const tasks = Object.entries(progress.tasks).map(([name, task]) => {
     const notes = [
       ...(task.paused ? ['paused'] : []),
+      ...(task.running > 0 && progress.built?.[name] ? [describeBuilt(progress.built[name])] : []),
       ...(task.skipped ? [`${task.skipped} skipped`] : []),
       ...(task.running > 0 ? [`${task.running} running`] : []),
       ...(task.failedAttempts > 0 ? [`${task.failedAttempts} failed`] : []),

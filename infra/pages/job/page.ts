@@ -1,6 +1,7 @@
 import type { Page } from '../contract.ts';
 import { hint } from '../widgets.ts';
 import { renderAttempts } from './attempts.ts';
+import { renderBuilt } from './built.ts';
 import { renderDependents } from './dependents.ts';
 import { renderDiff } from './diff.ts';
 import { renderOutputFiles } from './files.ts';
@@ -23,6 +24,7 @@ export const jobPage: Page = ({ id, run }): ReturnType<Page> =>
           summary: { render: ofRun(renderSummary, MISSING) },
           diff: { render: ofRun(renderDiff) },
           graph: { render: ofRun(renderGraph) },
+          built: { render: ofRun(renderBuilt) },
           files: { render: ofRun(renderOutputFiles), isSlow: true },
           attempts: { render: ofRun(renderAttempts), isSlow: true },
           logs: { render: ofRun(renderLogs), isSlow: true },

@@ -23,9 +23,9 @@ import {
   type SourceColumn,
   sourceNameOf,
 } from '../mirror-contract.ts';
+import { createTableReports } from '../runner/report-tables.ts';
 import type { ProgramOutcome } from '../runner/runner-services.ts';
 import { lockWaitNotes, recordLockWait } from './lock-waits.ts';
-import { createTableReports } from './mirror-progress.ts';
 import { type MirrorRun, mirrorPart, mirrorTable } from './mirror-table.ts';
 import type { ConnectionAttempt } from './prepare-connection.ts';
 

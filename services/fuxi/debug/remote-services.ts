@@ -40,7 +40,7 @@ export function remoteServices(
   const [workDirectory, tmpDirectory] = [join(directory, 'work'), join(directory, 'tmp')];
   for (const each of [workDirectory, tmpDirectory]) mkdirSync(each);
   return {
-    engine: { loadTableWork: noEngine, loadCopyWriter: noEngine, loadArchiveFinder: noEngine },
+    engine: { loadTableWork: noEngine, loadCopyWriter: noEngine, loadRelationWriter: noEngine, loadArchiveFinder: noEngine },
     node: container.node,
     history: new RunnerHistory(),
     workDirectory,

@@ -23,7 +23,7 @@ import { SHARED_MEMORY } from '../../sandbox/contract.ts';
 import { FuxiError } from '../contract.ts';
 import type { TableEngine } from '../engine-contract.ts';
 import type { Rest, UnitRange } from '../files-contract.ts';
-import type { MirroredTable } from '../mirror-contract.ts';
+import type { ReportedTable } from '../progress-contract.ts';
 import type { WaitCause } from '../wait-contract.ts';
 import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
@@ -71,7 +71,7 @@ const answers = new EventEmitter();
 const control = {
   isStopping: false,
   leave: (rest: Rest): void => sendToTubo({ kind: 'rest', rest }),
-  reportTables: (tables: MirroredTable[]): void => sendToTubo({ kind: 'tables', tables }),
+  reportTables: (tables: ReportedTable[]): void => sendToTubo({ kind: 'tables', tables }),
   reportWait: (cause: WaitCause | undefined): void => sendToTubo({ kind: 'wait', cause }),
   async ask(question: Question): Promise<void> {
     sendToTubo({ kind: 'question', question });

@@ -4,7 +4,7 @@ import type { SecurityConfig } from '../../zhongkui/contract.ts';
 import type { AttemptResult, BatchRequest } from '../batch-contract.ts';
 import type { InstanceValues, Program } from '../contract.ts';
 import type { FileSettings, Rest, SliceOrder } from '../files-contract.ts';
-import type { MirroredTable } from '../mirror-contract.ts';
+import type { ReportedTable } from '../progress-contract.ts';
 import type { WaitCause } from '../wait-contract.ts';
 
 /** Tubo → runner: run this attempt. Only one at a time: the next assignment comes after the result of the previous one. */
@@ -95,8 +95,8 @@ export type RunnerMessage =
   | { kind: 'question'; question: Question }
   /** The running attempt leaves these units to others. */
   | { kind: 'rest'; rest: Rest }
-  /** A mirror has found or finished these tables. */
-  | { kind: 'tables'; tables: MirroredTable[] }
+  /** The attempt has found or finished these tables. */
+  | { kind: 'tables'; tables: ReportedTable[] }
   /** The attempt has begun to wait, or without a `cause` goes on. */
   | { kind: 'wait'; cause?: WaitCause | undefined }
   /** Sent about every half second while an attempt runs. */

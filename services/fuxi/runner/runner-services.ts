@@ -7,7 +7,7 @@ import type { Combine } from '../core/records/combine.ts';
 import type { TableEngine } from '../engine-contract.ts';
 import type { Rest, TreeEntry } from '../files-contract.ts';
 import type { RunningFunction } from '../functions/prepare-function.ts';
-import type { MirroredTable } from '../mirror-contract.ts';
+import type { ReportedTable } from '../progress-contract.ts';
 import type { WaitCause } from '../wait-contract.ts';
 import type { ForkServer } from './command/fork-server.ts';
 import type { AttemptAssignment, Question, RunnerSandbox } from './messages.ts';
@@ -31,7 +31,7 @@ export interface RunnerServices {
   control?: {
     isStopping: boolean;
     leave(rest: Rest): void;
-    reportTables(tables: MirroredTable[]): void;
+    reportTables(tables: ReportedTable[]): void;
     reportWait(cause: WaitCause | undefined): void;
     ask(question: Question): Promise<void>;
   };

@@ -22,7 +22,7 @@ import type { Capability, ProcessIdentity } from '../../zhongkui/contract.ts';
 import { type AttemptId, attemptTokenParts } from '../attempt-contract.ts';
 import type { BatchRequest } from '../batch-contract.ts';
 import { attemptPath, type OneOutput, outputsOf, type Program, type TaskInput, taskDirectory, usesConnection } from '../contract.ts';
-import { hasCursor, publishesSchema } from '../core/kinds/program-facts.ts';
+import { givenFileOf, hasCursor, publishesSchema } from '../core/kinds/program-facts.ts';
 import { coveringPaths, inputFilesOf } from '../core/node/attempt-inputs.ts';
 import { filesOfStage } from '../core/plan/stage-part.ts';
 import { type FileRows, fileRowsPath, savedDirectory } from '../files-contract.ts';
@@ -156,6 +156,8 @@ export class AttemptIdentities {
       const { copies } = await this.#readJson<GivenMirror>(program.run!.given);
       reads.push(program.run!.given, ...copies.flatMap(({ files }) => files.slice(0, 1).map(({ path }) => posix.dirname(path))));
     }
+    const given = givenFileOf(program);
+    if (given !== undefined) readFiles([given, ...(await this.#readJson<{ reads: string[] }>(given)).reads]);
     if (input.kind === 'shuffle') reads.push(...input.from.map(({ directory }) => directory));
     if (program.kind === 'module' && program.module.startsWith('pangu://')) reads.push(program.module.replace(/#[^#]*$/, ''));
     const resources = coveringPaths([...new Set(reads.map((path) => pathOf(pathResource(path, cluster))))], FILES_MAX);

@@ -9,11 +9,12 @@ import type { AttemptOutcome, AttemptResult, BatchRequest, UsedFiles } from '../
 import { FuxiError, usesConnection } from '../contract.ts';
 import { describeValues } from '../core/document/for-each.ts';
 import { hasOwnProcess } from '../core/document/task-options.ts';
+import { publishesSchema } from '../core/kinds/program-facts.ts';
 import { joinUsedFiles } from '../core/reuse/used-files.ts';
 import { hasCheckpoints } from '../files/local-files.ts';
 import { recordedReads, recordReads } from '../files/saved-reads.ts';
 import { type FileSettings, GRACE_MS_DEFAULT, NODE_GRACE_MS_MAX, type Rest, type SliceOrder } from '../files-contract.ts';
-import type { MirroredTable } from '../mirror-contract.ts';
+import type { ReportedTable } from '../progress-contract.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { WaitCause } from '../wait-contract.ts';
 import type { CallTurns } from './call-turns.ts';
@@ -32,7 +33,7 @@ interface Surroundings {
   container: Container;
   pangu: PanguClient;
   onRest(rest: Rest): void;
-  onTables(tables: MirroredTable[]): void;
+  onTables(tables: ReportedTable[]): void;
   onWait(cause: WaitCause | undefined): void;
   onWarning(text: string): void;
   turns: CallTurns;
@@ -97,7 +98,7 @@ export class AttemptRun {
     const timer = timeoutMs === undefined ? undefined : setTimeout(late, timeoutMs);
     runner.onRest = (rest) => this.#leave(rest);
     // A user's module runs in the runner, and could send such messages too.
-    runner.onTables = assignment.program.kind === 'mirror' ? this.#surroundings.onTables : () => {};
+    runner.onTables = publishesSchema(assignment.program) ? this.#surroundings.onTables : () => {};
     runner.onWait = usesConnection(assignment.program) ? this.#surroundings.onWait : () => {};
     const ended = new AbortController();
     runner.onQuestion = (question) =>

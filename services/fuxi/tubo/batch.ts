@@ -20,7 +20,7 @@ import type { NodeHealth } from '../core/node/node-health.ts';
 import { joinUsedFiles } from '../core/reuse/used-files.ts';
 import type { CallStore } from '../debug/call-store.ts';
 import type { Rest } from '../files-contract.ts';
-import type { MirroredTable } from '../mirror-contract.ts';
+import type { ReportedTable } from '../progress-contract.ts';
 import { attemptFailure, storageFailure } from '../runner/failures.ts';
 import type { AttemptWait, WaitCause } from '../wait-contract.ts';
 import type { Assignments } from './assignments.ts';
@@ -156,7 +156,7 @@ class Batch {
     let result: AttemptResult | undefined;
     let identity: RunningIdentity | undefined;
     const onRest = (rest: Rest): void => this.#report({ left: { instance, attempt, rest } });
-    const onTables = (tables: MirroredTable[]): void => this.#report({ mirrored: { task, attempt, tables } });
+    const onTables = (tables: ReportedTable[]): void => this.#report({ mirrored: { task, attempt, tables } });
     const onWait = (cause: WaitCause | undefined): void => this.#waits.set(instance, cause);
     const run = (this.#current = new AttemptRun(
       this.#request,

@@ -18,7 +18,7 @@ import { createMask } from '../../secrets/client.ts';
 import type { AttemptResult } from '../batch-contract.ts';
 import { FuxiError } from '../contract.ts';
 import type { Rest } from '../files-contract.ts';
-import type { MirroredTable } from '../mirror-contract.ts';
+import type { ReportedTable } from '../progress-contract.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
 import type { AttemptAssignment, AttemptIdentity, EndTask, IdentityRenewal, Reusable, RunnerMessage } from '../runner/messages.ts';
 import { type Answer, progressMsMax, type Question, type Stopping } from '../runner/messages.ts';
@@ -77,7 +77,7 @@ export class RunnerProcess {
   whyKilled: () => string | undefined = () => undefined;
   /** Called when the running attempt leaves units to others. */
   onRest: (rest: Rest) => void = () => {};
-  onTables: (tables: MirroredTable[]) => void = () => {};
+  onTables: (tables: ReportedTable[]) => void = () => {};
   onWait: (cause: WaitCause | undefined) => void = () => {};
   onQuestion: (question: Question) => Promise<void> = async () => {};
   readonly #child: ChildProcess;

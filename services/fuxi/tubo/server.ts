@@ -32,7 +32,7 @@ import { serveFailedCalls } from '../debug/server.ts';
 import { FILES_NODE_LABEL } from '../files-contract.ts';
 import { RegistryImages } from '../images/registry-images.ts';
 import { ImageError, imagesService } from '../images-contract.ts';
-import { ARCHIVES_NODE_LABEL, COPY_TYPES_NODE_LABEL, NODE_LABEL_0_4 } from '../labels-contract.ts';
+import { VERSION_NODE_LABELS } from '../labels-contract.ts';
 import type { CoreLimits } from '../master-contract.ts';
 import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
 import { STAGES_NODE_LABEL } from '../query-contract.ts';
@@ -267,9 +267,7 @@ export async function startTubo(
           ...PROJECTS_NODE_LABEL,
           ...STAGES_NODE_LABEL,
           ...FILES_NODE_LABEL,
-          ...NODE_LABEL_0_4,
-          ...ARCHIVES_NODE_LABEL,
-          ...COPY_TYPES_NODE_LABEL,
+          ...VERSION_NODE_LABELS,
           ...SOURCES_NODE_LABEL,
           ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}),
         };

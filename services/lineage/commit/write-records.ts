@@ -9,7 +9,7 @@ import type { LineageChange } from '../publish-contract.ts';
 import { isAnyOf, overlaps, readRecords } from '../read-records.ts';
 import type { Storage } from '../storage-contract.ts';
 import { inputs, records } from '../tables.ts';
-import { hashFileList, recordId, tableVersions, withoutBatch } from '../versions.ts';
+import { hashFileList, recordId, tableVersions, viewVersion, withoutBatch } from '../versions.ts';
 
 /** Errors: OutputChanged. */
 export async function writeRecords(storage: Storage, tx: Queryable, change: LineageChange): Promise<void> {
@@ -41,7 +41,9 @@ export async function writeRecords(storage: Storage, tx: Queryable, change: Line
  * whole table, which has just got its record, may have changed them all.
  */
 export async function followNewColumns(storage: Storage, tx: Queryable, location: string): Promise<void> {
-  const table = (await storage.readTableMetadata(tx, location))!;
+  const table = await storage.readTableMetadata(tx, location);
+  // A view has no partitions.
+  if (!table) return;
   const [oldVersion, newVersion] = [
     tableVersions(location, await storage.readPreviousVersion(tx, location)),
     tableVersions(location, table),
@@ -71,7 +73,7 @@ async function publishedVersion(storage: Storage, tx: Queryable, output: Output)
   const { location, partition = {} } = withoutBatch(output);
   if (isPath(location)) return hashFileList((await storage.listFiles(tx, location)) ?? []);
   const table = await storage.readTableMetadata(tx, location, { values: Object.values(partition) });
-  return table && tableVersions(location, table)(output);
+  return table ? tableVersions(location, table)(output) : viewVersion(location, await storage.readDefinitionText(tx, location));
 }
 
 async function insertInputs(tx: Queryable, { outputs, fileLists }: LineageChange): Promise<void> {

@@ -22,15 +22,18 @@ import { withTablePaths } from '../store/store-files.ts';
 import type { TableFile, TableRow } from '../store/stored-table.ts';
 import { readPrograms, setPrograms } from '../store/table-programs.ts';
 import { commitMirror } from './commit-mirror.ts';
+import { commitRelations } from './commit-relations.ts';
 import { type LoadChange, manifestPath, overlap, type StagedLoad } from './manifest.ts';
 
-/** Errors: Conflict if a load was written for another layout than its table has now; TransactionConflict for a merge; ReadChanged for a mirror; InvalidSql, UnknownTable. */
+/** Errors: Conflict if a load was written for another layout than its table has now; TransactionConflict for a merge; ReadChanged for a mirror or relations; InvalidSql, UnknownTable. */
 export const commitLoads: Participant<readonly LoadChange[]>['commit'] = async (transaction, changes) => {
-  const loads = changes.flatMap(({ directory, staged, mirror }) => {
-    if (!(staged ?? mirror)) throw new SqlError('InvalidSql', `the new files of a table are gone from ${directory}; run the job again`);
+  const loads = changes.flatMap(({ directory, staged, mirror, relations }) => {
+    if (!(staged ?? mirror ?? relations))
+      throw new SqlError('InvalidSql', `the new files of a table are gone from ${directory}; run the job again`);
     return staged ?? [];
   });
   for (const { mirror } of changes) if (mirror) await commitMirror(transaction, mirror);
+  for (const { relations } of changes) if (relations) await commitRelations(transaction, relations);
   // Tables are locked in the order of their names, to avoid deadlocks.
   for (const name of [...new Set(loads.map(({ table }) => table))].sort())
     await commitTable(

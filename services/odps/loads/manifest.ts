@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { LoadProgram, StaleKeys, TableDestination, TableLoad } from '../../fuxi/tables-contract.ts';
 import type { CopyState, StagedMirror } from '../copies-contract.ts';
 import type { TableLayout } from '../core/load-target.ts';
+import type { StagedRelations } from '../relations-contract.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 
 /** The files of a load, ready to become part of a table. */
@@ -49,22 +50,33 @@ export interface Manifest {
   foreign?: string[];
 }
 
+/** A table or view as the job's later tasks see it. `changedBy` identifies its rows. */
+export type PendingTable = StoredTable & Pick<CopyState, 'changedBy'>;
+
 export interface MirrorManifest {
   mirror: StagedMirror;
-  /** The copies as the job's later tasks see them. `changedBy` identifies their rows. */
-  pending: (StoredTable & Pick<CopyState, 'changedBy'>)[];
+  pending: PendingTable[];
 }
+
+export interface RelationsManifest {
+  relations: StagedRelations;
+  pending: PendingTable[];
+}
+
+/** The manifest of a task that stages several tables. */
+export type SchemaManifest = MirrorManifest | RelationsManifest;
 
 export const manifestPath = (directory: string): string => `${directory}/manifest.json`;
 
 /** Where a manifest is while tasks write its files, so that it can't be committed without them. */
 export const draftPath = (directory: string): string => `${directory}/draft.json`;
 
-/** One load in the change of the participant `tables`. It has neither `staged` nor `mirror` if the manifest is gone, as it is after the commit. */
+/** One load in the change of the participant `tables`. It has only its directory if the manifest is gone, as it is after the commit. */
 export interface LoadChange {
   directory: string;
   staged?: StagedLoad;
   mirror?: StagedMirror;
+  relations?: StagedRelations;
 }
 
 export const overlap = (a: TableFile['partition'], b: TableFile['partition']): boolean =>

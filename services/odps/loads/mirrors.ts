@@ -1,8 +1,6 @@
-/** Mirrors in the worker: what a run begins with, its manifest, and the tables that its later tasks see. */
+/** Mirrors in the worker: what a run begins with, and its manifest. */
 import type { Database } from '../../base/database.ts';
 import { dataFileOf, vectorAt } from '../../base/deletion-vectors.ts';
-import { GenerationCache } from '../../base/generation-cache.ts';
-import { newId } from '../../base/ids.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Copy, CopyChange, Mirrors } from '../copies-contract.ts';
 import { columnRanges } from '../core/table-columns.ts';
@@ -11,22 +9,15 @@ import { readTables } from '../store/read-tables.ts';
 import type { TableFile } from '../store/stored-table.ts';
 import type { FormatGate, VectorGate } from '../store/table-format.ts';
 import { isBaseOf } from './commit-mirror.ts';
-import { type MirrorManifest, manifestPath } from './manifest.ts';
-
-const MANIFESTS_CACHED = 2;
-
-type PendingCopy = MirrorManifest['pending'][number];
-
-const withoutStatistics = (files: readonly TableFile[]): TableFile[] => files.map((file) => ({ ...file, ranges: null }));
+import type { MirrorManifest } from './manifest.ts';
+import { readSchemaManifest, withoutStatistics, writeManifest } from './pending-tables.ts';
 
 export function createMirrors(
   catalogue: () => Database,
   pangu: PanguClient,
   vectors: VectorGate | undefined,
   portable: FormatGate | undefined,
-) {
-  const cached = new GenerationCache<PendingCopy[]>(MANIFESTS_CACHED);
-
+): Mirrors {
   const readWithFiles = (schema: string) =>
     catalogue().transaction(
       async (tx) => {
@@ -37,9 +28,7 @@ export function createMirrors(
       { isolationLevel: 'repeatable read' },
     );
 
-  const readManifest = async (path: string): Promise<MirrorManifest> => JSON.parse(String(await pangu.readFile(path)));
-
-  const mirrors: Mirrors = {
+  return {
     async readSchema(schema) {
       const { tables, files } = await readWithFiles(schema);
       const copies = [...tables.values()].flatMap((table): Copy[] => {
@@ -55,8 +44,9 @@ export function createMirrors(
 
     async readStates(schema, directories = []) {
       const published = [...(await readSchemaTables(catalogue(), schema)).values()].flatMap(({ state }) => state ?? []);
-      const manifests = await Promise.all(directories.map(manifestPath).map(readManifest));
-      const staged = manifests.flatMap(({ mirror }) => (mirror.schema === schema ? mirror.changes.map(({ state }) => state) : []));
+      const manifests = await Promise.all(directories.map((directory) => readSchemaManifest(pangu, directory)));
+      const mirrors = manifests.flatMap((manifest) => ('mirror' in manifest ? manifest.mirror : []));
+      const staged = mirrors.flatMap((mirror) => (mirror.schema === schema ? mirror.changes.map(({ state }) => state) : []));
       return [...new Map([...published, ...staged].map((state) => [state.name, state])).values()];
     },
 
@@ -79,21 +69,10 @@ export function createMirrors(
           ...{ columns, comment, partitionedBy: [], query: null, files: withoutStatistics([...kept, ...change.add]) },
         });
       }
-      // A call that has timed out may still be running.
-      const draft = `${directory}/${newId('draft')}`;
-      await pangu.writeFile(draft, JSON.stringify(manifest));
-      await pangu.rename(draft, manifestPath(directory));
+      await writeManifest(pangu, directory, manifest);
       return undefined;
     },
   };
-
-  async function readPending(directories: readonly string[]): Promise<Map<string, PendingCopy>> {
-    const read = async (path: string): Promise<PendingCopy[]> => (await readManifest(path)).pending;
-    const all = await Promise.all(directories.map(manifestPath).map((path) => cached.orCompute(path, () => read(path))));
-    return new Map(all.flat().map((table) => [table.name, table]));
-  }
-
-  return { mirrors, readPending };
 }
 
 /** A deletion vector has the statistics of its data file's columns. */

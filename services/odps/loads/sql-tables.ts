@@ -22,6 +22,7 @@ import {
   type TableDestination,
   type TableLoad,
   type TrialRefusal,
+  type WrittenDestination,
 } from '../../fuxi/tables-contract.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
@@ -51,11 +52,13 @@ import { addProgram } from '../store/table-programs.ts';
 import { planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
 import { describeColumnChanges, describeLabelChanges, followsLoad, mayFollow } from './follow-program.ts';
-import { draftPath, type LoadChange, type Manifest, type MirrorManifest, manifestPath, overlap, type StagedLoad } from './manifest.ts';
+import { draftPath, type LoadChange, type Manifest, manifestPath, overlap, type SchemaManifest, type StagedLoad } from './manifest.ts';
 import { createMirrors } from './mirrors.ts';
+import { createPendingTables } from './pending-tables.ts';
 import { findLayout, type LoadPlan, planLoads, type Workspace } from './plan-load.ts';
 import { findCandidates, mergeWork, pathsHashOf } from './plan-merge.ts';
 import { queryAfterLoads } from './query-after.ts';
+import { createRelations } from './relations.ts';
 import { rewriteZeros, stageFiles } from './stage-files.ts';
 import { storedRows } from './table-rows.ts';
 import { forgetTrialTables, storeTrialTables } from './trial-tables.ts';
@@ -91,7 +94,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
   }
 
   const parser = onDemand(() => openDatabase({ threads: 1, memoryMiB: 64, directories: [], spillDirectory: '' }));
-  const { mirrors, readPending } = createMirrors(catalogue, pangu, vectors, portable);
+  const readPending = createPendingTables(pangu);
 
   async function resolve(request: QueryNames): Promise<ResolvedQuery> {
     const { withoutFiles, mirrors = [], trials = {} } = request;
@@ -106,7 +109,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
           tables.filter((name) => !pending.has(name) && !tried.includes(name)),
           { withoutFiles },
         );
-        for (const name of tried) stored.push(await readTableAt(catalogue(), name, { trial: trials[name]! }));
+        for (const name of tried) stored.push(await readTableAt(catalogue(), name, { trial: trials[name]!, mayBeView: true }));
         return [...stored, ...[...new Set(tables)].flatMap((name) => pending.get(name) ?? [])];
       },
       readAt: (table, choice) => readTableAt(catalogue(), table, choice),
@@ -175,7 +178,8 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
 
     resolve: (request) => withJobErrors(() => resolve(request)),
 
-    mirrors,
+    mirrors: createMirrors(catalogue, pangu, vectors, portable),
+    relations: createRelations(catalogue, pangu, portable, readPending),
 
     queryAfter: (loads, stored) =>
       withJobErrors(async () => {
@@ -307,16 +311,14 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
 
     async change(loads) {
       const changes = await mapInParallel(loads, MANIFESTS_AT_ONCE, async (load): Promise<LoadChange> => {
-        const manifest = await readManifest<Manifest | MirrorManifest>(load);
+        const manifest = await readManifest<Manifest | SchemaManifest>(load);
+        if (manifest && 'relations' in manifest) return { directory: load.directory, relations: manifest.relations };
         if (manifest && 'mirror' in manifest) return { directory: load.directory, mirror: manifest.mirror };
         // An older worker may have staged the load, and has kept the writer only in the request.
         const writer = manifest?.request.destination.writer;
         return { directory: load.directory, ...(manifest && { staged: { ...manifest.staged, ...(writer && { writer }) } }) };
       });
-      const destinations = changes.flatMap(
-        ({ staged, mirror }) => mirror?.changes.map(({ state }) => ({ table: state.name })) ?? [staged && destinationOf(staged)],
-      );
-      return { change: changes, destinations };
+      return { change: changes, destinations: changes.flatMap(destinationsOf) };
     },
 
     reload: (loads, signal) =>
@@ -345,6 +347,12 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
 function isStagedFor(staged: StagedLoad, { layout, replaces, follows }: LoadPlan): boolean {
   if (follows !== staged.follows || !isSameLayout(layout, staged.layout)) return false;
   return follows ? isSameLayout(replaces ?? layout, staged.replaces ?? layout) : !replaces && !staged.replaces;
+}
+
+function destinationsOf({ staged, mirror, relations }: LoadChange): (WrittenDestination | undefined)[] {
+  if (mirror) return mirror.changes.map(({ state }) => ({ table: state.name }));
+  if (relations) return relations.changes.map(({ name, origin }) => ({ table: name, origin }));
+  return [staged && destinationOf(staged)];
 }
 
 function destinationOf({ table, layout, partition, batch, supersedes }: StagedLoad): TableDestination {

@@ -45,7 +45,8 @@ export function storeTrialTables(
   });
 }
 
-const sideOf = ({ columns }: StoredTable, files: readonly TableFile[]): TriedTable['after'] => ({
+const sideOf = ({ columns, query }: StoredTable, files: readonly TableFile[]): TriedTable['after'] => ({
+  ...(query !== null && { query }),
   columns: columns.map(({ name, type }) => ({ name, type })),
   files: files.length,
 });

@@ -4,6 +4,7 @@ import { SqlError } from '../contract.ts';
 import { FILES_JSON_SQL, TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
 import { readTrialTable } from './read-trial-table.ts';
 import { holdVersion } from './readers.ts';
+import { VIEW_CHANGE } from './relation-rows.ts';
 import type { StoredTable, TableRow, TrialChoice, VersionChoice } from './stored-table.ts';
 
 /** How long a version stays readable after it is superseded. */
@@ -39,8 +40,10 @@ export async function readTableRowAt(db: Queryable, table: TableRow, choice: Pas
       versions.filter(({ isKept }) => isKept),
     );
   const { version } = state;
+  if (holds && state.change === VIEW_CHANGE)
+    throw new SqlError('UnknownState', `version ${version} of ${table.name} is a view, which has no rows`);
   const columns = pastColumns.find(({ until }) => version < until)?.columns ?? table.columns;
-  return { ...current, version, columns: withColumnIds(columns), files: await filesAt(db, table.id, version) };
+  return { ...current, version, query: null, columns: withColumnIds(columns), files: await filesAt(db, table.id, version) };
 }
 
 /** Lists a table's versions, oldest first. */

@@ -13,7 +13,7 @@ import { textRowsSql } from './text-list.ts';
 export const isOfTrial = ({ path }: Pick<TableFile, 'path'>): boolean => !path.startsWith(`${TABLES_DIRECTORY}/`);
 
 /** Reads a table as a trial would leave it. Errors: UnknownState. */
-export async function readTrialTable(db: Queryable, name: string, { trial, only }: TrialChoice): Promise<StoredTable> {
+export async function readTrialTable(db: Queryable, name: string, { trial, only, mayBeView }: TrialChoice): Promise<StoredTable> {
   const [found] = await db
     .select()
     .from(trialTables)
@@ -26,6 +26,8 @@ export async function readTrialTable(db: Queryable, name: string, { trial, only 
   const { after, removed } = found;
   const table =
     only === 'removed' ? (removed ?? { ...after, files: [] }) : only ? { ...after, files: after.files.filter(isOfTrial) } : after;
+  if (table.query !== null && !mayBeView)
+    throw new SqlError('UnknownState', `${name} is a view, which has no rows of its own in a trial; query the tables that it reads`);
   await holdVersion(db, after.id, removed?.version ?? 0);
   const deleted = await rows(
     db,

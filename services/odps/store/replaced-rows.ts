@@ -21,6 +21,7 @@ import { moveMarks } from './cursor-marks.ts';
 import { dropTable } from './drop-table.ts';
 import { publish } from './publish.ts';
 import { readDefinition } from './read-tables.ts';
+import { setQuery } from './relation-rows.ts';
 import { replacedFilesOf } from './release-files.ts';
 import type { TableFile, TableRow } from './stored-table.ts';
 import { readPrograms, setPrograms } from './table-programs.ts';
@@ -36,6 +37,8 @@ type Scope = 'all' | { batch: string } | { partitions: string[][] };
 type Definition = Pick<TableRow, 'id' | 'version' | 'columns' | 'partitionedBy'> & {
   programs?: string[] | undefined;
   mirror?: CopyState | undefined;
+  /** Absent for a table. */
+  view?: Pick<TableRow, 'query' | 'dependsOn'> | undefined;
 };
 
 /** Null if the loads have changed nothing. */
@@ -58,6 +61,7 @@ async function lockDefinition(tx: Queryable, { location }: LoadedParts): Promise
       partitionedBy: table.partitionedBy,
       programs: await readPrograms(tx, location),
       mirror: await readCurrentState(tx, table.id),
+      view: table.query === null ? undefined : { query: table.query, dependsOn: table.dependsOn },
     }
   );
 }
@@ -111,7 +115,7 @@ export const replacedRows: Reversible<LoadedParts, Definition | undefined, Saved
     if (!saved) return 'restored';
     const [{ before, after, scope }, name] = [saved, target.location];
     const table = await lockDefinition(tx, target);
-    if (table?.id !== after.id || !isSameButForLabels(table, after)) return 'changed';
+    if (table?.id !== after.id || !isSameButForLabels(table, after) || table.view?.query !== after.view?.query) return 'changed';
     const current = new Set(pathsOf(await filesIn(tx, name, scope)));
     const wanted = new Set(current);
     for (const compaction of await recentCompactions(tx, name)) if (compaction.version > after.version) reverse(wanted, compaction);
@@ -127,6 +131,7 @@ export const replacedRows: Reversible<LoadedParts, Definition | undefined, Saved
     if (before && scope === 'all') await setNextLayout(tx, table, before, provisionalIds(before));
     if (before?.programs && scope === 'all') await setPrograms(tx, name, before.programs);
     await publish(tx, table.id, { change: 'undo', add, remove: [...current].filter((path) => !wanted.has(path)) });
+    if (before && (before.view || table.view)) await setQuery(tx, table.id, before.view ?? { query: null, dependsOn: [] });
     if (before?.mirror && scope === 'all') await restoreState(tx, table.id, before.mirror);
     // The table is as it was, so the cursors that held then hold again.
     if (before && (scope === 'all' || table.version === after.version)) await moveMarks(tx, before, table.version + 1, () => true);

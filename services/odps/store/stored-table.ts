@@ -42,4 +42,6 @@ export type VersionChoice = { version: number } | { atMs: number } | TrialChoice
 export interface TrialChoice {
   trial: string;
   only?: string | undefined;
+  /** The caller resolves the query of a view, with the other tables of the trial. */
+  mayBeView?: true;
 }

@@ -54,7 +54,7 @@ export async function storeRows(workspace: CopyWorkspace, columns: TableColumn[]
   return files;
 }
 
-const writeRows = ({ connection, directory }: CopyWorkspace, columns: TableColumn[], query: string): Promise<TableFile[]> =>
+export const writeRows = ({ connection, directory }: CopyWorkspace, columns: TableColumn[], query: string): Promise<TableFile[]> =>
   writeFiles(connection, query, { columns, partitionedBy: [] }, directory, { fileSize: MERGED_FILE_SIZE, limitsGroupBytes: true });
 
 export const upload = ({ pangu, to, signal }: CopyWorkspace, local: TableFile[]): Promise<TableFile[]> =>

@@ -1,5 +1,7 @@
 /** One evaluation of all statuses: reads the facts, decides, and stores the changes together with their notices. */
+
 import type { Database } from '../../base/database.ts';
+import { testedTableKey } from '../../fuxi/progress-contract.ts';
 import { jobStatuses } from '../core/status/job-statuses.ts';
 import { planNotices, rolloutNotice } from '../core/status/notices.ts';
 import { jobKey, type StoredJob } from '../core/status/stored.ts';
@@ -61,8 +63,10 @@ export async function evaluate(evaluator: Evaluator, before: KeptStatuses): Prom
   const failures = new Map(
     scheduled.flatMap(({ last }) => (last?.outcome === 'failed' ? [[jobKey(last), last.facts?.checks] as const] : [])),
   );
-  const checksOf = ({ job, runId, task }: PublishedTable) =>
-    ownValue(failures.get(jobKey(job)), task) ?? ownValue(published.get(runId), task);
+  const checksOf = ({ name, job, runId, task }: PublishedTable) =>
+    [failures.get(jobKey(job)), published.get(runId)]
+      .map((checks) => ownValue(checks, testedTableKey(task, name)) ?? ownValue(checks, task))
+      .find(Boolean);
   const stalenessOf = ({ name, job }: PublishedTable) => staleness.stalenessOf(name, before.tables.get(name), successMs.get(jobKey(job)));
   const tables = tableStatuses({ ...publications, nowMs, jobs, stalenessOf, checksOf }, before.tables);
 

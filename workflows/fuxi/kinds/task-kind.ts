@@ -14,6 +14,7 @@ import type { FinishedCursor } from '../job-cursors.ts';
 import type { ComparedLoads, TaskLoad } from '../job-loads.ts';
 import type { CommitRequest } from '../job-publish.ts';
 import type { JobRun } from '../job-run.ts';
+import type { TaskRunResult } from '../task-master-runner.ts';
 import type { TaskMasters } from '../task-masters.ts';
 
 export type TaskOf<P extends Program> = Task & { program: P };
@@ -37,6 +38,8 @@ export interface TaskKind<P extends Program = Program> {
   runInStages?(run: JobRun, task: TaskOf<P>, runner: StageRunner): Promise<void> | undefined;
   /** Completes the task and its plan before its attempts. Return a promise only to wait, since each wait lets other tasks go first. */
   begin?(run: JobRun, masters: TaskMasters, task: TaskOf<P>): Task | Promise<Task>;
+  /** Runs the attempts of a task with one instance, in place of the usual TaskMaster. */
+  runAttempts?(run: JobRun, masters: TaskMasters, task: TaskOf<P>): Promise<TaskRunResult>;
   /** Stages what the winning attempts have written. @param task as `begin` has returned it. @returns the task's report */
   finish?(run: JobRun, task: TaskOf<P>, winners: Winners): Promise<AttemptReport>;
 

@@ -14,10 +14,16 @@ function describeColumn({ name, before, after }: OutputDiff['columns'][number]):
   return after ? `new column "${name}"` : `column "${name}" is gone`;
 }
 
-export function summarizeOutput({ isNew, rows, columns, files }: OutputDiff): string {
-  const parts = [isNew && 'new', describeCounts(rows, 'row'), ...columns.map(describeColumn), describeCounts(files, 'file')].filter(
-    Boolean,
-  );
+const VIEW_CHANGES: Record<NonNullable<OutputDiff['view']>, string> = {
+  view: 'a view',
+  'has another query': 'a view with another query',
+  'was a table': 'a view in place of a table',
+  'was a view': 'a table in place of a view',
+};
+
+export function summarizeOutput({ isNew, view, rows, columns, files }: OutputDiff): string {
+  const ofRows = view ? `${VIEW_CHANGES[view]}, whose rows are not compared` : describeCounts(rows, 'row');
+  const parts = [isNew && 'new', ofRows, ...columns.map(describeColumn), describeCounts(files, 'file')].filter(Boolean);
   return parts.join('; ') || 'no change';
 }
 

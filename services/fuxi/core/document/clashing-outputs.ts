@@ -44,7 +44,7 @@ export function refuseClashingOutputs(document: UsableDocument, tasks: Record<st
     if (other)
       refuse(
         `tasks.${name}.output`,
-        `is also the schema of ${other}; give each mirror its own, list all their "tables" in one, or put them in separate jobs`,
+        `is also the schema of ${other}; give each task its own, make them one task, or put them in separate jobs`,
       );
     mirrors.set(schema, name);
   }

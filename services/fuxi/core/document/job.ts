@@ -144,8 +144,10 @@ export interface Task {
   checks?: Checks;
   /** For checks: the job's loads into the tables that they read. Checks see these tables as they will be. */
   pendingLoads?: ({ task: string } & TableDestination)[];
-  /** The mirrors of the job whose copies it may read. It sees these as they will be published. */
+  /** The mirrors and other tasks of the job with a published schema whose tables it may read. It sees these as they will be published. */
   mirrors?: string[];
+  /** For plans and repairs: the tables that its last run has published, if its document does not name them. */
+  lastOutputs?: string[];
   /** Tasks with checks that must pass before this one starts. */
   afterChecks?: string[];
   needs?: string[];

@@ -9,7 +9,7 @@ import type { Problem, ReportProblem } from '../../../base/problems.ts';
 import { outputsOf, type Resources } from '../../contract.ts';
 import { FILES_NODE_LABEL } from '../../files-contract.ts';
 import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
-import { hasCursor, publishesSchema } from '../kinds/program-facts.ts';
+import { hasCursor, publishesSchema, readsAnyTable } from '../kinds/program-facts.ts';
 import { checksNameOf } from './checks.ts';
 import { helperQueryOf } from './helper-task.ts';
 import { hasInput, inputsOf, sqlTablesOf } from './inputs.ts';
@@ -49,6 +49,8 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
     for (const task of Object.values(tasks)) linkMirrors(tasks, task);
   orderTasks(tasks, refuse);
   if (problems.length > 0) return { ok: false, problems };
+  // Of two such tasks, the later one waits.
+  for (const task of Object.values(tasks).reverse()) if (readsAnyTable(task.program)) waitForWriters(tasks, task);
 
   const hasCursors = Object.values(tasks).some(({ program }) => hasCursor(program));
   for (const task of Object.values(tasks)) {
@@ -97,6 +99,12 @@ function linkMirrors(tasks: Record<string, Task>, task: Task): void {
   const mirrors = [...new Set([...(task.mirrors ?? []), ...mirrorsOf({ tasks }, task)])];
   if (mirrors.length > 0) task.mirrors = mirrors;
   if (task.program.kind === 'mirror') task.labels = { ...task.labels, ...NODE_LABEL_0_4 };
+}
+
+function waitForWriters(tasks: Record<string, Task>, task: Task): void {
+  const writers = Object.values(tasks).filter(({ load, program }) => load ?? publishesSchema(program));
+  const earlier = writers.filter(({ name }) => name !== task.name && !ancestorsOf(tasks, name).has(task.name)).map(({ name }) => name);
+  if (earlier.length > 0) task.needs = [...new Set([...(task.needs ?? []), ...earlier])];
 }
 
 function addViewTask(tasks: Record<string, Task>, task: Task): void {

@@ -3,6 +3,7 @@
 import { isMerge } from '../../../base/output-mode.ts';
 import type { ReportProblem } from '../../../base/problems.ts';
 import type { TableDestination } from '../../tables-contract.ts';
+import { canRebuild } from '../kinds/program-facts.ts';
 import type { UsableDocument } from './document-schema.ts';
 import { type Job, ownerOf } from './job.ts';
 import { downstreamOf } from './task-graph.ts';
@@ -14,7 +15,8 @@ export function parseMergeFields(document: UsableDocument, tasks: Job['tasks'], 
   const mergers = Object.values(tasks).flatMap(({ name, load }) => (isMerge(load) ? ownerOf(name) : []));
   // A document may always have `acceptRows`, also for the tasks that a selection leaves out.
   const accepted = acceptRows.filter((name) => !selection || Object.hasOwn(tasks, name));
-  for (const [field, names] of Object.entries({ rebuild, acceptRows: accepted }))
+  const rebuiltMerges = rebuild.filter((name) => !(Object.hasOwn(tasks, name) && canRebuild(tasks[name]!.program)));
+  for (const [field, names] of Object.entries({ rebuild: rebuiltMerges, acceptRows: accepted }))
     for (const name of names.filter((each) => !mergers.includes(each)))
       refuse(field, `"${name}" is no task that merges into a SQL table${mergers.length > 0 ? `; those are ${mergers.join(', ')}` : ''}`);
   return { ...(rebuild.length > 0 && { rebuild }), ...(accepted.length > 0 && { acceptRows: accepted }) };

@@ -12,7 +12,7 @@ import {
   schemaOfTable,
   TYPE_PROBLEM,
 } from '../../mirror-contract.ts';
-import { publishedSchemaOf } from '../kinds/program-facts.ts';
+import { publishedSchemaOf, publishesAnywhere } from '../kinds/program-facts.ts';
 import { ATTEMPTS_DEFAULT } from '../task-master/failure-policy.ts';
 import { connectionSettings } from './connection-fields.ts';
 import type { TaskSpec } from './document-schema.ts';
@@ -25,9 +25,9 @@ const MIRROR_ATTEMPTS_DEFAULT = 10;
 /** One instance only watches, so three fit on two cores. */
 const INSTANCE_CPU = 0.66;
 
-/** It may still have a `run` or lack a field, which refusals.ts reports. */
-export const isOfMirror = ({ input, inputs, output }: Partial<Record<'input' | 'inputs' | 'output', unknown>>): boolean =>
-  [input, ...Object.values(inputs ?? {})].some((each) => 'tables' in Object(each)) || 'schema' in Object(output);
+/** It may still have a `run` with its `tables`, or lack a field, which refusals.ts reports. */
+export const isOfMirror = ({ run, input, inputs, output }: Partial<Record<'run' | 'input' | 'inputs' | 'output', unknown>>): boolean =>
+  [input, ...Object.values(inputs ?? {})].some((each) => 'tables' in Object(each)) || (run === undefined && 'schema' in Object(output));
 
 export function parseMirror({ input, output }: TaskSpec, at: string, refuse: ReportProblem): MirrorProgram {
   const { connection = '', tables = [], except = [], types = {}, invalid = {} } = typeof input === 'object' ? input : {};
@@ -71,12 +71,14 @@ export function completeMirror(task: Task, spec: TaskSpec): void {
   if (task.maxAttempts === ATTEMPTS_DEFAULT) task.maxAttempts = MIRROR_ATTEMPTS_DEFAULT;
 }
 
-/** The mirrors whose copies a task may read. Which tables these are is known only when they have run. */
+/** The mirrors and other tasks with a published schema whose tables a task may read. Which tables these are is known only when they have run. */
 export function mirrorsOf({ tasks }: Pick<Job, 'tasks'>, task: Task): string[] {
   const schemas = new Set(sqlTablesOf(task).flatMap(([, { sqlTable, at }]) => (at ? [] : schemaOfTable(sqlTable))));
   if (task.when || (schemas.size === 0 && task.checksOf === undefined)) return [];
   return Object.values(tasks).flatMap(({ name, program }) => {
     const schema = publishedSchemaOf(program);
-    return schema !== undefined && (schemas.has(schema) || task.checksOf === name) ? name : [];
+    if (schema === undefined || name === task.name) return [];
+    const isNeeded = publishesAnywhere(program) && task.needs?.includes(name);
+    return schemas.has(schema) || task.checksOf === name || isNeeded ? name : [];
   });
 }

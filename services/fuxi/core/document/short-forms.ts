@@ -56,6 +56,8 @@ function connectTask(field: TaskField, spec: TaskSpec, names: ReadonlySet<string
   setFileBatches(task, spec, at, refuse);
   setFixedPaths(task, spec, at, refuse);
   for (const { given, path } of givenOutputsOf(spec, at)) {
+    // The program has its schema.
+    if (typeof given === 'object' && given.schema !== undefined) continue;
     const changes = rowChangesOf(given, path, refuse);
     if (typeof given === 'object' && given.connection) addExport({ ...field, at: path }, given, changes);
     else addDestination(task, given, path, refuse);

@@ -1,6 +1,6 @@
 import { keepsRows } from '../../../base/output-mode.ts';
 import { isOutsidePath, parseOutsidePath } from '../../../datasets/core/outside-path.ts';
-import { connectionOf, hasCursor } from '../kinds/program-facts.ts';
+import { connectionOf, hasCursor, publishesSchema } from '../kinds/program-facts.ts';
 import type { ConnectionUse } from '../kinds/program-kind.ts';
 import { fileSourcesOf } from './inputs.ts';
 import type { Job, Task } from './job.ts';
@@ -22,5 +22,9 @@ export function connectionsOf(task: Task): ConnectionUse[] {
 /** Whether the job has connections, cursors or changes of rows, all of which releases before 0.3 would ignore. */
 export const hasConnectionFields = ({ tasks }: Job): boolean =>
   Object.values(tasks).some(
-    (task) => connectionsOf(task).length > 0 || hasCursor(task.program) || (task.load && (keepsRows(task.load) || task.load.addsColumns)),
+    (task) =>
+      connectionsOf(task).length > 0 ||
+      hasCursor(task.program) ||
+      publishesSchema(task.program) ||
+      (task.load && (keepsRows(task.load) || task.load.addsColumns)),
   );

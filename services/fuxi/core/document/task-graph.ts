@@ -92,7 +92,7 @@ function refuseDependencies(tasks: Tasks, task: Task, refuse: ReportProblem): vo
   for (const name of tableSourcesOf(task)) {
     const source = find(name, at);
     const schema = source && publishedSchemaOf(source.program);
-    if (schema !== undefined) refuse(at, `reads the mirror ${name}; name one of its copies, such as ${schema}.orders`);
+    if (schema !== undefined) refuse(at, `reads ${name}, which publishes a schema; name one of its tables, such as ${schema}.orders`);
     else if (source && !writesTable(source.program)) refuse(at, `reads ${name}, which ${NO_TABLE_OUTPUT}`);
   }
   for (const name of treeSourcesOf(task)) {

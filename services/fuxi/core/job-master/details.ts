@@ -3,7 +3,8 @@ import { alignColumns } from '../../../base/columns.ts';
 import { encodeForLink } from '../../../base/page-links.ts';
 import { formatBytes } from '../../../base/units.ts';
 import { DETAILS_WIDTH } from '../../../base/wrap.ts';
-import type { EarlierRun, JobPlan, JobProgress, TaskProgress, WaitKind } from '../../progress-contract.ts';
+import type { BuiltTable, EarlierRun, JobPlan, JobProgress, TaskProgress, WaitKind } from '../../progress-contract.ts';
+import { describeBuilt, describeState, describeTests, shownTables } from './built-tables.ts';
 import { describeMirror } from './mirror-tables.ts';
 import { plainNotes } from './warnings.ts';
 
@@ -43,7 +44,18 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, nam
   if (progress.tables && !ended) lines.push('', 'Tables:', ...codeBlock(progress.tables.join('\n')));
   for (const [task, tables] of Object.entries(ended ? {} : (progress.mirrors ?? {})))
     lines.push('', `Mirror ${codeSpan(task)}: ${describeMirror(tables)}`);
+  for (const [task, tables] of Object.entries(progress.built ?? {}))
+    lines.push('', `${codeSpan(task)}: ${describeBuilt(tables)}`, ...fencedLines(builtLines(tables)));
   return lines.join('\n');
+}
+
+const BUILT_SHOWN_MAX = 50;
+
+/** The panel is too narrow for the kinds and the rows. */
+function builtLines(tables: readonly BuiltTable[]): string[] {
+  const { shown, more } = shownTables(tables, BUILT_SHOWN_MAX);
+  const rows = shown.map((built) => [built.table, describeState(built), describeTests(built.tests)]);
+  return [...alignColumns([['name', 'state', 'tests'], ...rows], { left: 3 }), ...(more ? [more] : [])];
 }
 
 const TASKS_ON_A_SCREEN = 10;

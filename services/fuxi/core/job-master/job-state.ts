@@ -7,7 +7,9 @@ import { asWarnings, joinNotes, type Notes, notesAbout } from '../../../base/not
 import type { AttemptReport, UsedFiles } from '../../batch-contract.ts';
 import { FuxiError, NO_WINNER, type Winners } from '../../contract.ts';
 import type { Wait } from '../../master-contract.ts';
+import type { MirroredTable } from '../../mirror-contract.ts';
 import type {
+  BuiltTable,
   Decision,
   EarlierRun,
   JobOverview,
@@ -15,6 +17,7 @@ import type {
   JobPlan,
   JobProgress,
   JobResult,
+  TableProgress,
   TaskProgress,
   WaitKind,
   WarnedChecks,
@@ -37,7 +40,7 @@ import { describeFailures, describeRejected } from '../task-master/task-limits.t
 import { BusyTime } from './busy-time.ts';
 import { describeDestination, describeProgram } from './describe-job.ts';
 import { JobWaits } from './job-waits.ts';
-import { MirrorTables } from './mirror-tables.ts';
+import { TableReports } from './table-reports.ts';
 import { WaitTime } from './wait-time.ts';
 import { jobNotesOf, StepWarnings } from './warnings.ts';
 
@@ -81,7 +84,8 @@ export class JobState {
   readonly waitTime = new WaitTime((task) => this.isPaused(task));
   /** All problems of each task of checks that has failed. */
   readonly failedChecks = new Map<string, string[]>();
-  readonly mirrors = new MirrorTables();
+  readonly mirrors = new TableReports<MirroredTable>();
+  readonly built = new TableReports<BuiltTable>();
   readonly stepWarnings = new StepWarnings();
   /** Those of the `endNotes` that are warnings. */
   readonly #endWarnings = new Set<string>();
@@ -239,10 +243,16 @@ export class JobState {
     this.decisions.push({ atMs: nowMs, task, rule, because });
   }
 
+  recordTables(progress: TableProgress): void {
+    if (this.#job.tasks[progress.task]?.program.kind === 'mirror') this.mirrors.record(progress as TableProgress<MirroredTable>);
+    else this.built.record(progress as TableProgress<BuiltTable>);
+  }
+
   finishTask(task: string, { winners, ...outcome }: TaskOutcome, nowMs: number): void {
     this.#winners.set(task, winners);
     this.#outcomes.set(task, outcome);
     if (outcome.report?.mirrored) this.mirrors.finish(task, outcome.report.mirrored);
+    if (outcome.report?.built) this.built.finish(task, outcome.report.built);
     if (!this.#job.tasks[task]!.when) this.#publishingAtMs = nowMs;
   }
 
@@ -460,6 +470,8 @@ export class JobState {
     if (warnedChecks.length > 0) progress.warnedChecks = warnedChecks;
     const mirrors = this.mirrors.byTask();
     if (Object.keys(mirrors).length > 0) progress.mirrors = mirrors;
+    const built = this.built.byTask();
+    if (Object.keys(built).length > 0) progress.built = built;
     const exports = Object.values(this.#declaredJob.tasks).flatMap(({ name, program }) =>
       isExport(program) ? { to: describeExport(program), isDone: this.isFinished(name) } : [],
     );
@@ -496,6 +508,7 @@ export class JobState {
       rows: tasks[task]!.recordsOut,
     }));
     for (const { table, rows = 0, snapshotAtMs } of Object.values(this.mirrors.byTask()).flat()) tables.push({ table, rows, snapshotAtMs });
+    for (const { table, rows } of Object.values(this.built.byTask()).flat()) if (rows !== undefined) tables.push({ table, rows });
     const byTask = <Key extends 'values' | 'failed'>(key: Key) => {
       const entries = [...this.#outcomes].flatMap(([task, outcome]) => (outcome[key] ? [[task, outcome[key]]] : []));
       return entries.length > 0 ? { [key]: Object.fromEntries(entries) } : {};

@@ -1,11 +1,10 @@
 /** The results of checks and the warnings of a run, as Shennong records them. */
 
+import { type JobProgress, type TestCounts, testedTableKey } from '../../progress-contract.ts';
 import { countChecks, isWarning, withoutCount } from '../document/checks.ts';
 import type { Job } from '../document/job.ts';
 import { withoutIds } from '../task-master/failure-cause.ts';
 import { splitNote } from './warnings.ts';
-
-type CheckCounts = Record<'passed' | 'warned' | 'failed', number>;
 
 interface RecordedWarning {
   key: string;
@@ -18,9 +17,13 @@ const KEY_LENGTH_MAX = 300;
 /** Matches counts, sizes, dates and times, with the noun or unit that follows, but not the digits of a name such as `sql-1`. */
 const NUMBER = /(\d{4}-\d\d-\d\d|(?<![\w-])\d)[\d.,:TZ-]*( [A-Za-z]+)?/g;
 
-/** @param problemsOf as in `JobState` @returns by the name of the checked task; undefined if no check has a result */
-export function checkCountsOf({ tasks }: Job, problemsOf: (task: string) => string[] | undefined): Record<string, CheckCounts> | undefined {
-  const entries = Object.values(tasks).flatMap(({ name, checksOf, checks }): [string, CheckCounts][] => {
+/** @param problemsOf as in `JobState` @returns by the name of the checked task or `testedTableKey`; undefined if no check has a result */
+export function checkCountsOf(
+  { tasks }: Job,
+  problemsOf: (task: string) => string[] | undefined,
+  built: JobProgress['built'] = {},
+): Record<string, TestCounts> | undefined {
+  const entries = Object.values(tasks).flatMap(({ name, checksOf, checks }): [string, TestCounts][] => {
     const problems = checks && problemsOf(name);
     if (!problems || checksOf === undefined) return [];
     const warned = problems.filter(isWarning).length;
@@ -28,6 +31,8 @@ export function checkCountsOf({ tasks }: Job, problemsOf: (task: string) => stri
     const passed = Math.max(0, countChecks(checks) - problems.length);
     return [[checksOf, { passed, warned, failed: problems.length - warned }]];
   });
+  for (const [task, tables] of Object.entries(built))
+    for (const { table, tests } of tables) if (tests) entries.push([testedTableKey(task, table), tests]);
   return entries.length > 0 ? Object.fromEntries(entries) : undefined;
 }
 

@@ -25,6 +25,10 @@ export interface ProgramKind<P extends Program = Program> {
   readsTables?(program: P): boolean;
   /** The paths that it reads besides its inputs. */
   readPaths?(program: P): string[];
+  /** Only its run shows which SQL tables it reads. So it waits for all tasks of its job that write tables, unless these come after it. */
+  readsAnyTable?(program: P): boolean;
+  /** A JSON file that the workflow has given to its attempts. They may read it, and the paths in its field `reads`. */
+  givenFile?(program: P): string | undefined;
   readDatabase?(program: P): DatabaseRead;
   /** It gives only the rows that are new since its last run. */
   hasCursor?(program: P): boolean;
@@ -38,6 +42,10 @@ export interface ProgramKind<P extends Program = Program> {
    * that read the schema wait for it, and see the tables as they will be published.
    */
   publishedSchema?(program: P): string;
+  /** It may publish in other schemas too. The tasks that name it in `needs` see all its tables as they will be published. */
+  publishesAnywhere?(program: P): boolean;
+  /** `rebuild` may name it, although it has no `key`. */
+  canRebuild?(program: P): boolean;
   /** What it changes outside the publication, which an undo can't take back. */
   describeEffect?(program: P): string;
 }

@@ -68,6 +68,8 @@ export interface PlannedTask extends InstanceInputs, Notes {
   tableBytes?: number;
   /** The versions of its stored inputs when the job was planned. Plans of older versions have none. */
   fingerprints?: StoredVersions;
+  /** For a task whose run has shown its inputs: the Pangu path of an encoded query that reads them. `fingerprints` has their versions. */
+  foundInputs?: string;
   /** The versions of the files and SQL tables that the task reads, for lineage. Plans of older versions have none. */
   inputs?: StoredInputs;
   /** The versions of the task's definition, libraries and program files. Plans of older versions have none. */

@@ -4,7 +4,7 @@ import { isOperator, outputsOf, usesConnection } from '../../contract.ts';
 import { shuffleSourcesOf } from '../document/inputs.ts';
 import { type Job, type OneDestination, ownerOf, type Task } from '../document/job.ts';
 import { ancestorsOf } from '../document/task-graph.ts';
-import { hasCursor } from '../kinds/program-facts.ts';
+import { hasCursor, publishesSchema } from '../kinds/program-facts.ts';
 import type { Change } from '../record/compare.ts';
 import { describeChanges } from '../record/describe-changes.ts';
 import type { KeptTask } from './kept-outputs.ts';
@@ -20,6 +20,7 @@ export function whyNeverSkipped(task: Task, isRepeatable: boolean): string | und
   if (when) return 'it has "when"';
   if (usesConnection(program)) return 'it reads a database';
   if (hasCursor(program)) return 'it has a cursor';
+  if (publishesSchema(program)) return 'its program goes on from the tables of its last run, and may use the network';
   if (cache !== undefined) return cache ? undefined : 'it has "cache: false"';
   if (isOperator(program)) return ['copy', 'query'].includes(program.kind) ? `it is a ${program.kind}` : undefined;
   if (program.kind === 'sql')

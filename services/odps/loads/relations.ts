@@ -1,0 +1,76 @@
+/** Relations in the worker: what a run begins with, and its manifest. */
+import { randomUUID } from 'node:crypto';
+import type { Database } from '../../base/database.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import type { Relation, Relations } from '../relations-contract.ts';
+import { readTables } from '../store/read-tables.ts';
+import { readRelations, readRelationsIn, stampOf } from '../store/relation-rows.ts';
+import type { FormatGate } from '../store/table-format.ts';
+import { newFilesOf } from './commit-relations.ts';
+import type { RelationsManifest } from './manifest.ts';
+import { type PendingTables, withoutStatistics, writeManifest } from './pending-tables.ts';
+
+const SNAPSHOT = { isolationLevel: 'repeatable read' } as const;
+
+/** @param format that of portable columns, which came with the first release that knows relations */
+export const createRelations = (
+  catalogue: () => Database,
+  pangu: PanguClient,
+  format: FormatGate | undefined,
+  readPending: PendingTables,
+): Relations => ({
+  areAllowed: async () => format !== undefined && (await format.record()),
+
+  list: (schemas, withFiles) =>
+    catalogue().transaction(async (tx) => {
+      const found = await readRelationsIn(tx, schemas);
+      const files = new Map((await readTables(tx, withFiles)).map((table) => [table.name, withoutStatistics(table.files)]));
+      return [...found.values()].map(
+        ({ name, id, stamp, columns, pastColumns, comment, query, partitionedBy }): Relation => ({
+          ...{ name, id, stamp, columns, comment, query },
+          pastColumns: pastColumns.flatMap((past) => past.columns),
+          isPartitioned: partitionedBy.length > 0,
+          files: files.get(name),
+        }),
+      );
+    }, SNAPSHOT),
+
+  listStaged: async (directories) => [...(await readPending(directories)).values()].map(({ name, columns }) => ({ name, columns })),
+
+  async stage({ owner, changes }, directory) {
+    const names = changes.map(({ name }) => name);
+    const [present, tables] = await catalogue().transaction(
+      async (tx) => [await readRelations(tx, names), await readTables(tx, names)] as const,
+      SNAPSHOT,
+    );
+    const stored = new Map(tables.map((table) => [table.name, table]));
+    const manifest: RelationsManifest = { relations: { owner, changes: [] }, pending: [] };
+    const next: Record<string, Pick<Relation, 'id' | 'stamp'>> = {};
+    for (const { changedBy, ...change } of changes) {
+      const { name, base, columns, comment, content } = change;
+      const row = present.get(name);
+      if (base !== row?.stamp) return { outdated: name };
+      const id = row?.id ?? randomUUID();
+      const version = row?.version ?? 0;
+      const query = content.kind === 'view' ? content.query : null;
+      const kept = content.kind === 'unchanged' ? stored.get(name)! : undefined;
+      const files = withoutStatistics(kept?.files ?? newFilesOf(change));
+      manifest.relations.changes.push({ ...change, id });
+      manifest.pending.push({
+        id,
+        name,
+        owner,
+        version,
+        columns,
+        comment,
+        partitionedBy: [],
+        query: kept?.query ?? query,
+        files,
+        changedBy,
+      });
+      next[name] = { id, stamp: kept ? base! : stampOf({ id, version: version + 1, query }) };
+    }
+    await writeManifest(pangu, directory, manifest);
+    return { next };
+  },
+});

@@ -1,0 +1,49 @@
+/** The catalogue's rows of the relations that tasks replace whole (relations-contract.ts). */
+import { type SQL, sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../base/database.ts';
+import { jsonHash } from '../../base/json-hash.ts';
+import { DEFAULT_SCHEMA } from '../core/table-name.ts';
+import { TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
+import type { TableRow } from './stored-table.ts';
+import { textRowsSql } from './text-list.ts';
+
+export type StampedRow = TableRow & { stamp: string };
+
+/** The change that `table_states` has for a version in which the relation is a view. */
+export const VIEW_CHANGE = 'view';
+
+/** `create or replace view` adds no version, so the query counts too. */
+export const stampOf = ({ id, version, query }: Pick<TableRow, 'id' | 'version' | 'query'>): string =>
+  query === null ? `${id} ${version}` : `${id} ${version} ${jsonHash(query)}`;
+
+async function readStamped(db: Queryable, which: SQL): Promise<Map<string, StampedRow>> {
+  const found = await rows<TableRow & { lastChange: number | null }>(
+    db,
+    sql`select ${TABLE_ROW_SQL}, (select max(version) from odps.table_states where table_id = t.id and change <> 'compact') as "lastChange"
+      from odps.tables t where ${which} order by name`,
+  );
+  return new Map(
+    found.map(({ lastChange, ...row }) => {
+      const stamp = stampOf({ ...row, version: lastChange ?? row.version });
+      return [row.name, { ...row, columns: withColumnIds(row.columns), stamp }];
+    }),
+  );
+}
+
+export const readRelations = (db: Queryable, names: readonly string[]): Promise<Map<string, StampedRow>> =>
+  readStamped(db, sql`name in (${textRowsSql(names)})`);
+
+export const readRelationsIn = (db: Queryable, schemas: readonly string[]): Promise<Map<string, StampedRow>> =>
+  readStamped(
+    db,
+    sql`case when strpos(name, '.') = 0 then ${DEFAULT_SCHEMA} else split_part(name, '.', 1) end in (${textRowsSql(schemas)})`,
+  );
+
+/** Makes the version that this transaction has just published a view, or with a null query a table. */
+export async function setQuery(tx: Queryable, id: string, { query, dependsOn }: Pick<TableRow, 'query' | 'dependsOn'>): Promise<void> {
+  await tx.execute(sql`update odps.tables set query = ${query}, depends_on = ${JSON.stringify(dependsOn)}::jsonb where id = ${id}`);
+  if (query === null) return;
+  await tx.execute(
+    sql`update odps.table_states set change = ${VIEW_CHANGE} where table_id = ${id} and version = (select version from odps.tables where id = ${id})`,
+  );
+}
