@@ -81,8 +81,8 @@ export interface BuiltTable {
   table: string;
   /** Such as `table`, `view`, `seed`, `incremental` or `snapshot`. */
   kind: string;
-  /** `skipped`: something before it has failed. */
-  state: 'waiting' | 'running' | 'built' | 'failed' | 'skipped';
+  /** `skipped`: something before it has failed. `tested`: the task only runs its tests, as for a source. */
+  state: 'waiting' | 'running' | 'built' | 'failed' | 'skipped' | 'tested';
   /** How long it took to build. */
   ms?: number | undefined;
   /** Absent until a test of it has run. */

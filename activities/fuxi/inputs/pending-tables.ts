@@ -4,7 +4,7 @@ import type { Problem } from '../../../services/base/problems.ts';
 import type { SqlView } from '../../../services/datasets/contract.ts';
 import { sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Job, SqlTableSource, Task } from '../../../services/fuxi/core/document/job.ts';
-import { asRebuilt, isRebuilt } from '../../../services/fuxi/core/document/merge-fields.ts';
+import { pendingLoadsIn } from '../../../services/fuxi/core/document/merge-fields.ts';
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { SqlProgram } from '../../../services/fuxi/query-contract.ts';
 import type { PendingLoad } from '../../../services/fuxi/tables-contract.ts';
@@ -21,9 +21,7 @@ export const loadsInto = ({ sqlTable, at }: SqlTableSource, loads: readonly Load
 /** @param task resolved. Only checks have pending loads. */
 export function pendingLoadsOf(job: Job, task: Task): Load[] {
   if (task.checksOf === undefined || sqlTablesOf(task).length === 0) return [];
-  const loads = Object.values(job.tasks).flatMap(({ name, load }) =>
-    load ? { task: name, ...(isRebuilt(job, name) ? asRebuilt(load) : load) } : [],
-  );
+  const loads = pendingLoadsIn(job);
   return [...new Set(sqlTablesOf(task).flatMap(([, source]) => loadsInto(source, loads)))];
 }
 

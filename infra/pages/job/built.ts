@@ -9,7 +9,7 @@ import type { Run } from './run.ts';
 
 const SHOWN_MAX = 1_000;
 const TITLES = ['Name', 'Kind', 'State', 'Rows', 'Tests', 'Time'];
-const BADGES = { waiting: 'waiting', running: 'running', built: 'done', failed: 'failed', skipped: 'skipped' } as const;
+const BADGES = { waiting: 'waiting', running: 'running', built: 'done', failed: 'failed', skipped: 'skipped', tested: 'done' } as const;
 
 /** The tables and views of each task that builds several. */
 export async function renderBuilt(_: Viewer, { overview }: Run): Promise<Content> {

@@ -49,7 +49,8 @@ export async function renderSummary({ client, cluster, kuafu }: Viewer, { descri
   const calendar = job && !document.trial && `${document.partOf ?? job}`;
   const phase = status === 'running' && progress && phaseOf(progress);
   const ui = workflowRunUrl(cluster, id, runId);
-  const copies = Object.values({ ...progress?.mirrors, ...progress?.built }).flatMap((tables) => tables.map(({ table }) => table));
+  const built = Object.values(progress?.built ?? {}).map((tables) => tables.filter(({ state }) => state !== 'tested'));
+  const copies = [...Object.values(progress?.mirrors ?? {}), ...built].flatMap((tables) => tables.map(({ table }) => table));
   const outputs = [...(progress?.outputs ?? []), ...(progress?.tables ?? []), ...copies].map((name) => dataLink(name));
   const isRepeatable = !isOpen && job !== undefined && !whyNotRerun(id, document);
   const target = { id, run: runId };

@@ -5,7 +5,7 @@ import type { ReportProblem } from '../../../base/problems.ts';
 import type { TableDestination } from '../../tables-contract.ts';
 import { canRebuild } from '../kinds/program-facts.ts';
 import type { UsableDocument } from './document-schema.ts';
-import { type Job, ownerOf } from './job.ts';
+import { type Job, ownerOf, type Task } from './job.ts';
 import { downstreamOf } from './task-graph.ts';
 
 type MergeFields = Pick<Job, 'rebuild' | 'acceptRows'>;
@@ -27,6 +27,10 @@ export const acceptsRows = ({ acceptRows = [] }: MergeFields, task: string): boo
 
 /** A rebuild replaces the table or partition. The task keeps its `key`, so that its hashes, checks and cursors are those of other runs. */
 export const asRebuilt = ({ key: _, ...destination }: TableDestination): TableDestination => destination;
+
+/** All loads of a job, as its commit will do them. */
+export const pendingLoadsIn = (job: Job): NonNullable<Task['pendingLoads']> =>
+  Object.values(job.tasks).flatMap(({ name, load }) => (load ? { task: name, ...(isRebuilt(job, name) ? asRebuilt(load) : load) } : []));
 
 /** Whether the task has a cursor that must read all rows, because a table is rebuilt from them. @param job linked */
 export function rereadsForRebuild(job: Job, name: string): boolean {

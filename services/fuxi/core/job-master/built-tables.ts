@@ -14,14 +14,15 @@ export const describeTests = (tests: TestCounts | undefined): string =>
     .join(', ');
 
 /** Such as `9 tables and views, 2 changed; tests: 20 passed`. */
-export function describeBuilt(tables: readonly BuiltTable[]): string {
+export function describeBuilt(reported: readonly BuiltTable[]): string {
+  const tables = reported.filter(({ state }) => state !== 'tested');
   const count = (state: BuiltTable['state']): number => tables.filter((table) => table.state === state).length;
   const all = tables.length === 1 ? '1 table or view' : `${formatCount(tables.length)} tables and views`;
   const parts = [count('built') < tables.length ? `${formatCount(count('built'))} of ${all} built` : all];
   if (count('failed') > 0) parts.push(`${formatCount(count('failed'))} failed`);
   if (tables.some(({ isChanged }) => isChanged !== undefined))
     parts.push(`${formatCount(tables.filter(({ isChanged }) => isChanged).length)} changed`);
-  const tests = describeTests(sumTests(tables.map((table) => table.tests)));
+  const tests = describeTests(sumTests(reported.map((table) => table.tests)));
   return parts.join(', ') + (tests && `; tests: ${tests}`);
 }
 

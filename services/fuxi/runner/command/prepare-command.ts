@@ -25,21 +25,17 @@ import { awaitTurn, type PreparedProgram, type ProgramOutcome, type RunnerServic
 import { bytesOf, StdoutRecordParser, stdinFromFiles, stdinFromShuffle } from './command-streams.ts';
 import { type CommandOptions, runCommand } from './run-command.ts';
 
-export function prepareCommand(
-  { command, stdin, stdout }: CommandProgram,
+/** @returns a function that runs the command once, in the attempt's sandbox and environment */
+export function commandStarter(
+  command: readonly string[],
   assignment: AttemptAssignment,
   services: RunnerServices,
   log: AttemptLog,
-): PreparedProgram {
+): CommandRuns['start'] {
   // An image has no program directories, but their files were copied into the working directory.
   const directories = assignment.image ? { ...services.directories, package: services.workDirectory } : services.directories;
   const found = findCommand(command, directories);
-  const isOneToOne = assignment.input.kind === 'shuffle' && assignment.input.from.some(({ by }) => by === 'one-to-one');
-  const start = async (
-    input: CommandOptions['input'],
-    extraEnv: Record<string, string>,
-    onOutput: CommandOptions['onOutput'],
-  ): Promise<void> => {
+  return async (input, extraEnv, onOutput) => {
     const env = { ...programEnvironment(assignment, services), ...extraEnv };
     const { sandbox, forkServer, tmpDirectory, workDirectory } = services;
     await awaitTurn(assignment, services);
@@ -49,15 +45,27 @@ export function prepareCommand(
       directory: workDirectory,
       env,
       input,
-      onOutput(bytes) {
-        if (assignment.output.kind === 'none') log.writeStdout(bytes);
-        return onOutput(bytes);
-      },
+      onOutput,
       log,
       forkServer,
       ...(sandbox ? { sandbox: { ...sandbox, tmpDirectory, ...sandboxOptionsOf(assignment) } } : {}),
     });
   };
+}
+
+export function prepareCommand(
+  { command, stdin, stdout }: CommandProgram,
+  assignment: AttemptAssignment,
+  services: RunnerServices,
+  log: AttemptLog,
+): PreparedProgram {
+  const startCommand = commandStarter(command, assignment, services, log);
+  const isOneToOne = assignment.input.kind === 'shuffle' && assignment.input.from.some(({ by }) => by === 'one-to-one');
+  const start: CommandRuns['start'] = (input, env, onOutput) =>
+    startCommand(input, env, (bytes) => {
+      if (assignment.output.kind === 'none') log.writeStdout(bytes);
+      return onOutput(bytes);
+    });
   const tableFormat = assignment.output.kind === 'none' ? undefined : stdout;
   return {
     async run(input, output, counts) {
