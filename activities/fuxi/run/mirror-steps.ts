@@ -98,7 +98,7 @@ export function createMirrorSteps(services: FuxiServices) {
     await runLog?.addWrites(runId, names);
     const changed = await sqlTables.mirrors.stage({ schema, owner, changes }, directory);
     if (changed) throw refuse('Conflict', `${changed} changed after the job read it`, { details: [{ mayRestart: true }] });
-    return { ...limited(joinNotes(...results)), mirrored: tables.map(({ summary }) => summary) };
+    return { ...limitedNotes(joinNotes(...results)), mirrored: tables.map(({ summary }) => summary) };
   }
 
   const failing = (doing: string) => (error: unknown) => Promise.reject(asJobFailure(error, doing));
@@ -110,7 +110,7 @@ export function createMirrorSteps(services: FuxiServices) {
   };
 }
 
-function limited({ notes = [], warnings = [] }: Notes): Notes {
+export function limitedNotes({ notes = [], warnings = [] }: Notes): Notes {
   const first = (list: string[], what: string): string[] =>
     list.length > NOTES_MAX ? [...list.slice(0, NOTES_MAX), `and ${list.length - NOTES_MAX} more ${what}`] : list;
   const [warned, plain] = [
