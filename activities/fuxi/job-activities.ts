@@ -1,5 +1,7 @@
 import { createCleanupJob } from './clean-up/cleanup-job.ts';
 import { packOverview } from './clean-up/pack-overview.ts';
+import { createBeginDatabase } from './duckdb/begin-database.ts';
+import { createStageDatabase } from './duckdb/stage-database.ts';
 import { withMaskedFailures } from './mask-secrets.ts';
 import { createPlanDeferredTask } from './plan/plan-deferred-task.ts';
 import { createSizeExtract } from './plan/plan-extract.ts';
@@ -37,6 +39,8 @@ export const createJobActivities = (services: FuxiServices & ScheduleServices) =
   sizeStage: createSizeStage(services),
   sizeExtract: createSizeExtract(services),
   ...createMirrorSteps(services),
+  beginDatabase: createBeginDatabase(services),
+  stageDatabase: createStageDatabase(services),
   findOddTypes: createFindOddTypes(services),
   readFacts: createReadFacts(services),
   exchange: createExchange(services),

@@ -84,8 +84,10 @@ export function decideVersion(document: unknown): void {
   const hasChecksOrTable = tasks.some((task) => task?.checks || (task?.output as JsonObject | null)?.table);
   const hasMirror = tasks.some((task) => (task?.output as JsonObject | null)?.schema);
   const hasCacheKey = tasks.some((task) => (task?.cache as JsonObject | null)?.by);
+  const hasDbt = tasks.some((task) => (task?.run as JsonObject | null)?.dbt);
   if (
     patched('one-plan') ||
+    (hasDbt && patched('dbt')) ||
     (tasks.length > EARLIER_TASKS_MAX && patched('many-tasks')) ||
     (hasMirror && patched('mirrors')) ||
     (hasCacheKey && patched('cache-keys'))

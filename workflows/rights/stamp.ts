@@ -28,6 +28,8 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'planDeferredTask',
   'planConnectedTask',
   'planFailureTasks',
+  'beginDatabase',
+  'stageDatabase',
   'findOddTypes',
   'forecastJob',
   'admitPromotion',

@@ -54,7 +54,10 @@ export async function packPrograms(given: unknown, directory: string, cluster: s
   const written = withCluster(withModelFiles(withoutSchema(given), directory), cluster);
   const packed: PackedPrograms = { document: written, archives: [], images: [], tooLarge: [], missing: [], warnings: [] };
   if (!isObject(written) || !isObject(written.tasks)) return packed;
-  const project = findProject(written.project, directory, { mayBeImplied: options.source !== 'stdin' && !options.asReleased });
+  // A dbt project needs all its files, and has none of those that imply a project.
+  const hasDbt = Object.values(written.tasks).some((task) => isObject(task) && isObject(task.run) && task.run.dbt && !task.package);
+  const named = written.project ?? (hasDbt && written.files === undefined ? '.' : undefined);
+  const project = findProject(named, directory, { mayBeImplied: options.source !== 'stdin' && !options.asReleased });
   const document = readQueryFiles(written, project, inlineFilesOf(written)) as JobDocument;
   const uploads = `pangu://${cluster}${options.home ?? ''}${SENT_PROGRAMS_DIRECTORY}`;
   const context = { packed, project, uploads, options };

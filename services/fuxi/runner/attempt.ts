@@ -18,6 +18,7 @@ import {
   type TaskOutput,
   usesConnection,
 } from '../contract.ts';
+import { hasPrivateDatabase } from '../core/kinds/duckdb.ts';
 import { prepareFixedPaths } from '../files/fixed-inputs.ts';
 import { FixedOutput } from '../files/fixed-output.ts';
 import { removeAttemptFiles } from '../files/local-files.ts';
@@ -147,6 +148,7 @@ async function prepare(
   if (assignment.sideInputs) await storeSideInputs(assignment.sideInputs, services);
   if (program.kind === 'module') return prepareModule(program.module, assignment, services);
   if (isOperator(program)) return prepareOperator(program, assignment, services);
+  if (hasPrivateDatabase(program)) return (await import('../duckdb/prepare-duckdb.ts')).prepareDuckDb(program, assignment, services, log);
   return prepareCommand(program, assignment, services, log);
 }
 

@@ -2,6 +2,8 @@
 
 import type { Program, ProgramOf } from '../../../services/fuxi/contract.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { hasPrivateDatabase } from '../../../services/fuxi/core/kinds/duckdb.ts';
+import { DUCKDB } from './duckdb.ts';
 import { EXPORT } from './export.ts';
 import { EXTRACT } from './extract.ts';
 import { KEYED_FUNCTION } from './keyed-function.ts';
@@ -17,9 +19,10 @@ const BY_PROGRAM: { [Kind in Program['kind']]?: TaskKind<ProgramOf<Kind>> } = {
 };
 
 /** The steps for a whole job run in this order. */
-export const TASK_KINDS: readonly TaskKind[] = [...Object.values(BY_PROGRAM), KEYED_FUNCTION];
+export const TASK_KINDS: readonly TaskKind[] = [...Object.values(BY_PROGRAM), KEYED_FUNCTION, DUCKDB];
 
 export function taskKindOf({ program, cacheKey }: Task): TaskKind {
   if (cacheKey) return KEYED_FUNCTION;
+  if (hasPrivateDatabase(program)) return DUCKDB;
   return BY_PROGRAM[program.kind] ?? {};
 }

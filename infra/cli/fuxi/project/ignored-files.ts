@@ -1,5 +1,5 @@
 /** Decides which files of a directory stay on the developer's machine: by `.feitianignore`, and unless Git tracks them, by `.gitignore` and by what they are. */
-import { readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { type IgnoreRules, noRules, VIRTUAL_ENVIRONMENT_FILE, withIgnoreFile } from '../../../../services/ace/core/ignore-rules.ts';
 import { decodeText } from '../../../../services/base/decode-text.ts';
@@ -16,6 +16,9 @@ type Kind = 'private' | 'generated';
 
 const PRIVATE = /^(\.env(rc|\.(?!example$|sample$|template$).*)?|\.(netrc|pypirc|pgpass|ssh|aws|gnupg))$/;
 const GENERATED = /^(\.(git|hg|svn|feitian|ace|snakemake|DS_Store|tox|(mypy|pytest|ruff)_cache)|node_modules|__pycache__)$/;
+
+/** Git ignores the installed packages of a dbt project. Without them, each run would download them. */
+const DBT_RULES = '!/dbt_packages/';
 
 export const isPrivate = (path: string): boolean => path.split('/').some((name) => PRIVATE.test(name));
 
@@ -120,9 +123,10 @@ export class IgnoredFiles {
     if (rules) return rules;
     const { git, own } = directory === '' ? { git: this.#inherited, own: noRules() } : this.#rulesIn(directory.replace(/[^/]+\/$/, ''));
     const [gitText, ownText] = ['.gitignore', IGNORE_FILE].map((name) => readRules(join(this.#root, directory, name)));
+    const preset = existsSync(join(this.#root, directory, 'dbt_project.yml')) ? withIgnoreFile(own, DBT_RULES, directory) : own;
     rules = {
       git: gitText === undefined ? git : withIgnoreFile(git, gitText, this.#prefix + directory),
-      own: ownText === undefined ? own : withIgnoreFile(own, ownText, directory),
+      own: ownText === undefined ? preset : withIgnoreFile(preset, ownText, directory),
     };
     this.#rulesByDirectory.set(directory, rules);
     return rules;

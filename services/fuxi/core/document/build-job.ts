@@ -7,12 +7,14 @@ import { connectionReference, URL_SECRET } from '../../connections-contract.ts';
 import { type Program, SANDBOX_NODE_LABEL, usesConnection } from '../../contract.ts';
 import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
 import { isInRegistry } from '../images/reference.ts';
+import { hasPrivateDatabase } from '../kinds/duckdb.ts';
 import { hasCursor } from '../kinds/program-facts.ts';
 import { INSTANCES_IN_JOB_MAX } from '../plan/shards.ts';
 import { refuseClashingOutputs } from './clashing-outputs.ts';
 import { connectPipes } from './connect-pipes.ts';
 import { completeCopy, parseCopy } from './copy-task.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
+import { completeDuckDb, parseDuckDb } from './duckdb-task.ts';
 import type { TaskFacts } from './features.ts';
 import type { Job, ParsedJob, Task } from './job.ts';
 import { formerNamesOf } from './job-names.ts';
@@ -116,8 +118,11 @@ function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string
   for (const [name, spec] of Object.entries(document.tasks)) {
     if (spec.gang && spec.instances !== 'auto' && spec.instances > INSTANCES_IN_JOB_MAX)
       refuse(`tasks.${name}.instances`, `is ${spec.instances}; at most ${INSTANCES_IN_JOB_MAX} instances of a "gang" can start at once`);
-    const program = spec.run ? programOf(spec.run, spec, `tasks.${name}.run`, refuse) : parseMirror(spec, `tasks.${name}`, refuse);
-    const options = taskOptionsOf(document, spec, program, `tasks.${name}`, refuse);
+    const at = `tasks.${name}`;
+    const program = spec.run
+      ? (parseDuckDb(document, spec, at, refuse) ?? programOf(spec.run, spec, `${at}.run`, refuse))
+      : parseMirror(spec, at, refuse);
+    const options = taskOptionsOf(document, spec, program, at, refuse);
     const { cpu = 1, memoryMiB = program.kind === 'function' ? FUNCTION_MEMORY_MIB_DEFAULT : MEMORY_MIB_DEFAULT, virtual } = spec.resources;
     if (memoryMiB > (options.memoryMiBMax ?? memoryMiB))
       refuse(`tasks.${name}.retry.memoryMiBMax`, `must be at least the task's ${memoryMiB}`);
@@ -155,6 +160,7 @@ function expandTasks(document: UsableDocument, tasks: Record<string, Task>, refu
     if (program.kind === 'copy') tasks[task.name] = completeCopy(task, program, refuse);
     else if (program.kind === 'sort') for (const part of splitSort(task, program, refuse)) tasks[part.name] = part;
     else if (program.kind === 'query') checkStage(task, document.tasks, refuse);
+    else if (hasPrivateDatabase(program)) completeDuckDb(task, program, document, refuse);
     else if (usesConnection(program)) task.secrets = { [URL_SECRET]: connectionReference(program.connection) };
     else for (const part of splitPartitions(task)) tasks[part.name] = part;
   }

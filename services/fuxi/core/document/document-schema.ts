@@ -8,6 +8,7 @@ import { isInRegistry } from '../images/reference.ts';
 import { STEP_TABLES_DIRECTORY } from '../job-master/pipelines.ts';
 import { INSTANCES_MAX } from '../plan/shards.ts';
 import { ATTEMPTS_DEFAULT } from '../task-master/failure-policy.ts';
+import { dbtSchema } from './duckdb-task.ts';
 import { isOfMirror } from './mirror-task.ts';
 import { modelsSchema } from './models.ts';
 import { optional } from './optional.ts';
@@ -49,8 +50,8 @@ const directoryPath = z
   .string()
   .regex(FILES_PATH, 'must be a directory such as pangu://local/counts, oss://bucket/counts or file:///data/counts');
 
-const PROGRAMS = ['python', 'typescript', 'sql', 'command', 'module', 'operator'] as const;
-const PROGRAM_MISSING = '"python", "typescript", "sql", "command", "module" or "operator"';
+const PROGRAMS = ['python', 'typescript', 'sql', 'command', 'module', 'operator', 'dbt'] as const;
+const PROGRAM_MISSING = '"python", "typescript", "sql", "dbt", "command", "module" or "operator"';
 const streamSchema = z.enum(['csv', 'json']);
 /** One object with optional fields. With a union, error messages could refer to an alternative that the user did not mean. */
 const runSchema = z
@@ -77,6 +78,7 @@ const runSchema = z
         z.string().regex(/\S/, 'must be a query'),
         "A query for DuckDB. Its tables are `input`, earlier tasks, SQL tables and paths such as `'/sales/*.csv'`.",
       ),
+      dbt: optional(dbtSchema, 'The directory of a dbt project, which is built with DuckDB. Its sources are SQL tables.'),
       operator: optional(z.string(), '`sort`: sorts the files that the task reads. `copy`: copies them.'),
       options: z.record(z.string(), z.unknown()).optional(),
     },
@@ -91,7 +93,7 @@ const librariesSchema = z.union([requirementsSchema, z.boolean(), z.literal('aut
 const taskFields = z.strictObject({
   run: optional(
     runSchema,
-    'Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. A mirror has none, and the type `Partial<JobTask>`.',
+    'Exactly one of `python`, `typescript`, `sql`, `dbt`, `command`, `module` and `operator`. A mirror has none, and the type `Partial<JobTask>`.',
   ),
   input: optional(inputSchema, 'The name of an earlier task, a path, or an object with a `path` or a SQL `table`.'),
   inputs: optional(
@@ -161,7 +163,7 @@ const taskFields = z.strictObject({
   resources: z
     .strictObject({
       cpu: optional(z.number().min(0.01, 'must be at least 0.01'), 'Default: 1'),
-      memoryMiB: optional(z.number().min(16, 'must be at least 16'), 'Default: 256, or 512 for a function.'),
+      memoryMiB: optional(z.number().min(16, 'must be at least 16'), 'Default: 256, 512 for a function, or 1024 with a private database.'),
       virtual: z.record(z.string(), z.number().nonnegative()).default({}),
     })
     .prefault({})

@@ -60,7 +60,8 @@ const FIELDS_WITH_PLACEHOLDERS =
   /^(tasks\.[^.]+\.(run\.(command\[\d+\]|sql|options\.to)|(input|inputs\.\w+|output(\[\d+\])?)(\.path|\.table|\.files|\.query|\.at(\[\d+\])?)?|checks(\.warn)?\.(sql(\[\d+\])?|references\..+))|pipes\[\d+\]\.\w+\.filePattern|(after\.(jobs|files)|schedule\.onChange)\[\d+\])$/;
 
 /** Fields that nothing interprets, so they can take any value. */
-const DATA_FIELDS = /^tasks\.[^.]+\.(env\.|(input|inputs\.\w+|output(\[\d+\])?)\.partition\.|forEach[.[])/;
+const DATA_FIELDS =
+  /^tasks\.[^.]+\.(env\.|run\.dbt\.(select|exclude|vars\.)|(input|inputs\.\w+|output(\[\d+\])?)\.partition\.|forEach[.[])/;
 
 /** Rejects an unquoted date placeholder, because SQL evaluates 2026-03-01 as a subtraction. */
 function assertQuoted(sql: string): void {

@@ -5,6 +5,8 @@ import { DAY_MS, parseMs } from '../../../base/units.ts';
 import { TABLE_FORMATS } from '../../../datasets/contract.ts';
 import { isObjectPath, isOssPath } from '../../../datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../../datasets/core/shared-path.ts';
+import { hasPrivateDatabase } from '../kinds/duckdb.ts';
+import { publishesSchema } from '../kinds/program-facts.ts';
 import { TABLE_NAMES, type UsableDocument } from './document-schema.ts';
 import {
   both,
@@ -51,6 +53,11 @@ const LATE_CONNECTION = 'can\'t use this connection in a task with "when"';
 const TABLE_CHECKS = ['unique', 'notNull', 'acceptedValues', 'references', 'rowsMin', 'rowsMax'];
 /** Each poll lists the inputs of every watched day. */
 const WATCHED_DAYS_MAX = 62;
+const DATABASE = feature('a private database', ({ program }) => hasPrivateDatabase(program));
+const SCHEMA = feature('a schema as output', ({ program }) => publishesSchema(program));
+const PIPED = feature('a pipe from it', ({ document, task }) =>
+  document.pipes.some((pipe) => pipe && 'accessPoint' in pipe.source && pipe.source.accessPoint === `${task.name}:output`),
+);
 const ANY_CURSOR = feature<CursorFacts>('`since` or `cursor`', () => true);
 
 // biome-ignore format: one line for each rule
@@ -79,9 +86,17 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
     [fields('grace'), no(PROGRAM.process), 'is for functions and commands'],
     [fields('cache'), PROGRAM.uncached, 'is not for this operator, which always runs'],
     [fields('types'), both(no(PROGRAM.reader), no(field('inputs'))), 'is for programs that read tables'],
-    [[both(field('checks'), no(PROGRAM.mirror)), field('result'), TASK.export], no(PROGRAM.writer), `needs rows, but <task> ${NO_TABLE_OUTPUT}`],
+    [[both(field('checks'), no(SCHEMA)), field('result'), TASK.export], no(PROGRAM.writer), `needs rows, but <task> ${NO_TABLE_OUTPUT}`],
 
-    [fields('input.tables', 'output.schema'), field('run'), 'is for a mirror, which has no "run"; let a later task read its copies'],
+    [fields('input.tables'), field('run'), 'is for a mirror, which has no "run"; let a later task read its copies'],
+    [fields('output.schema'), both(field('run'), no(DATABASE)), 'must be the only output of a mirror, a dbt project, or a "command" that writes to FEITIAN_DUCKDB'],
+    [[{ ...TASK.input, path: 'input' }, ...fields('run.stdin', 'run.stdout', 'forEach', 'batches', 'gang', 'mayFail', 'backup.enabled', 'cache'), TASK.severalInstances], DATABASE, 'is not for a task with a private database, which runs once and goes on from its own tables'],
+    [[{ ...no(field('output.schema')), path: 'output' }], both(field('run.dbt'), field('output')), 'must be like { "schema": "shop" }, or be left out; a later task can export the tables'],
+    [outputFields('connection', 'key', 'append', 'newColumns', 'partition', 'format', 'overwrite', 'parts'), DATABASE, 'is not for a "schema", whose tables the program decides on'],
+    [[PIPED], DATABASE, "can't be the source of a pipe; its output is its tables"],
+    [fields(...TABLE_CHECKS.map((name) => `checks.${name}`), ...TABLE_CHECKS.map((name) => `checks.warn.${name}`)), DATABASE, 'needs a single table; write "sql" that names the tables, or a test of dbt'],
+    [[{ ...DATABASE, path: 'run' }], TASK.inPipeline, "can't have a private database in a pipeline; make it a job of its own, and name that in \"after\""],
+    [[{ ...field('run.dbt'), path: 'run' }], feature('`onChange: true`', ({ document }) => document.schedule?.onChange === true), 'has sources that only its run shows; list them in "schedule.onChange"'],
     [[{ ...no(field('input.tables')), path: 'input' }], PROGRAM.mirror, 'must be like { "connection": "shop", "tables": "public.*" }, because the output is a "schema"'],
     [[{ ...no(field('output.schema')), path: 'output' }], PROGRAM.mirror, 'must be like { "schema": "shop" }, because the input has "tables"'],
     [fields('input.since', 'input.overlap', 'input.partition', 'input.format', 'input.options'), PROGRAM.mirror, 'is not for a mirror, which finds the changes and types by itself'],

@@ -137,7 +137,10 @@ export const outputSchema = z.union(
           z.string().min(1),
           'A SQL table, which is created if it does not exist. Its rows, or those of `partition`, are replaced, unless there is `key` or `append`.',
         ),
-        schema: optional(schemaNameSchema, 'For a mirror: the schema of the copies, which is created if it does not exist.'),
+        schema: optional(
+          schemaNameSchema,
+          'The schema for the copies of a mirror, the models of a dbt project, or the tables that a command writes to `FEITIAN_DUCKDB`. It is created if it does not exist.',
+        ),
         key: optional(columnsSchema, 'The rows replace those of `table` that have the same values in these columns, and all others stay.'),
         append: optional(z.boolean(), 'The rows are added to `table`. Another run for the same date adds them only once. Default: false'),
         newColumns: optional(z.enum(['add', 'fail']), "What happens if the rows have a column that `table` lacks. Default: 'fail'"),

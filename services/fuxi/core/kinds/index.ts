@@ -3,6 +3,7 @@
 import type { Program, ProgramOf } from '../../contract.ts';
 import { COMMAND } from './command.ts';
 import { COPY } from './copy.ts';
+import { DUCKDB, hasPrivateDatabase } from './duckdb.ts';
 import { EXPORT } from './export.ts';
 import { EXTRACT } from './extract.ts';
 import { FUNCTION } from './function.ts';
@@ -33,4 +34,4 @@ const KINDS: { [Kind in Program['kind']]: ProgramKind<ProgramOf<Kind>> } = {
 };
 
 /** After a rollback, a stored plan may have an operator of a later release. */
-export const kindOf = ({ kind }: Program): ProgramKind => KINDS[kind] ?? PLAIN;
+export const kindOf = (program: Program): ProgramKind => (hasPrivateDatabase(program) ? DUCKDB : (KINDS[program.kind] ?? PLAIN));

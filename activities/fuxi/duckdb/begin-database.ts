@@ -1,0 +1,118 @@
+/** The activity before the attempts of a task with a private database. */
+
+import { taskDirectory } from '../../../services/fuxi/contract.ts';
+import { decodeTask, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { ownSchemaOf, schemaOf } from '../../../services/fuxi/core/duckdb/names.ts';
+import { chooseRoles } from '../../../services/fuxi/core/duckdb/roles.ts';
+import { databaseCursorOf } from '../../../services/fuxi/core/kinds/duckdb.ts';
+import {
+  type DatabaseResult,
+  type DatabaseState,
+  type DuckDbProgram,
+  type GivenDatabase,
+  type GivenRelation,
+  type Needs,
+  NO_NEEDS,
+  resultPath,
+} from '../../../services/fuxi/duckdb-contract.ts';
+import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
+import { asJobFailure, refuse } from '../failures.ts';
+import { withMirroredTables } from '../inputs/resolve-task.ts';
+import type { TaskToPlan } from '../plan/plan-task.ts';
+import { readStored, writeUniqueFile } from '../plan/store-plan.ts';
+import type { ObservedInputs } from '../record/observe-inputs.ts';
+import type { FuxiServices } from '../services.ts';
+import { withTrials } from '../trials/read-trials.ts';
+import { directoriesOf, fetchTables, namesBehind, readerOf, triedTables } from './fetch-tables.ts';
+import { type DatabaseRequest, rightsOf, type TaskRights } from './task-rights.ts';
+
+interface DatabaseToBegin extends DatabaseRequest, Required<Pick<TaskToPlan, 'earlier'>> {
+  /** What the tasks before it have written: their loads, and the names of those that publish a schema. */
+  loads: NonNullable<Task['pendingLoads']>;
+  staged: string[];
+  /** The attempt that has found its needs to be others. */
+  lackingAttempt?: number | undefined;
+}
+
+/** Pangu paths. */
+export interface BegunDatabase {
+  given: string;
+  /** An encoded query that reads what was fetched. */
+  foundInputs: string;
+}
+
+/** What only the worker reads again of the file `given`. */
+export interface Provenance {
+  /** That of the cursor. */
+  version: string | undefined;
+  observed: ObservedInputs;
+  /** The tables that earlier tasks of the job write. */
+  pending: string[];
+  /** What the sources that are views read. */
+  behind: Record<string, string[]>;
+}
+
+export const needsKeyOf = ({ job, task }: DatabaseRequest): string => JSON.stringify([job.quotaGroup, job.name, task.name]);
+
+/** Lists what the attempts begin with. Idempotent. Failures: InvalidJob, PermissionDenied, StorageFailed. */
+export const createBeginDatabase =
+  (services: FuxiServices) =>
+  (request: DatabaseToBegin): Promise<BegunDatabase> =>
+    withHeartbeats(() => begin(services, request)).catch((error) => Promise.reject(asJobFailure(error, 'listing the tables')));
+
+async function begin(published: FuxiServices, request: DatabaseToBegin): Promise<BegunDatabase> {
+  const { runId, job, loads, staged, earlier } = request;
+  const task = { ...decodeTask(request.task), pendingLoads: loads, mirrors: staged } as Task & { program: DuckDbProgram };
+  const services = withMirroredTables(withTrials(published, job.readsTrials), runId, task);
+  const { pangu, sqlTables } = services;
+  if (!(await sqlTables.relations.areAllowed()))
+    throw refuse('InvalidJob', `task ${task.name} can't publish a schema until all hosts are up and run version 0.5 or later`);
+  const rights = await rightsOf(services, request);
+  const { version, value } = await sqlTables.readCursor(databaseCursorOf(task.program));
+  const state: DatabaseState = value ? JSON.parse(value) : { definitions: {}, needs: {} };
+  const defined = Object.keys(state.definitions);
+  const needs = await needsOf(services, request, state, rights);
+  needs.schemas = [...new Set([ownSchemaOf(task.program.duckdb), ...needs.schemas, ...defined.map(schemaOf)])];
+
+  const stored = await sqlTables.relations.list(needs.schemas, [...defined, ...needs.own]);
+  const allPending = [
+    ...(await sqlTables.relations.listStaged(staged.map((name) => mirrorDirectory(runId, name)))),
+    ...loads.map(({ table }) => ({ name: jobTableName(table) })),
+  ];
+  const pending: Pick<GivenRelation, 'name' | 'columns'>[] = allPending.filter(({ name }) => needs.schemas.includes(schemaOf(name)));
+  if (job.readsTrials) pending.push(...(await triedTables(services, needs.sources)).map((name) => ({ name })));
+  const isDbt = task.program.duckdb.dbt !== undefined;
+  const chosen = chooseRoles({ isDbt, needs, definitions: state.definitions, stored, pending });
+  const relations = chosen.filter(({ name, role }) => role !== 'stub' || rights.mayRead(name));
+  const fetched = relations.filter(({ role }) => role === 'table' || role === 'source').map(({ name }) => name);
+  const reader = readerOf(task, fetched);
+  const { observed, reads, ...rows } = await fetchTables(services, { runId, task: reader, earlier }, rights);
+
+  const readable = stored.filter(({ name }) => rights.mayRead(name));
+  const behind: Provenance['behind'] = {};
+  for (const { name, query } of readable)
+    if (query !== null && fetched.includes(name)) behind[name] = await namesBehind(services, task, name);
+  const given: GivenDatabase & Provenance = {
+    ...{ needs, relations, state, ...rows, version, observed, behind },
+    stored: Object.fromEntries(readable.map((relation) => [relation.name, relation])),
+    reads: [...reads, ...directoriesOf(readable)],
+    pending: allPending.map(({ name }) => name),
+  };
+  const directory = taskDirectory(runId, task.name);
+  return {
+    given: await writeUniqueFile(pangu, `${directory}/given`, JSON.stringify(given)),
+    foundInputs: await writeUniqueFile(pangu, `${directory}/reader`, JSON.stringify(encodeTask(reader))),
+  };
+}
+
+/** The needs of the last run are only a guess, so a table in them that the submitter may not read is no error yet. */
+async function needsOf({ pangu }: FuxiServices, request: DatabaseToBegin, state: DatabaseState, { mayRead }: TaskRights): Promise<Needs> {
+  const { runId, task, lackingAttempt } = request;
+  if (lackingAttempt !== undefined) return (await readStored<DatabaseResult>(pangu, resultPath(runId, task.name, lackingAttempt))).needs;
+  const { schemas, sources, own, unnamed } = state.needs[needsKeyOf(request)] ?? NO_NEEDS;
+  const readableUnnamed = Object.entries(unnamed).filter(([, names]) => names.every(mayRead));
+  return { schemas, sources: sources.filter(mayRead), own: own.filter(mayRead), unnamed: Object.fromEntries(readableUnnamed) };
+}

@@ -1,0 +1,139 @@
+/** The activity after the attempts of a task with a private database. */
+
+import { asWarnings, joinNotes } from '../../../services/base/notes.ts';
+import type { AttemptReport } from '../../../services/fuxi/batch-contract.ts';
+import { type CursorFile, cursorPath } from '../../../services/fuxi/connections-contract.ts';
+import { decodeTask } from '../../../services/fuxi/core/document/encoding.ts';
+import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { nameProblem, ownSchemaOf, schemaOf, schemaProblem } from '../../../services/fuxi/core/duckdb/names.ts';
+import { changedByOf, nextState } from '../../../services/fuxi/core/duckdb/next-state.ts';
+import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { readVersions } from '../../../services/fuxi/core/record/released.ts';
+import {
+  attemptDirectory,
+  type DatabaseResult,
+  type DuckDbProgram,
+  type GivenDatabase,
+  type ResultRelation,
+  resultPath,
+} from '../../../services/fuxi/duckdb-contract.ts';
+import { type InputVersions, isTableSelection } from '../../../services/fuxi/inputs-contract.ts';
+import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
+import type { BuiltTable } from '../../../services/fuxi/progress-contract.ts';
+import { jobTableName, splitTableName } from '../../../services/odps/core/table-name.ts';
+import { withHeartbeats } from '../../heartbeats.ts';
+import { asJobFailure, refuse } from '../failures.ts';
+import { readStored } from '../plan/store-plan.ts';
+import { recordInputs } from '../record/observe-inputs.ts';
+import { limitedNotes } from '../run/mirror-steps.ts';
+import type { FuxiServices } from '../services.ts';
+import { type BegunDatabase, needsKeyOf, type Provenance } from './begin-database.ts';
+import { readerOf } from './fetch-tables.ts';
+import { type DatabaseRequest, rightsOf } from './task-rights.ts';
+
+interface DatabaseToStage extends DatabaseRequest, BegunDatabase {
+  attempt: number;
+  /** `reads` has the tables that such a task sees as they are published. */
+  others: { task: string; writes: string[]; reads: string[] }[];
+  /** What the task reads by its document. */
+  declared: { [Field in 'fingerprints' | 'inputs']: PlannedTask[Field] | undefined };
+}
+
+type StagedDatabase = Required<Pick<PlannedTask, 'fingerprints' | 'inputs' | 'foundInputs'>> & { report: AttemptReport };
+type Given = GivenDatabase & Provenance;
+
+/** Turns the attempt's result into the manifest that later tasks and the publication use. Idempotent. Failures: Conflict, InvalidJob, PermissionDenied. */
+export const createStageDatabase =
+  (services: FuxiServices) =>
+  (request: DatabaseToStage): Promise<StagedDatabase> =>
+    withHeartbeats(() => stage(services, request)).catch((error) => Promise.reject(asJobFailure(error, 'listing the changes')));
+
+async function stage(services: FuxiServices, request: DatabaseToStage): Promise<StagedDatabase> {
+  const { pangu, sqlTables, runLog } = services;
+  const { runId, attempt, foundInputs, declared } = request;
+  const task = decodeTask(request.task) as Task & { program: DuckDbProgram };
+  const given = await readStored<Given>(pangu, request.given);
+  const result = await readStored<DatabaseResult>(pangu, resultPath(runId, task.name, attempt));
+  result.relations.sort((a, b) => (a.change.name < b.change.name ? -1 : 1));
+  const names = result.relations.map(({ change }) => change.name);
+  for (const relation of result.relations) assertPublishable(request, task.program, given, relation);
+  (await rightsOf(services, request)).check([readerOf(task, names), ...(await loadersOf(services, task, names))]);
+
+  await runLog?.addWrites(runId, names);
+  const changes = result.relations.map((relation) => {
+    const { origin } = relation.change;
+    const parents = origin.parents?.flatMap((parent) => [parent, ...(given.behind[parent] ?? [])]);
+    return { ...relation.change, origin: { ...origin, parents }, changedBy: changedByOf(given, relation, runId) };
+  });
+  const staged = await sqlTables.relations.stage({ owner: request.job.user, changes }, mirrorDirectory(runId, task.name));
+  if ('outdated' in staged) throw outdatedFailure(task, given, staged.outdated);
+  const state = nextState(given, result, { published: staged.next, runId, key: needsKeyOf(request) });
+  const cursor: CursorFile = { version: given.version, value: JSON.stringify(state), start: { isResumed: false } };
+  await pangu.writeFile(cursorPath(runId, task.name, 'given'), JSON.stringify(cursor), { parents: true });
+
+  // The rows that this job replaces are no input of its outputs, or these would be stale at once.
+  const replaced = new Set([...names, ...given.pending]);
+  const reads = given.observed.reads.filter(({ source }) => !(isTableSelection(source) && replaced.has(jobTableName(source.sqlTable))));
+  const observed = {
+    ...given.observed,
+    versions: { ...readVersions(declared.fingerprints), ...given.observed.versions },
+    reads: [...(await readStored<InputVersions[]>(pangu, declared.inputs ?? [])), ...reads],
+  };
+  const notes = limitedNotes(joinNotes(result, asWarnings(unseenWarnings(request, names))));
+  return { ...(await recordInputs(pangu, runId, { task, observed })), foundInputs, report: { ...notes, built: builtOf(result) } };
+}
+
+/** A container has written the result, so nothing in it is trusted. */
+function assertPublishable(request: DatabaseToStage, { duckdb }: DuckDbProgram, given: Given, { change }: ResultRelation): void {
+  const { name, base, content } = change;
+  const { schema, table } = splitTableName(name);
+  const directory = attemptDirectory(request.runId, request.task.name, request.attempt);
+  const stored = Object.hasOwn(given.stored, name) ? given.stored[name] : undefined;
+  const isOutside =
+    content.kind === 'table' && content.files.some(({ path }) => !path.startsWith(`${directory}/`) || path.includes('/../'));
+  const isMisnamed =
+    name !== jobTableName(name) || schemaProblem(schema) || nameProblem(table) || (!duckdb.dbt && schema !== ownSchemaOf(duckdb));
+  if (isOutside || isMisnamed || base !== stored?.stamp || (content.kind === 'unchanged' && !stored))
+    throw refuse('PermissionDenied', `task ${request.task.name} has written outside its tables`);
+  const writer = request.others.find(({ writes }) => writes.some((each) => jobTableName(each) === name))?.task;
+  if (writer ?? given.pending.includes(name))
+    throw refuse(
+      'InvalidJob',
+      `${name} is built by ${request.task.name}, and also written by ${writer ?? 'an earlier task'}; rename one of them`,
+    );
+  if (stored?.isPartitioned)
+    throw refuse('InvalidJob', `task ${request.task.name} would replace ${name}, which has partitions; give its own table another name`);
+}
+
+/** Tasks that need the same rights as a write of these tables. */
+async function loadersOf({ sqlTables }: FuxiServices, task: Task, names: readonly string[]): Promise<Task[]> {
+  const missing = new Set<string>();
+  for (const schema of new Set(names.map(schemaOf))) if (!(await sqlTables.hasSchema(schema))) missing.add(schema);
+  return names.map((table) => ({ ...readerOf(task, []), load: { table, ...(missing.has(schemaOf(table)) && { createsSchema: true }) } }));
+}
+
+function outdatedFailure({ name: task }: Task, { needs }: Given, table: string): Error {
+  if (needs.schemas.includes(schemaOf(table)))
+    return refuse('Conflict', `${table} changed after the job read it`, { details: [{ mayRestart: true }] });
+  return refuse(
+    'InvalidJob',
+    `task ${task} has created ${table} outside its models, but the cluster has that table already; use another name`,
+  );
+}
+
+const unseenWarnings = ({ task, others }: DatabaseToStage, names: readonly string[]): string[] =>
+  others.flatMap(({ task: reader, reads }) => {
+    const table = reads.map(jobTableName).find((name) => names.includes(name));
+    return table ? `task ${reader} reads ${table} as it was before this run; for the new rows, give it "needs: ${task.name}"` : [];
+  });
+
+/** The relations come first, in the order of the manifest. */
+function builtOf({ relations, built }: DatabaseResult): BuiltTable[] {
+  const reported = new Map(built.map((each) => [each.table, each]));
+  const published = relations.map(({ change: { name, content }, rows }): BuiltTable => {
+    const kind = rows === undefined ? 'view' : 'table';
+    return { table: name, kind, ...reported.get(name), state: 'built', rows, isChanged: content.kind !== 'unchanged' };
+  });
+  for (const { table } of published) reported.delete(table);
+  return [...published, ...[...reported.values()].map(({ isChanged: _, ...others }) => others)];
+}

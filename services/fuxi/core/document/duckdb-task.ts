@@ -1,0 +1,97 @@
+/** Parses a task with a private database: a dbt project, or a command whose output is a schema. */
+
+import { z } from 'zod';
+import { insidePath } from '../../../base/inside-path.ts';
+import type { ReportProblem } from '../../../base/problems.ts';
+import { withoutUndefined } from '../../../base/without-undefined.ts';
+import type { JsonValue, LibraryRequest, Program } from '../../contract.ts';
+import type { DbtProject, DuckDbProgram } from '../../duckdb-contract.ts';
+import { DUCKDB_NODE_LABEL } from '../../labels-contract.ts';
+import { schemaProblem } from '../duckdb/names.ts';
+import type { TaskSpec, UsableDocument } from './document-schema.ts';
+import { isJson } from './for-each.ts';
+import type { Task } from './job.ts';
+import { firstNameOf } from './job-names.ts';
+import { optional } from './optional.ts';
+
+/** dbt takes 350 MiB for a large project before DuckDB has read a row. */
+const MEMORY_MIB_DEFAULT = 1_024;
+/** The engine of the cluster's own SQL, which must open the file again. */
+const DUCKDB_REQUIREMENT = 'duckdb>=1.5,<1.6';
+/** dbt-core 1.12 downloads a binary while it is installed, which fails behind a package mirror. */
+const DBT_REQUIREMENTS = ['dbt-core<1.12', 'dbt-duckdb', DUCKDB_REQUIREMENT];
+
+const directorySchema = z
+  .string()
+  .refine((path) => insidePath(`${path}/dbt_project.yml`) !== undefined, 'must be a directory of the project, such as "analytics" or "."');
+const selectionSchema = z.union([z.string(), z.array(z.string())], { error: 'must be text such as "tag:daily orders+", or a list' });
+
+export const dbtSchema = z.union(
+  [
+    directorySchema,
+    z.strictObject({
+      project: directorySchema.default('.').describe('The directory with dbt_project.yml.'),
+      select: optional(selectionSchema, "As dbt's `--select`. Other tables stay as they are. Default: all"),
+      exclude: optional(selectionSchema, "As dbt's `--exclude`."),
+      vars: optional(z.record(z.string(), z.custom<JsonValue>(isJson, 'must be a value of JSON')), "As dbt's `--vars`."),
+      fullRefresh: optional(z.boolean(), 'Builds incremental models from nothing, as `--rebuild` does for one run. Default: false'),
+      target: optional(z.string().regex(/^[\w-]+$/, 'must be a name such as "prod"'), "What `target.name` gives. Default: 'prod'"),
+    }),
+  ],
+  { error: 'must be the directory of a dbt project, or { "project", "select"?, "exclude"?, "vars"?, "fullRefresh"?, "target"? }' },
+);
+
+/** @returns undefined if the task has no private database */
+export function parseDuckDb(document: UsableDocument, spec: TaskSpec, at: string, refuse: ReportProblem): Program | undefined {
+  const { run, output } = spec;
+  const named = typeof output === 'object' && 'schema' in output ? output.schema : undefined;
+  if (run?.dbt === undefined && !(run?.command && named)) return undefined;
+  const schema = (named ?? firstNameOf(document).replace(/\W/g, '_')).toLowerCase();
+  const problem = schemaProblem(schema);
+  if (problem) refuse(`${at}.output`, `can't be the schema ${schema}, ${problem}; write { "schema": … } with another name`);
+  const dbt = run.dbt === undefined ? undefined : dbtProjectOf(run.dbt);
+  const program: DuckDbProgram = { kind: 'command', command: run.command ?? commandOf(dbt!), duckdb: { schema, ...(dbt && { dbt }) } };
+  return program;
+}
+
+function dbtProjectOf(given: z.output<typeof dbtSchema>): DbtProject {
+  const {
+    select,
+    exclude,
+    target = 'prod',
+    ...others
+  } = typeof given === 'object' ? given : ({ project: given } as Exclude<typeof given, string>);
+  const joined = (selection: string | string[] = []): string | undefined => [selection].flat().join(' ').trim() || undefined;
+  return withoutUndefined({ ...others, select: joined(select), exclude: joined(exclude), target });
+}
+
+/** People see this as the task's program. The runner starts dbt through duckdb/build_dbt.py. */
+const commandOf = ({ project, select, exclude, fullRefresh }: DbtProject): string[] => [
+  ...['dbt', 'build', '--project-dir', project],
+  ...(select ? ['--select', select] : []),
+  ...(exclude ? ['--exclude', exclude] : []),
+  ...(fullRefresh ? ['--full-refresh'] : []),
+];
+
+export function completeDuckDb(task: Task, { duckdb }: DuckDbProgram, document: UsableDocument, refuse: ReportProblem): void {
+  const spec = document.tasks[task.name]!;
+  const { memoryMiB = Math.min(MEMORY_MIB_DEFAULT, task.memoryMiBMax ?? MEMORY_MIB_DEFAULT) } = spec.resources;
+  task.resources = { ...task.resources, memoryMiB };
+  task.labels = { ...task.labels, ...DUCKDB_NODE_LABEL };
+  task.backup.enabled = false;
+  const requirements = spec.requirements ?? (spec.image === undefined ? document.requirements : false);
+  const isDefault = duckdb.dbt && (requirements === undefined || requirements === 'auto');
+  if (isDefault || Array.isArray(requirements))
+    task.libraries = withRequirements(isDefault ? [] : (requirements as string[]), duckdb.dbt ? DBT_REQUIREMENTS : [DUCKDB_REQUIREMENT]);
+  for (const [port, input] of Object.entries(duckdb.dbt ? task.inputs : {}))
+    if (input.kind === 'table' && port !== 'input')
+      refuse(`tasks.${task.name}.inputs.${port}`, 'is a table; a dbt project reads the SQL tables that it names as sources');
+}
+
+const packageOf = (requirement: string): string => /^[\w.-]*/.exec(requirement)![0].toLowerCase().replaceAll('_', '-');
+
+/** The document's own version of a package comes first. */
+function withRequirements(listed: readonly string[], wanted: readonly string[]): LibraryRequest {
+  const named = new Set(listed.map(packageOf));
+  return { requirements: [...listed, ...wanted.filter((requirement) => !named.has(packageOf(requirement)))] };
+}

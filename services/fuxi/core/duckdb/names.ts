@@ -1,0 +1,42 @@
+/** How the tables of a private database and those of the catalogue get each other's names. */
+
+import { catalogueName, DEFAULT_SCHEMA, isDefaultSchema, isSystemSchema, splitTableName } from '../../../odps/core/table-name.ts';
+import type { Relation } from '../../../odps/relations-contract.ts';
+import type { Place, PrivateDatabase } from '../../duckdb-contract.ts';
+
+/** DuckDB's default schema. */
+export const MAIN = 'main';
+/** The rows of sources, behind views of their names. */
+export const SOURCES_SCHEMA = 'feitian_sources';
+/** The rows of those views that only dbt's own connection can read (duckdb/build_dbt.py). */
+export const VIEW_ROWS_SCHEMA = 'feitian_view_rows';
+
+/** @returns a clause that says why the cluster can't have this schema */
+export function schemaProblem(schema: string): string | undefined {
+  if (isSystemSchema(schema) || [SOURCES_SCHEMA, VIEW_ROWS_SCHEMA].includes(schema)) return 'which is reserved';
+  return nameProblem(schema);
+}
+
+export const nameProblem = (name: string): string | undefined =>
+  /[./\\]|^$/.test(name) ? 'since a name has no dot and no slash' : undefined;
+
+/** The schema `main` is the default one for dbt, and the task's own for other programs. */
+export function catalogueNameOf({ schema: own, dbt }: PrivateDatabase, { schema, table }: Place): string {
+  const isMain = schema.toLowerCase() === MAIN;
+  return catalogueName(`${isMain ? (dbt ? DEFAULT_SCHEMA : own) : schema}.${table}`.toLowerCase());
+}
+
+export const schemaOf = (name: string): string => splitTableName(name).schema;
+
+/** The task's schema as `schemaOf` gives it. */
+export const ownSchemaOf = ({ schema }: PrivateDatabase): string => (isDefaultSchema(schema) ? DEFAULT_SCHEMA : schema);
+
+/** Where a program finds a relation that it has not created. The first place is the usual one. */
+export function placesOf(name: string): Place[] {
+  const place = splitTableName(name);
+  return place.schema === DEFAULT_SCHEMA ? [place, { ...place, schema: MAIN }] : [place];
+}
+
+/** A statement that has created a relation fits it while this is the same. */
+export const shapeOf = ({ query, columns }: Pick<Relation, 'query'> & { columns: readonly { name: string; type: string }[] }): string =>
+  query ?? JSON.stringify(columns.map(({ name, type }) => [name, type]));

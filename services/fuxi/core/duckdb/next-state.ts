@@ -1,0 +1,36 @@
+/** What the next run of a task with a private database begins with. */
+
+import type { Relation } from '../../../odps/relations-contract.ts';
+import type { DatabaseResult, DatabaseState, Definition, GivenDatabase, ResultRelation } from '../../duckdb-contract.ts';
+import { shapeOf } from './names.ts';
+
+type Before = Pick<GivenDatabase, 'state' | 'stored'>;
+
+/** Identifies the rows for the later tasks of the job, which are skipped while it stays the same. */
+export function changedByOf({ state }: Before, { change }: ResultRelation, runId: string): string {
+  if (change.content.kind !== 'unchanged') return runId;
+  const definition = state.definitions[change.name];
+  return definition && definition.stamp === change.base ? definition.changedBy : change.base!;
+}
+
+/** @param published the relations of the result, as the commit will leave them. @param key of the task's needs */
+export function nextState(
+  before: Before,
+  { setup, relations, dropped, needs }: DatabaseResult,
+  { published, runId, key }: { published: Record<string, Pick<Relation, 'stamp'>>; runId: string; key: string },
+): DatabaseState {
+  const { state, stored } = before;
+  const definitions = new Map(Object.entries(state.definitions).filter(([name]) => Object.hasOwn(stored, name)));
+  for (const name of dropped) {
+    const definition = definitions.get(name);
+    if (definition) definitions.set(name, { ...definition, stamp: stored[name]!.stamp, isDropped: true });
+  }
+  for (const relation of relations) {
+    const { schema, table, statements, isModel, change } = relation;
+    const { name, columns, content } = change;
+    const query = content.kind === 'unchanged' ? stored[name]!.query : content.kind === 'view' ? content.query : null;
+    const version = { shape: shapeOf({ query, columns }), stamp: published[name]!.stamp, changedBy: changedByOf(before, relation, runId) };
+    definitions.set(name, { schema, table, statements, isModel, ...version } satisfies Definition);
+  }
+  return { setup, definitions: Object.fromEntries(definitions), needs: { ...state.needs, [key]: needs } };
+}

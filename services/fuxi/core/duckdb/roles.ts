@@ -1,0 +1,45 @@
+/** Decides what a private database begins with, so that a run fetches only the rows that it may read. */
+
+import type { Relation } from '../../../odps/relations-contract.ts';
+import type { Definition, GivenRelation, Needs, Role } from '../../duckdb-contract.ts';
+import { shapeOf } from './names.ts';
+
+export interface Surroundings {
+  isDbt: boolean;
+  needs: Needs;
+  definitions: Readonly<Record<string, Definition>>;
+  /** The published relations of the needed schemas. */
+  stored: readonly Relation[];
+  /** The tables of these schemas that earlier tasks of the job have written. Their columns are absent if only a query can tell them. */
+  pending: readonly Pick<GivenRelation, 'name' | 'columns'>[];
+}
+
+/** Whether the statements of a definition still give the relation. They don't after `alter table` or `create or replace view`. */
+export const fits = (definition: Definition | undefined, relation: Relation): definition is Definition =>
+  definition !== undefined && definition.statements.length > 0 && definition.shape === shapeOf(relation);
+
+export function chooseRoles({ isDbt, needs, definitions, stored, pending }: Surroundings): GivenRelation[] {
+  const sources = new Set(needs.sources);
+  const own = new Set(needs.own);
+  const unnamed = new Set(Object.values(needs.unnamed).flat());
+  const isRead = (name: string): boolean => !isDbt || sources.has(name) || own.has(name) || unnamed.has(name);
+
+  function roleOf(relation: Relation): Role | undefined {
+    const { name, query, isPartitioned, stamp } = relation;
+    const definition = Object.hasOwn(definitions, name) ? definitions[name] : undefined;
+    if (definition?.isDropped && definition.stamp === stamp) return undefined;
+    if (query !== null && fits(definition, relation)) return 'view';
+    // Nothing declares what a hook does with a table that it has created.
+    const isWritable = !isDbt || own.has(name) || (definition !== undefined && (!definition.isModel || isRead(name)));
+    if (isWritable && query === null && !isPartitioned) return 'table';
+    return isRead(name) ? 'source' : 'stub';
+  }
+
+  const given = new Map<string, GivenRelation>();
+  for (const relation of stored) {
+    const role = roleOf(relation);
+    if (role) given.set(relation.name, { name: relation.name, role, columns: relation.columns });
+  }
+  for (const { name, columns } of pending) given.set(name, { name, role: columns && !isRead(name) ? 'stub' : 'source', columns });
+  return [...given.values()];
+}
