@@ -67,7 +67,9 @@ async def fit(kind):
     expect(rows.map(({ row }) => row)).toEqual(['1 1.5', '2 3.0 []', '3', '6', '8 [8]', '9 [9]', '10', '11', '49']);
   });
 
-  test("gives Polars's integers of 128 bits as decimals, or names their column", async () => {
+  test("gives Polars's integers of 128 bits as decimals, or names their column", async ({ skip }) => {
+    const hasType = await tasks.tableOf(python("import polars as pl\ndef fit(): return [{'has': hasattr(pl, 'Int128')}]"));
+    skip(!(await tasks.rows(hasType, 'from input'))[0]!.has, 'this version of Polars has no such integers');
     const returning = (value: string) =>
       python(`import polars as pl\ndef fit(): return pl.DataFrame({'n': pl.Series([${value}], dtype=pl.Int128)})`);
     const table = await tasks.tableOf(returning('10**30'));
