@@ -132,11 +132,10 @@ async function storedColumnsOf(connection: DuckDBConnection, definition: Definit
   const described = await select<{ name: string }>(connection, `select column_name as name from (describe ${nameSql(definition)})`);
   const [create] = definition.statements;
   const isGenerated = async (column: string): Promise<boolean> => {
-    const insert = connection.prepare(`insert into ${nameSql(definition)} (${quotedName(column)}) values (null)`);
-    return insert.then(
-      (statement) => (statement.destroySync(), false),
-      () => true,
-    );
+    const insert = `insert into ${nameSql(definition)} (${quotedName(column)}) values (null)`;
+    const prepared = await connection.prepare(insert).catch(() => undefined);
+    prepared?.destroySync();
+    return !prepared;
   };
   const names: string[] = [];
   for (const { name } of described) if (!(create!.includes('GENERATED') && (await isGenerated(name)))) names.push(name);

@@ -119,7 +119,7 @@ async function readFile(
 ): ReturnType<typeof readDatabase> {
   const { resources, job, task, attempt } = assignment;
   const directory = await mkdtemp(join(services.scratchDirectory, 'duckdb-'));
-  const database = await openAttemptDatabase(resources, directory, [dirname(file)]);
+  const database = await openAttemptDatabase(resources, directory, [dirname(file)], { settings: { preserve_insertion_order: 'false' } });
   const plain = await openAttemptDatabase(resources, directory);
   try {
     const { connection } = database;

@@ -12,14 +12,15 @@ const { exports } = JSON.parse(readFileSync(new URL('../../../package.json', imp
 const path = new URL(`../../../${exports['./sdk'].default}`, import.meta.url);
 const { job } = createRequire(import.meta.url)(path.pathname) as typeof import('../../../services/fuxi/sdk.d.ts');
 
-/** The path of every field. Assignability alone does not notice an optional field that one side lacks. `options` depends on the operator, and `forEach` takes any JSON. */
+/** The path of every field. Assignability alone does not notice an optional field that one side lacks. `options` depends on the operator, and `forEach` and `vars` take any JSON. */
 type Fields<T> = T extends readonly (infer Item)[]
   ? Fields<Item>
   : T extends string | number | boolean | null | undefined
     ? never
     : string extends keyof T
       ? Fields<T[keyof T]>
-      : { [Key in keyof T & string]: Key | (Key extends 'options' | 'forEach' ? never : `${Key}.${Fields<T[Key]>}`) }[keyof T & string];
+      : { [Key in keyof T & string]: Key | (Key extends 'options' | 'forEach' | 'vars' ? never : `${Key}.${Fields<T[Key]>}`) }[keyof T &
+          string];
 
 test('the type of job documents in feitian/sdk has the fields of the schema', () => {
   expectTypeOf<JobDocument>().toExtend<z.input<typeof jobSchema>>();

@@ -8,7 +8,6 @@ import { isInRegistry } from '../images/reference.ts';
 import { STEP_TABLES_DIRECTORY } from '../job-master/pipelines.ts';
 import { INSTANCES_MAX } from '../plan/shards.ts';
 import { ATTEMPTS_DEFAULT } from '../task-master/failure-policy.ts';
-import { dbtSchema } from './duckdb-task.ts';
 import { isOfMirror } from './mirror-task.ts';
 import { modelsSchema } from './models.ts';
 import { optional } from './optional.ts';
@@ -16,6 +15,7 @@ import { RUN_FIELDS, timeSchema } from './run-fields.ts';
 import {
   cacheSchema,
   checksSchema,
+  dbtSchema,
   envSchema,
   filesSchema,
   forEachSchema,

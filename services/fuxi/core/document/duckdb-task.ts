@@ -1,18 +1,15 @@
 /** Parses a task with a private database: a dbt project, or a command whose output is a schema. */
 
-import { z } from 'zod';
-import { insidePath } from '../../../base/inside-path.ts';
 import type { ReportProblem } from '../../../base/problems.ts';
 import { withoutUndefined } from '../../../base/without-undefined.ts';
-import type { JsonValue, LibraryRequest, Program } from '../../contract.ts';
+import type { LibraryRequest, Program } from '../../contract.ts';
 import type { DbtProject, DuckDbProgram } from '../../duckdb-contract.ts';
 import { DUCKDB_NODE_LABEL } from '../../labels-contract.ts';
 import { schemaProblem } from '../duckdb/names.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
-import { isJson } from './for-each.ts';
 import type { Task } from './job.ts';
 import { firstNameOf } from './job-names.ts';
-import { optional } from './optional.ts';
+import type { DbtSpec } from './task-fields.ts';
 
 /** dbt takes 350 MiB for a large project before DuckDB has read a row. */
 const MEMORY_MIB_DEFAULT = 1_024;
@@ -20,26 +17,6 @@ const MEMORY_MIB_DEFAULT = 1_024;
 const DUCKDB_REQUIREMENT = 'duckdb>=1.5,<1.6';
 /** dbt-core 1.12 downloads a binary while it is installed, which fails behind a package mirror. */
 const DBT_REQUIREMENTS = ['dbt-core<1.12', 'dbt-duckdb', DUCKDB_REQUIREMENT];
-
-const directorySchema = z
-  .string()
-  .refine((path) => insidePath(`${path}/dbt_project.yml`) !== undefined, 'must be a directory of the project, such as "analytics" or "."');
-const selectionSchema = z.union([z.string(), z.array(z.string())], { error: 'must be text such as "tag:daily orders+", or a list' });
-
-export const dbtSchema = z.union(
-  [
-    directorySchema,
-    z.strictObject({
-      project: directorySchema.default('.').describe('The directory with dbt_project.yml.'),
-      select: optional(selectionSchema, "As dbt's `--select`. Other tables stay as they are. Default: all"),
-      exclude: optional(selectionSchema, "As dbt's `--exclude`."),
-      vars: optional(z.record(z.string(), z.custom<JsonValue>(isJson, 'must be a value of JSON')), "As dbt's `--vars`."),
-      fullRefresh: optional(z.boolean(), 'Builds incremental models from nothing, as `--rebuild` does for one run. Default: false'),
-      target: optional(z.string().regex(/^[\w-]+$/, 'must be a name such as "prod"'), "What `target.name` gives. Default: 'prod'"),
-    }),
-  ],
-  { error: 'must be the directory of a dbt project, or { "project", "select"?, "exclude"?, "vars"?, "fullRefresh"?, "target"? }' },
-);
 
 /** @returns undefined if the task has no private database */
 export function parseDuckDb(document: UsableDocument, spec: TaskSpec, at: string, refuse: ReportProblem): Program | undefined {
@@ -54,13 +31,9 @@ export function parseDuckDb(document: UsableDocument, spec: TaskSpec, at: string
   return program;
 }
 
-function dbtProjectOf(given: z.output<typeof dbtSchema>): DbtProject {
-  const {
-    select,
-    exclude,
-    target = 'prod',
-    ...others
-  } = typeof given === 'object' ? given : ({ project: given } as Exclude<typeof given, string>);
+function dbtProjectOf(given: DbtSpec): DbtProject {
+  const fields: Exclude<DbtSpec, string> = typeof given === 'object' ? given : { project: given };
+  const { select, exclude, target = 'prod', ...others } = fields;
   const joined = (selection: string | string[] = []): string | undefined => [selection].flat().join(' ').trim() || undefined;
   return withoutUndefined({ ...others, select: joined(select), exclude: joined(exclude), target });
 }

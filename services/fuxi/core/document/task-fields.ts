@@ -201,6 +201,27 @@ export const forEachSchema = z.union([z.string(), z.array(jsonSchema), z.record(
   error: 'must be a list, lists by name such as { "rate": [1, 10] }, or the name of a task',
 });
 
+const directorySchema = z
+  .string()
+  .regex(/^(?!\/|(.*\/)?\.\.(\/|$))[^\0]+$/, 'must be a directory of the project, such as "analytics" or "."');
+const selectionSchema = z.union([z.string(), z.array(z.string())], { error: 'must be text such as "tag:daily orders+", or a list' });
+
+export const dbtSchema = z.union(
+  [
+    directorySchema,
+    z.strictObject({
+      project: directorySchema.default('.').describe('The directory with dbt_project.yml.'),
+      select: optional(selectionSchema, "As dbt's `--select`. Other tables stay as they are. Default: all"),
+      exclude: optional(selectionSchema, "As dbt's `--exclude`."),
+      vars: optional(z.record(z.string(), jsonSchema), "As dbt's `--vars`."),
+      fullRefresh: optional(z.boolean(), 'Builds incremental models from nothing, as `--rebuild` does for one run. Default: false'),
+      target: optional(z.string().regex(/^[\w-]+$/, 'must be a name such as "prod"'), "What `target.name` gives. Default: 'prod'"),
+    }),
+  ],
+  { error: 'must be the directory of a dbt project, or { "project", "select"?, "exclude"?, "vars"?, "fullRefresh"?, "target"? }' },
+);
+export type DbtSpec = z.output<typeof dbtSchema>;
+
 export const mayFailSchema = z.union([z.int().min(0), z.string().regex(/^(100|\d{1,2}(\.\d+)?)%$/, 'must be a share such as "5%"')], {
   error: 'must be a number of instances, or a share such as "5%"',
 });
