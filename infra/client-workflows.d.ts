@@ -471,6 +471,8 @@ export type JobProgress = {
   warnedChecks?: WarnedChecks[];
   /** The tables of each mirror, by task, as far as they are known. */
   mirrors?: Record<string, MirroredTable[]>;
+  /** The same for the tasks with a private DuckDB. */
+  built?: Record<string, BuiltTable[]>;
   /** The outputs with a connection, if there are any. They are written after the publication. */
   exports?: {
     to: string;
@@ -522,6 +524,29 @@ export type MirroredTable = {
   key?: string[];
   /** As in `CopyState`. */
   snapshotAtMs?: number;
+};
+
+export type BuiltTable = {
+  table: string;
+  /** Such as `table`, `view`, `seed`, `incremental` or `snapshot`. */
+  kind: string;
+  /** `skipped`: something before it has failed. `tested`: the task only runs its tests, as for a source. */
+  state: 'built' | 'failed' | 'running' | 'skipped' | 'tested' | 'waiting';
+  /** How long it took to build. */
+  ms?: number;
+  /** Absent until a test of it has run. */
+  tests?: TestCounts;
+  /** The other fields are set when the task is done. A view has no `rows`. */
+  rows?: number;
+  isChanged?: boolean;
+  /** A column whose values a test has found to be unique. */
+  key?: string[];
+};
+
+export type TestCounts = {
+  failed: number;
+  passed: number;
+  warned: number;
 };
 
 export type JobPlan = {
@@ -600,6 +625,8 @@ export type OutputDiff = {
   /** A table, directory or prefix. */
   name: string;
   isNew: boolean;
+  /** Set if either side is a view, whose rows are not compared. `view` alone means that it is new, or has the same query. */
+  view?: 'has another query' | 'view' | 'was a table' | 'was a view';
   /** The columns that differ, with their types. */
   columns: {
     name: string;

@@ -94,7 +94,7 @@ export interface JobSchedule {
 }
 
 export interface JobTask {
-  /** Exactly one of `python`, `typescript`, `sql`, `command`, `module` and `operator`. A mirror has none, and the type `Partial<JobTask>`. */
+  /** Exactly one of `python`, `typescript`, `sql`, `dbt`, `command`, `module` and `operator`. A mirror has none, and the type `Partial<JobTask>`. */
   run: JobProgram;
   /** The name of an earlier task, a path, or an object with a `path` or a SQL `table`. */
   input?: string | JobInput;
@@ -154,7 +154,7 @@ export interface JobTask {
   resources?: {
     /** @default 1 */
     cpu?: number;
-    /** @default 256, or 512 for a function. */
+    /** @default 256, 512 for a function, or 1024 with a private database. */
     memoryMiB?: number;
     /** @default {} */
     virtual?: Record<string, number>;
@@ -229,7 +229,7 @@ export interface JobOutput {
   parts?: boolean;
   /** A SQL table, which is created if it does not exist. Its rows, or those of `partition`, are replaced, unless there is `key` or `append`. */
   table?: string;
-  /** For a mirror: the schema of the copies, which is created if it does not exist. */
+  /** The schema for the copies of a mirror, the models of a dbt project, or the tables that a command writes to `FEITIAN_DUCKDB`. It is created if it does not exist. */
   schema?: string;
   /** The rows replace those of `table` that have the same values in these columns, and all others stay. */
   key?: string[];
@@ -287,6 +287,21 @@ export interface JobProgram {
   module?: string;
   /** A query for DuckDB. Its tables are `input`, earlier tasks, SQL tables and paths such as `'/sales/*.csv'`. */
   sql?: string;
+  /** The directory of a dbt project, which is built with DuckDB. Its sources are SQL tables. */
+  dbt?: string | {
+    /** The directory with dbt_project.yml. @default '.' */
+    project?: string;
+    /** As dbt's `--select`. Other tables stay as they are. @default all */
+    select?: string | string[];
+    /** As dbt's `--exclude`. */
+    exclude?: string | string[];
+    /** As dbt's `--vars`. */
+    vars?: Record<string, JobValue>;
+    /** Builds incremental models from nothing, as `--rebuild` does for one run. @default false */
+    fullRefresh?: boolean;
+    /** What `target.name` gives. @default 'prod' */
+    target?: string;
+  };
   /** `sort`: sorts the files that the task reads. `copy`: copies them. */
   operator?: 'sort' | 'copy' | (string & {});
   options?: SortOptions | Record<string, unknown>;
