@@ -1,6 +1,7 @@
 /** What the planner of backfills reads in a worker. The worker may see everything, so these show only what the workflow's author may see. */
 
 import type { Client } from '@temporalio/client';
+import { withLastRunData } from '../../activities/fuxi/inputs/last-run-data.ts';
 import { resolveJob } from '../../activities/fuxi/inputs/resolve-task.ts';
 import { jobPrograms } from '../../activities/fuxi/record/observe-program.ts';
 import { createJobAt } from '../../activities/fuxi/repair/job-at.ts';
@@ -35,7 +36,7 @@ export function plannerSources(
     jobAt: createJobAt(services.sql.link),
     programs: (job) => jobPrograms(services.pangu, job),
     programFiles: (programs) => readProgramFiles(services.pangu, { programs }),
-    resolve: (job) => resolveJob(services, job),
+    resolve: async (job) => withLastRunData(services, await resolveJob(services, job)),
     link: services.sql.link,
     async readTable(name) {
       if (!tables.has(name))

@@ -1,4 +1,6 @@
 /** What a cursor relies on: the code that its rows pass through, and the SQL tables that have them. */
+import type { Job } from './core/document/job.ts';
+import { firstNameOf } from './core/document/job-names.ts';
 import type { StoredVersions } from './core/record/dependency.ts';
 
 /** A SQL table that gets the rows of a cursor. */
@@ -45,3 +47,18 @@ export interface CursorStart extends Pick<StoredCursor, 'tableVersions' | 'moved
   /** It has got the stored value. */
   isResumed: boolean;
 }
+
+/** The tables that a run has read and published. It reads those too whose earlier rows it goes on from. */
+export interface RunData {
+  reads: string[];
+  writes: string[];
+}
+
+/** Part of the JSON value of a `lastRunCursor`. */
+export interface LastRuns<Run extends RunData = RunData> {
+  /** By `lastRunKeyOf`. */
+  lastRuns: Record<string, Run>;
+}
+
+export const lastRunKeyOf = (job: Pick<Job, 'name' | 'renamedFrom' | 'quotaGroup'>, task: string): string =>
+  JSON.stringify([job.quotaGroup, firstNameOf(job), task]);

@@ -69,6 +69,9 @@ const originOf = (all: readonly Columns[]): Columns => ({
   assumed: [...new Set(all.flatMap(({ assumed }) => assumed))],
 });
 
+const describeWriter = (task: Task | undefined): string =>
+  !task || task.program.kind === 'mirror' ? 'the mirror copies' : 'a program writes';
+
 const areSame = (a: readonly TableColumn[], b: readonly TableColumn[]): boolean => describeColumnChanges(a, b).length === 0;
 
 /** Call one method at a time: a task that is asked for while it is being bound is taken to be in a cycle. */
@@ -213,7 +216,7 @@ export class ColumnFlow {
     const [pipeline] = this.#graph.writersOf(sqlSource(source)).filter(({ job }) => job.pipeline);
     if (!mirror && !pipeline) return stored;
     return {
-      ...(stored ?? { tables: [], why: `only a run shows whether the mirror copies ${name}` }),
+      ...(stored ?? { tables: [], why: `only a run shows whether ${describeWriter(mirror?.task)} ${name}` }),
       assumed: [{ job: (mirror?.node ?? pipeline!).name, task: mirror?.task.name ?? '' }],
     };
   }

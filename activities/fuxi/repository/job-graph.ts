@@ -24,6 +24,7 @@ import { sqlTokens } from '../../../services/odps/core/sql-tokens.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { mayRead, outputOf, withoutDates } from '../../../services/repair/core/match-outputs.ts';
 import { markNewSchema } from '../admit/new-schema.ts';
+import { withLastRunData } from '../inputs/last-run-data.ts';
 import type { ResolvedTask } from '../inputs/resolve-task.ts';
 import { tryResolveTask, withViews } from '../inputs/resolve-task.ts';
 import type { FuxiServices } from '../services.ts';
@@ -58,6 +59,7 @@ export async function nodeOf(
 ): Promise<JobNode> {
   const tasks = await mapInParallel(Object.values(job.tasks), TASKS_AT_ONCE, (task) => tryResolveTask(services, task));
   const resolved = { ...job, tasks: Object.fromEntries(tasks.map((each) => [each.task.name, withViews(each)])) };
+  const known = await withLastRunData(services, resolved);
   return {
     name: job.name,
     document,
@@ -66,11 +68,11 @@ export async function nodeOf(
     resolved,
     tasks: Object.fromEntries(tasks.map((each) => [each.task.name, each])),
     inputs: [
-      ...Object.values(resolved.tasks).flatMap(storedInputsOf),
+      ...Object.values(known.tasks).flatMap(storedInputsOf),
       ...(onChangeOf(document) ? watchedInputs(document, job) : []),
       ...(job.after?.files ?? []).map(patternSource),
     ],
-    outputs: declaredOutputs(job).map(outputOf),
+    outputs: declaredOutputs(known).map(outputOf),
   };
 }
 

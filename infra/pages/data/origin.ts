@@ -4,6 +4,7 @@ import { quantity } from '../../../services/base/units.ts';
 import { checksOfSpec } from '../../../services/fuxi/core/document/checks.ts';
 import type { TaskSpec } from '../../../services/fuxi/core/document/document-schema.ts';
 import { withQueryFiles } from '../../../services/fuxi/core/document/query-files.ts';
+import { describeTests } from '../../../services/fuxi/core/job-master/built-tables.ts';
 import type { LineageRecord } from '../../../services/lineage/contract.ts';
 import type { CheckCounts } from '../../../services/shennong/jobs-contract.ts';
 import { workflowInputOf } from '../../temporal/running-workflows.ts';
@@ -32,6 +33,8 @@ export async function describeOrigin({ client }: Viewer, record: LineageRecord, 
     ...describeChecks(required).map((each) => html`${badge('done', 'passed')} <code>${each}</code>`),
     ...describeChecks(warn).map((each) => html`${warnBadge} <code>${each}</code>`),
   ];
+  // Without checks in the document, the counts are those of the table's own tests.
+  const tests = checks.length === 0 && describeTests(counts);
   const runUrl = pageUrl('job', { id: record.workflowId, run: record.runId });
   return [
     heading(typeof sql === 'string' ? 'Query' : 'Program'),
@@ -45,7 +48,8 @@ export async function describeOrigin({ client }: Viewer, record: LineageRecord, 
     isCurrent &&
       counts.warned > 0 &&
       html`<p class="warning">${quantity(counts.warned, 'check')} gave a warning in ${link(runUrl, 'its run')}.</p>`,
-    checks.length > 0 ? lines(checks) : hint(`The task ${record.task} has no checks.`),
+    tests && hint(`The tests of this table in its last run: ${tests}.`),
+    checks.length > 0 ? lines(checks) : !tests && hint(`The task ${record.task} has no checks.`),
   ];
 }
 

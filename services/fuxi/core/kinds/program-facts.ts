@@ -1,5 +1,6 @@
 /** Asks a program's kind what the program reads and writes. program-kind.ts explains each question. */
 
+import type { TaskCursor } from '../../connections-contract.ts';
 import type { Program } from '../../contract.ts';
 import { kindOf } from './index.ts';
 import type { ConnectionUse, DatabaseRead } from './program-kind.ts';
@@ -18,5 +19,6 @@ export const writtenPathsOf = (program: Program): string[] => kindOf(program).wr
 export const publishedSchemaOf = (program: Program): string | undefined => kindOf(program).publishedSchema?.(program);
 export const publishesSchema = (program: Program): boolean => publishedSchemaOf(program) !== undefined;
 export const publishesAnywhere = (program: Program): boolean => kindOf(program).publishesAnywhere?.(program) ?? false;
+export const lastRunCursorOf = (program: Program): TaskCursor | undefined => kindOf(program).lastRunCursor?.(program);
 export const canRebuild = (program: Program): boolean => kindOf(program).canRebuild?.(program) ?? false;
 export const describeEffect = (program: Program): string | undefined => kindOf(program).describeEffect?.(program);

@@ -3,6 +3,7 @@
  * know the kinds. What a kind does while its job runs is in the file of the same name in workflows/fuxi/kinds.
  */
 
+import type { TaskCursor } from '../../connections-contract.ts';
 import type { Program } from '../../contract.ts';
 
 export interface ConnectionUse {
@@ -44,6 +45,8 @@ export interface ProgramKind<P extends Program = Program> {
   publishedSchema?(program: P): string;
   /** It may publish in other schemas too. The tasks that name it in `needs` see all its tables as they will be published. */
   publishesAnywhere?(program: P): boolean;
+  /** A cursor whose value has `LastRuns`. Plans and repairs take from it the tables that the document does not name. */
+  lastRunCursor?(program: P): TaskCursor;
   /** `rebuild` may name it, although it has no `key`. */
   canRebuild?(program: P): boolean;
   /** What it changes outside the publication, which an undo can't take back. */
