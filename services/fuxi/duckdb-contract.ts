@@ -7,6 +7,7 @@ import type { Notes } from '../base/notes.ts';
 import type { SqlView } from '../datasets/contract.ts';
 import type { Relation, RelationChange, RelationColumn } from '../odps/relations-contract.ts';
 import type { CommandProgram, JsonValue, SideInputs } from './contract.ts';
+import type { LastRuns, RunData } from './cursors-contract.ts';
 import { mirrorDirectory } from './mirror-contract.ts';
 import type { BuiltTable } from './progress-contract.ts';
 
@@ -69,12 +70,10 @@ export interface Definition extends Place {
 }
 
 /** The value of the task's cursor. It is published and undone together with the tables. */
-export interface DatabaseState {
+export interface DatabaseState extends LastRuns<RunData & { needs: Needs }> {
   /** Statements that create the file's types, sequences and macros. */
   setup?: string | undefined;
   definitions: Record<string, Definition>;
-  /** By job and task. */
-  needs: Record<string, Needs>;
 }
 
 /**

@@ -6,6 +6,7 @@ import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { ownSchemaOf, schemaOf } from '../../../services/fuxi/core/duckdb/names.ts';
 import { chooseRoles } from '../../../services/fuxi/core/duckdb/roles.ts';
 import { databaseCursorOf } from '../../../services/fuxi/core/kinds/duckdb.ts';
+import { lastRunKeyOf } from '../../../services/fuxi/cursors-contract.ts';
 import {
   type DatabaseResult,
   type DatabaseState,
@@ -55,8 +56,6 @@ export interface Provenance {
   behind: Record<string, string[]>;
 }
 
-export const needsKeyOf = ({ job, task }: DatabaseRequest): string => JSON.stringify([job.quotaGroup, job.name, task.name]);
-
 /** Lists what the attempts begin with. Idempotent. Failures: InvalidJob, PermissionDenied, StorageFailed. */
 export const createBeginDatabase =
   (services: FuxiServices) =>
@@ -72,7 +71,7 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
     throw refuse('InvalidJob', `task ${task.name} can't publish a schema until all hosts are up and run version 0.5 or later`);
   const rights = await rightsOf(services, request);
   const { version, value } = await sqlTables.readCursor(databaseCursorOf(task.program));
-  const state: DatabaseState = value ? JSON.parse(value) : { definitions: {}, needs: {} };
+  const state: DatabaseState = value ? JSON.parse(value) : { definitions: {}, lastRuns: {} };
   const defined = Object.keys(state.definitions);
   const needs = await needsOf(services, request, state, rights);
   needs.schemas = [...new Set([ownSchemaOf(task.program.duckdb), ...needs.schemas, ...defined.map(schemaOf)])];
@@ -112,7 +111,7 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
 async function needsOf({ pangu }: FuxiServices, request: DatabaseToBegin, state: DatabaseState, { mayRead }: TaskRights): Promise<Needs> {
   const { runId, task, lackingAttempt } = request;
   if (lackingAttempt !== undefined) return (await readStored<DatabaseResult>(pangu, resultPath(runId, task.name, lackingAttempt))).needs;
-  const { schemas, sources, own, unnamed } = state.needs[needsKeyOf(request)] ?? NO_NEEDS;
+  const { schemas, sources, own, unnamed } = state.lastRuns[lastRunKeyOf(request.job, task.name)]?.needs ?? NO_NEEDS;
   const readableUnnamed = Object.entries(unnamed).filter(([, names]) => names.every(mayRead));
   return { schemas, sources: sources.filter(mayRead), own: own.filter(mayRead), unnamed: Object.fromEntries(readableUnnamed) };
 }

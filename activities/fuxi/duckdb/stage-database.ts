@@ -9,6 +9,7 @@ import { nameProblem, ownSchemaOf, schemaOf, schemaProblem } from '../../../serv
 import { changedByOf, nextState } from '../../../services/fuxi/core/duckdb/next-state.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { readVersions } from '../../../services/fuxi/core/record/released.ts';
+import { lastRunKeyOf } from '../../../services/fuxi/cursors-contract.ts';
 import {
   attemptDirectory,
   type DatabaseResult,
@@ -27,7 +28,7 @@ import { readStored } from '../plan/store-plan.ts';
 import { recordInputs } from '../record/observe-inputs.ts';
 import { limitedNotes } from '../run/mirror-steps.ts';
 import type { FuxiServices } from '../services.ts';
-import { type BegunDatabase, needsKeyOf, type Provenance } from './begin-database.ts';
+import type { BegunDatabase, Provenance } from './begin-database.ts';
 import { readerOf } from './fetch-tables.ts';
 import { type DatabaseRequest, rightsOf } from './task-rights.ts';
 
@@ -67,7 +68,10 @@ async function stage(services: FuxiServices, request: DatabaseToStage): Promise<
   });
   const staged = await sqlTables.relations.stage({ owner: request.job.user, changes }, mirrorDirectory(runId, task.name));
   if ('outdated' in staged) throw outdatedFailure(task, given, staged.outdated);
-  const state = nextState(given, result, { published: staged.next, runId, key: needsKeyOf(request) });
+  const key = lastRunKeyOf(request.job, task.name);
+  const fetched = given.observed.reads.flatMap(({ source }) => (isTableSelection(source) ? jobTableName(source.sqlTable) : []));
+  const outside = fetched.filter((name) => !given.pending.includes(name));
+  const state = nextState(given, result, { published: staged.next, runId, key, reads: outside });
   const cursor: CursorFile = { version: given.version, value: JSON.stringify(state), start: { isResumed: false } };
   await pangu.writeFile(cursorPath(runId, task.name, 'given'), JSON.stringify(cursor), { parents: true });
 

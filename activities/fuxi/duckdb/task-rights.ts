@@ -14,7 +14,7 @@ import type { FuxiServices } from '../services.ts';
 export interface DatabaseRequest {
   runId: string;
   task: EncodedTask;
-  job: Pick<Job, 'name' | 'user' | 'quotaGroup' | 'trial' | 'readsTrials'>;
+  job: Pick<Job, 'name' | 'renamedFrom' | 'user' | 'quotaGroup' | 'trial' | 'readsTrials'>;
   /** For a signed job. Its signature counts as of `atMs`, when the run began. */
   signature?: { job: EncodedJob; atMs: number } | undefined;
 }

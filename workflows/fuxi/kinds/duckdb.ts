@@ -52,10 +52,10 @@ async function runRounds(run: JobRun, masters: TaskMasters, task: TaskOf<DuckDbP
 }
 
 function requestOf({ linkedJob, signed }: JobRun, task: TaskOf<DuckDbProgram>) {
-  const { name, user, quotaGroup, trial, readsTrials, submitter } = linkedJob;
+  const { name, renamedFrom, user, quotaGroup, trial, readsTrials, submitter } = linkedJob;
   const { runId, startTime } = workflowInfo();
   const signature = submitter && { job: signed, atMs: startTime.getTime() };
-  return { runId, task: encodeTask(task), job: { name, user, quotaGroup, trial, readsTrials }, signature };
+  return { runId, task: encodeTask(task), job: { name, renamedFrom, user, quotaGroup, trial, readsTrials }, signature };
 }
 
 /** What the tasks before it will publish. */

@@ -13,11 +13,20 @@ export function changedByOf({ state }: Before, { change }: ResultRelation, runId
   return definition && definition.stamp === change.base ? definition.changedBy : change.base!;
 }
 
-/** @param published the relations of the result, as the commit will leave them. @param key of the task's needs */
+interface Run {
+  runId: string;
+  /** From `lastRunKeyOf`. */
+  key: string;
+  /** The relations of the result, as the commit will leave them. */
+  published: Record<string, Pick<Relation, 'stamp'>>;
+  /** What it has read, apart from what its job has written before. */
+  reads: readonly string[];
+}
+
 export function nextState(
   before: Before,
   { setup, relations, dropped, needs }: DatabaseResult,
-  { published, runId, key }: { published: Record<string, Pick<Relation, 'stamp'>>; runId: string; key: string },
+  { published, runId, key, reads }: Run,
 ): DatabaseState {
   const { state, stored } = before;
   const definitions = new Map(Object.entries(state.definitions).filter(([name]) => Object.hasOwn(stored, name)));
@@ -32,5 +41,8 @@ export function nextState(
     const version = { shape: shapeOf({ query, columns }), stamp: published[name]!.stamp, changedBy: changedByOf(before, relation, runId) };
     definitions.set(name, { schema, table, statements, isModel, ...version } satisfies Definition);
   }
-  return { setup, definitions: Object.fromEntries(definitions), needs: { ...state.needs, [key]: needs } };
+  // The next run goes on from these, also if this one has created them.
+  const history = [...needs.own, ...relations.filter(({ isModel }) => !isModel).map(({ change }) => change.name)];
+  const run = { needs, reads: [...new Set([...reads, ...history])], writes: relations.map(({ change }) => change.name) };
+  return { setup, definitions: Object.fromEntries(definitions), lastRuns: { ...state.lastRuns, [key]: run } };
 }

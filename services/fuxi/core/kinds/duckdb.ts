@@ -14,6 +14,7 @@ export const DUCKDB: ProgramKind<DuckDbProgram> = {
   givenFile: ({ duckdb }) => duckdb.given,
   publishedSchema: ({ duckdb }) => duckdb.schema,
   publishesAnywhere: isDbt,
+  lastRunCursor: (program) => databaseCursorOf(program),
   canRebuild: isDbt,
 };
 
