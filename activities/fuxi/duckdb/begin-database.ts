@@ -4,7 +4,7 @@ import { taskDirectory } from '../../../services/fuxi/contract.ts';
 import { decodeTask, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { ownSchemaOf, schemaOf } from '../../../services/fuxi/core/duckdb/names.ts';
-import { chooseRoles } from '../../../services/fuxi/core/duckdb/roles.ts';
+import { chooseRoles, hasRows } from '../../../services/fuxi/core/duckdb/roles.ts';
 import { databaseCursorOf } from '../../../services/fuxi/core/kinds/duckdb.ts';
 import { lastRunKeyOf } from '../../../services/fuxi/cursors-contract.ts';
 import {
@@ -77,6 +77,8 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
   needs.schemas = [...new Set([ownSchemaOf(task.program.duckdb), ...needs.schemas, ...defined.map(schemaOf)])];
 
   const stored = await sqlTables.relations.list(needs.schemas, [...defined, ...needs.own]);
+  const existing = new Set(stored.map(({ name }) => name));
+  for (const name of defined) if (!existing.has(name)) delete state.definitions[name];
   const allPending = [
     ...(await sqlTables.relations.listStaged(staged.map((name) => mirrorDirectory(runId, name)))),
     ...loads.map(({ table }) => ({ name: jobTableName(table) })),
@@ -85,8 +87,8 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
   if (job.readsTrials) pending.push(...(await triedTables(services, needs.sources)).map((name) => ({ name })));
   const isDbt = task.program.duckdb.dbt !== undefined;
   const chosen = chooseRoles({ isDbt, needs, definitions: state.definitions, stored, pending });
-  const relations = chosen.filter(({ name, role }) => role !== 'stub' || rights.mayRead(name));
-  const fetched = relations.filter(({ role }) => role === 'table' || role === 'source').map(({ name }) => name);
+  const relations = chosen.filter(({ name, role }) => hasRows(role) || rights.mayRead(name));
+  const fetched = relations.filter(({ role }) => hasRows(role)).map(({ name }) => name);
   const reader = readerOf(task, fetched);
   const { observed, reads, ...rows } = await fetchTables(services, { runId, task: reader, earlier }, rights);
 

@@ -1,6 +1,7 @@
 /** The activity after the attempts of a task with a private database. */
 
 import { asWarnings, joinNotes } from '../../../services/base/notes.ts';
+import { ownValue } from '../../../services/base/own-value.ts';
 import type { AttemptReport } from '../../../services/fuxi/batch-contract.ts';
 import { type CursorFile, cursorPath } from '../../../services/fuxi/connections-contract.ts';
 import { decodeTask } from '../../../services/fuxi/core/document/encoding.ts';
@@ -63,7 +64,7 @@ async function stage(services: FuxiServices, request: DatabaseToStage): Promise<
   await runLog?.addWrites(runId, names);
   const changes = result.relations.map((relation) => {
     const { origin } = relation.change;
-    const parents = origin.parents?.flatMap((parent) => [parent, ...(given.behind[parent] ?? [])]);
+    const parents = origin.parents?.flatMap((parent) => [parent, ...(ownValue(given.behind, parent) ?? [])]);
     return { ...relation.change, origin: { ...origin, parents }, changedBy: changedByOf(given, relation, runId) };
   });
   const staged = await sqlTables.relations.stage({ owner: request.job.user, changes }, mirrorDirectory(runId, task.name));
@@ -92,7 +93,7 @@ function assertPublishable(request: DatabaseToStage, { duckdb }: DuckDbProgram, 
   const { name, base, content } = change;
   const { schema, table } = splitTableName(name);
   const directory = attemptDirectory(request.runId, request.task.name, request.attempt);
-  const stored = Object.hasOwn(given.stored, name) ? given.stored[name] : undefined;
+  const stored = ownValue(given.stored, name);
   const isOutside =
     content.kind === 'table' && content.files.some(({ path }) => !path.startsWith(`${directory}/`) || path.includes('/../'));
   const isMisnamed =

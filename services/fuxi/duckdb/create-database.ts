@@ -1,6 +1,7 @@
 /** Creates the file of a private database, with the relations that its task was given. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { ownValue } from '../../base/own-value.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { bindQuery, createViews } from '../../datasets/duckdb/bind-query.ts';
 import { duckDbMessage, withoutSql } from '../../datasets/duckdb/database.ts';
@@ -58,21 +59,21 @@ export async function createDatabase(connection: DuckDBConnection, given: GivenD
   const hasNewerTypes = relations.some(({ columns = [] }) => columns.some(({ type }) => NEWER_TYPES.test(type)));
   await connection.run(`attach ${quoted(file)} as ${DATABASE_NAME} ${hasNewerTypes ? "(storage_version 'v1.5.0')" : ''}`);
   await connection.run(`use ${DATABASE_NAME}`);
-  const definitionOf = (name: string): Definition | undefined =>
-    Object.hasOwn(state.definitions, name) ? state.definitions[name] : undefined;
-  const placeOf = (name: string): Place => definitionOf(name) ?? placesOf(name)[0]!;
+  const definitionOf = (name: string): Definition | undefined => ownValue(state.definitions, name);
+  // dbt refuses a relation that is spelled otherwise than its model.
+  const placesFor = (name: string): Place[] => (definitionOf(name) ? [definitionOf(name)!] : placesOf(name));
 
   const setup = await statementsOf(connection, state.setup);
   const waitingSetup = await inAnyOrder(setup, (run) => run());
-  const places = relations.flatMap(({ name }) => [placeOf(name), ...placesOf(name)]);
+  const places = relations.flatMap(({ name }) => placesFor(name));
   for (const schema of new Set([...places.map((place) => place.schema), SOURCES_SCHEMA]))
     await connection.run(`create schema if not exists ${quotedName(schema)}`);
   for (const [i, relation] of relations.entries())
-    if (relation.role === 'source' || relation.role === 'stub') await createStandIn(connection, relation, i);
+    if (relation.role === 'source' || relation.role === 'stub') await createStandIn(connection, relation, placesFor(relation.name), i);
 
   const own = relations.filter(({ role }) => role === 'table' || role === 'view').map(({ name }) => name);
   const defined = own.filter((name) => fits(definitionOf(name), stored[name]!));
-  const copyPlainly = (name: string) => connection.run(`create table ${nameSql(placeOf(name))} as from ${rowsSql(name)}`);
+  const copyPlainly = (name: string) => connection.run(`create table ${nameSql(placesFor(name)[0]!)} as from ${rowsSql(name)}`);
   for (const name of own) if (!defined.includes(name)) await copyPlainly(name);
   const restore = (name: string) => restoreRelation(connection, name, definitionOf(name)!, stored[name]!.query === null);
   const failed = await inAnyOrder([...defined, ...waitingSetup.keys()], (step) => (typeof step === 'string' ? restore(step) : step()));
@@ -101,13 +102,18 @@ async function statementsOf(connection: DuckDBConnection, sql: string | undefine
 }
 
 /** A source is a view too, so that a program can't change it unnoticed. */
-async function createStandIn(connection: DuckDBConnection, { name, role, columns = [] }: GivenRelation, index: number): Promise<void> {
+async function createStandIn(
+  connection: DuckDBConnection,
+  { name, role, columns = [] }: GivenRelation,
+  places: readonly Place[],
+  index: number,
+): Promise<void> {
   const rows = nameSql({ schema: SOURCES_SCHEMA, table: `rows_${index}` });
   const failure = `error(${quoted(UNFETCHED + Buffer.from(name).toString('hex'))})`;
   if (role === 'source') await connection.run(`create table ${rows} as from ${rowsSql(name)}`);
   const values = columns.map((column) => `cast(${failure} as ${column.type}) as ${quotedName(column.name)}`);
   const query = role === 'source' ? `from ${rows}` : `select ${values.join(', ')} where ${failure}`;
-  for (const place of placesOf(name)) await connection.run(`create view ${nameSql(place)} as ${query}`);
+  for (const place of places) await connection.run(`create view ${nameSql(place)} as ${query}`);
 }
 
 async function restoreRelation(connection: DuckDBConnection, name: string, definition: Definition, hasRows: boolean): Promise<void> {

@@ -3,7 +3,7 @@
  * leaves is untrusted, so the runner opens it as the sandbox user, in a DuckDB without external access.
  */
 
-import { lchown, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { lchown, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { asWarnings, joinNotes } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
@@ -29,7 +29,7 @@ import type { AttemptAssignment } from '../runner/messages.ts';
 import type { PreparedProgram, RunnerServices } from '../runner/runner-services.ts';
 import { type CreatedDatabase, createDatabase, fetchRows } from './create-database.ts';
 import { type LeftDatabase, readDatabase } from './read-database.ts';
-import { runDbt } from './run-dbt.ts';
+import { copyDriver, runDbt } from './run-dbt.ts';
 
 interface Attempt {
   assignment: AttemptAssignment;
@@ -52,7 +52,7 @@ export async function prepareDuckDb(
     pangu.writeFile(resultPath(assignment.job.runId, assignment.task, assignment.attempt), JSON.stringify(result), { parents: true });
   return {
     async run(input, output, counts) {
-      const { file, restored, warnings } = await createFile(attempt, given, counts);
+      const { file, restored, warnings } = await createFile(attempt, program, given, counts);
       const env = variablesOf(seenByProgram(file, services));
       const dbt = duckdb.dbt && (await runDbt(program, given, attempt, env));
       if (dbt?.lacksInputs) {
@@ -86,17 +86,23 @@ const variablesOf = (file: string): Record<string, string> => ({
 });
 
 /** The file is built where no program can reach it, and then moved to the program's temporary directory. */
-async function createFile({ assignment, services, writer }: Attempt, given: GivenDatabase, counts: InputCounts) {
+async function createFile(
+  { assignment, services, writer }: Attempt,
+  { duckdb }: DuckDbProgram,
+  given: GivenDatabase,
+  counts: InputCounts,
+): Promise<CreatedDatabase & { file: string }> {
   const directory = await mkdtemp(join(services.scratchDirectory, 'duckdb-'));
   const home = join(directory, basename(directory));
   const name = `${DATABASE_NAME}.duckdb`;
   await mkdir(home);
-  const created: CreatedDatabase = await withDatabase(assignment.resources, directory, async (connection) => {
+  const created = await withDatabase(assignment.resources, directory, async (connection) => {
     await fetchRows(connection, given, services, { directory, counts });
     return createDatabase(connection, given, join(home, name));
   }).catch((error) => Promise.reject(writer.asTaskError(error, 'while its tables were fetched: ')));
+  if (duckdb.dbt) await copyDriver(home);
   const uid = services.sandbox?.uid;
-  if (uid !== undefined) for (const path of [join(home, name), home]) await lchown(path, uid, uid);
+  if (uid !== undefined) for (const path of ['.', ...(await readdir(home, { recursive: true }))]) await lchown(join(home, path), uid, uid);
   await rename(home, join(services.tmpDirectory, basename(home)));
   await rm(directory, { recursive: true });
   return { ...created, file: join(services.tmpDirectory, basename(home), name) };

@@ -3,6 +3,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { memoize } from '../../base/memoize.ts';
 import { asWarnings, joinNotes, type Notes } from '../../base/notes.ts';
+import { ownValue } from '../../base/own-value.ts';
 import { duckDbMessage, withoutSql } from '../../datasets/duckdb/database.ts';
 import type { Relation, RelationColumn } from '../../odps/relations-contract.ts';
 import { FuxiError } from '../contract.ts';
@@ -107,8 +108,8 @@ class RelationReader {
   /** @returns nothing for a relation that the run has only read */
   async read(name: string, relation: LeftRelation): Promise<ResultRelation[]> {
     const { given, models, duckdb, restored, writer } = this.#left;
-    const before = Object.hasOwn(given.stored, name) ? given.stored[name] : undefined;
-    const definition = Object.hasOwn(given.state.definitions, name) ? given.state.definitions[name] : undefined;
+    const before = ownValue(given.stored, name);
+    const definition = ownValue(given.state.definitions, name);
     const model = models.get(name);
     const isAsGiven = !model && restored.has(name) && relation.statements[0] === definition?.statements[0];
     let written: WrittenRelation;

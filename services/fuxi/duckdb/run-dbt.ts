@@ -1,6 +1,7 @@
-/** Runs a dbt project through build_dbt.py, which reports in lines of JSON. The project's code could write these too, so they are validated. */
+/** Runs a dbt project through the driver in python/, which reports in lines of JSON. The project's code could write these too, so they are validated. */
 
-import { readFileSync } from 'node:fs';
+import { cp } from 'node:fs/promises';
+import { join } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
 import { z } from 'zod';
 import { FuxiError } from '../contract.ts';
@@ -61,8 +62,19 @@ type Failure = NonNullable<z.output<typeof eventSchema>['failure']>;
 
 export type DbtOutcome = z.output<typeof endSchema> & { built: BuiltTable[] };
 
-/** The driver is an argument of Python, because the sandbox user may be unable to read Feitian's directory, and an image lacks it. */
-const DRIVER = readFileSync(new URL('build_dbt.py', import.meta.url), 'utf8');
+const DRIVER_PACKAGE = '_feitian_dbt';
+/** The directory of the file replaces the working directory on the path. */
+const START_DRIVER = `import os, sys
+sys.path = [os.path.dirname(os.environ["FEITIAN_DUCKDB"]), *filter(None, sys.path)]
+from ${DRIVER_PACKAGE}.main import main
+main()`;
+
+/** The sandbox user may be unable to read Feitian's directory, and an image lacks it. @param directory that of the database's file */
+export const copyDriver = (directory: string): Promise<void> =>
+  cp(new URL('./python', import.meta.url), join(directory, DRIVER_PACKAGE), {
+    recursive: true,
+    filter: (path) => !path.endsWith('__pycache__'),
+  });
 
 /** @param env has `FEITIAN_DUCKDB`. Errors: CheckFailed, InvalidJob, ProgramFailed. */
 export async function runDbt(
@@ -88,7 +100,12 @@ export async function runDbt(
     Object.assign(last, ending);
   });
   try {
-    await commandStarter(['python3', '-u', '-c', DRIVER], assignment, services, log)([Buffer.from(JSON.stringify(request))], env, onOutput);
+    await commandStarter(
+      ['python3', '-u', '-c', START_DRIVER],
+      assignment,
+      services,
+      log,
+    )([Buffer.from(JSON.stringify(request))], env, onOutput);
   } finally {
     reports.flush();
   }

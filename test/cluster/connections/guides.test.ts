@@ -27,6 +27,7 @@ it.each(['connections', 'cursors', 'exports', 'mirrors'])('docs/%s.md', { timeou
 
 it.each([
   'buckets',
+  'dbt',
   'debugging',
   'fixed-paths',
   'functions',

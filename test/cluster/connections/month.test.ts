@@ -63,6 +63,12 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     [run, row, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, run],
     [{ kind: 'row', id: 1, ago: 1 }, { kind: 'repair' }, { kind: 'failCheck' }, { kind: 'retry' }, run],
   ],
+  'a private database follows corrected files, a promotion, an undo, a retry and another job': [
+    { reads: 'files', mode: 'replace', sides: ['inside', 'outside'], hasDatabase: true, hasChecks: true },
+    [run, run, row, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, run],
+    [{ kind: 'row', id: 1, ago: 1 }, { kind: 'repair', forces: true }, { kind: 'failCheck' }, { kind: 'retry' }, run],
+    [{ kind: 'failExport' }, { kind: 'retry' }, { ...row, id: 3 }, { kind: 'overlap', edit: 'jobName' }, run],
+  ],
   'a retried export does not overwrite a later one': [
     { reads: 'database', mode: 'key', sides: ['outside'] },
     [run, row, { kind: 'failExport' }],

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { createRequire } from 'node:module';
 import { batchOf, type Code, enumOf, factorOf, labelsOf, offsetOf, typeOf } from './model.ts';
 import { type JobShape, MONTH_DAYS, STEADY_ID } from './scenario.ts';
 
@@ -68,6 +69,7 @@ function plainDocumentOf(job: JobDefinition) {
   const files = {
     ...(shape.hasFunction && { 'changes.mjs': CHANGES }),
     ...(shape.hasCacheKey && { 'same.mjs': 'export const same = (rows) => rows;' }),
+    ...(shape.hasDatabase && { 'load.cjs': LOAD }),
     ...(shape.isModel && { [`models/${taskOf(job)}.sql`]: sql }),
   };
   return {
@@ -86,6 +88,13 @@ function plainDocumentOf(job: JobDefinition) {
         mirror: { input: { connection: CONNECTION, tables: [`${id}.source`, `${id}.shown`] }, output: { schema: id } },
       }),
       ...(shape.hasScript && { script: scriptOf(job) }),
+      ...(shape.hasDatabase && {
+        load: {
+          run: { command: [process.execPath, 'load.cjs'] },
+          inputs: { day: { files: `/${id}/{date}.csv`, at: 'day.csv' } },
+          output: { schema: id },
+        },
+      }),
       ...(shape.hasCacheKey && {
         keyed: { run: { typescript: 'same.mjs#same' }, input: `/${id}/{date}.csv`, batches: 3, cache: { by: ['id'] } },
       }),
@@ -116,9 +125,17 @@ const CHANGES = `export const changes = ({ source, cursor }) => ({
   cursor: JSON.stringify(source),
 });`;
 
+/** It keeps its table from run to run, and replaces the rows. */
+const LOAD = `const { DuckDBInstance } = require(${JSON.stringify(createRequire(import.meta.url).resolve('@duckdb/node-api'))});
+DuckDBInstance.create(process.env.FEITIAN_DUCKDB).then(async (database) => (await database.connect()).run(\`
+  create table if not exists day (id int primary key, v int);
+  delete from day;
+  insert into day select id, v from 'day.csv';
+  create or replace view shown as from day\`));`;
+
 const viewOf = (id: string) => ({ connection: CONNECTION, table: `${id}.shown` });
 
-function inputOf({ id, code, shape: { reads, hasScript, hasFunction, hasMirror, hasCacheKey }, upstream }: JobDefinition) {
+function inputOf({ id, code, shape: { reads, hasScript, hasFunction, hasMirror, hasCacheKey, hasDatabase }, upstream }: JobDefinition) {
   // Only the table is read by its changes, so the values come from there.
   if (hasMirror)
     return {
@@ -127,6 +144,7 @@ function inputOf({ id, code, shape: { reads, hasScript, hasFunction, hasMirror, 
   if (hasFunction) return { from: 'select columns(* exclude (updated_at))::int from "changes"' };
   if (hasScript) return { from: 'select id::int as id, v::int as v from script' };
   if (hasCacheKey) return { from: 'select id::int as id, v::int as v from keyed' };
+  if (hasDatabase) return { from: `from ${id}.shown` };
   if (reads === 'files') return { from: `select id::int as id, v::int as v from '/${id}/{date}.csv'` };
   const day = upstream?.shape.mode === 'partition' ? "where day = '{date}'" : '';
   if (upstream) return { from: `select id, sum(v)::int as v from ${upstream.id} ${day} group by id` };

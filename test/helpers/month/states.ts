@@ -68,7 +68,7 @@ export async function allowedStates(job: PlayedJob): Promise<readonly Freshness[
   const worst = upstream ? inherited.at(-1)! : 'fresh';
   const least = inherited[0] === 'fresh' && hasLeftovers(job, made) ? 'unknown' : inherited[0]!;
   const mayBeStale = worst === 'stale' || !isUnchanged || !hasOneRecord(job) || shape.pipeline !== undefined;
-  const mayBeUnknown = worst === 'unknown' || made.mayHaveLeftovers || shape.hasFunction;
+  const mayBeUnknown = worst === 'unknown' || made.mayHaveLeftovers || shape.hasFunction || shape.hasDatabase;
   const most = mayBeStale ? 'stale' : mayBeUnknown ? 'unknown' : 'fresh';
   return FRESHNESS.slice(FRESHNESS.indexOf(least), FRESHNESS.indexOf(most) + 1);
 }

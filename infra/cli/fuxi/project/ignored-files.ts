@@ -18,7 +18,7 @@ const PRIVATE = /^(\.env(rc|\.(?!example$|sample$|template$).*)?|\.(netrc|pypirc
 const GENERATED = /^(\.(git|hg|svn|feitian|ace|snakemake|DS_Store|tox|(mypy|pytest|ruff)_cache)|node_modules|__pycache__)$/;
 
 /** Git ignores the installed packages of a dbt project. Without them, each run would download them. */
-const DBT_RULES = '!/dbt_packages/';
+const DBT_RULES = ['!/dbt_packages/', '/dbt_packages/*/integration_tests/', '/dbt_packages/*/.github/'].join('\n');
 
 export const isPrivate = (path: string): boolean => path.split('/').some((name) => PRIVATE.test(name));
 

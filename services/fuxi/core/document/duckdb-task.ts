@@ -38,7 +38,7 @@ function dbtProjectOf(given: DbtSpec): DbtProject {
   return withoutUndefined({ ...others, select: joined(select), exclude: joined(exclude), target });
 }
 
-/** People see this as the task's program. The runner starts dbt through duckdb/build_dbt.py. */
+/** People see this as the task's program. The runner starts dbt through the driver in duckdb/python. */
 const commandOf = ({ project, select, exclude, fullRefresh }: DbtProject): string[] => [
   ...['dbt', 'build', '--project-dir', project],
   ...(select ? ['--select', select] : []),

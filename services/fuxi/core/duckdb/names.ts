@@ -8,7 +8,7 @@ import type { Place, PrivateDatabase } from '../../duckdb-contract.ts';
 export const MAIN = 'main';
 /** The rows of sources, behind views of their names. */
 export const SOURCES_SCHEMA = 'feitian_sources';
-/** The rows of those views that only dbt's own connection can read (duckdb/build_dbt.py). */
+/** The rows of those views that only dbt's own connection can read (duckdb/python/views.py). */
 export const VIEW_ROWS_SCHEMA = 'feitian_view_rows';
 
 /** @returns a clause that says why the cluster can't have this schema */

@@ -29,7 +29,7 @@ export function nextState(
   { published, runId, key, reads }: Run,
 ): DatabaseState {
   const { state, stored } = before;
-  const definitions = new Map(Object.entries(state.definitions).filter(([name]) => Object.hasOwn(stored, name)));
+  const definitions = new Map(Object.entries(state.definitions));
   for (const name of dropped) {
     const definition = definitions.get(name);
     if (definition) definitions.set(name, { ...definition, stamp: stored[name]!.stamp, isDropped: true });

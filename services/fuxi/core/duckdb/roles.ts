@@ -1,5 +1,6 @@
 /** Decides what a private database begins with, so that a run fetches only the rows that it may read. */
 
+import { ownValue } from '../../../base/own-value.ts';
 import type { Relation } from '../../../odps/relations-contract.ts';
 import type { Definition, GivenRelation, Needs, Role } from '../../duckdb-contract.ts';
 import { shapeOf } from './names.ts';
@@ -18,6 +19,8 @@ export interface Surroundings {
 export const fits = (definition: Definition | undefined, relation: Relation): definition is Definition =>
   definition !== undefined && definition.statements.length > 0 && definition.shape === shapeOf(relation);
 
+export const hasRows = (role: Role): boolean => role === 'table' || role === 'source';
+
 export function chooseRoles({ isDbt, needs, definitions, stored, pending }: Surroundings): GivenRelation[] {
   const sources = new Set(needs.sources);
   const own = new Set(needs.own);
@@ -26,7 +29,7 @@ export function chooseRoles({ isDbt, needs, definitions, stored, pending }: Surr
 
   function roleOf(relation: Relation): Role | undefined {
     const { name, query, isPartitioned, stamp } = relation;
-    const definition = Object.hasOwn(definitions, name) ? definitions[name] : undefined;
+    const definition = ownValue(definitions, name);
     if (definition?.isDropped && definition.stamp === stamp) return undefined;
     if (query !== null && fits(definition, relation)) return 'view';
     // Nothing declares what a hook does with a table that it has created.

@@ -1,0 +1,28 @@
+"""The entry of the package. It explains a missing library or project, before any module imports dbt."""
+
+import importlib
+import os
+from pathlib import Path
+
+from .protocol import REQUEST, Failure, send
+
+
+def main() -> None:
+    try:
+        enter_project()
+        from .build import build_project
+
+        send(end=build_project())
+    except Failure as failure:
+        send(failure={"kind": failure.kind, "message": str(failure)})
+
+
+def enter_project() -> None:
+    try:
+        importlib.import_module("dbt.adapters.duckdb")
+    except ImportError as error:
+        raise Failure("project", f'the task lacks dbt-duckdb; add it to its libraries, or leave out "requirements": {error}') from error
+    settings = Path(REQUEST["project"], "dbt_project.yml")
+    if not settings.is_file():
+        raise Failure("project", f"the job's files have no {settings}")
+    os.chdir(settings.parent)

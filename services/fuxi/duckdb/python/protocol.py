@@ -1,0 +1,49 @@
+"""The request is JSON on standard input. Events are lines of JSON on standard output, and all that dbt prints goes to standard error."""
+
+import json
+import os
+import sys
+import threading
+from pathlib import Path
+from typing import Any
+
+Json = dict[str, Any]
+
+REQUEST: Json = json.load(sys.stdin)
+FILE = Path(os.environ["FEITIAN_DUCKDB"])
+DATABASE = FILE.stem
+MESSAGE_LENGTH_MAX = 1500
+
+_events = os.fdopen(os.dup(1), "w", encoding="utf-8")
+_lock = threading.Lock()
+os.dup2(2, 1)
+
+
+class Failure(Exception):
+    """`kind` is `project` for a mistake that no retry mends, or else `test`, `model` or `memory`."""
+
+    def __init__(self, kind: str, message: str) -> None:
+        super().__init__(message)
+        self.kind = kind
+
+
+def send(**event: object) -> None:
+    with _lock:
+        print(json.dumps(event), file=_events, flush=True)
+
+
+def shorten(message: object) -> str:
+    return str(message).strip()[:MESSAGE_LENGTH_MAX]
+
+
+def catalogue_name(schema: str, table: str) -> str:
+    is_default = schema.lower() in ("main", "public", "default")
+    return (table if is_default else f"{schema}.{table}").lower()
+
+
+def schema_of(name: str) -> str:
+    return name.split(".")[0] if "." in name else "public"
+
+
+def name_in_file(schema: str, table: str = "") -> str:
+    return ".".join('"' + part.replace('"', '""') + '"' for part in (DATABASE, schema, table) if part)

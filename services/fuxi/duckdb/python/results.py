@@ -1,0 +1,62 @@
+"""Turns the results of dbt's nodes into the task's failure, warnings and models."""
+
+import re
+from typing import Any
+
+from .project import Project, Unnamed, key_of
+from .protocol import REQUEST, Failure, Json, shorten
+
+# dbt's RunResult.
+Result = Any
+
+PROBLEMS_SHOWN_MAX = 10
+
+
+def with_unfetched(unnamed: Unnamed, results: list[Result], exception: object) -> Unnamed:
+    """Adds the stubs that have been read."""
+    found = dict(unnamed)
+    for key, message in [*((key_of(each.node), each.message) for each in results), ("", exception)]:
+        for name in re.findall(re.escape(REQUEST["unfetched"]) + "([0-9a-f]+)", str(message)):
+            found[key] = sorted({*found.get(key, []), bytes.fromhex(name).decode()})
+    return found
+
+
+def describe(result: Result) -> str:
+    node = result.node
+    is_counted = node.resource_type == "test" and result.status in ("fail", "warn")
+    rows = f"{result.failures} {'row' if result.failures == 1 else 'rows'}"
+    return f"{node.name} ({node.original_file_path}): {rows if is_counted else shorten(result.message)}"
+
+
+def failure_of(results: list[Result], exception: object) -> Failure:
+    errors = [each for each in results if each.status == "error"]
+    failed = errors or [each for each in results if each.status == "fail"]
+    if not failed:
+        return Failure("model", shorten(exception))
+    lines = sorted(map(describe, failed))
+    more = [f"and {len(lines) - PROBLEMS_SHOWN_MAX} more"] if len(lines) > PROBLEMS_SHOWN_MAX else []
+    message = "\n".join(lines[:PROBLEMS_SHOWN_MAX] + more)
+    if not errors:
+        return Failure("test", f"{len(lines)} {'test has' if len(lines) == 1 else 'tests have'} failed: {message}")
+    return Failure("memory" if "Out of Memory Error" in message else "model", f"dbt has failed in {message}")
+
+
+def warnings_of(project: Project, results: list[Result]) -> list[str]:
+    of_tests = sorted(f"a test warns: {describe(each)}" for each in results if each.status == "warn")
+    return of_tests + [f"the project reads the attached database {name}, which lineage does not record" for name in project.attached]
+
+
+def notes_of(unnamed: Unnamed) -> list[str]:
+    return [f"{key.split(' ')[0] or 'a hook'} reads {', '.join(names)} without ref() or source()" for key, names in unnamed.items()]
+
+
+def models_of(project: Project, results: list[Result], unnamed: Unnamed) -> dict[str, Json]:
+    """`Model` of run-dbt.ts, by name."""
+    models: dict[str, Json] = {}
+    for name, node in project.by_name(each.node for each in results).items():
+        models[name] = {
+            "columns": {column: info.description for column, info in node.columns.items() if info.description},
+            "parents": sorted({*project.parents_of(node), *unnamed.get(key_of(node), [])}),
+            **({"description": node.description} if node.description else {}),
+        }
+    return models

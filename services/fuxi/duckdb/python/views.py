@@ -1,0 +1,50 @@
+"""What the views in the file need before and after a build."""
+
+import contextlib
+from typing import Any
+
+import duckdb
+from dbt.adapters.duckdb import environments
+from dbt.adapters.duckdb.connections import DuckDBConnectionManager
+
+from .protocol import DATABASE, FILE, REQUEST, catalogue_name, name_in_file
+
+AS_FEITIAN_OPENS_IT: dict[str, Any] = {"enable_external_access": False, "autoload_known_extensions": False}
+
+
+def views_in(connection: Any) -> list[tuple[str, str]]:
+    query = "select schema_name, view_name from duckdb_views() where database_name = ? and not internal"
+    return list(connection.execute(query, [DATABASE]).fetchall())
+
+
+def drop_views(names: set[str]) -> None:
+    with duckdb.connect(str(FILE)) as connection:
+        for schema, view in views_in(connection):
+            if catalogue_name(schema, view) in names:
+                connection.execute(f"drop view {name_in_file(schema, view)}")
+
+
+def is_readable(connection: Any, schema: str, view: str) -> bool:
+    try:
+        connection.execute(f"describe from {name_in_file(schema, view)}")
+    except duckdb.Error:
+        return False
+    return True
+
+
+def store_view_rows() -> None:
+    """Feitian opens the file without external access and without extensions. So this stores the rows of the views that need either."""
+    environment = DuckDBConnectionManager.env()
+    environment.close()
+    with duckdb.connect(str(FILE), read_only=True, config=AS_FEITIAN_OPENS_IT) as connection:
+        unreadable = [view for view in views_in(connection) if not is_readable(connection, *view)]
+    if not unreadable:
+        return
+    cursor = environments.create(environment.creds).handle().cursor()
+    cursor.execute(f"create schema if not exists {name_in_file(REQUEST['viewRowsSchema'])}")
+    for schema, view in unreadable:
+        rows = name_in_file(REQUEST["viewRowsSchema"], catalogue_name(schema, view))
+        # If the view has lost a table or a column, Feitian finds that too.
+        with contextlib.suppress(duckdb.CatalogException, duckdb.BinderException):
+            cursor.execute(f"create table {rows} as from {name_in_file(schema, view)}")
+    cursor.execute("checkpoint")
