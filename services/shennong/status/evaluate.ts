@@ -1,6 +1,7 @@
 /** One evaluation of all statuses: reads the facts, decides, and stores the changes together with their notices. */
 
 import type { Database } from '../../base/database.ts';
+import { ownValue } from '../../base/own-value.ts';
 import { testedTableKey } from '../../fuxi/progress-contract.ts';
 import { jobStatuses } from '../core/status/job-statuses.ts';
 import { planNotices, rolloutNotice } from '../core/status/notices.ts';
@@ -90,10 +91,6 @@ export async function evaluate(evaluator: Evaluator, before: KeptStatuses): Prom
 
 const newlyLate = (jobs: ReadonlyMap<string, StoredJob>, before: KeptStatuses): StoredJob[] =>
   [...jobs.values()].filter((job) => job.isScheduled && job.state === 'late' && before.jobs.get(jobKey(job))?.state !== 'late');
-
-/** A task can have a name such as `constructor`. */
-const ownValue = <Value>(values: Record<string, Value> | undefined, key: string): Value | undefined =>
-  values && Object.hasOwn(values, key) ? values[key] : undefined;
 
 async function newRolloutNotices({ db, sources }: Evaluator, sinceMs: number) {
   const notices = (await sources.failedRollouts(sinceMs)).map(rolloutNotice);
