@@ -195,12 +195,12 @@ describe('imports', () => {
     expect(upward).toEqual([]);
   });
 
-  test('of fuxi reach odps only through the contract of copies', () => {
+  test('of fuxi reach odps only through the contracts of copies and relations', () => {
     const reached = sources
       .filter((from) => moduleOf(from) === 'services/fuxi')
       .flatMap((from) => importsByFile.get(from)!.map(({ specifier }) => resolve(from, specifier)))
       .filter((target) => moduleOf(target) === 'services/odps');
-    expect([...new Set(reached)]).toEqual(['services/odps/copies-contract.ts']);
+    expect([...new Set(reached)].sort()).toEqual(['services/odps/copies-contract.ts', 'services/odps/relations-contract.ts']);
   });
 
   test('reach the code for earlier runs only from its entry points', () => {
@@ -335,7 +335,6 @@ describe('kinds and modes', () => {
       'services/fuxi/core/document/link-tables.ts',
       'services/fuxi/core/document/row-changes.ts',
       'services/fuxi/tubo/attempt-identity.ts',
-      'services/fuxi/tubo/attempt-run.ts',
     ]);
   });
 });

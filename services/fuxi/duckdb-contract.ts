@@ -11,6 +11,8 @@ import type { LastRuns, RunData } from './cursors-contract.ts';
 import { mirrorDirectory } from './mirror-contract.ts';
 import type { BuiltTable } from './progress-contract.ts';
 
+export * from '../odps/relations-contract.ts';
+
 export interface DbtProject {
   /** Relative to the task's files. */
   project: string;
@@ -49,13 +51,13 @@ export interface Needs {
 export const NO_NEEDS: Needs = { schemas: [], sources: [], own: [], unnamed: {} };
 
 /** Where a relation is in the file, in the program's own spelling. */
-export interface Place {
+export interface TableLocation {
   schema: string;
   table: string;
 }
 
 /** What the catalogue does not keep of a relation. */
-export interface Definition extends Place {
+export interface Definition extends TableLocation {
   /** They create it with its constraints, defaults and indexes. Empty for a view that was published as a table. */
   statements: string[];
   /** They are valid while the relation has this `shapeOf`. */

@@ -7,6 +7,8 @@
 import type { CopyFile } from './copies-contract.ts';
 import type { TableColumn } from './core/table-columns.ts';
 
+export { catalogueName, DEFAULT_SCHEMA, isDefaultSchema, isSystemSchema, splitTableName } from './core/table-name.ts';
+
 export type RelationColumn = Pick<TableColumn, 'name' | 'type' | 'comment'>;
 
 /** A relation as a run finds it. */

@@ -11,6 +11,7 @@ import { queryPathOf } from '../../../services/fuxi/core/document/link-tables.ts
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { runsUserCode } from '../../../services/fuxi/core/document/task-options.ts';
 import { briefly } from '../../../services/fuxi/core/job-master/warnings.ts';
+import { publishesSchema } from '../../../services/fuxi/core/kinds/program-facts.ts';
 import type { PlanProblem } from '../../../services/fuxi/repository-contract.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
@@ -45,7 +46,9 @@ export async function jobProblems(planning: Planning, flow: ColumnFlow, node: Jo
     if (task.load) await report(`tasks.${task.owner}.output`, (await flow.ofLoad(node, task.name)).problem);
     for (const table of bound.missingTables.filter((each) => !mayBeInBrokenJob(planning, each)))
       problems.push(missingTable(planning, node, task, table));
-    if (bound.isBound || bound.missingTables.length > 0 || task.program.kind === 'mirror') continue;
+    // check-mirrors.ts checks those that copy a database.
+    const isMirror = publishesSchema(task.program) && usesConnection(task.program);
+    if (bound.isBound || bound.missingTables.length > 0 || isMirror) continue;
     if (task.program.kind === 'sql') unbound.push(task);
     const why =
       task.program.kind === 'sql'

@@ -69,8 +69,7 @@ const originOf = (all: readonly Columns[]): Columns => ({
   assumed: [...new Set(all.flatMap(({ assumed }) => assumed))],
 });
 
-const describeWriter = (task: Task | undefined): string =>
-  !task || task.program.kind === 'mirror' ? 'the mirror copies' : 'a program writes';
+const describeWriter = (task: Task | undefined): string => (task && readsDatabase(task.program) ? 'the mirror copies' : 'a program writes');
 
 const areSame = (a: readonly TableColumn[], b: readonly TableColumn[]): boolean => describeColumnChanges(a, b).length === 0;
 

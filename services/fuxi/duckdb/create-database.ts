@@ -8,15 +8,15 @@ import { duckDbMessage, withoutSql } from '../../datasets/duckdb/database.ts';
 import { nullColumnSql } from '../../datasets/duckdb/stored-files.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { FuxiError } from '../contract.ts';
-import { placesOf, SOURCES_SCHEMA } from '../core/duckdb/names.ts';
+import { locationsOf, SOURCES_SCHEMA } from '../core/duckdb/names.ts';
 import { fits } from '../core/duckdb/roles.ts';
 import {
   DATABASE_NAME,
   type Definition,
   type GivenDatabase,
   type GivenRelation,
-  type Place,
   portOf,
+  type TableLocation,
   UNFETCHED,
 } from '../duckdb-contract.ts';
 import { ALL_COLUMNS, sideSources } from '../functions/open-input-table.ts';
@@ -61,19 +61,19 @@ export async function createDatabase(connection: DuckDBConnection, given: GivenD
   await connection.run(`use ${DATABASE_NAME}`);
   const definitionOf = (name: string): Definition | undefined => ownValue(state.definitions, name);
   // dbt refuses a relation that is spelled otherwise than its model.
-  const placesFor = (name: string): Place[] => (definitionOf(name) ? [definitionOf(name)!] : placesOf(name));
+  const locationsFor = (name: string): TableLocation[] => (definitionOf(name) ? [definitionOf(name)!] : locationsOf(name));
 
   const setup = await statementsOf(connection, state.setup);
   const waitingSetup = await inAnyOrder(setup, (run) => run());
-  const places = relations.flatMap(({ name }) => placesFor(name));
-  for (const schema of new Set([...places.map((place) => place.schema), SOURCES_SCHEMA]))
+  const locations = relations.flatMap(({ name }) => locationsFor(name));
+  for (const schema of new Set([...locations.map((location) => location.schema), SOURCES_SCHEMA]))
     await connection.run(`create schema if not exists ${quotedName(schema)}`);
   for (const [i, relation] of relations.entries())
-    if (relation.role === 'source' || relation.role === 'stub') await createStandIn(connection, relation, placesFor(relation.name), i);
+    if (relation.role === 'source' || relation.role === 'stub') await createGivenView(connection, relation, locationsFor(relation.name), i);
 
   const own = relations.filter(({ role }) => role === 'table' || role === 'view').map(({ name }) => name);
   const defined = own.filter((name) => fits(definitionOf(name), stored[name]!));
-  const copyPlainly = (name: string) => connection.run(`create table ${nameSql(placesFor(name)[0]!)} as from ${rowsSql(name)}`);
+  const copyPlainly = (name: string) => connection.run(`create table ${nameSql(locationsFor(name)[0]!)} as from ${rowsSql(name)}`);
   for (const name of own) if (!defined.includes(name)) await copyPlainly(name);
   const restore = (name: string) => restoreRelation(connection, name, definitionOf(name)!, stored[name]!.query === null);
   const failed = await inAnyOrder([...defined, ...waitingSetup.keys()], (step) => (typeof step === 'string' ? restore(step) : step()));
@@ -102,10 +102,10 @@ async function statementsOf(connection: DuckDBConnection, sql: string | undefine
 }
 
 /** A source is a view too, so that a program can't change it unnoticed. */
-async function createStandIn(
+async function createGivenView(
   connection: DuckDBConnection,
   { name, role, columns = [] }: GivenRelation,
-  places: readonly Place[],
+  locations: readonly TableLocation[],
   index: number,
 ): Promise<void> {
   const rows = nameSql({ schema: SOURCES_SCHEMA, table: `rows_${index}` });
@@ -113,7 +113,7 @@ async function createStandIn(
   if (role === 'source') await connection.run(`create table ${rows} as from ${rowsSql(name)}`);
   const values = columns.map((column) => `cast(${failure} as ${column.type}) as ${quotedName(column.name)}`);
   const query = role === 'source' ? `from ${rows}` : `select ${values.join(', ')} where ${failure}`;
-  for (const place of places) await connection.run(`create view ${nameSql(place)} as ${query}`);
+  for (const location of locations) await connection.run(`create view ${nameSql(location)} as ${query}`);
 }
 
 async function restoreRelation(connection: DuckDBConnection, name: string, definition: Definition, hasRows: boolean): Promise<void> {

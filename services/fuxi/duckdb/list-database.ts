@@ -4,11 +4,11 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted } from '../../base/sql-quote.ts';
-import type { RelationColumn } from '../../odps/relations-contract.ts';
-import { DATABASE_NAME, type Place } from '../duckdb-contract.ts';
+import type { RelationColumn } from '../duckdb-contract.ts';
+import { DATABASE_NAME, type TableLocation } from '../duckdb-contract.ts';
 import { inAnyOrder, nameSql, select } from './sql-steps.ts';
 
-export interface LeftRelation extends Place {
+export interface LeftRelation extends TableLocation {
   isView: boolean;
   /** The first creates it, and the others its indexes. */
   statements: string[];
@@ -17,10 +17,10 @@ export interface LeftRelation extends Place {
 }
 
 const OF_FILE = `database_name = ${quoted(DATABASE_NAME)}`;
-const keyOf = ({ schema, table }: Place): string => JSON.stringify([schema, table]);
+const keyOf = ({ schema, table }: TableLocation): string => JSON.stringify([schema, table]);
 
 export async function listRelations(connection: DuckDBConnection): Promise<LeftRelation[]> {
-  const rows = await select<Place & { isView: boolean; sql: string; comment: string | null }>(
+  const rows = await select<TableLocation & { isView: boolean; sql: string; comment: string | null }>(
     connection,
     `select schema_name as schema, table_name as "table", false as "isView", sql, comment from duckdb_tables() where ${OF_FILE}
       union all select schema_name, view_name, true, sql, comment from duckdb_views() where ${OF_FILE} and not internal order by 1, 2`,
@@ -28,10 +28,11 @@ export async function listRelations(connection: DuckDBConnection): Promise<LeftR
   const relations = new Map<string, LeftRelation>();
   for (const { sql, ...row } of rows) relations.set(keyOf(row), { ...row, statements: [sql], columnComments: new Map() });
   const indexes = `select schema_name as schema, table_name as "table", sql from duckdb_indexes() where ${OF_FILE} order by index_name`;
-  for (const index of await select<Place & { sql: string }>(connection, indexes)) relations.get(keyOf(index))?.statements.push(index.sql);
+  for (const index of await select<TableLocation & { sql: string }>(connection, indexes))
+    relations.get(keyOf(index))?.statements.push(index.sql);
   const comments = `select schema_name as schema, table_name as "table", column_name as name, comment from duckdb_columns()
     where ${OF_FILE} and comment is not null`;
-  for (const column of await select<Place & { name: string; comment: string }>(connection, comments))
+  for (const column of await select<TableLocation & { name: string; comment: string }>(connection, comments))
     relations.get(keyOf(column))?.columnComments.set(column.name, column.comment);
   return [...relations.values()];
 }

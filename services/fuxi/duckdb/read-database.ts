@@ -5,7 +5,6 @@ import { memoize } from '../../base/memoize.ts';
 import { asWarnings, joinNotes, type Notes } from '../../base/notes.ts';
 import { ownValue } from '../../base/own-value.ts';
 import { duckDbMessage, withoutSql } from '../../datasets/duckdb/database.ts';
-import type { Relation, RelationColumn } from '../../odps/relations-contract.ts';
 import { FuxiError } from '../contract.ts';
 import {
   catalogueNameOf,
@@ -17,14 +16,15 @@ import {
   schemaProblem,
   VIEW_ROWS_SCHEMA,
 } from '../core/duckdb/names.ts';
+import type { Relation, RelationColumn } from '../duckdb-contract.ts';
 import {
   DATABASE_NAME,
   type DatabaseResult,
   type GivenDatabase,
-  type Place,
   type PrivateDatabase,
   RELATIONS_MAX,
   type ResultRelation,
+  type TableLocation,
   UNFETCHED,
 } from '../duckdb-contract.ts';
 import type { CopyWorkspace, RelationWriter, WrittenRelation } from '../engine-contract.ts';
@@ -62,7 +62,7 @@ export async function readDatabase(left: LeftDatabase): Promise<Changes> {
 }
 
 /** The views that create-database.ts has put in place of sources and other tables. */
-const isStandIn = ({ isView, statements: [create] }: LeftRelation): boolean =>
+const isGivenView = ({ isView, statements: [create] }: LeftRelation): boolean =>
   isView && (create!.includes(`'${UNFETCHED}`) || create!.includes(`${DATABASE_NAME}.${SOURCES_SCHEMA}.rows_`));
 
 /** The program's relations, by their names in the catalogue. Errors: InvalidJob. */
@@ -70,7 +70,7 @@ function ownRelations(duckdb: PrivateDatabase, all: readonly LeftRelation[]): Ma
   // dlt merges through a schema of this name.
   const unpublished = [SOURCES_SCHEMA, VIEW_ROWS_SCHEMA, ...(duckdb.dbt ? [] : [`${duckdb.schema}_staging`])];
   const own = new Map<string, LeftRelation>();
-  for (const relation of all.filter((each) => !unpublished.includes(each.schema.toLowerCase()) && !isStandIn(each))) {
+  for (const relation of all.filter((each) => !unpublished.includes(each.schema.toLowerCase()) && !isGivenView(each))) {
     const { schema, table } = relation;
     const name = catalogueNameOf(duckdb, relation);
     const refuse = (why: string): never => {
@@ -98,7 +98,7 @@ class RelationReader {
   constructor(left: LeftDatabase, all: readonly LeftRelation[], own: ReadonlyMap<string, LeftRelation>, builtIn: ReadonlySet<string>) {
     const { duckdb, plain, writer, workspace } = left;
     this.#left = left;
-    for (const each of all.filter(isStandIn)) this.#rows.set(catalogueNameOf(duckdb, each), nameSql(each));
+    for (const each of all.filter(isGivenView)) this.#rows.set(catalogueNameOf(duckdb, each), nameSql(each));
     for (const [name, each] of own) this.#rows.set(name, nameSql(each));
     for (const each of all) if (each.schema === VIEW_ROWS_SCHEMA && own.has(each.table)) this.#rows.set(each.table, nameSql(each));
     const columnsOfName = memoize((name: string) => columnsOf(workspace.connection, this.#rows.get(name)!));
@@ -158,7 +158,7 @@ class RelationReader {
   }
 
   /** DuckDB looks for a name without a schema in that of the view first. */
-  #nameOf(parts: readonly string[], view: Place): string | undefined {
+  #nameOf(parts: readonly string[], view: TableLocation): string | undefined {
     const table = parts.at(-1)!;
     const qualifiers = parts.slice(0, -1);
     const isOfFile = qualifiers[0]?.toLowerCase() === DATABASE_NAME;

@@ -2,9 +2,10 @@
 
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quotedName } from '../../base/sql-quote.ts';
-import { DATABASE_NAME, type Place } from '../duckdb-contract.ts';
+import { DATABASE_NAME, type TableLocation } from '../duckdb-contract.ts';
 
-export const nameSql = ({ schema, table }: Place, database = DATABASE_NAME): string => [database, schema, table].map(quotedName).join('.');
+export const nameSql = ({ schema, table }: TableLocation, database = DATABASE_NAME): string =>
+  [database, schema, table].map(quotedName).join('.');
 
 export const select = async <Row>(connection: DuckDBConnection, query: string): Promise<Row[]> =>
   (await connection.runAndReadAll(query)).getRowObjectsJS() as Row[];

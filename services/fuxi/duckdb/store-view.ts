@@ -3,7 +3,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quotedName } from '../../base/sql-quote.ts';
 import { duckDbMessage, withoutSql } from '../../datasets/duckdb/database.ts';
-import type { RelationColumn } from '../../odps/relations-contract.ts';
+import type { RelationColumn } from '../duckdb-contract.ts';
 import type { RelationWriter, ViewNames } from '../engine-contract.ts';
 import { columnsOf } from './list-database.ts';
 import { isMisfit, select } from './sql-steps.ts';

@@ -1,8 +1,7 @@
 /** How the tables of a private database and those of the catalogue get each other's names. */
 
-import { catalogueName, DEFAULT_SCHEMA, isDefaultSchema, isSystemSchema, splitTableName } from '../../../odps/core/table-name.ts';
-import type { Relation } from '../../../odps/relations-contract.ts';
-import type { Place, PrivateDatabase } from '../../duckdb-contract.ts';
+import type { PrivateDatabase, Relation, TableLocation } from '../../duckdb-contract.ts';
+import { catalogueName, DEFAULT_SCHEMA, isDefaultSchema, isSystemSchema, splitTableName } from '../../duckdb-contract.ts';
 
 /** DuckDB's default schema. */
 export const MAIN = 'main';
@@ -21,7 +20,7 @@ export const nameProblem = (name: string): string | undefined =>
   /[./\\]|^$/.test(name) ? 'since a name has no dot and no slash' : undefined;
 
 /** The schema `main` is the default one for dbt, and the task's own for other programs. */
-export function catalogueNameOf({ schema: own, dbt }: PrivateDatabase, { schema, table }: Place): string {
+export function catalogueNameOf({ schema: own, dbt }: PrivateDatabase, { schema, table }: TableLocation): string {
   const isMain = schema.toLowerCase() === MAIN;
   return catalogueName(`${isMain ? (dbt ? DEFAULT_SCHEMA : own) : schema}.${table}`.toLowerCase());
 }
@@ -31,10 +30,10 @@ export const schemaOf = (name: string): string => splitTableName(name).schema;
 /** The task's schema as `schemaOf` gives it. */
 export const ownSchemaOf = ({ schema }: PrivateDatabase): string => (isDefaultSchema(schema) ? DEFAULT_SCHEMA : schema);
 
-/** Where a program finds a relation that it has not created. The first place is the usual one. */
-export function placesOf(name: string): Place[] {
-  const place = splitTableName(name);
-  return place.schema === DEFAULT_SCHEMA ? [place, { ...place, schema: MAIN }] : [place];
+/** Where a program finds a relation that it has not created. The first is the usual one. */
+export function locationsOf(name: string): TableLocation[] {
+  const location = splitTableName(name);
+  return location.schema === DEFAULT_SCHEMA ? [location, { ...location, schema: MAIN }] : [location];
 }
 
 /** A statement that has created a relation fits it while this is the same. */

@@ -1,7 +1,6 @@
 /** What the next run of a task with a private database begins with. */
 
-import type { Relation } from '../../../odps/relations-contract.ts';
-import type { DatabaseResult, DatabaseState, Definition, GivenDatabase, ResultRelation } from '../../duckdb-contract.ts';
+import type { DatabaseResult, DatabaseState, Definition, GivenDatabase, Relation, ResultRelation } from '../../duckdb-contract.ts';
 import { shapeOf } from './names.ts';
 
 type Before = Pick<GivenDatabase, 'state' | 'stored'>;

@@ -1,8 +1,7 @@
 /** Decides what a private database begins with, so that a run fetches only the rows that it may read. */
 
 import { ownValue } from '../../../base/own-value.ts';
-import type { Relation } from '../../../odps/relations-contract.ts';
-import type { Definition, GivenRelation, Needs, Role } from '../../duckdb-contract.ts';
+import type { Definition, GivenRelation, Needs, Relation, Role } from '../../duckdb-contract.ts';
 import { shapeOf } from './names.ts';
 
 export interface Surroundings {

@@ -28,6 +28,7 @@ import { isExport, type Job, publishedOutput } from '../document/job.ts';
 import { describeAwaitedJob } from '../document/run-fields.ts';
 import { predecessorsOf } from '../document/task-graph.ts';
 import { describeExport } from '../kinds/export.ts';
+import { readsDatabase } from '../kinds/program-facts.ts';
 import { holdsInput } from '../plan/holds-input.ts';
 import { isOrCalls } from '../plan/key-stages.ts';
 import type { EarlierOutput, FinishedTasks, PlannedJob, TaskOutcome, TaskPublication } from '../plan/planned-job.ts';
@@ -244,7 +245,8 @@ export class JobState {
   }
 
   recordTables(progress: TableProgress): void {
-    if (this.#job.tasks[progress.task]?.program.kind === 'mirror') this.mirrors.record(progress as TableProgress<MirroredTable>);
+    const task = this.#job.tasks[progress.task];
+    if (task && readsDatabase(task.program)) this.mirrors.record(progress as TableProgress<MirroredTable>);
     else this.built.record(progress as TableProgress<BuiltTable>);
   }
 

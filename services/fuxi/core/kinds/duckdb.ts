@@ -10,6 +10,7 @@ const isDbt = ({ duckdb }: DuckDbProgram): boolean => duckdb.dbt !== undefined;
 
 export const DUCKDB: ProgramKind<DuckDbProgram> = {
   describe: COMMAND.describe,
+  readsTables: () => true,
   readsAnyTable: isDbt,
   givenFile: ({ duckdb }) => duckdb.given,
   publishedSchema: ({ duckdb }) => duckdb.schema,

@@ -1,4 +1,4 @@
-"""The entry of the package. It explains a missing library or project, before any module imports dbt."""
+"""Builds a dbt project on the file $FEITIAN_DUCKDB, for run-dbt.ts. Tables have the names of the cluster's catalogue here."""
 
 import importlib
 import os
@@ -18,6 +18,7 @@ def main() -> None:
 
 
 def enter_project() -> None:
+    """Explains a missing library or project, before another module imports dbt."""
     try:
         importlib.import_module("dbt.adapters.duckdb")
     except ImportError as error:

@@ -1,0 +1,118 @@
+/** What a program leaves in its private database is there again in the next run. The answer is the file that it has left. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { type Database, openDatabase } from '../../../../services/datasets/duckdb/database.ts';
+import { catalogueNameOf, shapeOf } from '../../../../services/fuxi/core/duckdb/names.ts';
+import { createDatabase } from '../../../../services/fuxi/duckdb/create-database.ts';
+import { columnsOf, listRelations, readSetup } from '../../../../services/fuxi/duckdb/list-database.ts';
+import { nameSql, select } from '../../../../services/fuxi/duckdb/sql-steps.ts';
+import { builtInFunctions, storableView } from '../../../../services/fuxi/duckdb/store-view.ts';
+import { type GivenDatabase, NO_NEEDS, portOf, type Role, UNFETCHED } from '../../../../services/fuxi/duckdb-contract.ts';
+import * as writer from '../../../../services/odps/tasks/write-relations.ts';
+
+let directory: string;
+let database: Database;
+const open = () => openDatabase({ threads: 1, memoryMiB: 128, directories: [directory], spillDirectory: join(directory, 'spills') });
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'feitian-test-duckdb-'));
+  database = await open();
+});
+afterEach(async () => {
+  database.close();
+  await rm(directory, { recursive: true });
+});
+
+const run = (sql: string) => database.connection.run(sql);
+const attach = (file: string) =>
+  run(`use memory; detach database if exists feitian; attach '${directory}/${file}' as feitian; use feitian`);
+const rowsOf = (query: string) => select(database.connection, query);
+
+/** Runs a program on the file `first`, and creates `next` from what the cluster would keep of it. */
+async function runAgain(program: string, { roles = {}, edit = '' }: { roles?: Record<string, Role>; edit?: string } = {}) {
+  const { connection } = database;
+  await attach('first');
+  await run(`create schema crm; ${program}`);
+  const left = await listRelations(connection);
+  const state = { setup: await readSetup(connection, left, directory), definitions: {}, lastRuns: {} } as GivenDatabase['state'];
+  const given: GivenDatabase = { reads: [], needs: NO_NEEDS, relations: [], stored: {}, state, sideInputs: {}, views: [] };
+  for (const relation of left) {
+    const { schema, table, statements, isView } = relation;
+    const name = catalogueNameOf({ schema: 'crm' }, relation);
+    const stored = { columns: await columnsOf(connection, nameSql(relation)), query: isView ? statements[0]! : null };
+    await run(`create temp table "${portOf(name)}" as from ${nameSql(relation)}`);
+    given.relations.push({ name, role: roles[name] ?? (isView ? 'view' : 'table'), columns: stored.columns });
+    given.stored[name] = stored as never;
+    state.definitions[name] = { schema, table, statements, shape: shapeOf(stored), stamp: '', changedBy: '', isModel: false };
+  }
+  await run(`use memory; detach feitian; ${edit}`);
+  const created = await createDatabase(connection, given, join(directory, 'next'));
+  await attach('next');
+  return created;
+}
+
+it('keeps sequences, defaults, keys, generated columns, indexes, types, macros and views', async () => {
+  const { warnings } = await runAgain(`
+    create sequence crm.ids; create type crm.mood as enum ('good', 'bad'); create macro crm.twice(x, y := 2) as x * y;
+    create table crm."Owners" (id int primary key default nextval('crm.ids'), name text collate nocase, next_id as (id + 1), total hugeint);
+    create table crm.calls (owner int references crm."Owners" (id), mood crm.mood not null);
+    create index by_mood on crm.calls (mood);
+    insert into crm."Owners" (name, total) values ('Ann', ${2n ** 100n}); insert into crm.calls values (1, 'good');
+    create macro all_calls() as table from crm.calls;
+    create view zz as select crm.twice(owner) as n from all_calls(); create view aa as from zz`);
+  expect(warnings).toEqual([]);
+  const answers = [];
+  for (const file of ['first', 'next']) {
+    await attach(file);
+    await run(`insert into crm."Owners" (name) values ('Ben')`);
+    await expect(run("insert into crm.calls values (9, 'bad')")).rejects.toThrow('foreign key');
+    answers.push([
+      await listRelations(database.connection),
+      await rowsOf("from crm.owners where name in ('ann', 'ben')"),
+      await rowsOf('from aa'),
+    ]);
+  }
+  expect(answers[1]).toEqual(answers[0]);
+  expect(answers[1]![1]).toHaveLength(2);
+});
+
+it('keeps the rows that somebody has added against a constraint, and warns', async () => {
+  const edit = `insert into "${portOf('crm.t')}" values (1)`;
+  const { warnings } = await runAgain('create table t (id int primary key); insert into t values (1)', { edit });
+  expect(warnings).toEqual([expect.stringContaining('crm.t has lost its constraints')]);
+  expect(await rowsOf('from t')).toEqual([{ id: 1 }, { id: 1 }]);
+});
+
+it('shows the columns of a stub, but fails each read of its rows, and each write to a source', async () => {
+  await runAgain('create table a as select 1 as id; create table b as select 2 as id', { roles: { 'crm.a': 'stub', 'crm.b': 'source' } });
+  expect(await columnsOf(database.connection, 'a')).toEqual([{ name: 'id', type: 'INTEGER' }]);
+  for (const query of ['from a', 'select count(*) from a', 'select exists (from a)', 'select b.id from b left join a using (id)'])
+    await expect(rowsOf(query)).rejects.toThrow(UNFETCHED + Buffer.from('crm.a').toString('hex'));
+  expect(await rowsOf('from b')).toEqual([{ id: 2 }]);
+  await expect(run('delete from b')).rejects.toThrow();
+});
+
+it.each([
+  ['as select id from feitian.crm.t', 'SELECT id FROM "crm"."t"'],
+  ["as with t as (select 'ü' as u) select u, x.id from t, feitian.crm.t x", 'FROM t , "crm"."t" AS x'],
+  ['(n) as select id from crm.t', 'AS renamed (n)'],
+  ['as select twice(id) as n from crm.t', 'it calls twice'],
+  ["as select 'good'::mood as m", "the cluster's SQL can't run it"],
+  ['as from memory.other', 'it reads memory.other'],
+])('stores the view %s, or says why not', async (definition, expected) => {
+  await run('create table other (id int)');
+  await attach('first');
+  await run(`create schema crm; create table crm.t (id int); create macro twice(x) as 2 * x; create type mood as enum ('good')`);
+  await run(`create view v ${definition}`);
+  const view = (await listRelations(database.connection)).find(({ isView }) => isView)!;
+  const plain = await open();
+  const checker = {
+    ...{ connection: plain.connection, writer, builtIn: await builtInFunctions(plain.connection) },
+    nameOf: (parts: readonly string[]) => (parts.at(-1) === 't' ? 'crm.t' : undefined),
+    columnsOf: (name: string) => columnsOf(database.connection, name),
+  };
+  const stored = await storableView(checker, view.statements[0]!, await columnsOf(database.connection, 'v'));
+  plain.close();
+  expect('whyNot' in stored ? stored.whyNot : stored.query).toContain(expected);
+});
