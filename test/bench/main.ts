@@ -18,7 +18,7 @@ export interface BenchOptions {
   rounds?: number;
   /** How much data, for benches that have a scale of their own. */
   scale?: number;
-  /** Replaces `test/bench/peers`. For `batch`, `extract`, `files`, `functions`, `merge`, `mirror`, `models`, `odps`, `pipelines`, `plan` and `scale`, a Python environment. */
+  /** Replaces `test/bench/peers`. For `batch`, `dbt`, `extract`, `files`, `functions`, `merge`, `mirror`, `models`, `odps`, `pipelines`, `plan` and `scale`, a Python environment. */
   peers?: string;
   /** Some parts of the bench, by name with commas between. */
   only?: string;
@@ -31,6 +31,7 @@ interface Bench {
 
 const BENCHES: Record<string, () => Promise<Bench>> = {
   batch: () => import('./batch.ts'),
+  dbt: () => import('./dbt.ts'),
   ecs: () => import('./ecs.ts'),
   extract: () => import('./extract.ts'),
   faults: () => import('./faults.ts'),
@@ -62,9 +63,14 @@ const BENCHES: Record<string, () => Promise<Bench>> = {
   trials: () => import('./trials.ts'),
 };
 
-const CONFORMANCE: typeof BENCHES = { oss: () => import('./oss-conformance.ts'), ots: () => import('./ots-conformance.ts') };
+const CONFORMANCE: typeof BENCHES = {
+  dbt: () => import('./dbt-projects.ts'),
+  oss: () => import('./oss-conformance.ts'),
+  ots: () => import('./ots-conformance.ts'),
+};
 
 const USAGE = `usage: npm run bench -- <name> [--json] [--quick] [--rounds N] [--scale N] [--peers DIR] [--only PART,…]
+       npm run bench -- dbt --conformance --peers DIR [--only PROJECT,…]
        npm run bench -- oss --conformance [--only TEST,…]
        npm run bench -- ots --conformance [--scale SEEDS] [--only record]
   names: ${Object.keys(BENCHES).join(', ')}`;
