@@ -42,7 +42,7 @@ test('the slow files and the core exist', () => {
 
 test.each([
   ['services/ecs/contract.ts', ['quick', 'guests', 'teams', 'backup', 'operations']],
-  ['infra/cli/odps/deleted.ts', ['quick', 'jobs', 'sql', 'connections', 'teams', 'install']],
+  ['infra/cli/odps/deleted.ts', ['quick', 'jobs', 'sql', 'connections', 'dbt', 'teams', 'install']],
   ['infra/errors.ts', SUITES],
   ['package-lock.json', SUITES],
   ['services/ecs/README.md', ['quick']],

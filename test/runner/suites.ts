@@ -9,7 +9,7 @@ export const HOST_SUITES = ['hosts', 'host-faults', 'host-backup', 'host-upgrade
 
 export const SUITES = [
   ...(['quick', 'jobs', 'schedules', 'scale', 'sql', 'storage', 'coordination', 'services', 'databases', 'database-faults'] as const),
-  ...(['connections', 'guests', 'security', 'teams', 'backup', 'operations', 'install', 'versions'] as const),
+  ...(['connections', 'dbt', 'guests', 'security', 'teams', 'backup', 'operations', 'install', 'versions'] as const),
   ...HOST_SUITES,
 ] as const;
 export type Suite = (typeof SUITES)[number];
@@ -21,13 +21,13 @@ export const isSuite = (name: string): name is Suite => (SUITES as readonly stri
  * `activities`, `infra` and `infra/cli`. The folder's own slow tests belong to the first suite.
  */
 const SUITES_BY_FOLDERS: Record<string, readonly Suite[]> = {
-  'fuxi temporal operations': ['jobs', 'schedules', 'scale', 'sql', 'connections', 'teams', 'install', 'versions'],
+  'fuxi temporal operations': ['jobs', 'schedules', 'scale', 'sql', 'connections', 'dbt', 'teams', 'install', 'versions'],
   connections: ['connections', 'jobs', 'security'],
   'libraries examples': ['jobs', 'services', 'install'],
   pages: ['jobs', 'schedules', 'services', 'security', 'teams', 'install'],
   kept: ['storage', 'schedules'],
-  'lineage repair repository pipelines sources': ['schedules', 'jobs', 'connections', 'teams', 'install'],
-  'odps datasets': ['sql', 'jobs', 'connections', 'teams', 'install'],
+  'lineage repair repository pipelines sources': ['schedules', 'jobs', 'connections', 'dbt', 'teams', 'install'],
+  'odps datasets': ['sql', 'jobs', 'connections', 'dbt', 'teams', 'install'],
   python: ['sql', 'teams'],
   pangu: ['storage', 'jobs', 'teams', 'backup', 'install'],
   'oss ots': ['storage', 'jobs', 'databases', 'teams', 'operations', 'install'],

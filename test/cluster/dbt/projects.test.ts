@@ -1,0 +1,217 @@
+/** Small examples of tasks with a private database. Each test has its own job and schemas. */
+
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DuckDBInstance } from '@duckdb/node-api';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { lineageClient } from '../../../services/lineage/client.ts';
+import { progressOf, type TestCluster } from '../../helpers/cluster.ts';
+import { lacks } from '../../helpers/requirements.ts';
+import { query } from '../../helpers/short-jobs.ts';
+import { dbtJobs, dbtPackages, openSmallCluster, projectFile, succeeded } from './dbt-jobs.ts';
+
+let test: TestCluster;
+let directory: string;
+let packages: string;
+
+const { start, fail, sql, versionOf, kindsIn } = dbtJobs(() => test);
+const run = async (tasks: object, more: object) => progressOf(await succeeded(await start(tasks, more)));
+const dbt = (more: object = {}) => ({ run: { dbt: '.' }, requirements: false, env: { PYTHONPATH: packages }, ...more });
+/** The fields of a job whose files are a project of the same name. */
+const project = (name: string, files: Record<string, string>) => ({ name, files: { 'dbt_project.yml': projectFile(name), ...files } });
+const table = (select: string): string => `{{ config(materialized='table') }} ${select}`;
+const sources = (schema: string, ...names: string[]): string =>
+  JSON.stringify({ sources: [{ name: schema, tables: names.map((name) => ({ name })) }] });
+
+async function runAll(...statements: string[]): Promise<void> {
+  for (const statement of statements) await sql(statement);
+}
+
+async function freshnessOf(...tables: string[]): Promise<Record<string, string>> {
+  const { records } = await lineageClient(test.kuafu, 'local').tableStates({ tables });
+  return Object.fromEntries(records.map(({ output, freshness }) => [output.location, freshness]));
+}
+
+describe.skipIf(lacks('python3'))('a task with a private database', () => {
+  beforeAll(async () => {
+    directory = await mkdtemp(join(tmpdir(), 'feitian-test-dbt-'));
+    packages = await dbtPackages();
+    test = await openSmallCluster();
+  }, 900_000);
+  afterAll(async () => {
+    await test?.stop();
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  it('reads what earlier tasks of its run have replaced and merged, also through a view', async () => {
+    await runAll('create schema landed', 'create table landed.stock as select 1 as id, 10 as n union all select 2, 20');
+    await sql('create view landed.plenty as from landed.stock where n >= 20');
+    const job = project('early', {
+      'models/sources.yml': sources('landed', 'prices', 'stock', 'plenty'),
+      'models/worth.sql': table("select id, n * price as worth from {{ source('landed', 'stock') }}, {{ source('landed', 'prices') }}"),
+      'models/plenty_ids.sql': table("select id from {{ source('landed', 'plenty') }}"),
+    });
+    const tasks = (price: number, stock: string) => ({
+      prices: query(`select ${price} as price`, { output: { table: 'landed.prices' } }),
+      stock: query(`from (values ${stock}) t(id, n)`, { output: { table: 'landed.stock', key: ['id'] } }),
+      build: dbt({ needs: ['prices', 'stock'] }),
+    });
+    const lists = () => sql('select list(worth order by id), (select list(id order by id) from early.plenty_ids) from early.worth');
+    await run(tasks(2, '(3, 30)'), job);
+    expect((await lists())[0]).toEqual([
+      [20, 40, 60],
+      [2, 3],
+    ]);
+    await run(tasks(3, '(1, 50), (2, 1)'), job);
+    expect((await lists())[0]).toEqual([
+      [150, 3, 90],
+      [1, 3],
+    ]);
+    expect(await freshnessOf('early.worth', 'early.plenty_ids')).toEqual({ 'early.worth': 'fresh', 'early.plenty_ids': 'fresh' });
+  });
+
+  it('gives its new tables and views to later tasks and to checks, and a failed check publishes nothing', async () => {
+    await runAll('create schema till', 'create table till.sales as select 5 as amount');
+    const job = project('later', {
+      'models/sources.yml': sources('till', 'sales'),
+      'models/sales.sql': table("select * from {{ source('till', 'sales') }}"),
+      'models/doubled.sql': "select amount * 2 as amount from {{ ref('sales') }}",
+    });
+    const tasks = {
+      build: dbt({ checks: { sql: 'from later.doubled where amount < 0' } }),
+      total: query('select sum(amount)::int as total from later.doubled', { output: { table: 'later_total' } }),
+    };
+    const totals = () => sql('select total, (select sum(amount)::int from later.sales) from later_total');
+    await run(tasks, job);
+    expect(await totals()).toEqual([[10, 5]]);
+    expect((await run(tasks, job)).tasks.total!.skipped).toBe(1);
+    await sql('insert into till.sales values (2)');
+    await run(tasks, job);
+    expect(await totals()).toEqual([[14, 7]]);
+    await sql('insert into till.sales values (-1)');
+    expect((await fail(tasks, job)).type).toBe('CheckFailed');
+    expect(await totals()).toEqual([[14, 7]]);
+  });
+
+  it('gets the rows of a table that a model reads without ref() or source()', async () => {
+    await runAll('create schema loose', 'create table loose.named as select 1 as n', 'create table loose.unnamed as select 2 as n');
+    const job = project('direct', {
+      'models/sources.yml': sources('loose', 'named'),
+      'models/counted.sql': table("select count(*)::int as n from (from {{ source('loose', 'named') }} union all from loose.unnamed)"),
+    });
+    expect(String((await run({ build: dbt() }, job)).notes)).toContain('loose.unnamed without ref() or source()');
+    expect(await sql('from direct.counted')).toEqual([[2]]);
+    await sql('insert into loose.unnamed values (3)');
+    expect(await freshnessOf('direct.counted')).toEqual({ 'direct.counted': 'stale' });
+    await run({ build: dbt() }, job);
+    expect(await sql('from direct.counted')).toEqual([[3]]);
+  });
+
+  it('gets such a table also from a schema that the project names nowhere else', async () => {
+    await runAll('create schema apart', 'create table apart.rates as select 7 as rate');
+    await run({ build: dbt() }, project('undeclared', { 'models/rates.sql': table('select * from apart.rates') }));
+    expect(await sql('from undeclared.rates')).toEqual([[7]]);
+  });
+
+  it('refuses an external model', async () => {
+    const model = `{{ config(materialized='external', location='${join(directory, 'exported.parquet')}') }} select 1 as n`;
+    const failure = await fail({ build: dbt() }, project('exported', { 'models/exported.sql': model }));
+    expect(failure).toMatchObject({ type: 'InvalidJob', message: expect.stringContaining('the model exported is "external"') });
+    expect(await readdir(directory)).not.toContain('exported.parquet');
+  });
+
+  it('reads an attached database, but writes to it neither a model nor in a hook', async () => {
+    const path = join(directory, 'other.duckdb');
+    const instance = await DuckDBInstance.create(path);
+    const connection = await instance.connect();
+    await connection.run('create table numbers as select 1 as n');
+    connection.closeSync();
+    instance.closeSync();
+    const profiles = JSON.stringify({ attaching: { target: 'dev', outputs: { dev: { type: 'duckdb', attach: [{ path }] } } } });
+    const job = (config: string) =>
+      project('attaching', {
+        'profiles.yml': profiles,
+        'models/copied.sql': `{{ config(materialized='table', ${config}) }} select * from other.main.numbers`,
+      });
+    const tasks = { build: dbt({ retry: { maxAttempts: 1 } }) };
+    expect(await fail(tasks, job("database='other'"))).toMatchObject({
+      type: 'InvalidJob',
+      message: expect.stringContaining('copied would be written to the attached database other'),
+    });
+    expect((await fail(tasks, job("pre_hook='insert into other.main.numbers values (2)'"))).message).toContain('read-only');
+    expect((await run(tasks, job(''))).warnings).toEqual([expect.stringContaining('attaches other for reading')]);
+    expect(await sql('from attaching.copied')).toEqual([[1]]);
+  });
+
+  it('publishes a view that reads a file of the project as a table', async () => {
+    const job = (rates: string) =>
+      project('filed', {
+        'data/rates.csv': `rate\n${rates}\n`,
+        'models/rates.sql': "select rate::int as rate from read_csv('data/rates.csv')",
+        'models/top_rate.sql': "select max(rate) as rate from {{ ref('rates') }}",
+      });
+    expect(String((await run({ build: dbt() }, job('3'))).notes)).toContain('the view filed.rates is published as a table');
+    expect(await kindsIn('filed')).toEqual({ 'filed.rates': 'table', 'filed.top_rate': 'view' });
+    await run({ build: dbt() }, job('3\n4'));
+    expect(await sql('from filed.top_rate')).toEqual([[4]]);
+  });
+
+  it('reports each model and its tests, and a model is stale only when its own source changes', async () => {
+    await runAll('create schema farm', 'create table farm.apples as select 1 as id', 'create table farm.pears as select 1 as id');
+    const job = project('fruit', {
+      'models/sources.yml': sources('farm', 'apples', 'pears'),
+      'models/tests.yml': 'models: [{ name: apples, description: All apples, columns: [{ name: id, data_tests: [unique, not_null] }] }]',
+      'models/apples.sql': table("select * from {{ source('farm', 'apples') }}"),
+      'models/stg_pears.sql': "select * from {{ source('farm', 'pears') }}",
+      'models/pears.sql': table("select * from {{ ref('stg_pears') }}"),
+      'models/juice.sql': table("select count(*) as n from {{ ref('apples') }}"),
+    });
+    // This task installs the default libraries.
+    const tasks = { build: { run: { dbt: '.' } } };
+    expect((await run(tasks, job)).built!.build).toMatchObject([
+      { table: 'fruit.apples', kind: 'table', state: 'built', rows: 1, isChanged: true, tests: { passed: 2, failed: 0 }, key: ['id'] },
+      { table: 'fruit.juice', rows: 1 },
+      { table: 'fruit.pears', rows: 1 },
+      { table: 'fruit.stg_pears', kind: 'view', state: 'built' },
+    ]);
+    const { records, upstream } = await lineageClient(test.kuafu, 'local').describe({ location: 'fruit.juice' });
+    expect(records).toMatchObject([{ madeFrom: [{ location: 'fruit.apples' }], inputs: [{ source: 'farm.apples' }] }]);
+    expect(upstream).toMatchObject([{ output: { location: 'fruit.apples' }, description: 'All apples' }]);
+
+    const states = () => freshnessOf('fruit.apples', 'fruit.juice', 'fruit.pears');
+    await sql('insert into farm.pears values (2)');
+    expect(await states()).toEqual({ 'fruit.apples': 'fresh', 'fruit.juice': 'fresh', 'fruit.pears': 'stale' });
+    const { built } = await run(tasks, job);
+    expect(built!.build!.filter(({ isChanged }) => isChanged).map(({ table }) => table)).toEqual(['fruit.pears']);
+    await sql('insert into farm.apples values (1)');
+    expect(await states()).toEqual({ 'fruit.apples': 'stale', 'fruit.juice': 'stale', 'fruit.pears': 'fresh' });
+
+    const failed = await start(tasks, job);
+    await expect(failed.result()).rejects.toThrow();
+    expect((await progressOf(failed)).built!.build).toEqual(
+      expect.arrayContaining([
+        expect.objectContaining({ table: 'fruit.apples', tests: { passed: 1, warned: 0, failed: 1 } }),
+        expect.objectContaining({ table: 'fruit.juice', state: 'skipped' }),
+      ]),
+    );
+  });
+
+  it('publishes nothing of a command that damages or deletes its file', async () => {
+    const write = `import duckdb, os; duckdb.connect(os.environ['FEITIAN_DUCKDB']).sql('create or replace table t as select ' + os.environ['N'] + ' as n')`;
+    const tasks = (n: number, then: string) => ({
+      load: {
+        run: { command: ['sh', '-c', `python3 -c "${write}" && ${then}`] },
+        env: { PYTHONPATH: packages, N: String(n) },
+        output: { schema: 'damaged' },
+      },
+    });
+    await run(tasks(1, 'true'), { name: 'damaged' });
+    for (const damage of ['echo garbage >', 'truncate -s 20000', 'truncate -s 0', 'rm'])
+      expect(await fail(tasks(2, `${damage} "$FEITIAN_DUCKDB"`), { name: 'damaged' }), damage).toMatchObject({
+        type: 'InvalidJob',
+        message: expect.stringContaining("the program's database can't be opened"),
+      });
+    expect([await sql('from damaged.t'), await versionOf('damaged.t')]).toEqual([[[1]], 1]);
+  });
+});
