@@ -8,7 +8,7 @@ import type { JobOrigin } from '../document/origin.ts';
 import { ancestorsOf, predecessorsOf, sourcesOf } from '../document/task-graph.ts';
 import { databaseReadOf, readsDatabase } from '../kinds/program-facts.ts';
 import type { FinishedTasks, PlannedTask, TaskOutcome } from '../plan/planned-job.ts';
-import { whyNeverSkipped } from '../reuse/skipping.ts';
+import { whyUnrepeatable } from '../reuse/skipping.ts';
 
 export interface TaskOrigin extends Pick<PlannedTask, 'inputs' | 'programs'>, Pick<TaskOutcome, 'used'> {
   predecessors: string[];
@@ -35,7 +35,7 @@ export function taskOrigins(
     if (valuesFrom === 'many')
       return 'its pipeline has read values from too many tables to record them, or has gone on after a terminated step';
     // A database is an input of its own, and counts as of the time of its snapshot.
-    return readsDatabase(tasks[name]!.program) ? undefined : whyNeverSkipped(tasks[name]!, skipping !== undefined);
+    return readsDatabase(tasks[name]!.program) ? undefined : whyUnrepeatable(tasks[name]!, skipping !== undefined);
   };
   const names = Object.keys(tasks).filter((name) => !tasks[name]!.when && planned[name] && !planned[name].isDeferred);
   return Object.fromEntries(

@@ -16,11 +16,16 @@ export const FRESH_RUN = 'runs again: a fresh run was asked for';
  * @param isRepeatable its query uses neither the clock nor random numbers
  */
 export function whyNeverSkipped(task: Task, isRepeatable: boolean): string | undefined {
+  const goesOn = publishesSchema(task.program) && !usesConnection(task.program);
+  return goesOn ? 'its program goes on from the tables of its last run' : whyUnrepeatable(task, isRepeatable);
+}
+
+/** Why another run on the same inputs could give another output, if it could. */
+export function whyUnrepeatable(task: Task, isRepeatable: boolean): string | undefined {
   const { program, cache, when, network, secrets, bind } = task;
   if (when) return 'it has "when"';
   if (usesConnection(program)) return 'it reads a database';
   if (hasCursor(program)) return 'it has a cursor';
-  if (publishesSchema(program)) return 'its program goes on from the tables of its last run, and may use the network';
   if (cache !== undefined) return cache ? undefined : 'it has "cache: false"';
   if (isOperator(program)) return ['copy', 'query'].includes(program.kind) ? `it is a ${program.kind}` : undefined;
   if (program.kind === 'sql')
