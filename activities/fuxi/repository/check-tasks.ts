@@ -11,7 +11,8 @@ import { queryPathOf } from '../../../services/fuxi/core/document/link-tables.ts
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { runsUserCode } from '../../../services/fuxi/core/document/task-options.ts';
 import { briefly } from '../../../services/fuxi/core/job-master/warnings.ts';
-import { publishesSchema } from '../../../services/fuxi/core/kinds/program-facts.ts';
+import { publishedSchemaOf, publishesAnywhere, publishesSchema } from '../../../services/fuxi/core/kinds/program-facts.ts';
+import { schemaOfTable } from '../../../services/fuxi/mirror-contract.ts';
 import type { PlanProblem } from '../../../services/fuxi/repository-contract.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
@@ -110,6 +111,14 @@ async function findDoubt(
   return undefined;
 }
 
+/** Whether a task of `writer` that publishes in any schema may mean this table: `reader` waits for its job, or the schema is named after its own. */
+function mayPublish({ job: writer }: JobNode, { job: reader }: JobNode, table: string): boolean {
+  const isAwaitedJob = reader.after?.jobs.some((each) => isAwaited(each, writer));
+  return Object.values(writer.tasks).some(
+    ({ program }) => publishesAnywhere(program) && (isAwaitedJob || schemaOfTable(table).startsWith(`${publishedSchemaOf(program)}_`)),
+  );
+}
+
 function missingTable(planning: Planning, node: JobNode, task: Task, table: string): PlanProblem {
   const at = mentionOf(node, task, table);
   const own = Object.values(node.job.tasks).find(
@@ -121,6 +130,7 @@ function missingTable(planning: Planning, node: JobNode, task: Task, table: stri
   let creator = waitsForProgram(node, task) ? 'a task in "needs"' : undefined;
   for (const other of planning.graph.nodes.filter(({ job }) => job.pipeline && node.job.after?.jobs.some((each) => isAwaited(each, job))))
     creator = `the pipeline ${other.name}`;
+  for (const other of planning.graph.nodes.filter((each) => mayPublish(each, node, table))) creator = describeJob(planning, other);
   return {
     level: creator ? 'warning' : 'error',
     ...at,

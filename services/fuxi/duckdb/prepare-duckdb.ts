@@ -3,8 +3,10 @@
  * leaves is untrusted, so the runner opens it as the sandbox user, in a DuckDB without external access.
  */
 
-import { lchown, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { newId } from '../../base/ids.ts';
 import { asWarnings, joinNotes } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import { duckDbMessage } from '../../datasets/duckdb/database.ts';
@@ -26,16 +28,20 @@ import type { AttemptLog } from '../runner/attempt-log.ts';
 import { prepareCommand } from '../runner/command/prepare-command.ts';
 import { becomeUser } from '../runner/isolation/sandbox.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
+import { NeedsNewRunner } from '../runner/module/history.ts';
 import type { PreparedProgram, RunnerServices } from '../runner/runner-services.ts';
 import { type CreatedDatabase, createDatabase, fetchRows } from './create-database.ts';
+import { giveDirectory } from './give-directory.ts';
 import { type LeftDatabase, readDatabase } from './read-database.ts';
-import { copyDriver, runDbt } from './run-dbt.ts';
+import { duckDbMemoryOf, runDbt } from './run-dbt.ts';
 
 interface Attempt {
   assignment: AttemptAssignment;
   services: RunnerServices;
   log: AttemptLog;
   writer: RelationWriter;
+  /** Where the program has its database. */
+  file: string;
 }
 
 export async function prepareDuckDb(
@@ -44,35 +50,40 @@ export async function prepareDuckDb(
   services: RunnerServices,
   log: AttemptLog,
 ): Promise<PreparedProgram> {
+  // An earlier attempt of this task has dropped the privileges that the sandbox needs.
+  if (services.sandbox && services.history.isSpent) throw new NeedsNewRunner();
   const { duckdb } = program;
   const pangu = await services.pangu();
   const given: GivenDatabase = JSON.parse(String(await pangu.readFile(duckdb.given!)));
-  const attempt: Attempt = { assignment, services, log, writer: await services.engine.loadRelationWriter() };
+  const file = join(services.tmpDirectory, newId('duckdb'), `${DATABASE_NAME}.duckdb`);
+  const env = { ...variablesOf(seenByProgram(file, services)), ...assignment.env };
+  const attempt: Attempt = { assignment: { ...assignment, env }, services, log, file, writer: await services.engine.loadRelationWriter() };
   const writeResult = (result: Partial<DatabaseResult>): Promise<unknown> =>
     pangu.writeFile(resultPath(assignment.job.runId, assignment.task, assignment.attempt), JSON.stringify(result), { parents: true });
   return {
     async run(input, output, counts) {
-      const { file, restored, warnings } = await createFile(attempt, program, given, counts);
-      const env = variablesOf(seenByProgram(file, services));
-      const dbt = duckdb.dbt && (await runDbt(program, given, attempt, env));
+      const creation = createFile(attempt, given, counts);
+      const [created, dbt] = await allOrFirstError(creation, duckdb.dbt && runDbt(program, given, attempt, creation));
+      if (!dbt) await prepareCommand(program, attempt.assignment, services, log).run(input, output, counts);
       if (dbt?.lacksInputs) {
         await writeResult({ needs: dbt.needs });
-        await leaveSandbox(attempt);
-        await rm(dirname(file), { recursive: true, force: true });
         return { report: { lacksInputs: true } };
       }
-      const withVariables = { ...assignment, env: { ...env, ...assignment.env } };
-      if (!dbt) await prepareCommand(program, withVariables, services, log).run(input, output, counts);
-      await leaveSandbox(attempt);
+      await dropPrivileges(services);
       const models = new Map(Object.entries(dbt?.models ?? {}));
-      const changes = await readFile(attempt, file, { duckdb, given, restored, models });
-      const notes = joinNotes(asWarnings([...warnings, ...(dbt?.warnings ?? [])]), dbt?.notes, changes);
+      const changes = await readFile(attempt, { duckdb, given, restored: created.restored, models });
+      const notes = joinNotes(asWarnings([...created.warnings, ...(dbt?.warnings ?? [])]), dbt?.notes, changes);
       await writeResult({ ...changes, ...notes, needs: dbt?.needs ?? given.needs, built: dbt?.built ?? [] });
-      await rm(dirname(file), { recursive: true, force: true });
       const files = changes.relations.flatMap(({ change: { content } }) => (content.kind === 'table' ? content.files : []));
       return { recordsOut: files.reduce((sum, { rows }) => sum + rows, 0), bytesOut: files.reduce((sum, { size }) => sum + size, 0) };
     },
   };
+}
+
+/** Unlike `Promise.all`, it leaves nothing running after a failure. */
+async function allOrFirstError<A, B>(a: Promise<A>, b: Promise<B> | undefined): Promise<[A, B | undefined]> {
+  await Promise.allSettled([a, b]);
+  return [await a, await b];
 }
 
 const variablesOf = (file: string): Record<string, string> => ({
@@ -85,31 +96,21 @@ const variablesOf = (file: string): Record<string, string> => ({
   TZ: 'UTC',
 });
 
-/** The file is built where no program can reach it, and then moved to the program's temporary directory. */
-async function createFile(
-  { assignment, services, writer }: Attempt,
-  { duckdb }: DuckDbProgram,
-  given: GivenDatabase,
-  counts: InputCounts,
-): Promise<CreatedDatabase & { file: string }> {
-  const directory = await mkdtemp(join(services.scratchDirectory, 'duckdb-'));
-  const home = join(directory, basename(directory));
-  const name = `${DATABASE_NAME}.duckdb`;
-  await mkdir(home);
-  const created = await withDatabase(assignment.resources, directory, async (connection) => {
-    await fetchRows(connection, given, services, { directory, counts });
-    return createDatabase(connection, given, join(home, name));
+function createFile({ assignment, services, writer, file }: Attempt, given: GivenDatabase, counts: InputCounts): Promise<CreatedDatabase> {
+  // The file lives for one attempt, and compressing its rows would take longer than copying them.
+  const options = { memoryMiB: duckDbMemoryOf(assignment.resources), settings: { force_compression: 'uncompressed' } };
+  return giveDirectory(services, basename(dirname(file)), (home) => {
+    const directory = dirname(home);
+    const create = async (connection: DuckDBConnection): Promise<CreatedDatabase> => {
+      await fetchRows(connection, given, services, { directory, counts });
+      return createDatabase(connection, given, join(home, basename(file)));
+    };
+    return withDatabase(assignment.resources, directory, create, options);
   }).catch((error) => Promise.reject(writer.asTaskError(error, 'while its tables were fetched: ')));
-  if (duckdb.dbt) await copyDriver(home);
-  const uid = services.sandbox?.uid;
-  if (uid !== undefined) for (const path of ['.', ...(await readdir(home, { recursive: true }))]) await lchown(join(home, path), uid, uid);
-  await rename(home, join(services.tmpDirectory, basename(home)));
-  await rm(directory, { recursive: true });
-  return { ...created, file: join(services.tmpDirectory, basename(home), name) };
 }
 
 /** Call it when the program has ended. The runner can't become root again, so it runs nothing else. */
-async function leaveSandbox({ services }: Attempt): Promise<void> {
+async function dropPrivileges(services: RunnerServices): Promise<void> {
   if (!services.sandbox) return;
   // The sandbox user may be unable to read Feitian's code.
   await services.fileInput({ kind: 'parquet' });
@@ -119,8 +120,7 @@ async function leaveSandbox({ services }: Attempt): Promise<void> {
 }
 
 async function readFile(
-  { assignment, services, writer }: Attempt,
-  file: string,
+  { assignment, services, writer, file }: Attempt,
   left: Omit<LeftDatabase, 'workspace' | 'plain' | 'writer'>,
 ): ReturnType<typeof readDatabase> {
   const { resources, job, task, attempt } = assignment;

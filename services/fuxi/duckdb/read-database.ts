@@ -57,6 +57,7 @@ export async function readDatabase(left: LeftDatabase): Promise<Changes> {
   for (const [name, relation] of own) relations.push(...(await reader.read(name, relation)));
   const dropped = [...restored].filter((name) => !own.has(name) && Object.hasOwn(given.state.definitions, name));
   const warnings = dropped.map((name) => `the program has dropped ${name}, but it stays published; drop it in SQL if nothing needs it`);
+  if (own.size === 0 && !duckdb.dbt) warnings.push('the program has left no table in the file FEITIAN_DUCKDB, so nothing is published');
   const setup = await readSetup(workspace.connection, all, workspace.directory);
   return { setup, relations, dropped, ...joinNotes(asWarnings(warnings), reader.notes) };
 }

@@ -4,16 +4,19 @@ import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
 import { z } from 'zod';
-import { FuxiError } from '../contract.ts';
+import { newId } from '../../base/ids.ts';
+import { FuxiError, type Resources } from '../contract.ts';
 import { VIEW_ROWS_SCHEMA } from '../core/duckdb/names.ts';
 import { type DuckDbProgram, type GivenDatabase, type Needs, RELATIONS_MAX, UNFETCHED } from '../duckdb-contract.ts';
 import { threadsFor } from '../functions/attempt-database.ts';
+import { seenByProgram } from '../functions/start-function.ts';
 import type { BuiltTable } from '../progress-contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import { commandStarter } from '../runner/command/prepare-command.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import { createTableReports } from '../runner/report-tables.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
+import { giveDirectory } from './give-directory.ts';
 
 /** dbt and the runner need about this much beside DuckDB. */
 const OTHER_MEMORY_MIB = 600;
@@ -63,32 +66,37 @@ type Failure = NonNullable<z.output<typeof eventSchema>['failure']>;
 export type DbtOutcome = z.output<typeof endSchema> & { built: BuiltTable[] };
 
 const DRIVER_PACKAGE = '_feitian_dbt';
-/** The directory of the file replaces the working directory on the path. */
-const START_DRIVER = `import os, sys
-sys.path = [os.path.dirname(os.environ["FEITIAN_DUCKDB"]), *filter(None, sys.path)]
-from ${DRIVER_PACKAGE}.main import main
-main()`;
+/** Its argument replaces the working directory on the path. */
+const START_DRIVER = `import sys; sys.path = [sys.argv.pop(), *filter(None, sys.path)]; from ${DRIVER_PACKAGE}.main import main; main()`;
 
-/** The sandbox user may be unable to read Feitian's directory, and an image lacks it. @param directory that of the database's file */
-export const copyDriver = (directory: string): Promise<void> =>
+export const duckDbMemoryOf = ({ memoryMiB }: Resources): number =>
+  Math.max(DUCKDB_MEMORY_MIB_MIN, Math.floor(memoryMiB - OTHER_MEMORY_MIB));
+
+/** The sandbox user may be unable to read Feitian's directory, and an image lacks it. */
+const copyDriver = (directory: string): Promise<void> =>
   cp(new URL('./python', import.meta.url), join(directory, DRIVER_PACKAGE), {
     recursive: true,
     filter: (path) => !path.endsWith('__pycache__'),
   });
 
-/** @param env has `FEITIAN_DUCKDB`. Errors: CheckFailed, InvalidJob, ProgramFailed. */
+/** dbt starts and parses the project while the file is being `created`. Errors: CheckFailed, InvalidJob, ProgramFailed, and those of `created`. */
 export async function runDbt(
   { duckdb }: DuckDbProgram,
   { needs }: GivenDatabase,
   { assignment, services, log }: { assignment: AttemptAssignment; services: RunnerServices; log: AttemptLog },
-  env: Record<string, string>,
+  created: Promise<unknown>,
 ): Promise<DbtOutcome> {
   const { resources } = assignment;
-  const request = {
-    ...{ ...duckdb.dbt, schema: duckdb.schema, needs, unfetched: UNFETCHED, viewRowsSchema: VIEW_ROWS_SCHEMA, relationsMax: RELATIONS_MAX },
-    threads: threadsFor(resources),
-    memoryMiB: Math.max(DUCKDB_MEMORY_MIB_MIN, Math.floor(resources.memoryMiB - OTHER_MEMORY_MIB)),
-  };
+  const constants = { unfetched: UNFETCHED, viewRowsSchema: VIEW_ROWS_SCHEMA, relationsMax: RELATIONS_MAX };
+  const limits = { threads: threadsFor(resources), memoryMiB: duckDbMemoryOf(resources) };
+  async function* input(): AsyncGenerator<Buffer> {
+    yield Buffer.from(`${JSON.stringify({ ...duckdb.dbt, schema: duckdb.schema, needs, ...constants, ...limits })}\n`);
+    await created;
+    yield Buffer.from('created\n');
+  }
+  const driver = newId('dbt');
+  await giveDirectory(services, driver, copyDriver);
+  const command = ['python3', '-u', '-c', START_DRIVER, seenByProgram(join(services.tmpDirectory, driver), services)];
   const reports = createTableReports(services);
   const built = new Map<string, BuiltTable>();
   const last: Pick<z.output<typeof eventSchema>, 'failure' | 'end'> = {};
@@ -100,12 +108,7 @@ export async function runDbt(
     Object.assign(last, ending);
   });
   try {
-    await commandStarter(
-      ['python3', '-u', '-c', START_DRIVER],
-      assignment,
-      services,
-      log,
-    )([Buffer.from(JSON.stringify(request))], env, onOutput);
+    await commandStarter(command, assignment, services, log)(input(), {}, onOutput);
   } finally {
     reports.flush();
   }

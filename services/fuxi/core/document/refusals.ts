@@ -90,7 +90,7 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
 
     [fields('input.tables'), field('run'), 'is for a mirror, which has no "run"; let a later task read its copies'],
     [fields('output.schema'), both(field('run'), no(DATABASE)), 'must be the only output of a mirror, a dbt project, or a "command" that writes to FEITIAN_DUCKDB'],
-    [[{ ...TASK.input, path: 'input' }, ...fields('run.stdin', 'run.stdout', 'forEach', 'batches', 'gang', 'mayFail', 'backup.enabled', 'cache'), TASK.severalInstances], DATABASE, 'is not for a task with a private database, which runs once and goes on from its own tables'],
+    [[{ ...TASK.input, path: 'input' }, ...fields('run.stdin', 'run.stdout', 'forEach', 'batches', 'gang', 'mayFail', 'backup.enabled'), TASK.severalInstances], DATABASE, 'is not for a task with a private database, which runs once and goes on from its own tables'],
     [[{ ...no(field('output.schema')), path: 'output' }], both(field('run.dbt'), field('output')), 'must be like { "schema": "shop" }, or be left out; a later task can export the tables'],
     [outputFields('connection', 'key', 'append', 'newColumns', 'partition', 'format', 'overwrite', 'parts'), DATABASE, 'is not for a "schema", whose tables the program decides on'],
     [[PIPED], DATABASE, "can't be the source of a pipe; its output is its tables"],

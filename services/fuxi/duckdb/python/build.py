@@ -1,8 +1,10 @@
 """Parses the project, and builds it if the file has all that it needs."""
 
+import gc
+
 from .progress import Progress
 from .project import Project
-from .protocol import REQUEST, Json
+from .protocol import REQUEST, Json, await_file
 from .results import Result, failure_of, models_of, notes_of, warnings_of, with_unfetched
 from .tool import Dbt
 from .views import drop_views, store_view_rows
@@ -18,6 +20,9 @@ def build_project() -> Json:
     if not all(set(needs[field]) <= set(given[field]) for field in ("schemas", "sources", "own")):
         return lacking(needs)
 
+    gc.freeze()
+    gc.enable()
+    await_file()
     results, exception = run_nodes(dbt, project)
     unnamed = with_unfetched(needs["unnamed"], results, exception)
     if unnamed != needs["unnamed"]:

@@ -1,4 +1,7 @@
-"""The request is JSON on standard input. Events are lines of JSON on standard output, and all that dbt prints goes to standard error."""
+"""The request is a line of JSON on standard input, and a second line says that the file is there.
+
+Events are lines of JSON on standard output, and all that dbt prints goes to standard error.
+"""
 
 import json
 import os
@@ -9,9 +12,11 @@ from typing import Any
 
 Json = dict[str, Any]
 
-REQUEST: Json = json.load(sys.stdin)
+REQUEST: Json = json.loads(sys.stdin.buffer.readline())
 FILE = Path(os.environ["FEITIAN_DUCKDB"])
 DATABASE = FILE.stem
+# For the profile, and for all that dbt writes besides the file.
+OWN_DIRECTORY = Path(__file__).parent.parent
 MESSAGE_LENGTH_MAX = 1500
 
 _events = os.fdopen(os.dup(1), "w", encoding="utf-8")
@@ -30,6 +35,11 @@ class Failure(Exception):
 def send(**event: object) -> None:
     with _lock:
         print(json.dumps(event), file=_events, flush=True)
+
+
+def await_file() -> None:
+    if not sys.stdin.buffer.readline():
+        raise Failure("model", "the database has not been created")
 
 
 def shorten(message: object) -> str:

@@ -10,6 +10,7 @@ from .protocol import REQUEST, Failure, Json, shorten
 Result = Any
 
 PROBLEMS_SHOWN_MAX = 10
+MISSING_TABLE_ADVICE = "\ndbt sees only the schemas of its models and sources. If the cluster has that table, name it with source()."
 
 
 def with_unfetched(unnamed: Unnamed, results: list[Result], exception: object) -> Unnamed:
@@ -38,7 +39,8 @@ def failure_of(results: list[Result], exception: object) -> Failure:
     message = "\n".join(lines[:PROBLEMS_SHOWN_MAX] + more)
     if not errors:
         return Failure("test", f"{len(lines)} {'test has' if len(lines) == 1 else 'tests have'} failed: {message}")
-    return Failure("memory" if "Out of Memory Error" in message else "model", f"dbt has failed in {message}")
+    advice = MISSING_TABLE_ADVICE if "Catalog Error: Table" in message else ""
+    return Failure("memory" if "Out of Memory Error" in message else "model", f"dbt has failed in {message}{advice}")
 
 
 def warnings_of(project: Project, results: list[Result]) -> list[str]:

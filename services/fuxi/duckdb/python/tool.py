@@ -7,7 +7,7 @@ from typing import Any
 import yaml
 from dbt.cli.main import dbtRunner
 
-from .protocol import FILE, REQUEST, Failure, Json, shorten
+from .protocol import FILE, OWN_DIRECTORY, REQUEST, Failure, Json, shorten
 
 # Feitian decides where the tables are, whatever the project's profile says.
 OWN_SETTINGS = ("path", "database", "schema", "threads", "keep_open", "remote", "is_ducklake", "motherduck_token")
@@ -39,7 +39,7 @@ def write_profile(profile_name: str) -> list[str]:
     output["settings"] = {key: value for key, value in (output.get("settings") or {}).items() if key not in limits}
     output.update(type="duckdb", path=str(FILE), schema=REQUEST["schema"], threads=REQUEST["threads"])
     profile = {"target": REQUEST["target"], "outputs": {REQUEST["target"]: output}}
-    (FILE.parent / "profiles.yml").write_text(json.dumps({profile_name: profile}, default=str, ensure_ascii=False), encoding="utf-8")
+    (OWN_DIRECTORY / "profiles.yml").write_text(json.dumps({profile_name: profile}, default=str, ensure_ascii=False), encoding="utf-8")
     return [(each.get("alias") or Path(each["path"]).stem).lower() for each in attachments]
 
 
@@ -53,14 +53,14 @@ class Dbt:
         self.runner = dbtRunner()
         self.selection = [part for name in ("select", "exclude") if name in REQUEST for part in (f"--{name}", REQUEST[name])]
         self.options = [
-            *("--project-dir", ".", "--profiles-dir", str(FILE.parent), "--profile", profile_name, "--target", REQUEST["target"]),
+            *("--project-dir", ".", "--profiles-dir", str(OWN_DIRECTORY), "--profile", profile_name, "--target", REQUEST["target"]),
             *("--vars", json.dumps(REQUEST.get("vars", {}), ensure_ascii=False)),
-            *("--log-path", str(FILE.parent / "logs"), "--log-level-file", "none", "--no-use-colors"),
+            *("--log-path", str(OWN_DIRECTORY / "logs"), "--log-level-file", "none", "--no-use-colors"),
             *("--no-send-anonymous-usage-stats", "--no-write-json", "--no-partial-parse"),
         ]
 
     def invoke(self, command: str, *arguments: str) -> Any:
-        paths = [] if command == "deps" else ["--target-path", str(FILE.parent / "target")]
+        paths = [] if command == "deps" else ["--target-path", str(OWN_DIRECTORY / "target")]
         return self.runner.invoke([command, *arguments, *self.options, *paths])
 
     def result_of(self, failure_kind: str, command: str, *arguments: str) -> Any:

@@ -59,7 +59,7 @@ it.each([
   [{ ...dbt, inputs: { orders: { table: 'orders' } } }, 'inputs.orders: is a table'],
   [{ ...dbt, checks: { rowsMin: 1 } }, 'checks.rowsMin: needs a single table'],
   [{ ...dbt, when: 'failed' }, 'when: task runs too late'],
-  [{ ...command, cache: true }, 'cache: is not for a task with a private database'],
+  [{ ...command, cache: { by: ['id'] } }, 'cache.by: is for functions'],
   [{ ...command, forEach: [1, 2] }, 'forEach: is not for a task with a private database'],
   [{ ...command, output: { schema: 'crm', append: true } }, 'output.append: is not for a "schema"'],
   [{ ...command, output: [{ schema: 'crm' }, { files: '/logs' }] }, 'output[0].schema: must be the only output'],
