@@ -48,10 +48,12 @@ export interface CursorStart extends Pick<StoredCursor, 'tableVersions' | 'moved
   isResumed: boolean;
 }
 
-/** The tables that a run has read and published. It reads those too whose earlier rows it goes on from. */
+/** The tables that a run has read and published. */
 export interface RunData {
   reads: string[];
   writes: string[];
+  /** Those of `writes` that each run builds on their earlier rows. */
+  history: string[];
 }
 
 /** Part of the JSON value of a `lastRunCursor`. */

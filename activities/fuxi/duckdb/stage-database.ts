@@ -8,6 +8,7 @@ import { decodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { nameProblem, ownSchemaOf, schemaOf, schemaProblem } from '../../../services/fuxi/core/duckdb/names.ts';
 import { changedByOf, nextState } from '../../../services/fuxi/core/duckdb/next-state.ts';
+import { briefly } from '../../../services/fuxi/core/job-master/warnings.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import { lastRunKeyOf } from '../../../services/fuxi/cursors-contract.ts';
@@ -84,7 +85,9 @@ async function stage(services: FuxiServices, request: DatabaseToStage): Promise<
     versions: { ...readVersions(declared.fingerprints), ...given.observed.versions },
     reads: [...(await readStored<InputVersions[]>(pangu, declared.inputs ?? [])), ...reads],
   };
-  const notes = limitedNotes(joinNotes(result, asWarnings(unseenWarnings(request, names))));
+  const notes = limitedNotes(
+    joinNotes(result, asWarnings([...unseenWarnings(request, names), ...trialWarnings(request, task.program, given, result)])),
+  );
   return { ...(await recordInputs(pangu, runId, { task, observed })), foundInputs, report: { ...notes, built: builtOf(result) } };
 }
 
@@ -131,6 +134,14 @@ const unseenWarnings = ({ task, others }: DatabaseToStage, names: readonly strin
     const table = reads.map(jobTableName).find((name) => names.includes(name));
     return table ? `task ${reader} reads ${table} as it was before this run; for the new rows, give it "needs: ${task.name}"` : [];
   });
+
+/** The diff of a trial would suggest that a change of such a model has no effect. */
+function trialWarnings({ job, task }: DatabaseToStage, { duckdb }: DuckDbProgram, { stored }: Given, { built }: DatabaseResult): string[] {
+  const kept = built.filter(({ table, kind, state }) => kind === 'incremental' && state === 'built' && Object.hasOwn(stored, table));
+  if (!job.trial || duckdb.dbt?.fullRefresh || kept.length === 0) return [];
+  const tables = briefly(kept.map(({ table }) => table));
+  return [`the earlier rows of ${tables} are not computed again; to try a change on all rows, add --rebuild ${task.name}`];
+}
 
 /** The relations come first, in the order of the manifest. */
 function builtOf({ relations, built }: DatabaseResult): BuiltTable[] {

@@ -14,8 +14,8 @@ export async function withLastRunData({ sqlTables }: Pick<FuxiServices, 'sqlTabl
     const value = cursor && (await sqlTables.readCursor(cursor)).value;
     const last = value ? (JSON.parse(value) as LastRuns).lastRuns[lastRunKeyOf(job, task.name)] : undefined;
     if (!last) return task;
-    const read = Object.fromEntries(last.reads.map((sqlTable) => [`last/${sqlTable}`, sqlSource({ sqlTable })]));
-    return { ...task, inputs: { ...task.inputs, ...asInputs(read) }, lastOutputs: last.writes };
+    const read = Object.fromEntries([...last.reads, ...last.history].map((sqlTable) => [`last/${sqlTable}`, sqlSource({ sqlTable })]));
+    return { ...task, inputs: { ...task.inputs, ...asInputs(read) }, lastRun: last };
   });
   return { ...job, tasks: Object.fromEntries(tasks.map((task) => [task.name, task])) };
 }

@@ -5,6 +5,7 @@
 
 import { ownerOf } from '../../fuxi/core/document/job.ts';
 import { isStepTable } from '../../fuxi/core/job-master/pipelines.ts';
+import { briefly } from '../../fuxi/core/job-master/warnings.ts';
 import type { CheckedRecord, Output, Reason } from '../../lineage/contract.ts';
 import { describeReason } from '../../lineage/core/describe-reason.ts';
 import { outputName } from '../../lineage/core/locations.ts';
@@ -60,7 +61,7 @@ export function assessRerun(period: Period, facts: PeriodFacts): Rerun {
   const pastReads = facts.presentReads.length > 0 && isPast(history, period) ? facts.presentReads : [];
   const undatedReads = pastReads.filter(({ isByDay }) => !isByDay);
   const hasPublished = hasData(period) || records.length > 0;
-  const repetition = repetitionRisk(period, evidence);
+  const repetition = carriedRowsRisk(period, facts, evidence) ?? repetitionRisk(period, evidence);
   const harm = repetition ?? deletionRisk(records);
   const pastState = pastStateRisk(period, pastReads, records) ?? unrecordedRisk(period, { ...facts, records, presentReads: pastReads });
   const keptRows = findKeptRows(facts);
@@ -120,6 +121,15 @@ function unknownStepsRisk(period: Period, { unknownSteps, history, records }: Pe
 /** Whether the time of a later period has come. */
 const isPast = ({ timetable, now }: JobHistory, { period, date }: Period): boolean =>
   timetable.dates(date, now, 1).some((each) => timetable.periodOf(each) > period);
+
+/** Incremental models and snapshots take each run as the latest, so an earlier period must not run for the first time either. */
+function carriedRowsRisk(period: Period, { job, history }: PeriodFacts, evidence: Evidence): string | undefined {
+  const tables = Object.values(job.tasks).flatMap(({ lastRun }) => lastRun?.history ?? []);
+  if (tables.length === 0) return undefined;
+  const hasLaterRun = history.runs.some(({ outcome, date }) => outcome === 'done' && history.timetable.periodOf(date) > period.period);
+  if (!hasLaterRun && !mayHavePublished(period, evidence)) return undefined;
+  return `each run builds on the earlier rows of ${briefly(tables)}, so another one adds to that history instead of correcting it`;
+}
 
 /** Says why another run of the period would repeat a change, if so. */
 function repetitionRisk(period: Period, evidence: Evidence): string | undefined {

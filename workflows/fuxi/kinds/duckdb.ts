@@ -1,6 +1,7 @@
 /** A task with a private database. Its attempt builds tables in a DuckDB file and writes those that have changed, and the job's commit publishes them. */
 
 import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
+import type { AttemptReport } from '../../../services/fuxi/batch-contract.ts';
 import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { isRebuilt, pendingLoadsIn } from '../../../services/fuxi/core/document/merge-fields.ts';
 import { ancestorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
@@ -9,6 +10,7 @@ import { publishesSchema, readsAnyTable } from '../../../services/fuxi/core/kind
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import type { DuckDbProgram } from '../../../services/fuxi/duckdb-contract.ts';
 import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
+import type { BuiltTable } from '../../../services/fuxi/progress-contract.ts';
 import { jobActivities } from '../job-activities.ts';
 import { type JobRun, PLAN_OPTIONS, tableOf } from '../job-run.ts';
 import type { TaskRunResult } from '../task-master-runner.ts';
@@ -21,22 +23,28 @@ const ROUNDS_MAX = 20;
 const activities = jobActivities(PLAN_OPTIONS);
 
 export const DUCKDB: TaskKind<DuckDbProgram> = {
+  begin: withRebuild,
   runAttempts: runRounds,
   stagedTables: stagedRelationsOf,
   cursor: (_, { name, program }) => ({ ...databaseCursorOf(program), task: name, attempt: 'given' }),
 };
 
+function withRebuild({ linkedJob }: JobRun, _: TaskMasters, task: TaskOf<DuckDbProgram>): TaskOf<DuckDbProgram> {
+  const { duckdb } = task.program;
+  if (!duckdb.dbt || !isRebuilt(linkedJob, task.name)) return task;
+  return { ...task, program: { ...task.program, duckdb: { ...duckdb, dbt: { ...duckdb.dbt, fullRefresh: true } } } };
+}
+
 /** An attempt that lacks a table says so and stops. The next round gives it that table. */
 async function runRounds(run: JobRun, masters: TaskMasters, task: TaskOf<DuckDbProgram>): Promise<TaskRunResult> {
   const { name, program } = task;
   const request = requestOf(run, task);
-  const dbt = program.duckdb.dbt && isRebuilt(run.linkedJob, name) ? { dbt: { ...program.duckdb.dbt, fullRefresh: true } } : {};
   let attempt: number | undefined;
   for (let round = 0; round < ROUNDS_MAX; round++) {
     const begun = await activities.beginDatabase.executeWithOptions({ summary: `find the tables that ${name} begins with` }, [
       { ...request, ...earlierTablesOf(run, task), lackingAttempt: attempt },
     ]);
-    const toRun = { ...task, program: { ...program, duckdb: { ...program.duckdb, ...dbt, given: begun.given } } };
+    const toRun = { ...task, program: { ...program, duckdb: { ...program.duckdb, given: begun.given } } };
     const options = { shard: 0, shards: 1, firstAttempt: (attempt ?? 0) + 1, suffix: round === 0 ? '' : `.round-${round + 1}` };
     const result = await masters.runInstances(toRun, [0], options);
     attempt = winningAttempt(result.winners, 0);
@@ -83,7 +91,7 @@ function otherTasksOf({ linkedJob, state }: JobRun, name: string) {
   }));
 }
 
-const changedOrKept = ({ built = [] }: TaskRunResult['report'] & {}) => built.filter(({ isChanged }) => isChanged !== undefined);
+const changedOrKept = ({ built = [] }: AttemptReport): BuiltTable[] => built.filter(({ isChanged }) => isChanged !== undefined);
 
 /** One load for each relation, in the order of the manifest. */
 function stagedRelationsOf({ state }: JobRun, { name: task, program }: TaskOf<DuckDbProgram>): StagedTables {

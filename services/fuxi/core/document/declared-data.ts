@@ -30,7 +30,7 @@ function outputsOfTask(task: Task): DeclaredOutput[] {
   if (files) outputs.push({ kind: 'directory', task: name, directory: files.directory });
   const schema = publishedSchemaOf(program);
   if (schema !== undefined) outputs.push({ kind: 'table', task: name, table: allCopiesIn(schema) });
-  for (const table of task.lastOutputs ?? []) outputs.push({ kind: 'table', task: name, table });
+  for (const table of task.lastRun?.writes ?? []) outputs.push({ kind: 'table', task: name, table });
   if (load) outputs.push({ kind: 'table', task: name, ...load, ...(load.batch && { partition: recordedPartition(load) }) });
   return outputs;
 }

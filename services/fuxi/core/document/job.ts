@@ -146,8 +146,8 @@ export interface Task {
   pendingLoads?: ({ task: string } & TableDestination)[];
   /** The mirrors and other tasks of the job with a published schema whose tables it may read. It sees these as they will be published. */
   mirrors?: string[];
-  /** For plans and repairs: the tables that its last run has published, if its document does not name them. */
-  lastOutputs?: string[];
+  /** For plans and repairs: the tables of its last run, if its document does not name them. */
+  lastRun?: { writes: string[]; history: string[] };
   /** Tasks with checks that must pass before this one starts. */
   afterChecks?: string[];
   needs?: string[];

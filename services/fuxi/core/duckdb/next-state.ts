@@ -40,8 +40,9 @@ export function nextState(
     const version = { shape: shapeOf({ query, columns }), stamp: published[name]!.stamp, changedBy: changedByOf(before, relation, runId) };
     definitions.set(name, { schema, table, statements, isModel, ...version } satisfies Definition);
   }
-  // The next run goes on from these, also if this one has created them.
-  const history = [...needs.own, ...relations.filter(({ isModel }) => !isModel).map(({ change }) => change.name)];
-  const run = { needs, reads: [...new Set([...reads, ...history])], writes: relations.map(({ change }) => change.name) };
+  const history = relations.filter(({ isModel, rows, change }) => rows !== undefined && (!isModel || needs.own.includes(change.name)));
+  const run = { needs, reads: [...new Set(reads)], writes: namesOf(relations), history: namesOf(history) };
   return { setup, definitions: Object.fromEntries(definitions), lastRuns: { ...state.lastRuns, [key]: run } };
 }
+
+const namesOf = (relations: readonly ResultRelation[]): string[] => relations.map(({ change }) => change.name);

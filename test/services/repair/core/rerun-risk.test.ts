@@ -160,3 +160,22 @@ test('a repair spares a day that was appended under a former name, and a plain b
     warnings: [expect.stringContaining('would not replace the rows of old')],
   });
 });
+
+test.each([
+  ['has succeeded', ['a.snapshot'], 'done', [], true],
+  ['has failed before a later success', ['a.snapshot'], 'failed', ['2026-01-06T00:00'], true],
+  ['has failed after the last success', ['a.snapshot'], 'failed', ['2026-01-04T00:00'], false],
+  ['has succeeded', [], 'done', ['2026-01-06T00:00'], false],
+] as const)('a day of a dbt project that %s, with the history %j', async (_, history, outcome, successes, isSpared) => {
+  const document = { name: 'a', schedule: { cron: '@daily' }, tasks: { build: { run: { dbt: '.' } } } };
+  const job = await jobAt(document, DAY);
+  job.tasks.build!.lastRun = { writes: ['a.snapshot', 'a.totals'], history: [...history] };
+  const runs = successes.map((date) => ({ outcome: 'done', date }));
+  const run = { outcome, facts: { mayHavePublished: false } } as LedgerRun;
+  const facts = { history: { document, timetable, runs } as unknown as JobHistory, job, runs: [], records: [] };
+  const period = nodeOf({ run, state: outcome === 'done' ? 'stale' : 'failed' });
+  const node = { ...period, ...assessRerun(period, { ...facts, tableOf: () => undefined, ownInputs: [], presentReads: [] }) };
+  const { runs: planned, notes } = planRepair([node], { job: 'a', only: ['stale', 'failed'] });
+  expect(planned).toHaveLength(isSpared ? 0 : 1);
+  expect(notes).toEqual(isSpared ? [expect.stringContaining('builds on the earlier rows of a.snapshot')] : []);
+});
