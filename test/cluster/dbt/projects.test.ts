@@ -55,7 +55,7 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
     const tasks = (price: number, stock: string) => ({
       prices: query(`select ${price} as price`, { output: { table: 'landed.prices' } }),
       stock: query(`from (values ${stock}) t(id, n)`, { output: { table: 'landed.stock', key: ['id'] } }),
-      build: dbt({ needs: ['prices', 'stock'] }),
+      build: dbt({ cache: true }),
     });
     const lists = () => sql('select list(worth order by id), (select list(id order by id) from early.plenty_ids) from early.worth');
     await run(tasks(2, '(3, 30)'), job);
@@ -117,7 +117,7 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
   it('refuses an external model', async () => {
     const model = `{{ config(materialized='external', location='${join(directory, 'exported.parquet')}') }} select 1 as n`;
     const failure = await fail({ build: dbt() }, project('exported', { 'models/exported.sql': model }));
-    expect(failure).toMatchObject({ type: 'InvalidJob', message: expect.stringContaining('the model exported is "external"') });
+    expect(failure).toMatchObject({ type: 'InvalidJob', message: expect.stringContaining('the model exported is external') });
     expect(await readdir(directory)).not.toContain('exported.parquet');
   });
 
@@ -140,7 +140,7 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
       message: expect.stringContaining('copied would be written to the attached database other'),
     });
     expect((await fail(tasks, job("pre_hook='insert into other.main.numbers values (2)'"))).message).toContain('read-only');
-    expect((await run(tasks, job(''))).warnings).toEqual([expect.stringContaining('attaches other for reading')]);
+    expect((await run(tasks, job(''))).warnings).toEqual([expect.stringContaining('reads the attached database other')]);
     expect(await sql('from attaching.copied')).toEqual([[1]]);
   });
 
@@ -168,7 +168,7 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
       'models/juice.sql': table("select count(*) as n from {{ ref('apples') }}"),
     });
     // This task installs the default libraries.
-    const tasks = { build: { run: { dbt: '.' } } };
+    const tasks = { build: { run: { dbt: '.' }, cache: true } };
     expect((await run(tasks, job)).built!.build).toMatchObject([
       { table: 'fruit.apples', kind: 'table', state: 'built', rows: 1, isChanged: true, tests: { passed: 2, failed: 0 }, key: ['id'] },
       { table: 'fruit.juice', rows: 1 },

@@ -4,21 +4,24 @@ import re
 from typing import Any
 
 from .project import Project, Unnamed, key_of
-from .protocol import REQUEST, Failure, Json, shorten
+from .protocol import REQUEST, Failure, Json, catalogue_name, shorten
 
 # dbt's RunResult.
 Result = Any
 
 PROBLEMS_SHOWN_MAX = 10
+MISSING_SCHEMA = re.compile(r'Table with name "([^".]+)\.([^".]+)" does not exist because schema')
 MISSING_TABLE_ADVICE = "\ndbt sees only the schemas of its models and sources. If the cluster has that table, name it with source()."
 
 
 def with_unfetched(unnamed: Unnamed, results: list[Result], exception: object) -> Unnamed:
-    """Adds the stubs that have been read."""
+    """Adds the stubs that have been read, and the tables that were missed in other schemas. The next round shows whether these exist."""
     found = dict(unnamed)
     for key, message in [*((key_of(each.node), each.message) for each in results), ("", exception)]:
-        for name in re.findall(re.escape(REQUEST["unfetched"]) + "([0-9a-f]+)", str(message)):
-            found[key] = sorted({*found.get(key, []), bytes.fromhex(name).decode()})
+        stubs = [bytes.fromhex(name).decode() for name in re.findall(re.escape(REQUEST["unfetched"]) + "([0-9a-f]+)", str(message))]
+        missed = [catalogue_name(schema, table) for schema, table in MISSING_SCHEMA.findall(str(message))]
+        if stubs or missed:
+            found[key] = sorted({*found.get(key, []), *stubs, *missed})
     return found
 
 
