@@ -40,11 +40,13 @@ def store_view_rows() -> None:
         unreadable = [view for view in views_in(connection) if not is_readable(connection, *view)]
     if not unreadable:
         return
-    cursor = environments.create(environment.creds).handle().cursor()
+    # An environment closes its connection when it is freed.
+    reopened = environments.create(environment.creds)
+    cursor = reopened.handle().cursor()
     cursor.execute(f"create schema if not exists {name_in_file(REQUEST['viewRowsSchema'])}")
     for schema, view in unreadable:
         rows = name_in_file(REQUEST["viewRowsSchema"], catalogue_name(schema, view))
         # If the view has lost a table or a column, Feitian finds that too.
         with contextlib.suppress(duckdb.CatalogException, duckdb.BinderException):
             cursor.execute(f"create table {rows} as from {name_in_file(schema, view)}")
-    cursor.execute("checkpoint")
+    reopened.close()
