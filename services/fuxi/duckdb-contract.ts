@@ -65,6 +65,8 @@ export interface Definition extends TableLocation {
   /** The relation as it was published, and the run that has last changed its rows. */
   stamp: string;
   changedBy: string;
+  /** The `lastRunKeyOf` the task that has published it last. */
+  builtBy: string;
   /** dbt has built it from a model, a seed or a snapshot. */
   isModel: boolean;
   /** The program has dropped it, so later runs don't get it. */
@@ -125,6 +127,8 @@ export interface DatabaseResult extends Notes {
   dropped: string[];
   /** What the program has reported. */
   built: BuiltTable[];
+  /** For dbt: the relations of all its nodes, also of those that are not selected. */
+  declared?: string[] | undefined;
 }
 
 export const attemptDirectory = (runId: string, task: string, attempt: number): string => `${mirrorDirectory(runId, task)}/${attempt}`;

@@ -7,8 +7,7 @@ import { type CursorFile, cursorPath } from '../../../services/fuxi/connections-
 import { decodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { nameProblem, ownSchemaOf, schemaOf, schemaProblem } from '../../../services/fuxi/core/duckdb/names.ts';
-import { changedByOf, nextState } from '../../../services/fuxi/core/duckdb/next-state.ts';
-import { briefly } from '../../../services/fuxi/core/job-master/warnings.ts';
+import { abandonedModels, changedByOf, nextState } from '../../../services/fuxi/core/duckdb/next-state.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import { lastRunKeyOf } from '../../../services/fuxi/cursors-contract.ts';
@@ -33,11 +32,11 @@ import type { FuxiServices } from '../services.ts';
 import type { BegunDatabase, Provenance } from './begin-database.ts';
 import { readerOf } from './fetch-tables.ts';
 import { type DatabaseRequest, rightsOf } from './task-rights.ts';
+import { abandonedWarnings, type OtherTask, trialWarnings, unseenWarnings } from './warnings.ts';
 
 interface DatabaseToStage extends DatabaseRequest, BegunDatabase {
   attempt: number;
-  /** `reads` has the tables that such a task sees as they are published. */
-  others: { task: string; writes: string[]; reads: string[] }[];
+  others: OtherTask[];
   /** What the task reads by its document. */
   declared: { [Field in 'fingerprints' | 'inputs']: PlannedTask[Field] | undefined };
 }
@@ -85,9 +84,12 @@ async function stage(services: FuxiServices, request: DatabaseToStage): Promise<
     versions: { ...readVersions(declared.fingerprints), ...given.observed.versions },
     reads: [...(await readStored<InputVersions[]>(pangu, declared.inputs ?? [])), ...reads],
   };
-  const notes = limitedNotes(
-    joinNotes(result, asWarnings([...unseenWarnings(request, names), ...trialWarnings(request, task.program, given, result)])),
-  );
+  const warnings = [
+    ...unseenWarnings(task.name, request.others, names),
+    ...(request.job.trial && !task.program.duckdb.dbt?.fullRefresh ? trialWarnings(task.name, given, result) : []),
+    ...abandonedWarnings(abandonedModels(given.state, result, key)),
+  ];
+  const notes = limitedNotes(joinNotes(result, asWarnings(warnings)));
   return { ...(await recordInputs(pangu, runId, { task, observed })), foundInputs, report: { ...notes, built: builtOf(result) } };
 }
 
@@ -127,20 +129,6 @@ function outdatedFailure({ name: task }: Task, { needs }: Given, table: string):
     'InvalidJob',
     `task ${task} has created ${table} outside its models, but the cluster has that table already; use another name`,
   );
-}
-
-const unseenWarnings = ({ task, others }: DatabaseToStage, names: readonly string[]): string[] =>
-  others.flatMap(({ task: reader, reads }) => {
-    const table = reads.map(jobTableName).find((name) => names.includes(name));
-    return table ? `task ${reader} reads ${table} as it was before this run; for the new rows, give it "needs: ${task.name}"` : [];
-  });
-
-/** The diff of a trial would suggest that a change of such a model has no effect. */
-function trialWarnings({ job, task }: DatabaseToStage, { duckdb }: DuckDbProgram, { stored }: Given, { built }: DatabaseResult): string[] {
-  const kept = built.filter(({ table, kind, state }) => kind === 'incremental' && state === 'built' && Object.hasOwn(stored, table));
-  if (!job.trial || duckdb.dbt?.fullRefresh || kept.length === 0) return [];
-  const tables = briefly(kept.map(({ table }) => table));
-  return [`the earlier rows of ${tables} are not computed again; to try a change on all rows, add --rebuild ${task.name}`];
 }
 
 /** The relations come first, in the order of the manifest. */

@@ -73,7 +73,7 @@ export async function prepareDuckDb(
       const models = new Map(Object.entries(dbt?.models ?? {}));
       const changes = await readFile(attempt, { duckdb, given, restored: created.restored, models });
       const notes = joinNotes(asWarnings([...created.warnings, ...(dbt?.warnings ?? [])]), dbt?.notes, changes);
-      await writeResult({ ...changes, ...notes, needs: dbt?.needs ?? given.needs, built: dbt?.built ?? [] });
+      await writeResult({ ...changes, ...notes, needs: dbt?.needs ?? given.needs, built: dbt?.built ?? [], declared: dbt?.declared });
       const files = changes.relations.flatMap(({ change: { content } }) => (content.kind === 'table' ? content.files : []));
       return { recordsOut: files.reduce((sum, { rows }) => sum + rows, 0), bytesOut: files.reduce((sum, { size }) => sum + size, 0) };
     },

@@ -52,6 +52,8 @@ const endSchema = z.object({
   }) satisfies z.ZodType<Needs>,
   lacksInputs: z.boolean(),
   models: z.record(nameSchema, modelSchema),
+  /** All tables and views that the project could build. */
+  declared: namesSchema,
   notes: z.array(z.string()),
   warnings: z.array(z.string()),
 });

@@ -114,6 +114,17 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
     expect(await sql('from undeclared.rates')).toEqual([[7]]);
   });
 
+  it('names a missing source, and warns of a table whose model is gone', async () => {
+    const files = { 'models/sources.yml': sources('absent', 'trips'), 'models/trips.sql': table("from {{ source('absent', 'trips') }}") };
+    expect(await fail({ build: dbt() }, project('moved', files))).toMatchObject({
+      type: 'InvalidJob',
+      message: expect.stringContaining('lacks these sources of the project: absent.trips'),
+    });
+    await run({ build: dbt() }, project('moved', { 'models/Before.sql': table('select 1 as n') }));
+    const { warnings } = await run({ build: dbt() }, project('moved', { 'models/after.sql': table('select 1 as n') }));
+    expect(warnings).toEqual([expect.stringContaining('no longer builds moved.before')]);
+  });
+
   it('refuses an external model', async () => {
     const model = `{{ config(materialized='external', location='${join(directory, 'exported.parquet')}') }} select 1 as n`;
     const failure = await fail({ build: dbt() }, project('exported', { 'models/exported.sql': model }));

@@ -7,7 +7,7 @@ import { catalogueName, DEFAULT_SCHEMA, isDefaultSchema, isSystemSchema, splitTa
 export const MAIN = 'main';
 /** The rows of sources, behind views of their names. */
 export const SOURCES_SCHEMA = 'feitian_sources';
-/** The rows of those views that only dbt's own connection can read (duckdb/python/views.py). */
+/** The rows of those views that only dbt's own connection can read (duckdb/python/database.py). */
 export const VIEW_ROWS_SCHEMA = 'feitian_view_rows';
 
 /** @returns a clause that says why the cluster can't have this schema */

@@ -38,7 +38,7 @@ export function nextState(
     const { name, columns, content } = change;
     const query = content.kind === 'unchanged' ? stored[name]!.query : content.kind === 'view' ? content.query : null;
     const version = { shape: shapeOf({ query, columns }), stamp: published[name]!.stamp, changedBy: changedByOf(before, relation, runId) };
-    definitions.set(name, { schema, table, statements, isModel, ...version } satisfies Definition);
+    definitions.set(name, { schema, table, statements, isModel, builtBy: key, ...version } satisfies Definition);
   }
   const history = relations.filter(({ isModel, rows, change }) => rows !== undefined && (!isModel || needs.own.includes(change.name)));
   const run = { needs, reads: [...new Set(reads)], writes: namesOf(relations), history: namesOf(history) };
@@ -46,3 +46,11 @@ export function nextState(
 }
 
 const namesOf = (relations: readonly ResultRelation[]): string[] => relations.map(({ change }) => change.name);
+
+/** The models that the task has once built, and that its project no longer has. */
+export function abandonedModels({ definitions }: DatabaseState, { declared }: DatabaseResult, key: string): string[] {
+  const present = new Set(declared);
+  return Object.entries(definitions).flatMap(([name, { isModel, builtBy }]) =>
+    isModel && builtBy === key && !present.has(name) ? name : [],
+  );
+}

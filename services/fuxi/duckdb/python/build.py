@@ -5,9 +5,9 @@ import gc
 from .progress import Progress
 from .project import Project
 from .protocol import REQUEST, Json, await_file
-from .results import Result, failure_of, models_of, notes_of, warnings_of, with_unfetched
+from .results import Result, failure_of, missing_sources_of, models_of, notes_of, warnings_of, with_unfetched
 from .tool import Dbt
-from .views import drop_views, store_view_rows
+from .database import drop_views, store_view_rows
 
 
 def build_project() -> Json:
@@ -28,14 +28,15 @@ def build_project() -> Json:
     if unnamed != needs["unnamed"]:
         return lacking(project.needs(unnamed))
     if exception:
-        raise failure_of(results, exception)
+        raise missing_sources_of(project, results) or failure_of(results, exception)
     store_view_rows()
     remarks = {"notes": notes_of(unnamed), "warnings": warnings_of(project, results)}
-    return {"needs": needs, "lacksInputs": False, "models": models_of(project, results, unnamed), **remarks}
+    return {"needs": needs, "lacksInputs": False, "models": models_of(project, results, unnamed), "declared": list(project.own), **remarks}
 
 
 def lacking(needs: Json) -> Json:
-    return {"needs": needs, "lacksInputs": True, "models": {}, "notes": [], "warnings": []}
+    print("The project needs other tables than this attempt was given, so another one follows.")
+    return {"needs": needs, "lacksInputs": True, "models": {}, "declared": [], "notes": [], "warnings": []}
 
 
 def run_nodes(dbt: Dbt, project: Project) -> tuple[list[Result], object]:

@@ -1,10 +1,11 @@
 """Turns the results of dbt's nodes into the task's failure, warnings and models."""
 
 import re
-from typing import Any
+from typing import Any, Optional
 
 from .project import Project, Unnamed, key_of
 from .protocol import REQUEST, Failure, Json, catalogue_name, shorten
+from .database import tables_in_file
 
 # dbt's RunResult.
 Result = Any
@@ -30,6 +31,17 @@ def describe(result: Result) -> str:
     is_counted = node.resource_type == "test" and result.status in ("fail", "warn")
     rows = f"{result.failures} {'row' if result.failures == 1 else 'rows'}"
     return f"{node.name} ({node.original_file_path}): {rows if is_counted else shorten(result.message)}"
+
+
+def missing_sources_of(project: Project, results: list[Result]) -> Optional[Failure]:
+    """A missing source is no mistake before a node fails, since a hook may create it, or a macro do without it."""
+    parents = {name for each in results if each.status == "error" for name in project.parents_of(each.node)}
+    sources = parents - set(project.own)
+    missing = sorted(sources - tables_in_file()) if sources else []
+    if not missing:
+        return None
+    shown = ", ".join(missing[:PROBLEMS_SHOWN_MAX])
+    return Failure("project", f"the cluster lacks these sources of the project: {shown}; load or mirror them first, or correct their schema")
 
 
 def failure_of(results: list[Result], exception: object) -> Failure:

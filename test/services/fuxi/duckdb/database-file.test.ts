@@ -44,7 +44,7 @@ async function runAgain(program: string, { roles = {}, edit = '' }: { roles?: Re
     await run(`create temp table "${portOf(name)}" as from ${nameSql(relation)}`);
     given.relations.push({ name, role: roles[name] ?? (isView ? 'view' : 'table'), columns: stored.columns });
     given.stored[name] = stored as never;
-    state.definitions[name] = { schema, table, statements, shape: shapeOf(stored), stamp: '', changedBy: '', isModel: false };
+    state.definitions[name] = { schema, table, statements, shape: shapeOf(stored), stamp: '', changedBy: '', builtBy: '', isModel: false };
   }
   await run(`use memory; detach feitian; ${edit}`);
   const created = await createDatabase(connection, given, join(directory, 'next'));

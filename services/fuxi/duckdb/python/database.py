@@ -1,4 +1,4 @@
-"""What the views in the file need before and after a build."""
+"""Looks at the file itself, before and after a build."""
 
 import contextlib
 from typing import Any
@@ -15,6 +15,13 @@ AS_FEITIAN_OPENS_IT: dict[str, Any] = {"enable_external_access": False, "autoloa
 def views_in(connection: Any) -> list[tuple[str, str]]:
     query = "select schema_name, view_name from duckdb_views() where database_name = ? and not internal"
     return list(connection.execute(query, [DATABASE]).fetchall())
+
+
+def tables_in_file() -> set[str]:
+    """With the views. Call it after a build."""
+    cursor = DuckDBConnectionManager.env().handle().cursor()
+    cursor.execute("select table_schema, table_name from information_schema.tables where table_catalog = ?", [DATABASE])
+    return {catalogue_name(schema, table) for schema, table in cursor.fetchall()}
 
 
 def drop_views(names: set[str]) -> None:
