@@ -5,13 +5,12 @@ import { withoutSql } from '../../../services/datasets/client.ts';
 import type { TableColumn } from '../../../services/datasets/contract.ts';
 import { changedColumns } from '../../../services/fuxi/core/diff/diff-query.ts';
 import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
-import { sqlSource } from '../../../services/fuxi/core/document/inputs.ts';
 import { firstNameOf } from '../../../services/fuxi/core/document/job-names.ts';
 import { columnsWithoutEdit } from '../../../services/fuxi/core/plan/next-copies.ts';
 import type { ApplyPlan, PlanProblem } from '../../../services/fuxi/repository-contract.ts';
 import { rootOf } from '../../../services/lineage/core/locations.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
-import { jobProblems } from './check-tasks.ts';
+import { jobProblems, viewDoubt } from './check-tasks.ts';
 import type { BoundTask, ColumnsByTable } from './column-flow.ts';
 import { ColumnFlow } from './column-flow.ts';
 import { maySee } from './context.ts';
@@ -88,13 +87,6 @@ async function copyChanges(planning: Planning, flow: ColumnFlow, stored: Columns
   return changes;
 }
 
-interface Reader {
-  node: JobNode;
-  label: string;
-  /** For a view: the job of the request that publishes it. */
-  builder?: JobNode | undefined;
-}
-
 /** Checks the views, and the scheduled jobs outside the request. @param causes by table: the task that changes its columns */
 async function readerProblems(
   planning: Planning,
@@ -104,20 +96,17 @@ async function readerProblems(
 ): Promise<PlanProblem[]> {
   const { graph, affected } = planning;
   const problems: PlanProblem[] = [];
-  const readers: Reader[] = affected.filter(({ isSent }) => !isSent).map((node) => ({ node, label: describeJob(planning, node) }));
+  const readers = affected.filter(({ isSent }) => !isSent).map((node) => ({ node, label: describeJob(planning, node) }));
   for (const name of affected.length > 0 ? views : []) {
     const node = await compileJob(
       planning,
       { name: 'view', tasks: { view: { run: { sql: 'from input' }, input: { table: name } } } },
       false,
     );
-    const builder = graph
-      .writersOf(sqlSource({ sqlTable: name }))
-      .find(({ isSent, outputs }) => isSent && outputs.some(({ location }) => location === name));
     if (!Array.isArray(node) && node.inputs.some((input) => graph.writersOf(input).some((writer) => affected.includes(writer))))
-      readers.push({ node, label: planning.mayRead(name) ? `the view ${name}` : 'a view that you may not read', builder });
+      readers.push({ node, label: planning.mayRead(name) ? `the view ${name}` : 'a view that you may not read' });
   }
-  for (const { node, label, builder } of readers)
+  for (const { node, label } of readers)
     for (const name of node.job.order) {
       const bound = await bindWithLoad(flow, node, name);
       const cause = bound.tables.find((table) => causes.has(table));
@@ -134,11 +123,12 @@ async function readerProblems(
       const at = causes.get(cause!) ?? {
         job: affected.find((each) => each.isSent && node.inputs.some((input) => graph.writersOf(input).includes(each)))?.name,
       };
-      const doubt = builder ? `\nThat holds unless the next run of ${describeJob(planning, builder)} gives the view another query.` : '';
+      const doubt = viewDoubt(planning, node, name);
+      const remark = doubt && isReadable ? `\nThat holds unless ${doubt}.` : '';
       problems.push({
-        level: builder ? 'warning' : 'error',
+        level: doubt ? 'warning' : 'error',
         ...at,
-        message: `the new columns${cause ? ` of ${cause}` : ''} break ${label}${isReadable ? `: ${withoutSql(bound.problem)}` : ''}${doubt}`,
+        message: `the new columns${cause ? ` of ${cause}` : ''} break ${label}${isReadable ? `: ${withoutSql(bound.problem)}` : ''}${remark}`,
       });
     }
   return problems;

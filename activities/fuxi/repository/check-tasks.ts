@@ -35,7 +35,7 @@ export async function jobProblems(planning: Planning, flow: ColumnFlow, node: Jo
     const bound = await flow.ofTask(node, task.name);
     const report = async (path: string, text: string | undefined): Promise<void> => {
       if (!text) return;
-      const doubt = await findDoubt(planning, node, task, bound);
+      const doubt = viewDoubt(planning, node, task.name) ?? (await findDoubt(planning, node, task, bound));
       const remarks = doubt ? [`That holds unless ${doubt}.`] : bound.assumed.length > 0 ? [ASSUMED_COLUMNS] : [];
       remarks.push(...(await possibleCauses(planning, bound.tables)));
       problems.push({ level: doubt ? 'warning' : 'error', job, ...located({ path, message: text }, remarks) });
@@ -89,6 +89,15 @@ function located({ path, message }: Problem, remarks: readonly string[] = []): P
 /** A program that a task waits for may change tables by itself. */
 const waitsForProgram = ({ job: { tasks } }: JobNode, { name }: Task): boolean =>
   upstreamOf(tasks, name).some(({ needs = [] }) => needs.some((each) => runsUserCode(tasks[each]!.program)));
+
+/** A task may read a view that a job of the request publishes. Only a run of that job shows its next query. */
+export function viewDoubt(planning: Planning, node: JobNode, task: string): string | undefined {
+  for (const view of Object.keys(node.tasks[task]!.definitions)) {
+    const builder = planning.graph.nodes.find(({ isSent, outputs }) => isSent && outputs.some(({ location }) => location === view));
+    if (builder) return `the next run of ${describeJob(planning, builder)} gives the view ${view} another query`;
+  }
+  return undefined;
+}
 
 /** Says why the next run may find other columns than those that were assumed. */
 async function findDoubt(
