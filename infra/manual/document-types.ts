@@ -4,7 +4,14 @@ import { tableOptionsSchema } from '../../services/datasets/contract.ts';
 import { jobSchema, pipeSchema, taskSchema } from '../../services/fuxi/core/document/document-schema.ts';
 import { scheduleSchema } from '../../services/fuxi/core/document/run-fields.ts';
 import { sortOptionsSchema } from '../../services/fuxi/core/document/sort-options.ts';
-import { checkListSchema, checksSchema, forEachSchema, inputSchema, outputSchema } from '../../services/fuxi/core/document/task-fields.ts';
+import {
+  checkListSchema,
+  checksSchema,
+  dbtSchema,
+  forEachSchema,
+  inputSchema,
+  outputSchema,
+} from '../../services/fuxi/core/document/task-fields.ts';
 
 type Schema = z.core.$ZodType;
 
@@ -23,6 +30,7 @@ const INTERFACES: Record<string, Schema> = {
   JobSchedule: scheduleSchema,
   // Released programs rely on `run`. A document with a mirror is a `JobDocument<Partial<JobTask>>`.
   JobTask: z.object({ ...taskSchema.shape, run: run.describe(taskSchema.shape.run.description!) }),
+  JobDbt: dbtSchema.options[1],
   JobInput: inputSchema.options[1],
   JobOutput: outputSchema.options[1],
   JobChecks: checksSchema,

@@ -181,6 +181,21 @@ export interface JobTask {
   };
 }
 
+export interface JobDbt {
+  /** The directory with dbt_project.yml. @default '.' */
+  project?: string;
+  /** As dbt's `--select`. Other tables stay as they are. @default all */
+  select?: string | string[];
+  /** As dbt's `--exclude`. */
+  exclude?: string | string[];
+  /** As dbt's `--vars`. */
+  vars?: Record<string, JobValue>;
+  /** Builds incremental models from nothing, as `--rebuild` does for one run. @default false */
+  fullRefresh?: boolean;
+  /** What `target.name` gives. @default 'prod' */
+  target?: string;
+}
+
 export interface JobInput {
   /** From `feitian connection set`. `table` or `query` is then of its database, and `path` or `files` of its bucket. */
   connection?: string;
@@ -288,20 +303,7 @@ export interface JobProgram {
   /** A query for DuckDB. Its tables are `input`, earlier tasks, SQL tables and paths such as `'/sales/*.csv'`. */
   sql?: string;
   /** The directory of a dbt project, which is built with DuckDB. Its sources are SQL tables. */
-  dbt?: string | {
-    /** The directory with dbt_project.yml. @default '.' */
-    project?: string;
-    /** As dbt's `--select`. Other tables stay as they are. @default all */
-    select?: string | string[];
-    /** As dbt's `--exclude`. */
-    exclude?: string | string[];
-    /** As dbt's `--vars`. */
-    vars?: Record<string, JobValue>;
-    /** Builds incremental models from nothing, as `--rebuild` does for one run. @default false */
-    fullRefresh?: boolean;
-    /** What `target.name` gives. @default 'prod' */
-    target?: string;
-  };
+  dbt?: string | JobDbt;
   /** `sort`: sorts the files that the task reads. `copy`: copies them. */
   operator?: 'sort' | 'copy' | (string & {});
   options?: SortOptions | Record<string, unknown>;

@@ -74,7 +74,8 @@ async function follow(run: WorkflowHandle, { select, isRebuilt, isTrial }: Build
   const [{ failed, warned }] = await Promise.all([plain.build(shop.files, options), succeeded(run)]);
   expect(failed).toEqual([]);
   const { warnings = [] } = await progressOf(run);
-  expect(warnings).toEqual(warned.map((name) => expect.stringContaining(name)));
+  const ofTrial = isTrial ? ['are not computed again'] : [];
+  expect(warnings).toEqual([...warned, ...ofTrial].map((text) => expect.stringContaining(text)));
   publications.push({ run: isTrial ? await promote(run) : run, before });
   isUpToDate = select === undefined;
 }
