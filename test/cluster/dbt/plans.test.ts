@@ -62,7 +62,7 @@ describe.skipIf(lacks('python3'))('the plan of a repository with a dbt project',
     const { trials, diff } = await repository.answer('plan', repository.directory, '--try');
     expect(trials).toMatchObject(['loader', 'bikes', 'reader'].map((job) => ({ job, outcome: 'succeeded' })));
     expect(diff.outputs).toContainEqual(expect.objectContaining({ name: 'bikes.stg_trips', view: 'has another query' }));
-    const { rows } = diff.outputs.find(({ name }) => name === 'report');
+    const { rows } = diff.outputs.find(({ name }: { name: string }) => name === 'report');
     expect(rows).toMatchObject({ removed: { examples: ['minutes = 5, n = 5'] }, added: { examples: ['minutes = 7, n = 7'] } });
   });
 });
