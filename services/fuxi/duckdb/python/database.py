@@ -12,7 +12,7 @@ from .protocol import DATABASE, FILE, REQUEST, catalogue_name, name_in_file
 AS_FEITIAN_OPENS_IT: dict[str, Any] = {"enable_external_access": False, "autoload_known_extensions": False}
 
 
-def views_in(connection: Any) -> list[tuple[str, str]]:
+def views_in(connection: duckdb.DuckDBPyConnection) -> list[tuple[str, str]]:
     query = "select schema_name, view_name from duckdb_views() where database_name = ? and not internal"
     return list(connection.execute(query, [DATABASE]).fetchall())
 
@@ -31,7 +31,7 @@ def drop_views(names: set[str]) -> None:
                 connection.execute(f"drop view {name_in_file(schema, view)}")
 
 
-def is_readable(connection: Any, schema: str, view: str) -> bool:
+def is_readable(connection: duckdb.DuckDBPyConnection, schema: str, view: str) -> bool:
     try:
         connection.execute(f"describe from {name_in_file(schema, view)}")
     except duckdb.Error:

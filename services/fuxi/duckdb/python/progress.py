@@ -7,6 +7,10 @@ from typing import Any, Optional
 from .project import Node, Project, kind_of
 from .protocol import REQUEST, Failure, Json, send
 
+# dbt's EventMsg, and the result in it if its node has finished.
+Event = Any
+EventResult = Any
+
 STATES = {"success": "built", "error": "failed", "skipped": "skipped"}
 TEST_RESULTS = {"pass": "passed", "warn": "warned", "fail": "failed", "error": "failed"}
 
@@ -21,7 +25,7 @@ class Progress:
         self.tables: dict[str, Json] = {name: {"table": name, "kind": kind_of(node), "state": "waiting"} for name, node in built.items()}
         send(tables=list(self.tables.values()))
 
-    def on_event(self, event: Any) -> None:
+    def on_event(self, event: Event) -> None:
         if event.info.name not in ("NodeStart", "NodeFinished"):
             return
         node = self.project.nodes.get(event.data.node_info.unique_id)
@@ -33,7 +37,7 @@ class Progress:
             if table:
                 send(tables=[table])
 
-    def set_state(self, node: Node, result: Any) -> Optional[Json]:
+    def set_state(self, node: Node, result: EventResult) -> Optional[Json]:
         table = self.tables.get(self.project.name_of(node) or "")
         if table and result is None:
             table["state"] = "running"
@@ -41,7 +45,7 @@ class Progress:
             table.update(state=STATES.get(result.status, "failed"), ms=round(result.execution_time * 1000))
         return table
 
-    def count_test(self, test: Node, result: Any) -> Optional[Json]:
+    def count_test(self, test: Node, result: EventResult) -> Optional[Json]:
         """A test counts for one table, also if it reads several."""
         attached = self.project.nodes.get(getattr(test, "attached_node", None) or "")
         subjects = self.project.by_name([attached] if attached else []) or self.project.parents_of(test)

@@ -1,6 +1,7 @@
 """The parsed project: the nodes that this run builds, and the tables that they need."""
 
 import json
+from collections.abc import Iterable
 from typing import Any, Optional
 
 from dbt.adapters.duckdb.utils import SourceConfig
@@ -76,7 +77,7 @@ class Project:
             return None
         return catalogue_name(node.schema, node.identifier)
 
-    def by_name(self, nodes: Any) -> dict[str, Node]:
+    def by_name(self, nodes: Iterable[Node]) -> dict[str, Node]:
         named = ((self.name_of(node), node) for node in nodes)
         return {name: node for name, node in named if name}
 

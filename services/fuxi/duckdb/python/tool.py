@@ -5,9 +5,12 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from dbt.cli.main import dbtRunner
+from dbt.cli.main import dbtRunner, dbtRunnerResult
 
 from .protocol import FILE, OWN_DIRECTORY, REQUEST, Failure, Json, shorten
+
+# The manifest for `parse`, and lines for `ls`.
+CommandResult = Any
 
 # Feitian decides where the tables are, whatever the project's profile says.
 OWN_SETTINGS = ("path", "database", "schema", "threads", "keep_open", "remote", "is_ducklake", "motherduck_token")
@@ -59,11 +62,11 @@ class Dbt:
             *("--no-send-anonymous-usage-stats", "--no-write-json", "--no-partial-parse"),
         ]
 
-    def invoke(self, command: str, *arguments: str) -> Any:
+    def invoke(self, command: str, *arguments: str) -> dbtRunnerResult:
         paths = [] if command == "deps" else ["--target-path", str(OWN_DIRECTORY / "target")]
         return self.runner.invoke([command, *arguments, *self.options, *paths])
 
-    def result_of(self, failure_kind: str, command: str, *arguments: str) -> Any:
+    def result_of(self, failure_kind: str, command: str, *arguments: str) -> CommandResult:
         outcome = self.invoke(command, *arguments)
         if not outcome.success:
             raise Failure(failure_kind, f"dbt {command} has failed: {shorten(outcome.exception or 'see the log')}")
