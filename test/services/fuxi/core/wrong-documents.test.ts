@@ -52,12 +52,12 @@ test.each<[string, (document: Anything) => void, string[]]>([
   [
     'run text',
     (d) => (d.tasks.map.run = 'cat'),
-    ['tasks.map.run: must be an object with "python", "typescript", "sql", "command", "module" or "operator"'],
+    ['tasks.map.run: must be an object with "python", "typescript", "sql", "dbt", "command", "module" or "operator"'],
   ],
   [
     'run list',
     (d) => (d.tasks.map.run = ['cat']),
-    ['tasks.map.run: must be an object with "python", "typescript", "sql", "command", "module" or "operator"'],
+    ['tasks.map.run: must be an object with "python", "typescript", "sql", "dbt", "command", "module" or "operator"'],
   ],
   ['command text', (d) => (d.tasks.map.run = { command: 'cat -n' }), ['tasks.map.run.command: must be a list, not text']],
   ['command empty word', (d) => (d.tasks.map.run = { command: [''] }), ['tasks.map.run.command[0]: must not be empty']],
@@ -90,7 +90,7 @@ test.each<[string, (document: Anything) => void, string[]]>([
     (d) => (d.tasks.map.run = { cmd: ['cat'] }),
     [
       'tasks.map.run.cmd: is not a known field here; did you mean "command"?',
-      'tasks.map.run: must have exactly one of "python", "typescript", "sql", "command", "module" or "operator"',
+      'tasks.map.run: must have exactly one of "python", "typescript", "sql", "dbt", "command", "module" or "operator"',
     ],
   ],
   [
@@ -98,7 +98,7 @@ test.each<[string, (document: Anything) => void, string[]]>([
     (d) => (d.tasks.map = { command: ['cat'] }),
     [
       'tasks.map.command: is not a known field here; did you mean "run.command"?',
-      'tasks.map.run: must be an object with "python", "typescript", "sql", "command", "module" or "operator"',
+      'tasks.map.run: must be an object with "python", "typescript", "sql", "dbt", "command", "module" or "operator"',
     ],
   ],
   ['package relative', (d) => (d.tasks.map.package = 'prog.tgz'), ['tasks.map.package: must be a path such as pangu://local/books/*.txt']],

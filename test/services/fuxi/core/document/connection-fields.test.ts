@@ -93,6 +93,6 @@ it.each([
 
 it('refuses two mirrors into one schema, a mirror as the input of a task, and a task with neither a program nor tables', () => {
   expect(() => link({ a: mirror, b: mirror })).toThrow('is also the schema of a');
-  expect(() => link({ copy: mirror, next: { run, input: 'copy' } })).toThrow('name one of its copies');
+  expect(() => link({ copy: mirror, next: { run, input: 'copy' } })).toThrow('name one of its tables');
   expect(() => link({ copy: { input } })).toThrow('tasks.copy.run');
 });

@@ -125,7 +125,7 @@ describe('parseJob', () => {
       document.tasks.map.run = run;
     });
     expect(told).toMatch(
-      /^tasks\.map\.run: must (be an object with|have exactly one of) "python", "typescript", "sql", "command", "module" or "operator"/,
+      /^tasks\.map\.run: must (be an object with|have exactly one of) "python", "typescript", "sql", "dbt", "command", "module" or "operator"/,
     );
   });
 
