@@ -97,10 +97,10 @@ export interface BuiltTable {
 export type ReportedTable = MirroredTable | BuiltTable;
 
 /** How far an attempt is with some of its tables. */
-export interface TableProgress<Table = ReportedTable> {
+export interface TableProgress {
   task: string;
   attempt: number;
-  tables: Table[];
+  tables: ReportedTable[];
 }
 
 /** Answer of the query `progress`. */

@@ -35,7 +35,7 @@ export async function withOddTypes(run: JobRun, failure: unknown): Promise<unkno
 }
 
 function findOddTypes({ state, signed }: JobRun, failure: unknown): Promise<string[]> {
-  const mirrors = Object.keys(state.mirrors.byTask()).filter((task) => !state.isPublished && state.isFinished(task));
+  const mirrors = Object.keys(state.schemaTables.progress().mirrors ?? {}).filter((task) => !state.isPublished && state.isFinished(task));
   const request = { runId: workflowInfo().runId, job: signed, task: state.failedTask ?? failedTaskOf(failure)?.task, mirrors };
   return activities.findOddTypes.executeWithOptions({ summary: 'look for a cause in the types of mirrored columns' }, [request]);
 }

@@ -98,7 +98,7 @@ export async function cleanUp(
 function factsOf(run: JobRun, failure: unknown, warnings: readonly string[] = []): RunFacts {
   const { job, origin, state } = run;
   const pipeline = job.pipeline && { ...job.pipeline, programs: origin.stepFields.programs as string | undefined };
-  const checks = checkCountsOf(run.linkedJob, (task) => state.problemsOf(task), state.built.byTask());
+  const checks = checkCountsOf(run.linkedJob, (task) => state.problemsOf(task), state.schemaTables.progress().built);
   const common = { pipeline, checks, waitedMs: state.waitTime.totalMs(Date.now()) };
   if (failure === undefined) return { ...common, warnings: recordedWarnings(warnings) };
   return {

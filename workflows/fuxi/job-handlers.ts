@@ -56,7 +56,7 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
     masters.releaseSpareAmong(wanted.containers);
   });
   setHandler(partialSignal, ({ mirrored, warning, ...partial }) => {
-    if (mirrored) run.state.recordTables(mirrored);
+    if (mirrored) run.state.schemaTables.record(mirrored);
     else if (warning) run.state.addNotes(notesAbout(warning.task, asWarnings([warning.text])));
     else [...masters.inline.values()].find((task) => task.isRunningBatch(partial))?.onPartialResults(partial);
   });

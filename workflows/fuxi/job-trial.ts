@@ -36,15 +36,13 @@ export async function hold(run: JobRun, publish: Parameters<Activities['holdTria
   await publishing.holdTrial.executeWithOptions({ summary: 'keep the outputs for a promotion' }, [
     { publish, cleanup, notes, index: run.indexRequest, rows: Object.fromEntries(rows) },
   ]);
-  const table = run.state.loads()[0]?.destination.table ?? schemaTablesOf(run).find(({ rows }) => rows !== undefined)?.table;
+  const table = run.state.loads()[0]?.destination.table ?? run.state.schemaTables.results()[0]?.table;
   run.state.endNotes.push(
     ...notes,
     `a trial publishes nothing. Within ${TRIAL_DAYS} days, see the changes with "feitian job diff ${shellWord(workflowId)}", and publish them with "feitian job promote ${shellWord(workflowId)}"`,
     ...(table ? [`to query a table of the trial: from ${table} at (version => '${runId}')`] : []),
   );
 }
-
-const schemaTablesOf = ({ state }: JobRun): ReportedTable[] => Object.values({ ...state.mirrors.byTask(), ...state.built.byTask() }).flat();
 
 function keysOf({ mirrored, built }: AttemptReport): { keys: Record<string, string[] | undefined> } | undefined {
   const tables: ReportedTable[] | undefined = mirrored ?? built;

@@ -7,9 +7,7 @@ import { asWarnings, joinNotes, type Notes, notesAbout } from '../../../base/not
 import type { AttemptReport, UsedFiles } from '../../batch-contract.ts';
 import { FuxiError, NO_WINNER, type Winners } from '../../contract.ts';
 import type { Wait } from '../../master-contract.ts';
-import type { MirroredTable } from '../../mirror-contract.ts';
 import type {
-  BuiltTable,
   Decision,
   EarlierRun,
   JobOverview,
@@ -17,7 +15,6 @@ import type {
   JobPlan,
   JobProgress,
   JobResult,
-  TableProgress,
   TaskProgress,
   WaitKind,
   WarnedChecks,
@@ -28,7 +25,6 @@ import { isExport, type Job, publishedOutput } from '../document/job.ts';
 import { describeAwaitedJob } from '../document/run-fields.ts';
 import { predecessorsOf } from '../document/task-graph.ts';
 import { describeExport } from '../kinds/export.ts';
-import { readsDatabase } from '../kinds/program-facts.ts';
 import { holdsInput } from '../plan/holds-input.ts';
 import { isOrCalls } from '../plan/key-stages.ts';
 import type { EarlierOutput, FinishedTasks, PlannedJob, TaskOutcome, TaskPublication } from '../plan/planned-job.ts';
@@ -85,8 +81,7 @@ export class JobState {
   readonly waitTime = new WaitTime((task) => this.isPaused(task));
   /** All problems of each task of checks that has failed. */
   readonly failedChecks = new Map<string, string[]>();
-  readonly mirrors = new TableReports<MirroredTable>();
-  readonly built = new TableReports<BuiltTable>();
+  readonly schemaTables = new TableReports((task) => this.#job.tasks[task]);
   readonly stepWarnings = new StepWarnings();
   /** Those of the `endNotes` that are warnings. */
   readonly #endWarnings = new Set<string>();
@@ -244,17 +239,10 @@ export class JobState {
     this.decisions.push({ atMs: nowMs, task, rule, because });
   }
 
-  recordTables(progress: TableProgress): void {
-    const task = this.#job.tasks[progress.task];
-    if (task && readsDatabase(task.program)) this.mirrors.record(progress as TableProgress<MirroredTable>);
-    else this.built.record(progress as TableProgress<BuiltTable>);
-  }
-
   finishTask(task: string, { winners, ...outcome }: TaskOutcome, nowMs: number): void {
     this.#winners.set(task, winners);
     this.#outcomes.set(task, outcome);
-    if (outcome.report?.mirrored) this.mirrors.finish(task, outcome.report.mirrored);
-    if (outcome.report?.built) this.built.finish(task, outcome.report.built);
+    this.schemaTables.finish(task, outcome.report);
     if (!this.#job.tasks[task]!.when) this.#publishingAtMs = nowMs;
   }
 
@@ -470,10 +458,7 @@ export class JobState {
     if (this.#planned && tables.length > 0) progress.tables = tables;
     const warnedChecks = this.#warnedChecks();
     if (warnedChecks.length > 0) progress.warnedChecks = warnedChecks;
-    const mirrors = this.mirrors.byTask();
-    if (Object.keys(mirrors).length > 0) progress.mirrors = mirrors;
-    const built = this.built.byTask();
-    if (Object.keys(built).length > 0) progress.built = built;
+    Object.assign(progress, this.schemaTables.progress());
     const exports = Object.values(this.#declaredJob.tasks).flatMap(({ name, program }) =>
       isExport(program) ? { to: describeExport(program), isDone: this.isFinished(name) } : [],
     );
@@ -509,8 +494,7 @@ export class JobState {
       ...(partition && { partition }),
       rows: tasks[task]!.recordsOut,
     }));
-    for (const { table, rows = 0, snapshotAtMs } of Object.values(this.mirrors.byTask()).flat()) tables.push({ table, rows, snapshotAtMs });
-    for (const { table, rows } of Object.values(this.built.byTask()).flat()) if (rows !== undefined) tables.push({ table, rows });
+    tables.push(...this.schemaTables.results());
     const byTask = <Key extends 'values' | 'failed'>(key: Key) => {
       const entries = [...this.#outcomes].flatMap(([task, outcome]) => (outcome[key] ? [[task, outcome[key]]] : []));
       return entries.length > 0 ? { [key]: Object.fromEntries(entries) } : {};
