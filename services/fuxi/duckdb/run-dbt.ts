@@ -1,6 +1,5 @@
 /** Runs a dbt project through the driver in python/, which reports in lines of JSON. The project's code could write these too, so they are validated. */
 
-import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
 import { z } from 'zod';
@@ -9,6 +8,7 @@ import { FuxiError, type Resources } from '../contract.ts';
 import { VIEW_ROWS_SCHEMA } from '../core/duckdb/names.ts';
 import { type DuckDbProgram, type GivenDatabase, type Needs, RELATIONS_MAX, UNFETCHED } from '../duckdb-contract.ts';
 import { threadsFor } from '../functions/attempt-database.ts';
+import { copyPackage, pythonMain } from '../functions/own-package.ts';
 import { seenByProgram } from '../functions/start-function.ts';
 import type { BuiltTable } from '../progress-contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
@@ -68,18 +68,10 @@ type Failure = NonNullable<z.output<typeof eventSchema>['failure']>;
 export type DbtOutcome = z.output<typeof endSchema> & { built: BuiltTable[] };
 
 const DRIVER_PACKAGE = '_feitian_dbt';
-/** Its argument replaces the working directory on the path. */
-const START_DRIVER = `import sys; sys.path = [sys.argv.pop(), *filter(None, sys.path)]; from ${DRIVER_PACKAGE}.main import main; main()`;
+const DRIVER_SOURCE = new URL('./python', import.meta.url);
 
 export const duckDbMemoryOf = ({ memoryMiB }: Resources): number =>
   Math.max(DUCKDB_MEMORY_MIB_MIN, Math.floor(memoryMiB - OTHER_MEMORY_MIB));
-
-/** The sandbox user may be unable to read Feitian's directory, and an image lacks it. */
-const copyDriver = (directory: string): Promise<void> =>
-  cp(new URL('./python', import.meta.url), join(directory, DRIVER_PACKAGE), {
-    recursive: true,
-    filter: (path) => !path.endsWith('__pycache__'),
-  });
 
 /** dbt starts and parses the project while the file is being `created`. Errors: CheckFailed, InvalidJob, ProgramFailed, and those of `created`. */
 export async function runDbt(
@@ -97,8 +89,8 @@ export async function runDbt(
     yield Buffer.from('created\n');
   }
   const driver = newId('dbt');
-  await giveDirectory(services, driver, copyDriver);
-  const command = ['python3', '-u', '-c', START_DRIVER, seenByProgram(join(services.tmpDirectory, driver), services)];
+  await giveDirectory(services, driver, async (directory) => copyPackage(DRIVER_SOURCE, join(directory, DRIVER_PACKAGE)));
+  const command = pythonMain(`${DRIVER_PACKAGE}.main`, seenByProgram(join(services.tmpDirectory, driver), services));
   const reports = createTableReports(services);
   const built = new Map<string, BuiltTable>();
   const last: Pick<z.output<typeof eventSchema>, 'failure' | 'end'> = {};

@@ -1,8 +1,8 @@
 /** Starts the process that calls a user's function, in the same sandbox and with the same environment as a command. */
-import { chmodSync, fchownSync, lchownSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { fchownSync, lchownSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { newId } from '../../base/ids.ts';
 import type { FunctionProgram } from '../contract.ts';
 import { type CommandProcess, spawnCommand } from '../runner/command/command-process.ts';
@@ -13,6 +13,7 @@ import type { AttemptAssignment } from '../runner/messages.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
 import { openPipe } from '../sql-functions/message-pipes.ts';
 import { threadsFor } from './attempt-database.ts';
+import { copyPackage, pythonMain } from './own-package.ts';
 
 /** Moves the runner's message pipes to descriptors 3 and 4. The function then has an empty stdin, and all that it prints goes to the log. */
 const REDIRECT = 'exec "$@" 3<&0 4>&1 </dev/null >&2';
@@ -62,25 +63,16 @@ export function functionEnvironment(assignment: AttemptAssignment, services: Run
   return { ...threads, ...programEnvironment(assignment, services) };
 }
 
-/** The server's files are copied, because the sandbox user may be unable to read Feitian's directory, and an image lacks it. */
 function copyServer(language: FunctionProgram['language'], directory: string, uid: number | undefined): string {
-  const source = fileURLToPath(new URL(language === 'python' ? './python' : './javascript', import.meta.url));
-  mkdirSync(directory, { recursive: true });
-  for (const each of [dirname(directory), directory]) chmodSync(each, 0o755);
-  for (const name of readdirSync(source).filter((each) => /\.(py|mjs|json)$/.test(each))) {
-    writeFileSync(join(directory, name), readFileSync(join(source, name)));
-    chmodSync(join(directory, name), 0o644);
-  }
+  copyPackage(new URL(language === 'python' ? './python' : './javascript', import.meta.url), directory);
   // The runner removes them as the sandbox user, when the task has ended.
   if (uid !== undefined) for (const each of [directory, dirname(directory)]) lchownSync(each, uid, uid);
   return directory;
 }
 
 function pythonCommand(server: string, services: RunnerServices, mayFork: boolean): string[] {
-  // The server's directory replaces the working directory on the path.
-  const main = `import sys; sys.path = [sys.argv.pop(), *filter(None, sys.path)]; from ${SERVER_PACKAGE}.serve import main; main()`;
   const forks = mayFork && canEndFunction('python', services) ? [services.sandbox ? 'namespace' : 'group'] : [];
-  return ['python3', '-u', '-c', main, ...forks, dirname(server)];
+  return pythonMain(`${SERVER_PACKAGE}.serve`, dirname(server), forks);
 }
 
 function nodeCommand(server: string, { image, resources }: AttemptAssignment): string[] {
