@@ -3,14 +3,14 @@
  * `FEITIAN_SEED` chooses the order and the rows, and `FEITIAN_TEST_NIGHTS` asks for more nights.
  */
 
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepStrictEqual, promisify } from 'node:util';
 import type { WorkflowHandle } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { failureOf, progressOf, type TestCluster } from '../../helpers/cluster.ts';
-import { eventually } from '../../helpers/eventually.ts';
 import { lacks } from '../../helpers/requirements.ts';
 import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED } from '../../helpers/seeds.ts';
@@ -56,15 +56,13 @@ function startBuild({ select, isRebuilt, isTrial }: Build = {}): Promise<Workflo
 
 /** Starts a build, and waits until it is held in its last model. */
 async function startHeldBuild(): Promise<{ run: WorkflowHandle; pid: number }> {
-  await rm(`${holdFile()}.pid`, { force: true });
-  await writeFile(holdFile(), '');
+  execFileSync('mkfifo', [holdFile()]);
   const run = await startBuild();
-  const pid = await eventually(async () => {
-    const text = await readFile(`${holdFile()}.pid`, 'utf8');
-    expect(text).not.toBe('');
-    return Number(text);
-  }, 180_000);
-  return { run, pid };
+  // Unlike a read in this process, a child can be stopped while it waits for the writer.
+  const { stdout } = await promisify(execFile)('cat', [holdFile()], { timeout: 180_000 });
+  await rm(holdFile());
+  expect(stdout).toMatch(/^\d+$/);
+  return { run, pid: Number(stdout) };
 }
 
 /** Does with plain dbt what a run does, and expects both to succeed with the same warnings. */
@@ -127,7 +125,6 @@ const NIGHTS = {
   async kill() {
     const { run, pid } = await startHeldBuild();
     process.kill(pid, 'SIGKILL');
-    await rm(holdFile());
     await follow(run);
     expect((await progressOf(run)).tasks.build!.failedAttempts).toBe(1);
   },
@@ -137,7 +134,6 @@ const NIGHTS = {
     await run.cancel();
     await expect(run.result()).rejects.toThrow();
     expect((await run.describe()).status.name).toBe('CANCELLED');
-    await rm(holdFile());
   },
 
   async trial() {

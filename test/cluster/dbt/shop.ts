@@ -42,8 +42,8 @@ const incremental = (config: string, cursor: string): string => `{{ config(mater
 select * from {{ ref('stg_orders') }}
 {% if is_incremental() %} where ${cursor} > (select max(${cursor}) from {{ this }}) {% endif %}`;
 
-/** While the file $HOLD exists, this model waits, after the models with a history are built. It writes its process id into $HOLD.pid. */
-const LAST_MODEL = `import os, time
+/** It runs after the models with a history. If the FIFO $HOLD exists, it writes its process id there, and waits to be killed. */
+const LAST_MODEL = `import os, threading
 
 def model(dbt, session):
     dbt.ref("orders_appended")
@@ -51,10 +51,9 @@ def model(dbt, session):
     dbt.ref("customer_history")
     hold = os.environ.get("HOLD", "")
     if os.path.exists(hold):
-        with open(hold + ".pid", "w") as file:
-            file.write(str(os.getpid()))
-    while os.path.exists(hold):
-        time.sleep(0.05)
+        with open(hold, "w") as fifo:
+            fifo.write(str(os.getpid()))
+        threading.Event().wait()
     return dbt.ref("orders_merged").aggregate("count(*) as n")
 `;
 
