@@ -2,6 +2,7 @@
 
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, InvalidArgumentError } from 'commander';
+import { type Notes, withoutNotes } from '../../../services/base/notes.ts';
 import { timetableOf } from '../../../services/base/timetable.ts';
 import {
   BACKFILL_CONCURRENCY_MAX,
@@ -114,7 +115,7 @@ async function follow(
   const started = { ...startedWorkflowOf(temporal.cluster, handle), ...plan };
   const waits = options.wait || options.watch;
   if (!(waits && options.json)) printStarted(started, options);
-  if (waits) await untilBackfillEnds(handle, started, options, temporal);
+  if (waits) await createBackfillWait(plan)(handle, started, options, temporal);
 }
 
 export async function startBackfill(
@@ -160,11 +161,16 @@ export const progressLine = ({ dates, done, running, failed }: BackfillProgress)
     ...(running.length > 0 ? [`now ${running.join(', ')}`] : []),
   ].join(', ');
 
-export const untilBackfillEnds: WaitStrategy['waitAndReport'] = (handle, started, options, temporal) => {
-  const display = new LineDisplay(process.stderr, progressLine);
-  const output = { client: temporal.client, dir: options.dir, runId: started.runId };
-  return createWaitAndReport<BackfillProgress, BackfillProgress>({
-    watch: () => showProgress(handle, display).finally(watchOutput(handle, output, (text) => display.say(text))),
-    describe: ({ progress }) => progress && [...shownNotes(progress), progressLine(progress)].join('\n'),
-  })(handle, started, options, temporal);
-};
+/** @param printed the notes that were printed with the plan, which the result does not repeat */
+const createBackfillWait =
+  (printed: Notes = {}): WaitStrategy['waitAndReport'] =>
+  (handle, started, options, temporal) => {
+    const display = new LineDisplay(process.stderr, progressLine);
+    const output = { client: temporal.client, dir: options.dir, runId: started.runId };
+    return createWaitAndReport<BackfillProgress, BackfillProgress>({
+      watch: () => showProgress(handle, display).finally(watchOutput(handle, output, (text) => display.say(text))),
+      describe: ({ progress }) => progress && [...shownNotes(withoutNotes(progress, printed)), progressLine(progress)].join('\n'),
+    })(handle, started, options, temporal);
+  };
+
+export const untilBackfillEnds: WaitStrategy['waitAndReport'] = createBackfillWait();
