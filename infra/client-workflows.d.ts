@@ -619,6 +619,8 @@ export type FuxiDiffInput = {
 export type TrialDiff = {
   outputs: OutputDiff[];
   notes: string[];
+  /** Those of the `notes` that are warnings of a trial. */
+  warnings?: string[];
 };
 
 export type OutputDiff = {

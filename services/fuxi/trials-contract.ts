@@ -79,6 +79,8 @@ export interface OutputDiff {
 export interface TrialDiff {
   outputs: OutputDiff[];
   notes: string[];
+  /** Those of the `notes` that are warnings of a trial. */
+  warnings?: string[];
 }
 
 /** Why an ended run has no trial to compare or promote. A promotion that was refused still stands for its trial. */

@@ -95,7 +95,9 @@ async function compare(
   const fallback =
     baseline && !against ? [`the applied code gives no rows now, so these are compared with the published ones: ${baseline.reason}`] : [];
   diff.outputs.push(...outputs);
-  diff.notes.push(...[...fallback, ...warnings, ...notes].map((note) => `${job}: ${note}`));
+  const aboutJob = (note: string): string => `${job}: ${note}`;
+  diff.notes.push(...[...fallback, ...warnings, ...notes].map(aboutJob));
+  if (warnings.length > 0) diff.warnings = [...(diff.warnings ?? []), ...warnings.map(aboutJob)];
 }
 
 /** Throws if it is this workflow that is cancelled, and not only one of its jobs. */

@@ -27,7 +27,7 @@ export function summarizeOutput({ isNew, view, rows, columns, files }: OutputDif
   return parts.join('; ') || 'no change';
 }
 
-export function describeDiff({ outputs, notes }: TrialDiff): string {
+export function describeDiff({ outputs, notes, warnings = [] }: TrialDiff): string {
   const lines = outputs.flatMap((output) => [
     `${output.name}: ${summarizeOutput(output)}`,
     ...CHANGE_KINDS.flatMap((kind) =>
@@ -36,7 +36,8 @@ export function describeDiff({ outputs, notes }: TrialDiff): string {
   ]);
   const lacksKey = outputs.some(({ key, rows }) => !key && rows?.added.count && rows.removed.count);
   if (lacksKey) lines.push('note: without a "key" or "checks.unique", a changed row counts as removed and added');
-  return [...(outputs.length > 0 ? lines : ['the trial has no output in the cluster']), ...notes.map((note) => `note: ${note}`)].join('\n');
+  const remarks = notes.map((note) => `${warnings.includes(note) ? 'warning' : 'note'}: ${note}`);
+  return [...(outputs.length > 0 ? lines : ['the trial has no output in the cluster']), ...remarks].join('\n');
 }
 
 /** What it means for users that an undo restores a cursor or the state of a mirror. */
