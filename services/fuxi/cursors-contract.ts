@@ -52,7 +52,7 @@ export interface CursorStart extends Pick<StoredCursor, 'tableVersions' | 'moved
 export interface RunData {
   reads: string[];
   writes: string[];
-  /** Those of `writes` that each run builds on their earlier rows. */
+  /** The tables that the task builds on their own earlier rows, also if this run has left them out. */
   history: string[];
 }
 

@@ -65,6 +65,9 @@ export interface RelationsToStage {
   changes: (RelationChange & { changedBy: string })[];
 }
 
+/** The relations as the commit will leave them, by name. */
+export type NextVersions = Record<string, { stamp: string; changedBy: string }>;
+
 /** What jobs need of relations in the worker. */
 export interface Relations {
   /** False while a release may run that can't commit or undo them. */
@@ -74,8 +77,5 @@ export interface Relations {
   /** The tables and views of the manifests in these directories, as their job will publish them. */
   listStaged(directories: readonly string[]): Promise<Pick<Relation, 'name' | 'columns'>[]>;
   /** Writes the manifest to `directory`, for `SqlTables.change` and `resolve`. `outdated` names a relation that has changed meanwhile. */
-  stage(
-    relations: RelationsToStage,
-    directory: string,
-  ): Promise<{ outdated: string } | { next: Record<string, Pick<Relation, 'id' | 'stamp'>> }>;
+  stage(relations: RelationsToStage, directory: string): Promise<{ outdated: string } | { next: NextVersions }>;
 }

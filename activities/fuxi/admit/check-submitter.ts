@@ -4,7 +4,7 @@ import { isOutsidePath, parseOutsidePath } from '../../../services/datasets/core
 import { isSharedDirectoryPath, pathOnNode } from '../../../services/datasets/core/shared-path.ts';
 import { jobChallenge } from '../../../services/fuxi/client.ts';
 import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
-import { encodeJob } from '../../../services/fuxi/core/document/encoding.ts';
+import { type EncodedJob, encodeJob } from '../../../services/fuxi/core/document/encoding.ts';
 import { fileSourcesOf, patternSource, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import { isUserOf, NO_USER } from '../../../services/fuxi/core/document/job-user.ts';
@@ -39,21 +39,9 @@ const METHOD = 'fuxi.planJob';
  * that the job uses. `linked` is the job with the tables that its queries name.
  * Failures: SubmitterUnknown, PermissionDenied.
  */
-export async function checkSubmitter(
-  { guard, cluster }: Submitters,
-  job: Job,
-  workflowId: string,
-  nowMs: number,
-  linked = job,
-): Promise<void> {
-  const { submitter } = job;
-  if (!submitter)
-    throw refuse(
-      'SubmitterUnknown',
-      'this cluster requires signed jobs; "feitian job submit --sign" signs the job with the identity in FEITIAN_IDENTITY',
-    );
-  const challenge = jobChallenge(cluster, encodeJob(job), workflowId, submitter.expires);
-  const signer = await signerOf(guard, submitter, challenge, { what: 'job', nowMs });
+export async function checkSubmitter(submitters: Submitters, job: Job, workflowId: string, nowMs: number, linked = job): Promise<void> {
+  const { guard, cluster } = submitters;
+  const signer = await signerOfJob(submitters, encodeJob(job), workflowId, nowMs);
   // Services sign the jobs of queries and builds for the users who asked for them.
   if (job.user !== NO_USER && !isUserOf(signer.name, job.user) && !signer.name.startsWith('service/'))
     throw refuse(
@@ -61,6 +49,22 @@ export async function checkSubmitter(
       `${signer.name} has signed a job of the user ${job.user}; remove "user" from the document, and sign it again`,
     );
   assertPermitted(guard, signer, METHOD, jobPermissions(signer, linked, cluster));
+}
+
+/** Verifies a job's signature as of `nowMs`. Failure: SubmitterUnknown. */
+export async function signerOfJob(
+  { guard, cluster }: Submitters,
+  job: EncodedJob | undefined,
+  workflowId: string,
+  nowMs: number,
+): Promise<Caller> {
+  if (!job?.submitter)
+    throw refuse(
+      'SubmitterUnknown',
+      'this cluster requires signed jobs; "feitian job submit --sign" signs the job with the identity in FEITIAN_IDENTITY',
+    );
+  const challenge = jobChallenge(cluster, job, workflowId, job.submitter.expires);
+  return await signerOf(guard, job.submitter, challenge, { what: 'job', nowMs });
 }
 
 /** Checks a linked job against the rights of whoever started it through the gate. Failure: PermissionDenied. */

@@ -3,9 +3,10 @@
 import { taskDirectory } from '../../../services/fuxi/contract.ts';
 import { decodeTask, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
-import { ownSchemaOf, schemaOf } from '../../../services/fuxi/core/duckdb/names.ts';
+import { ownSchemaOf } from '../../../services/fuxi/core/duckdb/names.ts';
 import { chooseRoles, hasRows } from '../../../services/fuxi/core/duckdb/roles.ts';
 import { databaseCursorOf } from '../../../services/fuxi/core/kinds/duckdb.ts';
+import { tableDirectoriesOf } from '../../../services/fuxi/core/node/attempt-inputs.ts';
 import { lastRunKeyOf } from '../../../services/fuxi/cursors-contract.ts';
 import {
   type DatabaseResult,
@@ -17,7 +18,7 @@ import {
   NO_NEEDS,
   resultPath,
 } from '../../../services/fuxi/duckdb-contract.ts';
-import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
+import { mirrorDirectory, schemaOfTable } from '../../../services/fuxi/mirror-contract.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure, refuse } from '../failures.ts';
@@ -27,14 +28,14 @@ import { readStored, writeUniqueFile } from '../plan/store-plan.ts';
 import type { ObservedInputs } from '../record/observe-inputs.ts';
 import type { FuxiServices } from '../services.ts';
 import { withTrials } from '../trials/read-trials.ts';
-import { directoriesOf, fetchTables, namesBehind, readerOf, triedTables } from './fetch-tables.ts';
+import { existingAmong, fetchTables, readerOf } from './fetch-tables.ts';
 import { type DatabaseRequest, rightsOf, type TaskRights } from './task-rights.ts';
 
 interface DatabaseToBegin extends DatabaseRequest, Required<Pick<TaskToPlan, 'earlier'>> {
   /** What the tasks before it have written: their loads, and the names of those that publish a schema. */
   loads: NonNullable<Task['pendingLoads']>;
   staged: string[];
-  /** The attempt that has found its needs to be others. */
+  /** The attempt that has stopped for lack of tables. Its result has the needs. */
   lackingAttempt?: number | undefined;
 }
 
@@ -45,15 +46,13 @@ export interface BegunDatabase {
   foundInputs: string;
 }
 
-/** What only the worker reads again of the file `given`. */
+/** The fields of the file `given` that only stage-database.ts reads. */
 export interface Provenance {
   /** That of the cursor. */
   version: string | undefined;
   observed: ObservedInputs;
   /** The tables that earlier tasks of the job write. */
   pending: string[];
-  /** What the sources that are views read. */
-  behind: Record<string, string[]>;
 }
 
 /** Lists what the attempts begin with. Idempotent. Failures: InvalidJob, PermissionDenied, StorageFailed. */
@@ -74,7 +73,7 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
   const state: DatabaseState = value ? JSON.parse(value) : { definitions: {}, lastRuns: {} };
   const defined = Object.keys(state.definitions);
   const needs = await needsOf(services, request, state, rights);
-  needs.schemas = [...new Set([ownSchemaOf(task.program.duckdb), ...needs.schemas, ...defined.map(schemaOf)])];
+  needs.schemas = [...new Set([ownSchemaOf(task.program.duckdb), ...needs.schemas, ...defined.map(schemaOfTable)])];
 
   const stored = await sqlTables.relations.list(needs.schemas, [...defined, ...needs.own]);
   const existing = new Set(stored.map(({ name }) => name));
@@ -83,8 +82,10 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
     ...(await sqlTables.relations.listStaged(staged.map((name) => mirrorDirectory(runId, name)))),
     ...loads.map(({ table }) => ({ name: jobTableName(table) })),
   ];
-  const pending: Pick<GivenRelation, 'name' | 'columns'>[] = allPending.filter(({ name }) => needs.schemas.includes(schemaOf(name)));
-  if (job.readsTrials) pending.push(...(await triedTables(services, needs.sources)).map((name) => ({ name })));
+  const pending: Pick<GivenRelation, 'name' | 'columns'>[] = allPending.filter(({ name }) => needs.schemas.includes(schemaOfTable(name)));
+  // An earlier trial may have created or changed any source, so none counts as published.
+  const sourcesAsTried = job.readsTrials ? await existingAmong(services, needs.sources) : [];
+  for (const name of sourcesAsTried) pending.push({ name });
   const isDbt = task.program.duckdb.dbt !== undefined;
   const chosen = chooseRoles({ isDbt, needs, definitions: state.definitions, stored, pending });
   const relations = chosen.filter(({ name, role }) => hasRows(role) || rights.mayRead(name));
@@ -93,13 +94,11 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
   const { observed, reads, ...rows } = await fetchTables(services, { runId, task: reader, earlier }, rights);
 
   const readable = stored.filter(({ name }) => rights.mayRead(name));
-  const behind: Provenance['behind'] = {};
-  for (const { name, query } of readable)
-    if (query !== null && fetched.includes(name)) behind[name] = await namesBehind(services, task, name);
   const given: GivenDatabase & Provenance = {
-    ...{ needs, relations, state, ...rows, version, observed, behind },
+    ...{ needs, relations, state, ...rows, version, observed },
     stored: Object.fromEntries(readable.map((relation) => [relation.name, relation])),
-    reads: [...reads, ...directoriesOf(readable)],
+    // An attempt compares its tables with the published files.
+    reads: [...reads, ...tableDirectoriesOf(readable)],
     pending: allPending.map(({ name }) => name),
   };
   const directory = taskDirectory(runId, task.name);

@@ -1,12 +1,13 @@
 /** The activity after the attempts of a task with a private database. */
 
+import { memoize } from '../../../services/base/memoize.ts';
 import { asWarnings, joinNotes } from '../../../services/base/notes.ts';
 import { ownValue } from '../../../services/base/own-value.ts';
 import type { AttemptReport } from '../../../services/fuxi/batch-contract.ts';
 import { type CursorFile, cursorPath } from '../../../services/fuxi/connections-contract.ts';
 import { decodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
-import { nameProblem, ownSchemaOf, schemaOf, schemaProblem } from '../../../services/fuxi/core/duckdb/names.ts';
+import { nameProblem, ownSchemaOf, schemaProblem } from '../../../services/fuxi/core/duckdb/names.ts';
 import { abandonedModels, changedByOf, nextState } from '../../../services/fuxi/core/duckdb/next-state.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { readVersions } from '../../../services/fuxi/core/record/released.ts';
@@ -20,9 +21,10 @@ import {
   resultPath,
 } from '../../../services/fuxi/duckdb-contract.ts';
 import { type InputVersions, isTableSelection } from '../../../services/fuxi/inputs-contract.ts';
-import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
+import { mirrorDirectory, schemaOfTable } from '../../../services/fuxi/mirror-contract.ts';
 import type { BuiltTable } from '../../../services/fuxi/progress-contract.ts';
 import { jobTableName, splitTableName } from '../../../services/odps/core/table-name.ts';
+import type { RelationsToStage } from '../../../services/odps/relations-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure, refuse } from '../failures.ts';
 import { readStored } from '../plan/store-plan.ts';
@@ -30,7 +32,7 @@ import { recordInputs } from '../record/observe-inputs.ts';
 import { limitedNotes } from '../run/mirror-steps.ts';
 import type { FuxiServices } from '../services.ts';
 import type { BegunDatabase, Provenance } from './begin-database.ts';
-import { readerOf } from './fetch-tables.ts';
+import { namesBehind, readerOf } from './fetch-tables.ts';
 import { type DatabaseRequest, rightsOf } from './task-rights.ts';
 import { abandonedWarnings, type OtherTask, trialWarnings, unseenWarnings } from './warnings.ts';
 
@@ -59,20 +61,18 @@ async function stage(services: FuxiServices, request: DatabaseToStage): Promise<
   result.relations.sort((a, b) => (a.change.name < b.change.name ? -1 : 1));
   const names = result.relations.map(({ change }) => change.name);
   for (const relation of result.relations) assertPublishable(request, task.program, given, relation);
-  (await rightsOf(services, request)).check([readerOf(task, names), ...(await loadersOf(services, task, names))]);
+  const rights = await rightsOf(services, request);
+  rights.check(readerOf(task, names));
+  for (const loader of await loadersOf(services, task, names)) rights.check(loader);
 
   await runLog?.addWrites(runId, names);
-  const changes = result.relations.map((relation) => {
-    const { origin } = relation.change;
-    const parents = origin.parents?.flatMap((parent) => [parent, ...(ownValue(given.behind, parent) ?? [])]);
-    return { ...relation.change, origin: { ...origin, parents }, changedBy: changedByOf(given, relation, runId) };
-  });
+  const changes = await changesOf(services, { runId, task }, given, result);
   const staged = await sqlTables.relations.stage({ owner: request.job.user, changes }, mirrorDirectory(runId, task.name));
   if ('outdated' in staged) throw outdatedFailure(task, given, staged.outdated);
   const key = lastRunKeyOf(request.job, task.name);
   const fetched = given.observed.reads.flatMap(({ source }) => (isTableSelection(source) ? jobTableName(source.sqlTable) : []));
   const outside = fetched.filter((name) => !given.pending.includes(name));
-  const state = nextState(given, result, { published: staged.next, runId, key, reads: outside });
+  const state = nextState(given, result, { published: staged.next, key, reads: outside });
   const cursor: CursorFile = { version: given.version, value: JSON.stringify(state), start: { isResumed: false } };
   await pangu.writeFile(cursorPath(runId, task.name, 'given'), JSON.stringify(cursor), { parents: true });
 
@@ -93,17 +93,46 @@ async function stage(services: FuxiServices, request: DatabaseToStage): Promise<
   return { ...(await recordInputs(pangu, runId, { task, observed })), foundInputs, report: { ...notes, built: builtOf(result) } };
 }
 
-/** A container has written the result, so nothing in it is trusted. */
-function assertPublishable(request: DatabaseToStage, { duckdb }: DuckDbProgram, given: Given, { change }: ResultRelation): void {
+/** A parent that is a view stands for all that it reads, unless this run publishes it with parents of its own. */
+async function changesOf(
+  services: FuxiServices,
+  { runId, task }: { runId: string; task: Task },
+  given: Given,
+  { relations }: DatabaseResult,
+): Promise<RelationsToStage['changes']> {
+  const published = new Set(relations.map(({ change }) => change.name));
+  const expand = memoize(async (parent: string): Promise<string[]> => {
+    const isView = Boolean(ownValue(given.stored, parent)?.query);
+    return isView && !published.has(parent) ? namesBehind(services, task, parent) : [parent];
+  });
+  const changes: RelationsToStage['changes'] = [];
+  for (const relation of relations) {
+    const { origin } = relation.change;
+    const expanded = origin.parents && (await Promise.all(origin.parents.map((parent) => expand(parent))));
+    const parents = expanded && [...new Set(expanded.flat())];
+    changes.push({ ...relation.change, origin: { ...origin, parents }, changedBy: changedByOf(given, relation, runId) });
+  }
+  return changes;
+}
+
+/** Whether the runner could have made this change: of a table that the task may have, from the given version, with the attempt's own files. */
+function isValidChange(request: DatabaseToStage, { duckdb }: DuckDbProgram, given: Given, { change }: ResultRelation): boolean {
   const { name, base, content } = change;
   const { schema, table } = splitTableName(name);
-  const directory = attemptDirectory(request.runId, request.task.name, request.attempt);
+  if (name !== jobTableName(name) || schemaProblem(schema) || nameProblem(table)) return false;
+  if (!duckdb.dbt && schema !== ownSchemaOf(duckdb)) return false;
   const stored = ownValue(given.stored, name);
-  const isOutside =
-    content.kind === 'table' && content.files.some(({ path }) => !path.startsWith(`${directory}/`) || path.includes('/../'));
-  const isMisnamed =
-    name !== jobTableName(name) || schemaProblem(schema) || nameProblem(table) || (!duckdb.dbt && schema !== ownSchemaOf(duckdb));
-  if (isOutside || isMisnamed || base !== stored?.stamp || (content.kind === 'unchanged' && !stored))
+  if (base !== stored?.stamp) return false;
+  if (content.kind === 'unchanged') return stored !== undefined;
+  if (content.kind === 'view') return true;
+  const directory = attemptDirectory(request.runId, request.task.name, request.attempt);
+  return content.files.every(({ path }) => path.startsWith(`${directory}/`) && !path.includes('/../'));
+}
+
+/** A container has written the result, so nothing in it is trusted. */
+function assertPublishable(request: DatabaseToStage, program: DuckDbProgram, given: Given, relation: ResultRelation): void {
+  const { name } = relation.change;
+  if (!isValidChange(request, program, given, relation))
     throw refuse('PermissionDenied', `task ${request.task.name} has written outside its tables`);
   const writer = request.others.find(({ writes }) => writes.some((each) => jobTableName(each) === name))?.task;
   if (writer ?? given.pending.includes(name))
@@ -111,19 +140,22 @@ function assertPublishable(request: DatabaseToStage, { duckdb }: DuckDbProgram, 
       'InvalidJob',
       `${name} is built by ${request.task.name}, and also written by ${writer ?? 'an earlier task'}; rename one of them`,
     );
-  if (stored?.isPartitioned)
+  if (ownValue(given.stored, name)?.isPartitioned)
     throw refuse('InvalidJob', `task ${request.task.name} would replace ${name}, which has partitions; give its own table another name`);
 }
 
 /** Tasks that need the same rights as a write of these tables. */
 async function loadersOf({ sqlTables }: FuxiServices, task: Task, names: readonly string[]): Promise<Task[]> {
   const missing = new Set<string>();
-  for (const schema of new Set(names.map(schemaOf))) if (!(await sqlTables.hasSchema(schema))) missing.add(schema);
-  return names.map((table) => ({ ...readerOf(task, []), load: { table, ...(missing.has(schemaOf(table)) && { createsSchema: true }) } }));
+  for (const schema of new Set(names.map(schemaOfTable))) if (!(await sqlTables.hasSchema(schema))) missing.add(schema);
+  return names.map((table) => ({
+    ...readerOf(task, []),
+    load: { table, ...(missing.has(schemaOfTable(table)) && { createsSchema: true }) },
+  }));
 }
 
 function outdatedFailure({ name: task }: Task, { needs }: Given, table: string): Error {
-  if (needs.schemas.includes(schemaOf(table)))
+  if (needs.schemas.includes(schemaOfTable(table)))
     return refuse('Conflict', `${table} changed after the job read it`, { details: [{ mayRestart: true }] });
   return refuse(
     'InvalidJob',

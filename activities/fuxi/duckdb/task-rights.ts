@@ -1,13 +1,11 @@
 /** Only the run of a task with a private database shows its tables, so the submitter's rights on these are checked then. */
 
 import { activityInfo } from '@temporalio/activity';
-import { jobChallenge } from '../../../services/fuxi/client.ts';
 import type { EncodedJob, EncodedTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
-import { tableResources } from '../../../services/odps/client.ts';
 import { type ActivityCaller, activityCaller } from '../../caller.ts';
-import { signerOf } from '../../signed-by.ts';
-import { missingRight } from '../admit/check-submitter.ts';
+import { missingRight, signerOfJob } from '../admit/check-submitter.ts';
+import { mayUseTable } from '../admit/table-permission.ts';
 import { refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 
@@ -21,19 +19,19 @@ export interface DatabaseRequest {
 
 export interface TaskRights {
   mayRead(table: string): boolean;
-  /** Checks what these tasks read and load. Failure: PermissionDenied. */
-  check(tasks: readonly Task[]): void;
+  /** Checks what a task reads and loads. Failure: PermissionDenied. */
+  check(task: Task): void;
 }
 
 type Holder = Pick<ActivityCaller, 'name' | 'cluster' | 'may'>;
 
 /** Failure: SubmitterUnknown. */
 export async function rightsOf(services: FuxiServices, request: DatabaseRequest): Promise<TaskRights> {
-  const holders = [activityCaller(), await signerOfJob(services, request)].filter((holder) => holder !== undefined);
+  const holders = [activityCaller(), await signerAsHolder(services, request)].filter((holder) => holder !== undefined);
   return {
-    mayRead: (table) => holders.every(({ may, cluster }) => tableResources(table, cluster).some((resource) => may('read', resource))),
-    check(tasks) {
-      const job = { ...request.job, priority: 0, order: [], tasks: { ...tasks } as unknown as Job['tasks'] };
+    mayRead: (table) => holders.every((holder) => mayUseTable(holder, 'read', table)),
+    check(task) {
+      const job: Job = { ...request.job, priority: 0, order: [task.name], tasks: { [task.name]: task } };
       for (const holder of holders) {
         const missing = missingRight(holder, job);
         if (missing) throw refuse('PermissionDenied', `${holder.name} may not run the task ${request.task.name}: ${missing}`);
@@ -42,12 +40,10 @@ export async function rightsOf(services: FuxiServices, request: DatabaseRequest)
   };
 }
 
-async function signerOfJob({ submitters }: FuxiServices, { signature }: DatabaseRequest): Promise<Holder | undefined> {
+async function signerAsHolder({ submitters }: FuxiServices, { signature }: DatabaseRequest): Promise<Holder | undefined> {
   if (!submitters) return undefined;
-  if (!signature?.job.submitter) throw refuse('SubmitterUnknown', 'this cluster requires signed jobs');
-  const { guard, cluster } = submitters;
-  const { submitter } = signature.job;
-  const challenge = jobChallenge(cluster, signature.job, activityInfo().workflowExecution!.workflowId, submitter.expires);
-  const signer = await signerOf(guard, submitter, challenge, { what: 'job', nowMs: signature.atMs });
-  return { name: signer.name, cluster, may: (operation, resource) => signer.refusal(operation, resource) === undefined };
+  const { workflowId } = activityInfo().workflowExecution!;
+  const signer = await signerOfJob(submitters, signature?.job, workflowId, signature?.atMs ?? Date.now());
+  const may: Holder['may'] = (operation, resource) => signer.refusal(operation, resource) === undefined;
+  return { name: signer.name, cluster: submitters.cluster, may };
 }

@@ -10,10 +10,10 @@ import { asInputs, sqlSource, sqlTablesOf } from '../../../services/fuxi/core/do
 import type { Job, TableSource, Task } from '../../../services/fuxi/core/document/job.ts';
 import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
 import type { QueryNames, ResolvedQuery, SqlTables, StoredRows } from '../../../services/fuxi/tables-contract.ts';
-import { tableResources } from '../../../services/odps/client.ts';
 import { isCatalogueIdentifier } from '../../../services/odps/core/catalogue-names.ts';
 import { functionAt } from '../../../services/odps/core/table-name.ts';
 import { activityCaller } from '../../caller.ts';
+import { mayUseTable } from '../admit/table-permission.ts';
 import { asReadFailure } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
@@ -63,9 +63,7 @@ export async function resolveTask({ sqlTables }: Services, task: Task, { without
 function catalogueReader(): QueryNames['reader'] {
   const caller = activityCaller();
   if (!caller) return { name: 'feitian', may: () => true };
-  const may = (operation: string, table: string): boolean =>
-    tableResources(table, caller.cluster).some((resource) => caller.may(operation, resource));
-  return { name: caller.name, may };
+  return { name: caller.name, may: (operation, table) => mayUseTable(caller, operation, table) };
 }
 
 /** Whether a resolved task reads `information_schema` or `pg_catalog`, also through a view. */

@@ -5,7 +5,7 @@ import { parseType } from '../../../services/base/column-type.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
 import { formatTraits } from '../../../services/datasets/core/formats.ts';
-import type { InstanceValues } from '../../../services/fuxi/contract.ts';
+import type { InstanceValues, SideInputs } from '../../../services/fuxi/contract.ts';
 import { inlineValues } from '../../../services/fuxi/core/columns/sql-values.ts';
 import { unsupportedValueType } from '../../../services/fuxi/core/columns/value-types.ts';
 import { FOR_EACH_MAX, isFromTask, valueNamesProblem, valuesOf } from '../../../services/fuxi/core/document/for-each.ts';
@@ -35,6 +35,15 @@ export function wholeSplits(files: readonly PlannedFile[], table: TableReading |
     1,
   );
   return { ...splits, ...versionsOf(files), decompress: formatTraits(format).text, ...(table ? { table } : {}) };
+}
+
+/** A side input that each instance reads whole. */
+export function wholeSideInput(
+  files: readonly PlannedFile[],
+  table: TableReading | undefined,
+  format: InputFormat,
+): SideInputs[string] & { splits: SplitsFile } {
+  return { kind: 'files', format, splits: wholeSplits(files, table, format) };
 }
 
 /** Divides a Parquet table by rows, for a task with `batches`. */

@@ -46,7 +46,7 @@ import { planFiles } from './plan-files.ts';
 import { mirrorStages } from './plan-mirror.ts';
 import { inferTableSchema, planQuery } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
-import { planRowRanges, planValues, planValueTypes, wholeSplits } from './plan-tables.ts';
+import { planRowRanges, planValues, planValueTypes, wholeSideInput, wholeSplits } from './plan-tables.ts';
 import { storeIfLarge, storeInputsIfLarge } from './store-plan.ts';
 
 export interface TaskToPlan {
@@ -248,8 +248,8 @@ async function planSideInputs(
   const planned: SideInputs = {};
   const notes = Object.values<Notes>(tables);
   const add = async (name: string, files: PlannedFile[], format: InputFormat, reading: TableReading | undefined): Promise<void> => {
-    const splits = wholeSplits(files, reading, format);
-    planned[name] = { kind: 'files', format, splits: await storeIfLarge(services.pangu, `${directory}/splits`, splits) };
+    const input = wholeSideInput(files, reading, format);
+    planned[name] = { ...input, splits: await storeIfLarge(services.pangu, `${directory}/splits`, input.splits) };
   };
   for (const [name, { format, table: options }] of sideInputsOf(task)) {
     const reading = await inferTableSchema(services, task, piped[name]!, format, optionsOf(task, name, options));

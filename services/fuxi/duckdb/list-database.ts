@@ -3,9 +3,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { quoted } from '../../base/sql-quote.ts';
-import type { RelationColumn } from '../duckdb-contract.ts';
-import { DATABASE_NAME, type TableLocation } from '../duckdb-contract.ts';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
+import { DATABASE_NAME, type RelationColumn, type TableLocation } from '../duckdb-contract.ts';
 import { inAnyOrder, nameSql, select } from './sql-steps.ts';
 
 export interface LeftRelation extends TableLocation {
@@ -41,14 +40,28 @@ export async function listRelations(connection: DuckDBConnection): Promise<LeftR
 export const columnsOf = (connection: DuckDBConnection, rows: string): Promise<RelationColumn[]> =>
   select(connection, `select column_name as name, column_type as type from (describe from ${rows})`);
 
+/** A query for the rows as the cluster compares them. With `collate nocase`, a table in which only capitals have changed would count as unchanged. */
+export function withoutCollations(rows: string, columns: readonly RelationColumn[]): string {
+  const values = columns.map(({ name, type }) => {
+    const column = quotedName(name);
+    // DuckDB keeps the collation through a cast, and in `except` also through `collate "binary"`.
+    return type === 'VARCHAR' ? `decode(encode(${column})) as ${column}` : column;
+  });
+  return `select ${values.join(', ')} from ${rows}`;
+}
+
 /** The statements that create its types, sequences and macros. DuckDB prints these whole only in an export. */
 export async function readSetup(
   connection: DuckDBConnection,
   relations: readonly LeftRelation[],
   directory: string,
 ): Promise<string | undefined> {
-  const lists = ['types', 'sequences', 'functions'].map((list) => `select 1 from duckdb_${list}() where ${OF_FILE}`);
-  const [any] = await select(connection, `${lists[0]} and not internal union all ${lists[1]} union all ${lists[2]} limit 1`);
+  const [any] = await select(
+    connection,
+    `select 1 from duckdb_types() where ${OF_FILE} and not internal
+      union all select 1 from duckdb_sequences() where ${OF_FILE}
+      union all select 1 from duckdb_functions() where ${OF_FILE} limit 1`,
+  );
   if (!any) return undefined;
   await connection.run(`attach ':memory:' as setup; copy from database ${DATABASE_NAME} to setup (schema)`);
   const left = await inAnyOrder(relations, (each) => connection.run(`drop ${each.isView ? 'view' : 'table'} ${nameSql(each, 'setup')}`));

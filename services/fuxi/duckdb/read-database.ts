@@ -6,29 +6,22 @@ import { asWarnings, joinNotes, type Notes } from '../../base/notes.ts';
 import { ownValue } from '../../base/own-value.ts';
 import { duckDbMessage, withoutSql } from '../../datasets/duckdb/database.ts';
 import { FuxiError } from '../contract.ts';
-import {
-  catalogueNameOf,
-  MAIN,
-  nameProblem,
-  ownSchemaOf,
-  SOURCES_SCHEMA,
-  schemaOf,
-  schemaProblem,
-  VIEW_ROWS_SCHEMA,
-} from '../core/duckdb/names.ts';
-import type { Relation, RelationColumn } from '../duckdb-contract.ts';
+import { catalogueNameOf, MAIN, nameProblem, ownSchemaOf, SOURCES_SCHEMA, schemaProblem, VIEW_ROWS_SCHEMA } from '../core/duckdb/names.ts';
 import {
   DATABASE_NAME,
   type DatabaseResult,
   type GivenDatabase,
   type PrivateDatabase,
   RELATIONS_MAX,
+  type Relation,
+  type RelationColumn,
   type ResultRelation,
   type TableLocation,
   UNFETCHED,
 } from '../duckdb-contract.ts';
 import type { CopyWorkspace, RelationWriter, WrittenRelation } from '../engine-contract.ts';
-import { columnsOf, type LeftRelation, listRelations, readSetup } from './list-database.ts';
+import { schemaOfTable } from '../mirror-contract.ts';
+import { columnsOf, type LeftRelation, listRelations, readSetup, withoutCollations } from './list-database.ts';
 import type { Model } from './run-dbt.ts';
 import { isMisfit, nameSql } from './sql-steps.ts';
 import { builtInFunctions, storableView, type ViewChecker } from './store-view.ts';
@@ -77,9 +70,9 @@ function ownRelations(duckdb: PrivateDatabase, all: readonly LeftRelation[]): Ma
     const refuse = (why: string): never => {
       throw new FuxiError('InvalidJob', `the program has written ${schema}.${table}, ${why}`);
     };
-    const problem = nameProblem(table) ?? nameProblem(schema) ?? schemaProblem(schemaOf(name));
+    const problem = nameProblem(table) ?? nameProblem(schema) ?? schemaProblem(schemaOfTable(name));
     if (problem) refuse(`whose name the cluster can't have, ${problem}`);
-    if (!duckdb.dbt && schemaOf(name) !== ownSchemaOf(duckdb))
+    if (!duckdb.dbt && schemaOfTable(name) !== ownSchemaOf(duckdb))
       refuse(`but its output is the schema ${duckdb.schema}; write to that, or to ${MAIN}. In dlt, that is the dataset_name`);
     if (own.has(name)) refuse(`and also ${own.get(name)!.schema}.${own.get(name)!.table}, which are both ${name} in the cluster`);
     own.set(name, relation);
@@ -155,7 +148,7 @@ class RelationReader {
       if (!('whyNot' in view)) return writer.writeView(before, columns, view);
       this.notes.push(`the view ${name} is published as a table with its present rows, because ${view.whyNot}`);
     }
-    return writer.writeTable(workspace, before, columns, `from ${this.#rows.get(name)}`);
+    return writer.writeTable(workspace, before, columns, withoutCollations(this.#rows.get(name)!, columns));
   }
 
   /** DuckDB looks for a name without a schema in that of the view first. */
@@ -164,7 +157,8 @@ class RelationReader {
     const qualifiers = parts.slice(0, -1);
     const isOfFile = qualifiers[0]?.toLowerCase() === DATABASE_NAME;
     if (qualifiers.length === 2 && !isOfFile) return undefined;
-    const schemas = qualifiers.length === 0 ? [view.schema, MAIN] : qualifiers.length === 1 && isOfFile ? [MAIN] : [qualifiers.at(-1)!];
+    const named = qualifiers.length === 1 && isOfFile ? MAIN : qualifiers.at(-1);
+    const schemas = named === undefined ? [view.schema, MAIN] : [named];
     return schemas.map((schema) => catalogueNameOf(this.#left.duckdb, { schema, table })).find((name) => this.#rows.has(name));
   }
 }

@@ -5,7 +5,6 @@
  * the workflow when it gives up the whole node. Both can compute its id (`tokenIdOf`).
  */
 
-import { posix } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { bucketsResource } from '../../connections/objects-contract.ts';
@@ -23,7 +22,7 @@ import { type AttemptId, attemptTokenParts } from '../attempt-contract.ts';
 import type { BatchRequest } from '../batch-contract.ts';
 import { attemptPath, type OneOutput, outputsOf, type Program, type TaskInput, taskDirectory, usesConnection } from '../contract.ts';
 import { givenFileOf, hasCursor, publishesSchema } from '../core/kinds/program-facts.ts';
-import { coveringPaths, inputFilesOf } from '../core/node/attempt-inputs.ts';
+import { coveringPaths, inputFilesOf, tableDirectoriesOf } from '../core/node/attempt-inputs.ts';
 import { filesOfStage } from '../core/plan/stage-part.ts';
 import { type FileRows, fileRowsPath, savedDirectory } from '../files-contract.ts';
 import { type GivenMirror, mirrorDirectory } from '../mirror-contract.ts';
@@ -154,7 +153,7 @@ export class AttemptIdentities {
     }
     if (program.kind === 'mirror') {
       const { copies } = await this.#readJson<GivenMirror>(program.run!.given);
-      reads.push(program.run!.given, ...copies.flatMap(({ files }) => files.slice(0, 1).map(({ path }) => posix.dirname(path))));
+      reads.push(program.run!.given, ...tableDirectoriesOf(copies));
     }
     const given = givenFileOf(program);
     if (given !== undefined) readFiles([given, ...(await this.#readJson<{ reads: string[] }>(given)).reads]);

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Database } from '../../base/database.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import type { Relation, Relations } from '../relations-contract.ts';
+import type { NextVersions, Relation, Relations } from '../relations-contract.ts';
 import { readTables } from '../store/read-tables.ts';
 import { readRelations, readRelationsIn, stampOf } from '../store/relation-rows.ts';
 import type { FormatGate } from '../store/table-format.ts';
@@ -45,7 +45,7 @@ export const createRelations = (
     );
     const stored = new Map(tables.map((table) => [table.name, table]));
     const manifest: RelationsManifest = { relations: { owner, changes: [] }, pending: [] };
-    const next: Record<string, Pick<Relation, 'id' | 'stamp'>> = {};
+    const next: NextVersions = {};
     for (const { changedBy, ...change } of changes) {
       const { name, base, columns, comment, content } = change;
       const row = present.get(name);
@@ -68,7 +68,7 @@ export const createRelations = (
         files,
         changedBy,
       });
-      next[name] = { id, stamp: kept ? base! : stampOf({ id, version: version + 1, query }) };
+      next[name] = { stamp: kept ? base! : stampOf({ id, version: version + 1, query }), changedBy };
     }
     await writeManifest(pangu, directory, manifest);
     return { next };

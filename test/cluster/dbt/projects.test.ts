@@ -208,6 +208,26 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
     );
   });
 
+  it('knows the sources of a model behind a view that the selection leaves out', async () => {
+    await runAll('create schema sea', 'create table sea.fish as select 1 as id');
+    const job = project('catch', {
+      'models/sources.yml': sources('sea', 'fish'),
+      'models/stg_fish.sql': "select * from {{ source('sea', 'fish') }}",
+      'models/fish.sql': table("select * from {{ ref('stg_fish') }}"),
+    });
+    await run({ build: dbt({ cache: true }) }, job);
+    await run({ build: dbt({ cache: true, run: { dbt: { select: 'fish' } } }) }, job);
+    expect(await freshnessOf('catch.fish')).toEqual({ 'catch.fish': 'fresh' });
+    await sql('insert into sea.fish values (2)');
+    expect(await freshnessOf('catch.fish')).toEqual({ 'catch.fish': 'stale' });
+  });
+
+  it('publishes a change of capitals in a column that ignores them', async () => {
+    const files = (name: string) => ({ 'models/people.sql': table(`select '${name}' collate nocase as name`) });
+    for (const name of ['ann', 'Ann']) await run({ build: dbt() }, project('capitals', files(name)));
+    expect(await sql('from capitals.people')).toEqual([['Ann']]);
+  });
+
   it('publishes nothing of a command that damages or deletes its file', async () => {
     const write = `import duckdb, os; duckdb.connect(os.environ['FEITIAN_DUCKDB']).sql('create or replace table t as select ' + os.environ['N'] + ' as n')`;
     const tasks = (n: number, then: string) => ({

@@ -21,13 +21,12 @@ export const nameProblem = (name: string): string | undefined =>
 
 /** The schema `main` is the default one for dbt, and the task's own for other programs. */
 export function catalogueNameOf({ schema: own, dbt }: PrivateDatabase, { schema, table }: TableLocation): string {
-  const isMain = schema.toLowerCase() === MAIN;
-  return catalogueName(`${isMain ? (dbt ? DEFAULT_SCHEMA : own) : schema}.${table}`.toLowerCase());
+  const schemaForMain = dbt ? DEFAULT_SCHEMA : own;
+  const inCatalogue = schema.toLowerCase() === MAIN ? schemaForMain : schema;
+  return catalogueName(`${inCatalogue}.${table}`.toLowerCase());
 }
 
-export const schemaOf = (name: string): string => splitTableName(name).schema;
-
-/** The task's schema as `schemaOf` gives it. */
+/** The task's schema as `schemaOfTable` gives it. */
 export const ownSchemaOf = ({ schema }: PrivateDatabase): string => (isDefaultSchema(schema) ? DEFAULT_SCHEMA : schema);
 
 /** Where a program finds a relation that it has not created. The first is the usual one. */

@@ -1,6 +1,6 @@
 /** What the next run of a task with a private database begins with. */
 
-import type { DatabaseResult, DatabaseState, Definition, GivenDatabase, Relation, ResultRelation } from '../../duckdb-contract.ts';
+import type { DatabaseResult, DatabaseState, Definition, GivenDatabase, RelationChange, ResultRelation } from '../../duckdb-contract.ts';
 import { shapeOf } from './names.ts';
 
 type Before = Pick<GivenDatabase, 'state' | 'stored'>;
@@ -13,36 +13,44 @@ export function changedByOf({ state }: Before, { change }: ResultRelation, runId
 }
 
 interface Run {
-  runId: string;
   /** From `lastRunKeyOf`. */
   key: string;
   /** The relations of the result, as the commit will leave them. */
-  published: Record<string, Pick<Relation, 'stamp'>>;
+  published: Record<string, Pick<Definition, 'stamp' | 'changedBy'>>;
   /** What it has read, apart from what its job has written before. */
   reads: readonly string[];
 }
 
-export function nextState(
-  before: Before,
-  { setup, relations, dropped, needs }: DatabaseResult,
-  { published, runId, key, reads }: Run,
-): DatabaseState {
-  const { state, stored } = before;
+export function nextState({ state, stored }: Before, result: DatabaseResult, { published, key, reads }: Run): DatabaseState {
+  const { setup, relations, dropped, needs } = result;
   const definitions = new Map(Object.entries(state.definitions));
   for (const name of dropped) {
     const definition = definitions.get(name);
     if (definition) definitions.set(name, { ...definition, stamp: stored[name]!.stamp, isDropped: true });
   }
-  for (const relation of relations) {
-    const { schema, table, statements, isModel, change } = relation;
-    const { name, columns, content } = change;
-    const query = content.kind === 'unchanged' ? stored[name]!.query : content.kind === 'view' ? content.query : null;
-    const version = { shape: shapeOf({ query, columns }), stamp: published[name]!.stamp, changedBy: changedByOf(before, relation, runId) };
-    definitions.set(name, { schema, table, statements, isModel, builtBy: key, ...version } satisfies Definition);
+  for (const { schema, table, statements, isModel, change } of relations) {
+    const { name, columns } = change;
+    const shape = shapeOf({ query: queryAfter(change, stored), columns });
+    definitions.set(name, { schema, table, statements, isModel, builtBy: key, shape, ...published[name]! });
   }
-  const history = relations.filter(({ isModel, rows, change }) => rows !== undefined && (!isModel || needs.own.includes(change.name)));
-  const run = { needs, reads: [...new Set(reads)], writes: namesOf(relations), history: namesOf(history) };
+  const history = historyOf(result, state.lastRuns[key]?.history ?? []);
+  const run = { needs, reads: [...new Set(reads)], writes: namesOf(relations), history };
   return { setup, definitions: Object.fromEntries(definitions), lastRuns: { ...state.lastRuns, [key]: run } };
+}
+
+/** Null for a table. */
+function queryAfter({ name, content }: RelationChange, stored: Before['stored']): string | null {
+  if (content.kind === 'unchanged') return stored[name]!.query;
+  return content.kind === 'view' ? content.query : null;
+}
+
+/** The tables that go on from their own rows. Those that a selection has left out still count, because repairs must spare them. */
+function historyOf({ relations, needs, declared = [] }: DatabaseResult, earlier: readonly string[]): string[] {
+  const tables = relations.filter(({ rows }) => rows !== undefined);
+  const carried = tables.filter(({ isModel, change }) => !isModel || needs.own.includes(change.name));
+  const built = new Set(namesOf(relations));
+  const unselected = earlier.filter((name) => declared.includes(name) && !built.has(name));
+  return [...namesOf(carried), ...unselected];
 }
 
 const namesOf = (relations: readonly ResultRelation[]): string[] => relations.map(({ change }) => change.name);

@@ -9,6 +9,10 @@ export function inputFilesOf(splits: SplitsFile, instance: number): string[] {
   return [...indexes].flatMap((index) => storedPathsOf(splits.files[index]!));
 }
 
+/** The directories that hold the files of these SQL tables. Each table has one. */
+export const tableDirectoriesOf = (tables: readonly { files?: readonly { path: string }[] }[]): string[] =>
+  tables.flatMap(({ files }) => (files?.[0] ? parentOf(files[0].path) : []));
+
 /** Returns at most `max` paths that cover all the given ones, by replacing the deepest paths with their parent directories as often as needed. */
 export function coveringPaths(paths: readonly string[], max: number): string[] {
   let covering = new Set(paths);

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type Database, openDatabase } from '../../../../services/datasets/duckdb/database.ts';
 import { catalogueNameOf, shapeOf } from '../../../../services/fuxi/core/duckdb/names.ts';
 import { createDatabase } from '../../../../services/fuxi/duckdb/create-database.ts';
-import { columnsOf, listRelations, readSetup } from '../../../../services/fuxi/duckdb/list-database.ts';
+import { columnsOf, listRelations, readSetup, withoutCollations } from '../../../../services/fuxi/duckdb/list-database.ts';
 import { nameSql, select } from '../../../../services/fuxi/duckdb/sql-steps.ts';
 import { builtInFunctions, storableView } from '../../../../services/fuxi/duckdb/store-view.ts';
 import { type GivenDatabase, NO_NEEDS, portOf, type Role, UNFETCHED } from '../../../../services/fuxi/duckdb-contract.ts';
@@ -91,6 +91,13 @@ it('shows the columns of a stub, but fails each read of its rows, and each write
     await expect(rowsOf(query)).rejects.toThrow(UNFETCHED + Buffer.from('crm.a').toString('hex'));
   expect(await rowsOf('from b')).toEqual([{ id: 2 }]);
   await expect(run('delete from b')).rejects.toThrow();
+});
+
+it('reads the rows of a table without its collations, so that a change of capitals is a change', async () => {
+  await run(`create table t ("Name" text collate nocase, id int); insert into t values ('ann', 1)`);
+  const rows = withoutCollations('t', await columnsOf(database.connection, 't'));
+  expect(await rowsOf(`select "Name"::varchar as name from (${rows}) except all select 'Ann'`)).toEqual([{ name: 'ann' }]);
+  expect(await rowsOf(`from (${rows}) where "Name"::varchar is distinct from 'Ann'`)).toEqual([{ Name: 'ann', id: 1 }]);
 });
 
 it.each([
