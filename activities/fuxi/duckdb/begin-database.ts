@@ -78,14 +78,12 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
   const stored = await sqlTables.relations.list(needs.schemas, [...defined, ...needs.own]);
   const existing = new Set(stored.map(({ name }) => name));
   for (const name of defined) if (!existing.has(name)) delete state.definitions[name];
-  const allPending = [
-    ...(await sqlTables.relations.listStaged(staged.map((name) => mirrorDirectory(runId, name)))),
-    ...loads.map(({ table }) => ({ name: jobTableName(table) })),
-  ];
-  const pending: Pick<GivenRelation, 'name' | 'columns'>[] = allPending.filter(({ name }) => needs.schemas.includes(schemaOfTable(name)));
+  const written = await writtenEarlier(services, request);
+  const pending = written.filter(({ name }) => needs.schemas.includes(schemaOfTable(name)));
   // An earlier trial may have created or changed any source, so none counts as published.
-  const sourcesAsTried = job.readsTrials ? await existingAmong(services, needs.sources) : [];
-  for (const name of sourcesAsTried) pending.push({ name });
+  const triedSources = job.readsTrials ? await existingAmong(services, needs.sources) : [];
+  for (const name of triedSources) pending.push({ name });
+
   const isDbt = task.program.duckdb.dbt !== undefined;
   const chosen = chooseRoles({ isDbt, needs, definitions: state.definitions, stored, pending });
   const relations = chosen.filter(({ name, role }) => hasRows(role) || rights.mayRead(name));
@@ -99,13 +97,22 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
     stored: Object.fromEntries(readable.map((relation) => [relation.name, relation])),
     // An attempt compares its tables with the published files.
     reads: [...reads, ...tableDirectoriesOf(readable)],
-    pending: allPending.map(({ name }) => name),
+    pending: written.map(({ name }) => name),
   };
   const directory = taskDirectory(runId, task.name);
   return {
     given: await writeUniqueFile(pangu, `${directory}/given`, JSON.stringify(given)),
     foundInputs: await writeUniqueFile(pangu, `${directory}/reader`, JSON.stringify(encodeTask(reader))),
   };
+}
+
+/** The tables and views that the earlier tasks of the job will publish. Only a query can tell the columns after a load. */
+async function writtenEarlier(
+  { sqlTables }: FuxiServices,
+  { runId, staged, loads }: DatabaseToBegin,
+): Promise<Omit<GivenRelation, 'role'>[]> {
+  const ofSchemas = await sqlTables.relations.listStaged(staged.map((task) => mirrorDirectory(runId, task)));
+  return [...ofSchemas, ...loads.map(({ table }) => ({ name: jobTableName(table) }))];
 }
 
 /** The needs of the last run are only a guess, so a table in them that the submitter may not read is no error yet. */

@@ -12,6 +12,7 @@ import { locationsOf, SOURCES_SCHEMA } from '../core/duckdb/names.ts';
 import { fits } from '../core/duckdb/roles.ts';
 import {
   DATABASE_NAME,
+  type DatabaseState,
   type Definition,
   type GivenDatabase,
   type GivenRelation,
@@ -31,6 +32,13 @@ export interface CreatedDatabase {
   /** The tables and views that the program may change or drop. */
   restored: Set<string>;
   warnings: string[];
+}
+
+/** Creates one object of the file, and may fail until others exist. */
+interface Step {
+  /** That of a table or view. Absent for a type, sequence or macro. */
+  name?: string;
+  run: () => Promise<void>;
 }
 
 /** Makes the given rows readable under their ports. @param directory for their local files */
@@ -59,33 +67,37 @@ export async function createDatabase(connection: DuckDBConnection, given: GivenD
   const hasNewerTypes = relations.some(({ columns = [] }) => columns.some(({ type }) => NEWER_TYPES.test(type)));
   await connection.run(`attach ${quoted(file)} as ${DATABASE_NAME} ${hasNewerTypes ? "(storage_version 'v1.5.0')" : ''}`);
   await connection.run(`use ${DATABASE_NAME}`);
-  const definitionOf = (name: string): Definition | undefined => ownValue(state.definitions, name);
-  // dbt refuses a relation that is spelled otherwise than its model.
-  const locationsFor = (name: string): TableLocation[] => (definitionOf(name) ? [definitionOf(name)!] : locationsOf(name));
 
-  const setup = await statementsOf(connection, state.setup);
-  const waitingSetup = await inAnyOrder(setup, (run) => run());
-  const locations = relations.flatMap(({ name }) => locationsFor(name));
+  const setup = await setupSteps(connection, state.setup);
+  const waitingSetup = await inAnyOrder(setup, ({ run }) => run());
+  const locations = relations.flatMap(({ name }) => locationsIn(state, name));
   for (const schema of new Set([...locations.map((location) => location.schema), SOURCES_SCHEMA]))
     await connection.run(`create schema if not exists ${quotedName(schema)}`);
   for (const [i, relation] of relations.entries())
-    if (relation.role === 'source' || relation.role === 'stub') await createGivenView(connection, relation, locationsFor(relation.name), i);
+    if (relation.role === 'source' || relation.role === 'stub')
+      await createGivenView(connection, relation, locationsIn(state, relation.name), i);
 
   const own = relations.filter(({ role }) => role === 'table' || role === 'view').map(({ name }) => name);
-  const defined = own.filter((name) => fits(definitionOf(name), stored[name]!));
-  const copyPlainly = (name: string) => connection.run(`create table ${nameSql(locationsFor(name)[0]!)} as from ${rowsSql(name)}`);
-  for (const name of own) if (!defined.includes(name)) await copyPlainly(name);
-  const restore = (name: string) => restoreRelation(connection, name, definitionOf(name)!, stored[name]!.query === null);
-  const failed = await inAnyOrder([...defined, ...waitingSetup.keys()], (step) => (typeof step === 'string' ? restore(step) : step()));
+  const copyPlainly = (name: string) => connection.run(`create table ${nameSql(locationsIn(state, name)[0]!)} as from ${rowsSql(name)}`);
+  const restorations: Step[] = [];
+  for (const name of own) {
+    const definition = ownValue(state.definitions, name);
+    const relation = stored[name]!;
+    if (fits(definition, relation))
+      restorations.push({ name, run: () => restoreRelation(connection, name, definition, relation.query === null) });
+    else await copyPlainly(name);
+  }
+  // A macro may read a table, and a view may call that macro.
+  const failed = await inAnyOrder([...restorations, ...waitingSetup.keys()], ({ run }) => run());
 
   const created: CreatedDatabase = { restored: new Set(own), warnings: [] };
-  for (const [step, error] of failed) {
+  for (const [{ name }, error] of failed) {
     const why = withoutSql(duckDbMessage(error)).split('\n', 1)[0];
-    if (typeof step !== 'string') created.warnings.push(`a macro, type or sequence of the last run is lost: ${why}`);
-    else if (stored[step]!.query !== null) created.restored.delete(step);
+    if (name === undefined) created.warnings.push(`a macro, type or sequence of the last run is lost: ${why}`);
+    else if (stored[name]!.query !== null) created.restored.delete(name);
     else {
-      await copyPlainly(step);
-      created.warnings.push(`${step} has lost its constraints, defaults and indexes: ${why}`);
+      await copyPlainly(name);
+      created.warnings.push(`${name} has lost its constraints, defaults and indexes: ${why}`);
     }
   }
   await connection.run(`use memory; detach ${DATABASE_NAME}`);
@@ -94,11 +106,22 @@ export async function createDatabase(connection: DuckDBConnection, given: GivenD
 
 const rowsSql = (name: string): string => `temp.main.${quotedName(portOf(name))}`;
 
-async function statementsOf(connection: DuckDBConnection, sql: string | undefined): Promise<(() => Promise<unknown>)[]> {
+/** A relation stays where its program has created it, because dbt refuses one that is spelled otherwise than its model. */
+function locationsIn({ definitions }: DatabaseState, name: string): TableLocation[] {
+  const definition = ownValue(definitions, name);
+  return definition ? [definition] : locationsOf(name);
+}
+
+async function setupSteps(connection: DuckDBConnection, sql: string | undefined): Promise<Step[]> {
   if (!sql) return [];
+  const runStatement = async (index: number): Promise<void> => {
+    // A statement can be prepared only once, and a step may be repeated.
+    const statements = await connection.extractStatements(sql);
+    const prepared = await statements.prepare(index);
+    await prepared.run();
+  };
   const { count } = await connection.extractStatements(sql);
-  // A statement can be prepared only once.
-  return Array.from({ length: count }, (_, i) => async () => (await (await connection.extractStatements(sql)).prepare(i)).run());
+  return Array.from({ length: count }, (_, index) => ({ run: () => runStatement(index) }));
 }
 
 /** A source is a view too, so that a program can't change it unnoticed. */
@@ -133,17 +156,18 @@ async function restoreRelation(connection: DuckDBConnection, name: string, defin
   }
 }
 
-/** Those that are not generated. */
+/** The columns that are not generated. DuckDB shows that only by refusing an insert. */
 async function storedColumnsOf(connection: DuckDBConnection, definition: Definition): Promise<string[]> {
   const described = await select<{ name: string }>(connection, `select column_name as name from (describe ${nameSql(definition)})`);
-  const [create] = definition.statements;
+  const names = described.map(({ name }) => name);
+  if (!definition.statements[0]!.includes('GENERATED')) return names;
   const isGenerated = async (column: string): Promise<boolean> => {
     const insert = `insert into ${nameSql(definition)} (${quotedName(column)}) values (null)`;
     const prepared = await connection.prepare(insert).catch(() => undefined);
     prepared?.destroySync();
     return !prepared;
   };
-  const names: string[] = [];
-  for (const { name } of described) if (!(create!.includes('GENERATED') && (await isGenerated(name)))) names.push(name);
-  return names;
+  const stored: string[] = [];
+  for (const name of names) if (!(await isGenerated(name))) stored.push(name);
+  return stored;
 }

@@ -71,7 +71,7 @@ export async function prepareDuckDb(
       }
       await dropPrivileges(services);
       const models = new Map(Object.entries(dbt?.models ?? {}));
-      const changes = await readFile(attempt, { duckdb, given, restored: created.restored, models });
+      const changes = await readChanges(attempt, { duckdb, given, restored: created.restored, models });
       const notes = joinNotes(asWarnings([...created.warnings, ...(dbt?.warnings ?? [])]), dbt?.notes, changes);
       await writeResult({ ...changes, ...notes, needs: dbt?.needs ?? given.needs, built: dbt?.built ?? [], declared: dbt?.declared });
       const files = changes.relations.flatMap(({ change: { content } }) => (content.kind === 'table' ? content.files : []));
@@ -119,7 +119,7 @@ async function dropPrivileges(services: RunnerServices): Promise<void> {
   becomeUser(services.sandbox, services);
 }
 
-async function readFile(
+async function readChanges(
   { assignment, services, writer, file }: Attempt,
   left: Omit<LeftDatabase, 'workspace' | 'plain' | 'writer'>,
 ): ReturnType<typeof readDatabase> {

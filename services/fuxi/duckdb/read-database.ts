@@ -110,15 +110,13 @@ class RelationReader {
     try {
       written = await this.#write(name, relation, before, model);
     } catch (error) {
+      if (!relation.isView || !isMisfit(error)) throw writer.asTaskError(error, `${name}: `);
       // A view may have lost a table that this run did not build.
-      if (relation.isView && isAsGiven && isMisfit(error)) return [];
-      if (relation.isView && isMisfit(error))
-        throw new FuxiError(
-          'InvalidJob',
-          `the view ${name} can't be read without its program; make it a table: ${withoutSql(duckDbMessage(error))}`,
-        );
-      throw writer.asTaskError(error, `${name}: `);
+      if (isAsGiven) return [];
+      const why = withoutSql(duckDbMessage(error));
+      throw new FuxiError('InvalidJob', `the view ${name} can't be read without its program; make it a table: ${why}`);
     }
+    // An unchanged table is published only if the run has built it, or if a command or a hook keeps it.
     const isOfProgram = model !== undefined || (definition !== undefined && !(duckdb.dbt && definition.isModel));
     if (written.content.kind === 'unchanged' && !isOfProgram) return [];
     const { schema, table, isView } = relation;

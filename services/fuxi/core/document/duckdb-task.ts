@@ -53,9 +53,10 @@ export function completeDuckDb(task: Task, { duckdb }: DuckDbProgram, document: 
   task.labels = { ...task.labels, ...DUCKDB_NODE_LABEL };
   task.backup.enabled = false;
   const requirements = spec.requirements ?? (spec.image === undefined ? document.requirements : false);
-  const isDefault = duckdb.dbt && (requirements === undefined || requirements === 'auto');
-  if (isDefault || Array.isArray(requirements))
-    task.libraries = withRequirements(isDefault ? [] : (requirements as string[]), duckdb.dbt ? DBT_REQUIREMENTS : [DUCKDB_REQUIREMENT]);
+  const wanted = duckdb.dbt ? DBT_REQUIREMENTS : [DUCKDB_REQUIREMENT];
+  const isDefault = requirements === undefined || requirements === 'auto';
+  if (Array.isArray(requirements)) task.libraries = withRequirements(requirements, wanted);
+  else if (duckdb.dbt && isDefault) task.libraries = withRequirements([], wanted);
   for (const [port, input] of Object.entries(duckdb.dbt ? task.inputs : {}))
     if (input.kind === 'table' && port !== 'input')
       refuse(`tasks.${task.name}.inputs.${port}`, 'is a table; a dbt project reads the SQL tables that it names as sources');
@@ -63,7 +64,7 @@ export function completeDuckDb(task: Task, { duckdb }: DuckDbProgram, document: 
 
 const packageOf = (requirement: string): string => /^[\w.-]*/.exec(requirement)![0].toLowerCase().replaceAll('_', '-');
 
-/** The document's own version of a package comes first. */
+/** Adds the wanted packages, unless the document lists a version of its own. */
 function withRequirements(listed: readonly string[], wanted: readonly string[]): LibraryRequest {
   const named = new Set(listed.map(packageOf));
   return { requirements: [...listed, ...wanted.filter((requirement) => !named.has(packageOf(requirement)))] };

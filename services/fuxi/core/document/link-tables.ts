@@ -49,7 +49,7 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
     for (const task of Object.values(tasks)) linkMirrors(tasks, task);
   orderTasks(tasks, refuse);
   if (problems.length > 0) return { ok: false, problems };
-  // If two tasks read any table, the later one waits.
+  // In reverse, so that of two tasks that read any table, the later one in the document waits.
   for (const task of Object.values(tasks).reverse()) if (readsAnyTable(task.program)) waitForWriters(tasks, task);
 
   const hasCursors = Object.values(tasks).some(({ program }) => hasCursor(program));

@@ -56,7 +56,7 @@ function connectTask(field: TaskField, spec: TaskSpec, names: ReadonlySet<string
   setFileBatches(task, spec, at, refuse);
   setFixedPaths(task, spec, at, refuse);
   for (const { given, path } of givenOutputsOf(spec, at)) {
-    // The program has its schema.
+    // A schema is a field of the task's program, and no destination.
     if (typeof given === 'object' && given.schema !== undefined) continue;
     const changes = rowChangesOf(given, path, refuse);
     if (typeof given === 'object' && given.connection) addExport({ ...field, at: path }, given, changes);
