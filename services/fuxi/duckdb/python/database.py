@@ -17,11 +17,29 @@ def views_in(connection: duckdb.DuckDBPyConnection) -> list[tuple[str, str]]:
     return list(connection.execute(query, [DATABASE]).fetchall())
 
 
-def tables_in_file() -> set[str]:
-    """With the views. Call it after a build."""
+def select_after_build(query: str, *parameters: str) -> list[tuple[str, ...]]:
+    """Runs on dbt's connection, with the settings of its profile."""
     cursor = DuckDBConnectionManager.env().handle().cursor()
-    cursor.execute("select table_schema, table_name from information_schema.tables where table_catalog = ?", [DATABASE])
-    return {catalogue_name(schema, table) for schema, table in cursor.fetchall()}
+    try:
+        return list(cursor.execute(query, parameters).fetchall())
+    finally:
+        cursor.close()
+
+
+def tables_in_file() -> set[str]:
+    """With the views."""
+    rows = select_after_build("select table_schema, table_name from information_schema.tables where table_catalog = ?", DATABASE)
+    return {catalogue_name(schema, table) for schema, table in rows}
+
+
+def macros_in_file() -> list[tuple[str, str]]:
+    """The name and the definition of each."""
+    query = "select lower(function_name), macro_definition from duckdb_functions() where database_name = ?"
+    return [(name, definition or "") for name, definition in select_after_build(query, DATABASE)]
+
+
+def schemas_on_path() -> list[str]:
+    return [schema for (schema,) in select_after_build("select unnest(current_schemas(false))")]
 
 
 def drop_views(names: set[str]) -> None:

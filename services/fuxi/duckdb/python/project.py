@@ -83,6 +83,9 @@ class Project:
 
     def parents_of(self, node: Node, through: tuple[str, ...] = ("ephemeral",)) -> dict[str, Node]:
         """The tables and views that a node reads, directly or through models of these kinds."""
+        return self.by_name(self.ancestors_of(node, through))
+
+    def ancestors_of(self, node: Node, through: tuple[str, ...]) -> list[Node]:
         found: dict[str, Node] = {}
         waiting = list(getattr(node.depends_on, "nodes", []))
         while waiting:
@@ -92,7 +95,7 @@ class Project:
             found[parent.unique_id] = parent
             if kind_of(parent) in through:
                 waiting += parent.depends_on.nodes
-        return self.by_name(found.values())
+        return list(found.values())
 
     def needs(self, unnamed: Unnamed) -> Json:
         """`Needs` of duckdb-contract.ts."""
