@@ -58,7 +58,7 @@ export interface TableLocation {
 
 /** What the catalogue does not keep of a relation. */
 export interface Definition extends TableLocation {
-  /** They create it with its constraints, defaults and indexes. Empty for a view that was published as a table. */
+  /** They create it with its constraints, defaults and indexes. Empty for a view that was published as a table and needs files or extensions. */
   statements: string[];
   /** They are valid while the relation has this `shapeOf`. */
   shape: string;
@@ -69,8 +69,8 @@ export interface Definition extends TableLocation {
   builtBy: string;
   /** dbt has built it from a model, a seed or a snapshot. */
   isModel: boolean;
-  /** The program has dropped it, so later runs don't get it. */
-  isDropped?: true;
+  /** The id of the relation if the program has dropped it, so that later runs don't get it. Unlike the stamp, it outlasts an undo. */
+  droppedId?: string;
 }
 
 /** The value of the task's cursor. It is published and undone together with the tables. */

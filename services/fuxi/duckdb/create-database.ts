@@ -9,7 +9,7 @@ import { nullColumnSql } from '../../datasets/duckdb/stored-files.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { FuxiError } from '../contract.ts';
 import { locationsOf, SOURCES_SCHEMA } from '../core/duckdb/names.ts';
-import { fits } from '../core/duckdb/roles.ts';
+import { createsView, fits } from '../core/duckdb/roles.ts';
 import {
   DATABASE_NAME,
   type DatabaseState,
@@ -82,19 +82,17 @@ export async function createDatabase(connection: DuckDBConnection, given: GivenD
   const restorations: Step[] = [];
   for (const name of own) {
     const definition = ownValue(state.definitions, name);
-    const relation = stored[name]!;
-    if (fits(definition, relation))
-      restorations.push({ name, run: () => restoreRelation(connection, name, definition, relation.query === null) });
+    if (fits(definition, stored[name]!)) restorations.push({ name, run: () => restoreRelation(connection, name, definition) });
     else await copyPlainly(name);
   }
   // A macro may read a table, and a view may call that macro.
   const failed = await inAnyOrder([...restorations, ...waitingSetup.keys()], ({ run }) => run());
 
-  const created: CreatedDatabase = { restored: new Set(own), warnings: [] };
+  const created: CreatedDatabase = { restored: new Set(own), warnings: droppedWarnings(given) };
   for (const [{ name }, error] of failed) {
     const why = withoutSql(duckDbMessage(error)).split('\n', 1)[0];
     if (name === undefined) created.warnings.push(`a macro, type or sequence of the last run is lost: ${why}`);
-    else if (stored[name]!.query !== null) created.restored.delete(name);
+    else if (createsView(state.definitions[name]!)) created.restored.delete(name);
     else {
       await copyPlainly(name);
       created.warnings.push(`${name} has lost its constraints, defaults and indexes: ${why}`);
@@ -102,6 +100,17 @@ export async function createDatabase(connection: DuckDBConnection, given: GivenD
   }
   await connection.run(`use memory; detach ${DATABASE_NAME}`);
   return created;
+}
+
+/** The change may be an undo, or the rows of another writer. */
+function droppedWarnings({ stored, state }: GivenDatabase): string[] {
+  const changed = Object.values(stored).filter(({ name, id, stamp }) => {
+    const definition = ownValue(state.definitions, name);
+    return definition?.droppedId === id && definition.stamp !== stamp;
+  });
+  return changed.map(
+    ({ name }) => `${name} has changed since the program dropped it; the program does not get its rows, and may replace them`,
+  );
 }
 
 const rowsSql = (name: string): string => `temp.main.${quotedName(portOf(name))}`;
@@ -139,12 +148,12 @@ async function createGivenView(
   for (const location of locations) await connection.run(`create view ${nameSql(location)} as ${query}`);
 }
 
-async function restoreRelation(connection: DuckDBConnection, name: string, definition: Definition, hasRows: boolean): Promise<void> {
+async function restoreRelation(connection: DuckDBConnection, name: string, definition: Definition): Promise<void> {
   const [create, ...indexes] = definition.statements;
   await connection.run('begin');
   try {
     await connection.run(create!);
-    if (hasRows) {
+    if (!createsView(definition)) {
       const columns = (await storedColumnsOf(connection, definition)).map(quotedName).join(', ');
       await connection.run(`insert into ${nameSql(definition)} (${columns}) select ${columns} from ${rowsSql(name)}`);
     }

@@ -2,6 +2,7 @@
 
 import type { DatabaseResult, DatabaseState, Definition, GivenDatabase, RelationChange, ResultRelation } from '../../duckdb-contract.ts';
 import { shapeOf } from './names.ts';
+import { createsView } from './roles.ts';
 
 type Before = Pick<GivenDatabase, 'state' | 'stored'>;
 
@@ -26,7 +27,7 @@ export function nextState({ state, stored }: Before, result: DatabaseResult, { p
   const definitions = new Map(Object.entries(state.definitions));
   for (const name of dropped) {
     const definition = definitions.get(name);
-    if (definition) definitions.set(name, { ...definition, stamp: stored[name]!.stamp, isDropped: true });
+    if (definition) definitions.set(name, { ...definition, stamp: stored[name]!.stamp, droppedId: stored[name]!.id });
   }
   for (const { schema, table, statements, isModel, change } of relations) {
     const { name, columns } = change;
@@ -46,7 +47,7 @@ function queryAfter({ name, content }: RelationChange, stored: Before['stored'])
 
 /** The tables that go on from their own rows. Those that a selection has left out still count, because repairs must spare them. */
 function historyOf({ relations, needs, declared = [] }: DatabaseResult, earlier: readonly string[]): string[] {
-  const tables = relations.filter(({ rows }) => rows !== undefined);
+  const tables = relations.filter((relation) => relation.rows !== undefined && !createsView(relation));
   const carried = tables.filter(({ isModel, change }) => !isModel || needs.own.includes(change.name));
   const built = new Set(namesOf(relations));
   const unselected = earlier.filter((name) => declared.includes(name) && !built.has(name));

@@ -18,6 +18,17 @@ export interface Surroundings {
 export const fits = (definition: Definition | undefined, relation: Relation): definition is Definition =>
   definition !== undefined && definition.statements.length > 0 && definition.shape === shapeOf(relation);
 
+/** Also true for a view that was published as a table. */
+export const createsView = ({ statements }: Pick<Definition, 'statements'>): boolean => statements[0]?.startsWith('CREATE VIEW') === true;
+
+/** Whether the program must create the relation again if it needs it. */
+function isWithheld(definition: Definition, relation: Relation): boolean {
+  if (definition.droppedId === relation.id) return true;
+  // A table in place of a hook's view of a file would keep the hook from creating that view.
+  const isViewOfHook = definition.statements.length === 0 && !definition.isModel;
+  return isViewOfHook && definition.shape === shapeOf(relation);
+}
+
 export const hasRows = (role: Role): boolean => role === 'table' || role === 'source';
 
 export function chooseRoles({ isDbt, needs, definitions, stored, pending }: Surroundings): GivenRelation[] {
@@ -27,9 +38,9 @@ export function chooseRoles({ isDbt, needs, definitions, stored, pending }: Surr
   const isRead = (name: string): boolean => !isDbt || sources.has(name) || own.has(name) || unnamed.has(name);
 
   function roleOf(relation: Relation): Role | undefined {
-    const { name, query, isPartitioned, stamp } = relation;
+    const { name, query, isPartitioned } = relation;
     const definition = ownValue(definitions, name);
-    if (definition?.isDropped && definition.stamp === stamp) return undefined;
+    if (definition && isWithheld(definition, relation)) return undefined;
     if (query !== null && fits(definition, relation)) return 'view';
     // Nothing declares what a hook does with a table that it has created.
     const isWritable = !isDbt || own.has(name) || (definition !== undefined && (!definition.isModel || isRead(name)));

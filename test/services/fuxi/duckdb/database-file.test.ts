@@ -43,7 +43,7 @@ async function runAgain(program: string, { roles = {}, edit = '' }: { roles?: Re
     const stored = { columns: await columnsOf(connection, nameSql(relation)), query: isView ? statements[0]! : null };
     await run(`create temp table "${portOf(name)}" as from ${nameSql(relation)}`);
     given.relations.push({ name, role: roles[name] ?? (isView ? 'view' : 'table'), columns: stored.columns });
-    given.stored[name] = stored as never;
+    given.stored[name] = { ...stored, name, id: name } as never;
     state.definitions[name] = { schema, table, statements, shape: shapeOf(stored), stamp: '', changedBy: '', builtBy: '', isModel: false };
   }
   await run(`use memory; detach feitian; ${edit}`);

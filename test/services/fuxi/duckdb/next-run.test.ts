@@ -1,0 +1,117 @@
+/** Runs a command on its private database several times. The catalogue is a map here, and the published rows are temporary tables. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { type Database, openDatabase } from '../../../../services/datasets/duckdb/database.ts';
+import { nextState } from '../../../../services/fuxi/core/duckdb/next-state.ts';
+import { chooseRoles } from '../../../../services/fuxi/core/duckdb/roles.ts';
+import { createDatabase } from '../../../../services/fuxi/duckdb/create-database.ts';
+import { readDatabase } from '../../../../services/fuxi/duckdb/read-database.ts';
+import { select } from '../../../../services/fuxi/duckdb/sql-steps.ts';
+import { type DatabaseState, NO_NEEDS, portOf, type Relation } from '../../../../services/fuxi/duckdb-contract.ts';
+import type { CopyWorkspace, RelationWriter } from '../../../../services/fuxi/engine-contract.ts';
+import * as realWriter from '../../../../services/odps/tasks/write-relations.ts';
+
+let directory: string;
+let database: Database;
+let plain: Database;
+let state: DatabaseState;
+let stored: Record<string, Relation>;
+let runs: number;
+
+const open = () => openDatabase({ threads: 1, memoryMiB: 128, directories: [directory], spillDirectory: join(directory, 'spills') });
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'feitian-test-duckdb-'));
+  database = await open();
+  plain = await open();
+  state = { definitions: {}, lastRuns: {} };
+  stored = {};
+  runs = 0;
+});
+afterEach(async () => {
+  database.close();
+  plain.close();
+  await rm(directory, { recursive: true });
+});
+
+const writer: RelationWriter = {
+  ...realWriter,
+  writeTable: async (_workspace, _before, columns) => ({
+    columns: columns.map((column, i) => ({ ...column, id: i + 1 })),
+    content: { kind: 'table', files: [] },
+    rows: 0,
+  }),
+};
+
+const publishedRows = (name: string) => select(database.connection, `from "${portOf(name)}"`);
+const kindOf = (name: string): string => (stored[name]!.query === null ? 'table' : 'view');
+
+/** @returns its notes and warnings */
+async function run(program: string, { isDbt = false } = {}): Promise<string> {
+  const { connection } = database;
+  const duckdb = { schema: 'crm', ...(isDbt && { dbt: { project: '.', target: 'prod' } }) };
+  const file = join(directory, `run-${++runs}`);
+  const relations = chooseRoles({ isDbt, needs: NO_NEEDS, definitions: state.definitions, stored: Object.values(stored), pending: [] });
+  const given = { reads: [], needs: NO_NEEDS, relations, stored, state, sideInputs: {}, views: [] };
+  const { restored, warnings } = await createDatabase(connection, given, file);
+  await connection.run(`attach '${file}' as feitian; use feitian; create schema if not exists crm; ${program}; use memory`);
+  const workspace = { connection, directory } as CopyWorkspace;
+  const changes = await readDatabase({ duckdb, given, restored, models: new Map(), workspace, plain: plain.connection, writer });
+
+  const published = Object.fromEntries(changes.relations.map(({ change }) => [change.name, { stamp: `run ${runs}`, changedBy: '' }]));
+  state = nextState(given, { ...changes, needs: NO_NEEDS, built: [] }, { key: 'task', published, reads: [] });
+  for (const { change } of changes.relations) {
+    const { name, columns, content } = change;
+    if (content.kind === 'unchanged') continue;
+    const query = content.kind === 'view' ? content.query : null;
+    stored[name] = { name, id: name, stamp: `run ${runs}`, columns, pastColumns: [], comment: null, query, isPartitioned: false };
+    await connection.run(`create or replace temp table "${portOf(name)}" as from feitian.${name}`);
+  }
+  await connection.run('detach feitian');
+  return JSON.stringify([warnings, changes.warnings, changes.notes]);
+}
+
+it.each(['or replace view', 'view if not exists'])('gives a view that was published as a table back, for create %s', async (words) => {
+  const program = `
+    create macro if not exists twice(x) as 2 * x;
+    create table if not exists crm.t (n int); insert into crm.t values (1);
+    create ${words} crm.v as select twice(count(*))::int as n from crm.t`;
+  await run(program);
+  await run(program);
+  expect(kindOf('crm.v')).toBe('table');
+  expect(await publishedRows('crm.v')).toEqual([{ n: 4 }]);
+});
+
+it('lets a hook of dbt create its view of a file again', async () => {
+  const program = (n: number) => `
+    copy (select ${n} as n) to '${directory}/n.parquet';
+    create view if not exists crm.v as from '${directory}/n.parquet';
+    create schema feitian_view_rows; create table feitian_view_rows."crm.v" as from crm.v`;
+  await run(program(1), { isDbt: true });
+  await run(program(2), { isDbt: true });
+  expect(await publishedRows('crm.v')).toEqual([{ n: 2 }]);
+});
+
+it('withholds a dropped table also after the undo of a run that has created it again', async () => {
+  const append = (n: number) => `create table if not exists crm.t (n int); insert into crm.t values (${n})`;
+  await run(append(1));
+  await run('drop table crm.t');
+  const before = state;
+  await run(append(2));
+  // An undo restores the cursor, and gives the table a new version with the earlier rows.
+  state = before;
+  stored['crm.t']!.stamp = 'undo';
+  await database.connection.run(`update "${portOf('crm.t')}" set n = 1`);
+  const warnings = await run(append(3));
+  expect(await publishedRows('crm.t')).toEqual([{ n: 3 }]);
+  expect(warnings).toContain('crm.t has changed since the program dropped it');
+});
+
+it('gives a new table that has the name of a dropped one', async () => {
+  await run('create table crm.t as select 1 as n');
+  await run('drop table crm.t');
+  Object.assign(stored['crm.t']!, { id: 'another', stamp: 'another' });
+  await run('insert into crm.t values (2)');
+  expect(await publishedRows('crm.t')).toEqual([{ n: 1 }, { n: 2 }]);
+});
