@@ -125,6 +125,13 @@ export function fuxiDashboard(settings: DashboardSettings): Dashboard {
         ],
       }),
       graph({
+        title: 'Replaced tables',
+        description:
+          'Large SQL tables that jobs replace per second, by what was written. Whole tables use up the space for undo; the notes of a job say why one was written whole.',
+        unit: 'ops',
+        queries: [{ expression: sum(rate(JOB_METRICS.replacedTables), 'way'), legend: '{{way}}' }],
+      }),
+      graph({
         title: 'Duration of attempts',
         description:
           'Duration of successful attempts. If the 95th percentile is far above the median, there are stragglers, which backup attempts should help.',

@@ -7,6 +7,7 @@ import { createPlanDeferredTask } from './plan/plan-deferred-task.ts';
 import { createSizeExtract } from './plan/plan-extract.ts';
 import { createPlanFailureTasks, createPlanJob } from './plan/plan-job.ts';
 import { createSizeStage } from './plan/size-stage.ts';
+import { createBeginComparison, createFinishComparison } from './publish/compare-table.ts';
 import { createFindEmptied } from './publish/find-emptied.ts';
 import { createFindOutputWarnings } from './publish/find-output-warnings.ts';
 import { createBeginMerge, createFinishLoad } from './publish/load-task-table.ts';
@@ -52,6 +53,8 @@ export const createJobActivities = (services: FuxiServices & ScheduleServices) =
   prepareLoads: withMaskedFailures(services, createPrepareLoads(services), (loads) => loads[0]!.table.secrets),
   beginMerge: createBeginMerge(services),
   finishLoad: createFinishLoad(services),
+  beginComparison: createBeginComparison(services),
+  finishComparison: createFinishComparison(services),
   indexOutputs: createIndexOutputs(services),
   findEmptied: createFindEmptied(services),
   holdTrial: createHoldTrial(services),

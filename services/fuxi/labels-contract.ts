@@ -10,5 +10,14 @@ export const COPY_TYPES_NODE_LABEL = { 'feitian.copy-types': 'on' } as const;
 /** The label of nodes that give a task its private database. */
 export const DUCKDB_NODE_LABEL = { 'feitian.duckdb': 'on' } as const;
 
+/** The label of nodes that compare a load with its table. */
+export const DIFFERENCES_NODE_LABEL = { 'feitian.differences': 'on' } as const;
+
 /** Each node has these. */
-export const VERSION_NODE_LABELS = { ...NODE_LABEL_0_4, ...ARCHIVES_NODE_LABEL, ...COPY_TYPES_NODE_LABEL, ...DUCKDB_NODE_LABEL };
+export const VERSION_NODE_LABELS = {
+  ...NODE_LABEL_0_4,
+  ...ARCHIVES_NODE_LABEL,
+  ...COPY_TYPES_NODE_LABEL,
+  ...DUCKDB_NODE_LABEL,
+  ...DIFFERENCES_NODE_LABEL,
+};

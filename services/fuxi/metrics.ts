@@ -41,5 +41,10 @@ export const JOB_METRICS = {
   tasks: counter('feitian_fuxi_tasks_total', 'TaskMasters that ended; large tasks have several. Outcome is done or failed', 'outcome'),
   instances: counter('feitian_fuxi_instances_total', 'Instances that are done'),
   retries: counter('feitian_fuxi_retries_total', 'Attempts started because an earlier one failed or was lost'),
+  replacedTables: counter(
+    'feitian_fuxi_replaced_tables_total',
+    'Large SQL tables that jobs have replaced; way is whole, difference or unchanged',
+    'way',
+  ),
   backups: counter('feitian_fuxi_backups_total', 'Backup attempts started for stragglers'),
 } as const satisfies MetricSpecs;

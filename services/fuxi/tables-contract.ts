@@ -7,6 +7,7 @@ import type { RelationOrigin, Relations } from '../odps/relations-contract.ts';
 import type { TaskCursor } from './connections-contract.ts';
 import type { SqlTableSource } from './core/document/job.ts';
 import type { StoredCursor } from './cursors-contract.ts';
+import type { Differences } from './differences-contract.ts';
 import type { Mirrors } from './mirror-contract.ts';
 import type { QueryPlan, SqlProgram } from './query-contract.ts';
 
@@ -236,6 +237,7 @@ export interface SqlTables {
     looseColumns?: LooseColumn[],
   ): Promise<LoadedTable & { plan?: QueryPlan }>;
   readCursor(cursor: TaskCursor): Promise<StoredCursor>;
+  differences: Differences;
   mirrors: Mirrors;
   relations: Relations;
   /**

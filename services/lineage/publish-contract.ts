@@ -3,6 +3,7 @@
 import type { InputVersions } from '../fuxi/inputs-contract.ts';
 import type { MergeHistory } from '../fuxi/merges-contract.ts';
 import type { StoredVersions } from '../fuxi/record-contract.ts';
+import type { PartitionedRows } from '../fuxi/tables-contract.ts';
 import type { LineageRecord, Output, Run, WriteMode } from './contract.ts';
 
 /** One file pattern or SQL table, as a task has read it. */
@@ -105,8 +106,15 @@ export interface UnchangedLoad {
   version: string;
 }
 
-/** Looks for an earlier load with this `content` whose result is unchanged. `paths` are its files in Pangu. */
-export type FindUnchangedLoad = (content: string) => Promise<(UnchangedLoad & { paths: string[] }) | undefined>;
+export interface FoundLoad extends UnchangedLoad {
+  content: string;
+  /** Its files in Pangu. */
+  paths: string[];
+  table: PartitionedRows;
+}
+
+/** Looks for an earlier load whose result is unchanged: one with this `content`, or the one that has `replaced` all rows of this table. */
+export type FindUnchangedLoad = (wanted: string | { replaced: string }) => Promise<FoundLoad | undefined>;
 
 /** When each batch with rows was last appended to a SQL table, in milliseconds. */
 export type FindAppendTimes = (table: string) => Promise<Map<string, number>>;

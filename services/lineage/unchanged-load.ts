@@ -1,4 +1,4 @@
-import { eq } from 'drizzle-orm';
+import { and, eq, type SQL } from 'drizzle-orm';
 import type { Queryable } from '../base/database.ts';
 import { BATCH_COLUMN } from '../fuxi/tables-contract.ts';
 import { outputName } from './core/locations.ts';
@@ -6,20 +6,26 @@ import type { FindUnchangedLoad } from './publish-contract.ts';
 import { readRecords } from './read-records.ts';
 import type { Storage } from './storage-contract.ts';
 import { records } from './tables.ts';
-import { batchesOf, partitionsOf, tableVersions, withoutBatch } from './versions.ts';
+import { batchesOf, partitionsOf, recordId, tableVersions, withoutBatch } from './versions.ts';
 
-/** Finds an earlier load of the same content whose table or partition is unchanged since. A worker without a database (`db`) finds none. */
+const conditionOf = (wanted: Parameters<FindUnchangedLoad>[0]): SQL | undefined =>
+  typeof wanted === 'string'
+    ? eq(records.content, wanted)
+    : and(eq(records.id, recordId({ location: wanted.replaced })), eq(records.mode, 'replace'));
+
+/** Finds an earlier load whose table or partition is unchanged since. A worker without a database (`db`) finds none. */
 export const createFindUnchangedLoad =
   (db: Queryable | undefined, storage: Storage): FindUnchangedLoad =>
-  async (content) => {
+  async (wanted) => {
     if (!db) return undefined;
-    for (const { output, location, partition, version } of await readRecords(db, eq(records.content, content))) {
+    for (const { output, location, partition, version, content } of await readRecords(db, conditionOf(wanted))) {
+      if (content === null) continue;
       const table = await storage.readTableMetadata(db, location, { values: Object.values(withoutBatch(output).partition ?? {}) });
       if (!table || tableVersions(location, table)(output) !== version) continue;
       const batch = partition?.[BATCH_COLUMN];
       const files =
         batch !== undefined ? batchesOf(table).get(batch) : partition ? partitionsOf(location, table).get(outputName(output)) : table.files;
-      return { output, version, paths: (files ?? []).map(({ path }) => path) };
+      return { output, version, content, table, paths: (files ?? []).map(({ path }) => path) };
     }
     return undefined;
   };

@@ -7,6 +7,7 @@
 import type { CopyFile } from './copies-contract.ts';
 import type { TableColumn } from './core/table-columns.ts';
 
+export { sortsRows } from './core/sorts-rows.ts';
 export { catalogueName, DEFAULT_SCHEMA, isDefaultSchema, isSystemSchema, splitTableName } from './core/table-name.ts';
 
 export type RelationColumn = Pick<TableColumn, 'name' | 'type' | 'comment'>;
@@ -29,7 +30,8 @@ export interface Relation {
 
 export type RelationContent =
   | { kind: 'unchanged' }
-  | { kind: 'table'; files: CopyFile[] }
+  /** With `remove`, the files take the place of only these, and the others stay. */
+  | { kind: 'table'; files: CopyFile[]; remove?: string[] }
   /** `reads`: the relations that the query names. */
   | { kind: 'view'; query: string; reads: string[] };
 

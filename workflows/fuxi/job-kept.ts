@@ -7,6 +7,7 @@ import { type OneDestination, publishedOutput, tablePositionOf } from '../../ser
 import type { FinishedTasks, PlannedTask } from '../../services/fuxi/core/plan/planned-job.ts';
 import type { IndexedOutputs, IndexRequest, TaskToKeep } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { hasShuffle } from '../../services/fuxi/core/reuse/skipping.ts';
+import type { StoredOutput } from '../../services/fuxi/differences-contract.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { taskKindOf } from './kinds/index.ts';
 import { runStep } from './short-steps.ts';
@@ -37,7 +38,14 @@ export function recordIndexed(run: JobRun, request: IndexRequest, indexed: Index
   if (indexed.problem !== undefined) noteNotKept(run, indexed.problem);
 }
 
-function tasksToKeep({ planned, state, linkedJob, smallTables, finishedInstances }: JobRun): TaskToKeep[] {
+export function storedOutputOf({ preparedLoads }: JobRun, task: string): StoredOutput | undefined {
+  const prepared = preparedLoads.get(task);
+  const content = prepared?.compared.content;
+  return content && prepared.exactColumns ? { content, columns: prepared.exactColumns } : undefined;
+}
+
+function tasksToKeep(run: JobRun): TaskToKeep[] {
+  const { planned, state, linkedJob, smallTables, finishedInstances } = run;
   const outcomes: Record<string, FinishedTasks['done'][string] & Pick<TaskToKeep, 'open'>> = state.finishedTasks();
   for (const task of finishedInstances.tasks)
     outcomes[task] ??= { ...finishedInstances.outcomeOf(task, planned!.tasks[task]!), progress: state.taskProgress(task) };
@@ -57,7 +65,8 @@ function tasksToKeep({ planned, state, linkedJob, smallTables, finishedInstances
       ...joinNotes(skipping, asWarnings(report?.warnings)),
       ...(failed && { failed: failed.map(({ instance }) => instance) }),
     };
-    return [{ task, key, winners, outputs, counts, used, ...optional }];
+    const rows = { rowsVersion: run.rowsVersions.get(task), stored: storedOutputOf(run, task) };
+    return [{ task, key, winners, outputs, counts, used, ...rows, ...optional }];
   });
 }
 
@@ -82,15 +91,19 @@ const debuggedStages = (run: JobRun): string[] =>
  * failure, tasks with a shuffle stay in place for the retry.
  */
 function tasksToMove({ indexed, indexRequest, linkedJob, planned, state }: JobRun): string[] {
-  const movedToTables = new Set(indexRequest?.tasks.flatMap(({ task, outputs }) => (outputs.some((output) => output?.after) ? task : [])));
+  const inSqlTables = new Set(indexRequest?.tasks.filter(isInSqlTable).map(({ task }) => task));
   return Object.keys(indexed?.files ?? {}).filter((name) => {
     const task = linkedJob.tasks[name]!;
     if (planned!.tasks[name]!.hasPassed) return false;
     if (!state.isPublished && !linkedJob.trial) return !hasShuffle(task);
-    const hasOwnTable = tablePositionOf(task) >= 0 && !movedToTables.has(name);
+    const hasOwnTable = tablePositionOf(task) >= 0 && !inSqlTables.has(name);
     return hasOwnTable || task.batchFiles || taskKindOf(task).keepsDirectory || publishedOutput(task)?.isTree;
   });
 }
+
+/** Instances that are skipped one by one need their own files. */
+const isInSqlTable = ({ outputs, stored, key }: TaskToKeep): boolean =>
+  outputs.some((output) => output?.after) || (stored !== undefined && outputs.length === 1 && key.instances === undefined);
 
 /** Marks the moved tasks as reused in a failed run's plans, so that its retry finds their files in the kept directory. */
 export function withKeptFiles(run: JobRun, planned: Record<string, PlannedTask>): Record<string, PlannedTask> {

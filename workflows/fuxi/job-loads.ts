@@ -12,12 +12,13 @@ import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
 import { isSmallOutput } from '../../services/fuxi/core/plan/small-tasks.ts';
 import { withMovedTable } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
-import { indexOutputs, outputsToIndex } from './job-kept.ts';
+import { reorderingOf, runComparison } from './job-differences.ts';
+import { indexOutputs, outputsToIndex, storedOutputOf } from './job-kept.ts';
 import { mergeRequestOf, settleMerge } from './job-merges.ts';
 import { type JobRun, PUBLISH_OPTIONS, tableOf } from './job-run.ts';
 import { taskKindOf } from './kinds/index.ts';
 import { runStep } from './short-steps.ts';
-import { runMerge, runWriter, writerOf } from './table-writer.ts';
+import { type HelperRunner, runMerge, runWriter, whilePublishing, writerOf } from './table-writer.ts';
 import type { TaskMasters } from './task-masters.ts';
 
 /** Bounds the size of a request, and the work that a retry repeats. */
@@ -26,31 +27,55 @@ const LOADS_IN_ACTIVITY_MAX = 100;
 const LOCAL_LOADS_MAX = 4;
 
 export type TaskLoad = Parameters<Activities['prepareLoads']>[0][number];
-type PreparedLoad = Awaited<ReturnType<Activities['prepareLoads']>>[number];
+export type PreparedLoad = Awaited<ReturnType<Activities['prepareLoads']>>[number];
 export type ComparedLoads = PreparedLoad['compared'][];
 
 /** @returns each load, and the tables that don't have their rows already. It also lists the outputs that later runs can reuse. */
-export async function prepareLoads(run: JobRun, masters: TaskMasters, { isRepeated = false }): Promise<[ComparedLoads, LoadedTable[]]> {
-  const [compared, tables]: [ComparedLoads, LoadedTable[]] = [[], []];
-  let index = outputsToIndex(run);
-  for (const waiting = run.state.loads(); waiting.length > 0; ) {
-    const loads = taskLoadsOf(run, waiting.splice(0, LOADS_IN_ACTIVITY_MAX)).map((load) => ({
-      ...load,
-      isForced: (isRepeated && sharesTable(run, load)) || isRebuilt(run.linkedJob, load.table.task),
-      ...(isMerge(load.destination) && { merge: mergeRequestOf(run, load.table.task) }),
-    }));
+export async function prepareLoads(run: JobRun, masters: TaskMasters): Promise<[ComparedLoads, LoadedTable[]]> {
+  const runner = whilePublishing(run, masters);
+  const waiting = run.state.loads().filter(({ task }) => !run.preparedLoads.has(task));
+  while (waiting.length > 0) {
+    const loads = requestsOf(run, waiting.splice(0, LOADS_IN_ACTIVITY_MAX));
     for (const [i, prepared] of (await beginLoads(run, loads)).entries()) {
       const load = loads[i]!;
-      const { loaded, ...finished } = await (isMerge(load.destination) ? finishMerge : finishLoad)(run, masters, load, prepared);
-      if (index && loaded?.movesTo) index = withMovedTable(index, load.table, loaded);
-      if (loaded) tables.push(loaded);
-      compared.push(finished.compared);
-      run.state.addNotes(finished);
+      recordLoad(run, load, await (isMerge(load.destination) ? finishMerge : finishLoad)(run, runner, load, prepared));
     }
+  }
+
+  const compared: ComparedLoads = [];
+  const tables: LoadedTable[] = [];
+  let index = outputsToIndex(run);
+  for (const { task } of run.state.loads()) {
+    const { loaded, ...prepared } = run.preparedLoads.get(task)!;
+    if (index && loaded?.movesTo) index = withMovedTable(index, tableOf(run, task), loaded);
+    if (loaded) tables.push(loaded);
+    compared.push(prepared.compared);
   }
   await indexOutputs(run, index);
   const staged = Object.values(run.linkedJob.tasks).flatMap((task) => taskKindOf(task).stagedTables?.(run, task) ?? []);
   return [compared.concat(staged.flatMap((each) => each.compared)), tables.concat(staged.flatMap((each) => each.tables))];
+}
+
+/** Prepares the load of a task before its successors are planned, so that these are skipped if its rows are the same as before. */
+export async function prepareEarly(run: JobRun, runner: HelperRunner, { name, load: destination }: Task): Promise<void> {
+  const loads = requestsOf(run, [{ task: name, destination: destination! }]);
+  const [prepared] = await beginLoads(run, loads);
+  recordLoad(run, loads[0]!, await finishLoad(run, runner, loads[0]!, prepared!));
+  const stored = storedOutputOf(run, name);
+  if (stored) run.rowsVersions.set(name, `${stored.content}.${stored.columns}`);
+}
+
+const requestsOf = (run: JobRun, loads: ReturnType<JobRun['state']['loads']>): TaskLoad[] =>
+  taskLoadsOf(run, loads).map((load) => ({
+    ...load,
+    isForced: (run.hasLostCommit && sharesTable(run, load)) || isRebuilt(run.linkedJob, load.table.task),
+    ...(isMerge(load.destination) && { merge: mergeRequestOf(run, load.table.task) }),
+    ...reorderingOf(run, run.linkedJob.tasks[load.table.task]!),
+  }));
+
+function recordLoad(run: JobRun, { table }: TaskLoad, finished: PreparedLoad): void {
+  run.preparedLoads.set(table.task, finished);
+  run.state.addNotes(finished);
 }
 
 function beginLoads(run: JobRun, loads: TaskLoad[]): Promise<PreparedLoad[]> {
@@ -59,22 +84,24 @@ function beginLoads(run: JobRun, loads: TaskLoad[]): Promise<PreparedLoad[]> {
   return runStep(PUBLISH_OPTIONS, (steps) => steps.prepareLoads.executeWithOptions({ summary }, [loads]), { isLocal });
 }
 
-/** Runs the tasks that write the new files, and that remove the replaced rows. */
-async function finishLoad(run: JobRun, masters: TaskMasters, load: TaskLoad, prepared: PreparedLoad): Promise<PreparedLoad> {
+/** Runs the tasks that write the new files, and that compare them or remove the replaced rows. */
+async function finishLoad(run: JobRun, runner: HelperRunner, load: TaskLoad, prepared: PreparedLoad): Promise<PreparedLoad> {
   const { task } = load.table;
-  const written = prepared.loaded?.writing ? await runWriter(run, masters, task, prepared.loaded) : prepared.loaded;
+  const written = prepared.loaded?.writing ? await runWriter(run, runner, task, prepared.loaded) : prepared.loaded;
+  const mayCompare = load.reordering && !prepared.isFirst && !prepared.replacement;
+  if (written && mayCompare) return runComparison(run, runner, task, { ...prepared, loaded: written });
   const removesRows = written && (isMerge(load.destination) || written.isChange);
-  return { ...prepared, loaded: removesRows ? await runMerge(run, masters, task, written) : written };
+  return { ...prepared, loaded: removesRows ? await runMerge(run, runner, task, written) : written };
 }
 
 /** A rebuild begins as a merge too, which counts the rows that it would remove. */
-async function finishMerge(run: JobRun, masters: TaskMasters, load: TaskLoad, prepared: PreparedLoad): Promise<PreparedLoad> {
-  let finished = await finishLoad(run, masters, load, prepared);
+async function finishMerge(run: JobRun, runner: HelperRunner, load: TaskLoad, prepared: PreparedLoad): Promise<PreparedLoad> {
+  let finished = await finishLoad(run, runner, load, prepared);
   const { history, notes, replacesTable } = settleMerge(run, load.table.task, prepared, finished.loaded?.keptRows);
   if (replacesTable) {
     const replacing = { ...load, destination: asRebuilt(load.destination) };
     const [begun] = await beginLoads(run, [replacing]);
-    finished = await finishLoad(run, masters, replacing, begun!);
+    finished = await finishLoad(run, runner, replacing, begun!);
   }
   const compared = { ...finished.compared, mode: 'merge' as const, key: load.destination.key, merges: history };
   return { ...finished, ...joinNotes(notes, finished), compared };

@@ -14,6 +14,7 @@ import { undoableMsOf } from '../../services/fuxi/trials-contract.ts';
 import { assertResultFits, assertRowsAreKept, doubtfulOutputs, warnOfOutputs } from './check-outputs.ts';
 import { jobActivities } from './job-activities.ts';
 import { cursorsOf } from './job-cursors.ts';
+import { reportReplacements } from './job-differences.ts';
 import { lineageOf } from './job-lineage.ts';
 import type { ComparedLoads } from './job-loads.ts';
 import { prepareLoads } from './job-loads.ts';
@@ -34,6 +35,7 @@ export async function publish(run: JobRun, masters: TaskMasters): Promise<void> 
   const { finished } = run.planned!;
   run.publication = finished?.isPublished ? finished.publication : await prepareAndCommit(run, masters);
   if (!run.job.trial) run.state.markPublished(Date.now());
+  reportReplacements(run);
 }
 
 /** A merge, or a load that is left out as unchanged, is for one version of its table. If that has changed, only the loads are repeated. */
@@ -42,7 +44,7 @@ async function prepareAndCommit(run: JobRun, masters: TaskMasters): Promise<Publ
   const doubtful = doubtfulOutputs(run);
   if (doubtful.length > 0) await warnOfOutputs(run, doubtful);
   for (let round = 1; ; round++) {
-    const [compared, tables] = await prepareLoads(run, masters, { isRepeated: round > 1 });
+    const [compared, tables] = await prepareLoads(run, masters);
     await assertRowsAreKept(run, compared);
     // A run that begins after this commit gets a later time, however late the commit's answer is.
     const publication = { runId: workflowInfo().runId, atMs: Date.now() };
@@ -51,6 +53,8 @@ async function prepareAndCommit(run: JobRun, masters: TaskMasters): Promise<Publ
       return publication;
     } catch (error) {
       if (!isOutputChanged(error) || round === ROUNDS_MAX) throw error;
+      run.hasLostCommit = true;
+      run.preparedLoads.clear();
     }
   }
 }

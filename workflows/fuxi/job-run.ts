@@ -24,6 +24,7 @@ import type { JobPhase } from '../../services/fuxi/progress-contract.ts';
 import type { LoadProgram } from '../../services/fuxi/tables-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { pageUrlOf } from '../page-links.ts';
+import type { PreparedLoad } from './job-loads.ts';
 import type { TaskKind } from './kinds/task-kind.ts';
 import type { ShuffleLostSignal } from './messages.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
@@ -106,6 +107,12 @@ export class JobRun {
   readonly lostOutputs: Omit<ShuffleLostSignal, 'reader'>[] = [];
   /** The tables that finished tasks with one instance have described. */
   readonly smallTables = new Map<string, WrittenTable>();
+  /** The loads for the commit, by task. */
+  readonly preparedLoads = new Map<string, PreparedLoad>();
+  /** A table has changed between its load and the commit, so the loads are repeated. */
+  hasLostCommit = false;
+  /** For the tasks whose loads were prepared before their successors. */
+  readonly rowsVersions = new Map<string, string>();
   readonly finishedInstances = new FinishedInstances();
   /** The tasks that have run out of memory, with what was enough. */
   readonly grownMiB: NeededMemory = {};
@@ -232,6 +239,7 @@ export const tableOf = (run: JobRun, task: string, winners = run.state.winners(t
   winners,
   ...run.state.reusedBy(task),
   written: run.smallTables.get(task),
+  rowsVersion: run.rowsVersions.get(task),
   secrets: run.secrets,
   ...(run.linkedJob.tasks[task]!.load && { program: run.loadProgramOf(task) }),
 });

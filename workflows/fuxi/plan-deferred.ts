@@ -13,6 +13,7 @@ import type { TaskPlan } from '../../services/fuxi/core/plan/planned-job.ts';
 import { isSmallOutput, SMALL_BYTES_MAX } from '../../services/fuxi/core/plan/small-tasks.ts';
 import { lastRunOf } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isFresh } from '../../services/fuxi/core/reuse/skipping.ts';
+import { asksForOrder } from '../../services/fuxi/differences-contract.ts';
 import type { JobActivities } from './job-activities.ts';
 import { type JobRun, PLAN_OPTIONS, tableOf } from './job-run.ts';
 import { runStep } from './short-steps.ts';
@@ -79,6 +80,7 @@ export function callTaskPlanner(
             (isFresh(run.linkedJob, task.name) || rereadsForRebuild(run.linkedJob, task.name)),
           ...hints,
         },
+        ...(asksForOrder(run.linkedJob, task) && { keepsOrder: true }),
         ...(planned[task.name]!.skipping ? { kept: { ...kept!, ranIn: Object.fromEntries((task.needs ?? []).map(ranIn)) } } : {}),
       },
     ],

@@ -9,6 +9,8 @@ import { CancellationScope, condition, isCancellation } from '@temporalio/workfl
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { TaskQueue } from '../../services/fuxi/core/job-master/task-queue.ts';
 import { isSkipped } from '../../services/fuxi/core/reuse/kept-outputs.ts';
+import { mayGetDifference } from './job-differences.ts';
+import { prepareEarly } from './job-loads.ts';
 import type { JobRun } from './job-run.ts';
 import { taskKindOf } from './kinds/index.ts';
 import type { StageRunner } from './kinds/task-kind.ts';
@@ -52,6 +54,8 @@ export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Ta
       }
       const ownStages = taskKindOf(task).runInStages?.(run, task, runner);
       await (ownStages ?? (stages ? runner.runStages(stages) : runTask(run, masters, task)));
+      const hasRun = !isSkipped(run.planned!.tasks[task.name]!.skipping);
+      if (hasRun && mayGetDifference(run, task)) await prepareEarly(run, { run: (helper) => runner.runStages([helper]) }, task);
       queue.finish(task);
     } catch (error) {
       if (!isCancellation(error)) state.failedTask ??= task.name;

@@ -7,8 +7,9 @@ import { followLooseColumns } from '../../services/connections/core/merge-keys.t
 import type { LooseColumn } from '../../services/connections/keys-contract.ts';
 import { type EncodedTask, encodeTask } from '../../services/fuxi/core/document/encoding.ts';
 import { helperQueryOf, helperResources } from '../../services/fuxi/core/document/helper-task.ts';
-import { isExtract } from '../../services/fuxi/core/document/job.ts';
+import { isExtract, type Task } from '../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
+import type { TaskTable } from '../../services/fuxi/core/plan/planned-job.ts';
 import { NODE_LABEL_0_4 } from '../../services/fuxi/labels-contract.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
@@ -55,7 +56,7 @@ const asShortStep: Merger = (given, summary) => {
 
 export async function runMerge(
   run: JobRun,
-  masters: TaskMasters,
+  runner: HelperRunner,
   source: string,
   loaded: LoadedTable,
   merger = asShortStep,
@@ -63,24 +64,54 @@ export async function runMerge(
   const request = { runId: workflowInfo().runId, loaded, writer: writerOf(run, source, 'merge'), looseColumns: looseKeyOf(run, source) };
   const summary = `find the files of ${loaded.table} that may have the same keys`;
   const begun = await merger(request, summary);
-  return begun.writing ? runWriter(run, masters, source, begun) : begun;
+  return begun.writing ? runWriter(run, runner, source, begun) : begun;
+}
+
+/** Runs a task that was just added to the plan. */
+export interface HelperRunner {
+  run(task: Task): Promise<unknown>;
+  /** Call it as soon as the task is done. A further wait could change the order of the commands that running jobs have recorded. */
+  end?(): void;
+}
+
+/** For the time after the job's own tasks. */
+export const whilePublishing = (run: JobRun, masters: TaskMasters): HelperRunner => ({
+  run() {
+    // A new FuxiMaster asks only running jobs for their containers.
+    run.enter('running');
+    return runTasks(run, masters);
+  },
+  end() {
+    if (masters.holdsIdleContainers) masters.releaseContainers();
+    run.enter('publishing');
+  },
+});
+
+export function startHelper(
+  run: JobRun,
+  runner: HelperRunner,
+  source: string,
+  { task, planned }: NonNullable<BegunLoad['writing']>,
+): Promise<unknown> {
+  const earlier = run.stagesOf(source).map(encodeTask);
+  run.addPlan({ tasks: { [task.name]: planned }, stages: { [source]: [...earlier, { ...task, needs: [source] }] } });
+  return runner.run(run.job.tasks[task.name]!);
+}
+
+/** @returns its output */
+export function endHelper({ state }: JobRun, runner: HelperRunner, { name }: EncodedTask): TaskTable {
+  runner.end?.();
+  return { task: name, position: 0, winners: state.winners(name) };
 }
 
 export async function runWriter(
   run: JobRun,
-  masters: TaskMasters,
+  runner: HelperRunner,
   source: string,
   { writing, ...loaded }: BegunLoad,
 ): Promise<LoadedTable> {
-  const { task, planned } = writing!;
-  const earlier = run.stagesOf(source).map(encodeTask);
-  run.addPlan({ tasks: { [task.name]: planned }, stages: { [source]: [...earlier, { ...task, needs: [source] }] } });
-  // A new FuxiMaster asks only running jobs for their containers.
-  run.enter('running');
-  await runTasks(run, masters);
-  if (masters.holdsIdleContainers) masters.releaseContainers();
-  run.enter('publishing');
-  const written = { task: task.name, position: 0, winners: run.state.winners(task.name) };
+  await startHelper(run, runner, source, writing!);
+  const written = endHelper(run, runner, writing!.task);
   const [summary, request] = [`list the new files of the table ${loaded.table}`, { runId: workflowInfo().runId, loaded, written }];
   return runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.finishLoad.executeWithOptions({ summary }, [request]), {
     isLocal: run.path.isLocal.finishLoad(run.job),

@@ -54,6 +54,7 @@ const PATCHES = {
   'resync-while-cancelled': undefined,
   'retries-claim': undefined,
   'sized-by-cluster': 'one-plan',
+  'table-differences': undefined,
   'tasks-on-files': 'one-plan',
   trials: 'one-plan',
   'waits-for-attribute': undefined,

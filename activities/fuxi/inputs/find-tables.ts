@@ -21,7 +21,7 @@ import { CHUNK_BYTES_DEFAULT } from '../../../services/pangu/contract.ts';
 import { asReadFailure, refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import { findInput, type InputServices, locateFiles, type PlannedFile, plannedFileOf, versionsOf } from './find-input.ts';
-import { rejectedFiles, reusedFiles, tableFiles } from './output-files.ts';
+import { keptRowsOf, rejectedFiles, reusedFiles, tableFiles } from './output-files.ts';
 import { loadsInto } from './pending-tables.ts';
 import type { ResolvedTask } from './resolve-task.ts';
 
@@ -103,9 +103,11 @@ export async function findTaskTable(
   table: TaskTable,
 ): Promise<FoundTable> {
   const [listed, { written }] = [await tableFiles(pangu, runId, table), table];
+  const { storedRows } = await keptRowsOf(pangu, table);
+  const known: TableReading | undefined = storedRows ? { columns: storedRows.columns } : written?.reading;
   try {
     const files = written ? listed.map((file) => plannedFileOf(file, [])) : await locateFiles(pangu, listed);
-    const reading = written?.reading ?? (await sql.readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat()));
+    const reading = known ?? (await sql.readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat()));
     return { files, reading, format: 'parquet', program: table.program, ...joinNotes(reading) };
   } catch (error) {
     // This fails with KeptOutputLost if a kept file was removed since it was listed.

@@ -2,13 +2,14 @@
 
 import { posix } from 'node:path';
 import { canHaveKeptVector, keptVectorSize, vectorAt } from '../../../services/base/deletion-vectors.ts';
-import { inParallel } from '../../../services/base/in-parallel.ts';
+import { inParallel, mapInParallel } from '../../../services/base/in-parallel.ts';
 import { isOssPath } from '../../../services/datasets/core/object-path.ts';
 import { attemptPath, NO_WINNER, outputDirectory, outputSubdirectory, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { writtenTablePath } from '../../../services/fuxi/core/plan/plan-step.ts';
-import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { EarlierOutput, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { type KeptFiles, recordsOfVersion } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
+import type { KeptRows } from '../../../services/fuxi/differences-contract.ts';
 import { rejectedDirectory } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
@@ -16,6 +17,7 @@ import { refuse } from '../failures.ts';
 import { hashOf } from '../hash.ts';
 import { readStored } from '../plan/store-plan.ts';
 import type { ListedFile } from './find-input.ts';
+import { hasReplicas } from './has-replicas.ts';
 
 export interface OutputFile extends FileStat {
   instance: number;
@@ -32,9 +34,25 @@ export type TaskFile = ListedFile & { instance: number };
 export async function tableFiles(pangu: PanguClient, runId: string, table: TaskTable): Promise<TaskFile[]> {
   const { written } = table;
   if (written?.version) return [{ ...written, instance: 0, path: writtenTablePath(runId, table) }];
-  if (!listed.has(table)) listed.set(table, outputFiles(pangu, runId, table));
+  if (!listed.has(table)) listed.set(table, listTable(pangu, runId, table));
   return listed.get(table)!;
 }
+
+async function listTable(pangu: PanguClient, runId: string, table: TaskTable): Promise<TaskFile[]> {
+  const { storedRows } = await keptRowsOf(pangu, table);
+  if (!storedRows) return outputFiles(pangu, runId, table);
+  const areIntact = await mapInParallel(storedRows.files, LIST_CONCURRENCY, ({ path }) => hasReplicas(pangu, path));
+  if (!areIntact.every(Boolean)) throw keptOutputLost(table.task);
+  // The files of a SQL table never change, so a path serves as a version.
+  return storedRows.files.map((file, instance) => ({ ...file, instance, id: undefined, version: hashOf(file.path) }));
+}
+
+/** What an earlier run has noted about a table that this run reuses. */
+export const keptRowsOf = async (pangu: PanguClient, { reused }: EarlierOutput): Promise<KeptRows> =>
+  reused === undefined ? {} : readStored<KeptFiles>(pangu, reused);
+
+const keptOutputLost = (task: string): Error =>
+  refuse('KeptOutputLost', `the output of ${task} from an earlier run was removed or changed while this run used it`);
 
 /** Lists one output of a task, ordered by instance. An instance may have no file. Failures: StorageFailed, KeptOutputLost. */
 export async function outputFiles(pangu: PanguClient, runId: string, table: TaskTable): Promise<OutputFile[]> {
@@ -82,8 +100,7 @@ export async function reusedFiles(
   const kept = await readStored<KeptFiles>(pangu, reused);
   // A failed run may have been unable to keep the task's directory, which its retry then has.
   const found = await findKeptFiles(pangu, { ...kept, directories: [...kept.directories, taskDirectory(runId, task)] }, position);
-  if (kept.outputs[position]!.versions.some((version, instance) => version !== false && !found.has(instance)))
-    throw refuse('KeptOutputLost', `the output of ${task} from an earlier run was removed or changed while this run used it`);
+  if (kept.outputs[position]!.versions.some((version, instance) => version !== false && !found.has(instance))) throw keptOutputLost(task);
   return found;
 }
 

@@ -18,6 +18,7 @@ import { examineTask } from '../record/observe-task.ts';
 import { keptRunsOf, readIndexes } from '../reuse/kept-indexes.ts';
 import { planOrSkip } from '../reuse/plan-or-skip.ts';
 import { NO_FILES, readProgramFiles } from '../reuse/read-program-files.ts';
+import { usableRuns } from '../reuse/stored-output.ts';
 import type { JobSecrets } from '../run/read-rows.ts';
 import type { FuxiServices } from '../services.ts';
 import { withTrials } from '../trials/read-trials.ts';
@@ -40,6 +41,8 @@ interface DeferredTask {
   hints?: Pick<Task, 'isUnsized' | 'checks'> & Pick<TaskToPlan, 'isFresh' | 'hasPassedInAttempt'>;
   /** Asks for the next stages of a task with `cache.by`, which is planned already. */
   keyStep?: KeyStepRequest;
+  /** The task's SQL table must have its rows in their order. */
+  keepsOrder?: boolean;
   /** Set if the task may be skipped. */
   kept?: KeptScope & Pick<Predecessors, 'ranIn'>;
 }
@@ -66,6 +69,7 @@ export function createPlanDeferredTask(published: FuxiServices) {
     trials,
     hints,
     keyStep,
+    keepsOrder,
     kept,
   }: DeferredTask): Promise<TaskPlan> =>
     withHeartbeats(async () => {
@@ -96,7 +100,9 @@ export function createPlanDeferredTask(published: FuxiServices) {
                 tables,
                 ranIn: kept.ranIn,
               }),
-              keptRuns: keptRunsOf(await indexes.orCompute(runId, () => readIndexes(services.pangu, kept)), task.name),
+              keptRuns: usableRuns(keptRunsOf(await indexes.orCompute(runId, () => readIndexes(services.pangu, kept)), task.name), {
+                keepsOrder,
+              }),
               isFresh: deferred.skipping!.isFresh,
               saving: kept.saving && { ...kept.saving, shared },
             })

@@ -1,16 +1,15 @@
-import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import { isAppend, modeOf } from '../../../services/base/output-mode.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
-import type { PublishedOutput, UnchangedLoad } from '../../../services/lineage/publish-contract.ts';
+import type { FoundLoad, PublishedOutput, UnchangedLoad } from '../../../services/lineage/publish-contract.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
+import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
 import { hashOf } from '../hash.ts';
-import { LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
 import { findTaskTable } from '../inputs/find-tables.ts';
-import { hasReplicas } from '../inputs/has-replicas.ts';
-import { contentHashOf, tableFiles } from '../inputs/output-files.ts';
+import { contentHashOf, keptRowsOf, tableFiles } from '../inputs/output-files.ts';
+import { findIntactLoad } from '../reuse/stored-output.ts';
 import type { FuxiServices } from '../services.ts';
 
 /** `mode` and `key` are absent if a release before 0.5 has compared the load. */
@@ -27,6 +26,10 @@ export interface ComparedLoad extends Pick<PublishedOutput, 'mode' | 'key' | 'me
 interface Load {
   table: TaskTable;
   destination: TableDestination;
+  /** The table may get the rows in another order. */
+  mayReorder?: boolean;
+  /** The rows are loaded even if the table has them already. */
+  isForced?: boolean;
 }
 
 type Services = Pick<FuxiServices, 'pangu' | 'findUnchangedLoad' | 'sql' | 'sqlTables'>;
@@ -40,7 +43,13 @@ export function createCompareLoads(services: Services) {
     const { table, destination } = load;
     const write = { task: table.task, mode: modeOf(destination), key: destination.key };
     if (destination.supersedes || (isAppend(destination) && destination.batch === undefined)) return write;
-    const { content, found } = await findLoaded(services, runId, load, contentHashOf(await tableFiles(services.pangu, runId, table)));
+    const filesHash = contentHashOf(await tableFiles(services.pangu, runId, table));
+    const inOrder = await contentOf(services, runId, load, filesHash);
+    // A later load that asks for the order of the same files must not be left out.
+    const own = load.mayReorder && inOrder ? hashOf([inOrder, 'in any order']) : inOrder;
+    const { stored } = await keptRowsOf(services.pangu, table);
+    const found = load.isForced ? undefined : await findFirst(services, destination, [own, inOrder, stored?.content]);
+    const content = found?.content ?? own;
     return { ...write, ...(content && { content }), ...(found && { unchanged: { output: found.output, version: found.version } }) };
   }
 
@@ -50,20 +59,25 @@ export function createCompareLoads(services: Services) {
     });
 }
 
-/** `found` is set if the destination still has what such a load of the files with this hash has given it. */
-export async function findLoaded(
+async function findFirst(
   services: Services,
-  runId: string,
-  load: Load,
-  filesHash: string | undefined,
-): Promise<{ content?: string; found?: Awaited<ReturnType<Services['findUnchangedLoad']>> }> {
+  { table }: TableDestination,
+  contents: readonly (string | undefined)[],
+): Promise<FoundLoad | undefined> {
+  for (const content of new Set(contents)) {
+    const found = content === undefined ? undefined : await findIntactLoad(services, content);
+    if (found?.output.location === jobTableName(table)) return found;
+  }
+  return undefined;
+}
+
+/** Finds the load of the files with this hash, if the destination still has what that has given it. */
+export const findLoaded = async (services: Services, runId: string, load: Load, filesHash: string): Promise<FoundLoad | undefined> =>
+  findFirst(services, load.destination, [await contentOf(services, runId, load, filesHash)]);
+
+async function contentOf(services: Services, runId: string, load: Load, filesHash: string | undefined): Promise<string | undefined> {
   const defaults = await usedDefaults(services, runId, load);
-  if (filesHash === undefined || !defaults) return {};
-  const content = hashOf([load.destination, filesHash, defaults]);
-  const found = await services.findUnchangedLoad(content);
-  // If a replica is missing, the load is repeated, which repairs the table.
-  const intact = await mapInParallel(found?.paths ?? [], LOCATE_CONCURRENCY, (path) => hasReplicas(services.pangu, path));
-  return intact.every(Boolean) ? { content, found } : { content };
+  return filesHash !== undefined && defaults ? hashOf([load.destination, filesHash, defaults]) : undefined;
 }
 
 /** The defaults of the columns that the rows lack. Undefined if one of them, such as `now()`, may give another value each time. */

@@ -33,6 +33,8 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   changes?: string | undefined;
   /** The directory of the uploaded table that the task reads. */
   upload?: string | undefined;
+  /** Set if the table may get its rows in another order, unless a view among these `tables` of the query sorts them. */
+  reordering?: { tables: string[]; mirrors: string[] | undefined };
   /** Load the rows even if the table has them already. */
   isForced?: boolean;
   /** Set for a merge. `writer` is its name in `MergeHistory`. */
@@ -56,7 +58,7 @@ const WRITER_MIB = 2_048;
 /** Writes the table of a finished task as new files of a SQL table, for `publishJob`. Failures: those of `loadTable`. */
 export async function loadRows(
   services: FuxiServices,
-  { runId, table, writer, isOfQuery = false, isExported, isReadByKey, changes: _, ...load }: TaskLoad,
+  { runId, table, writer, isOfQuery = false, isExported, isReadByKey, changes: _, reordering: __, ...load }: TaskLoad,
   rows: TableRows,
   changes?: ChangedRows,
 ): Promise<BegunLoad> {
@@ -87,6 +89,7 @@ export async function planWriter(
   { runId, loaded, writer }: Omit<WriterRequest, 'loaded'> & { loaded: Pick<LoadedTable, 'table' | 'directory'> },
   plan: QueryPlan,
   { slots, slotMiB }: Capacity,
+  cpu = writer.resources.cpu,
 ): Promise<NonNullable<BegunLoad['writing']>> {
   try {
     const named = withTaskNames(writer.name, plan);
@@ -96,7 +99,7 @@ export async function planWriter(
       decodeTask(writer),
     );
     const planned = (await planStageTasks(pangu, runId, stages))[writer.name]!;
-    const size = { cpu: writer.resources.cpu, memoryMiB: Math.floor(Math.min(WRITER_MIB, slotMiB)) };
+    const size = { cpu, memoryMiB: Math.floor(Math.min(WRITER_MIB, slotMiB * Math.max(1, cpu))) };
     return { task: encodeTask(stages[0]!), planned: { ...planned, slots, size } };
   } catch (error) {
     throw asJobFailure(error, `loading ${loaded.table}`);

@@ -1,12 +1,16 @@
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
+import type { Replacement } from '../../../services/fuxi/differences-contract.ts';
+import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
 import { type ChangedRows, replacesAll } from '../../../services/fuxi/tables-contract.ts';
 import type { EarlierMerge } from '../../../services/lineage/publish-contract.ts';
+import { sortsRows } from '../../../services/odps/core/sorts-rows.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import type { TableChanges } from '../plan/plan-carried.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { hashReadFiles } from '../record/digests.ts';
+import { hashColumns } from '../reuse/stored-output.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
 import { assertNotRestored, withoutExpiredClearance } from './check-restored.ts';
@@ -25,6 +29,12 @@ export interface PreparedLoad extends LoadNotes {
   earlierMerge?: EarlierMerge | undefined;
   /** For a merge: a hash of the project's files that its tasks have read. */
   readFilesHash?: string | undefined;
+  /** The table is new, or has no rows. */
+  isFirst?: true;
+  /** For a load with `reordering`, once it is decided. */
+  replacement?: Replacement;
+  /** For such a load, if its table returns the rows as the task has written them: a hash of their columns. */
+  exactColumns?: string;
 }
 
 /** All steps between a job's last task and its commit, for some of its SQL tables. None makes anything visible. Idempotent. Failures: those of the steps. */
@@ -40,15 +50,40 @@ export async function prepareLoad(services: FuxiServices, { isForced, upload, me
     inspected.rows = await checkUploadedRows(services, { task: load.table.task, upload, destination: load.destination }, inspected.rows);
   const { target, rows, columnChanges, labelChanges } = inspected;
   if (target) await assertNotRestored(services, load.destination, target);
-  const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [load] }))[0]!;
+  const whyWhole = load.reordering && (await findSortingView(services, load.runId, load.reordering));
+  const mayReorder = load.reordering !== undefined && whyWhole === undefined;
   // An earlier program may have loaded the same rows into other columns.
-  if (isForced || columnChanges.length + labelChanges.length > 0) compared.unchanged = undefined;
+  const toCompare = { ...load, mayReorder, isForced: isForced || columnChanges.length + labelChanges.length > 0 };
+  const compared = (await createCompareLoads(services)({ runId: load.runId, loads: [toCompare] }))[0]!;
   if (compared.unchanged && target) await services.sqlTables.confirmProgram(load.destination, rows, target.version);
   const loaded = compared.unchanged ? undefined : await loadRows(services, load, rows, await findChanges(services, load, inspected));
   const output = { location: jobTableName(load.destination.table), partition: load.destination.partition };
   const earlierMerge = merge && target ? await services.otherRuns?.earlierMerge(output, merge.writer) : undefined;
   const readFilesHash = merge && (await hashReadFiles(services.pangu, merge));
-  return { ...loadNotes(load, inspected), compared, loaded, earlierMerge, readFilesHash };
+  const isExact = mayReorder && (await services.sqlTables.differences.storesExactly(load.destination, rows));
+  return {
+    ...loadNotes(load, inspected),
+    ...{ compared, loaded, earlierMerge, readFilesHash },
+    ...(!target?.files.length && { isFirst: true }),
+    ...(whyWhole && { replacement: { way: 'whole', because: whyWhole } }),
+    ...(isExact && { exactColumns: hashColumns(rows.columns) }),
+  };
+}
+
+/** @returns a sentence about the view, if there is one */
+async function findSortingView(
+  { sqlTables }: FuxiServices,
+  runId: string,
+  { tables, mirrors }: NonNullable<TaskLoad['reordering']>,
+): Promise<string | undefined> {
+  const { definitions } = await sqlTables.resolve({
+    sql: '',
+    tables: Object.fromEntries(tables.map((sqlTable) => [sqlTable, { sqlTable }])),
+    withoutFiles: true,
+    mirrors: (mirrors ?? []).map((name) => mirrorDirectory(runId, name)),
+  });
+  const view = Object.keys(definitions).find((name) => sortsRows(definitions[name]!));
+  return view && `the view ${view} has "order by"`;
 }
 
 /** Undefined unless the table still has the task's earlier output, with the same columns, and with its keys as they were. */
@@ -60,6 +95,6 @@ async function findChanges(
   if (!load.changes || !target || !replacesAll(load.destination) || columnChanges.length > 0) return undefined;
   const { since, stale, added } = await readStored<TableChanges>(services.pangu, load.changes);
   if (stale.key.some((name) => findColumn(target.columns, name)?.type !== findColumn(rows.columns, name)!.type)) return undefined;
-  const { found } = await findLoaded(services, load.runId, load, since);
+  const found = await findLoaded(services, load.runId, load, since);
   return found && { paths: found.paths, stale, added };
 }

@@ -16,7 +16,7 @@ import type { InputServices } from '../inputs/find-input.ts';
 import type { TaskInputs } from '../inputs/find-task-inputs.ts';
 import { findTaskInputs } from '../inputs/find-task-inputs.ts';
 import type { TaskFile } from '../inputs/output-files.ts';
-import { contentHashOf, outputFiles, rejectedFiles, tableFiles } from '../inputs/output-files.ts';
+import { contentHashOf, keptRowsOf, outputFiles, rejectedFiles, tableFiles } from '../inputs/output-files.ts';
 import type { TaskPrograms } from './observe-program.ts';
 import { unversionedScripts } from './observe-program.ts';
 
@@ -64,14 +64,15 @@ export async function examineTask(
   if (!predecessors) return { found, sources, versions, programs, unversioned };
 
   const { tables, ranIn } = predecessors;
-  const add = (kind: DependencyKind, id: string, files: TaskFile[]): void => {
-    const content = contentHashOf(files);
+  const add = (kind: DependencyKind, id: string, files: TaskFile[], rowsVersion?: string): void => {
+    const content = rowsVersion ?? contentHashOf(files);
     if (content === undefined) unversioned.push({ kind, id });
     else versions[keyOf(kind, id)] = content;
   };
   for (const source of new Set(tableSourcesOf(task))) {
-    sources[source] = await tableFiles(services.pangu, runId, tables[source]!);
-    add('output', source, sources[source]);
+    const table = tables[source]!;
+    sources[source] = await tableFiles(services.pangu, runId, table);
+    add('output', source, sources[source], table.rowsVersion ?? (await keptRowsOf(services.pangu, table)).rowsVersion);
   }
   for (const source of treeSourcesOf(task))
     add('tree', source, await outputFiles(services.pangu, runId, { ...tables[source]!, position: 0 }));

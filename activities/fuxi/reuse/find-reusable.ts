@@ -26,6 +26,7 @@ import type { ExaminedTask } from '../record/observe-task.ts';
 import { changesOf } from '../record/observe-task.ts';
 import type { FuxiServices } from '../services.ts';
 import { keptObjectsVersion } from './kept-objects.ts';
+import { withStoredRows } from './stored-output.ts';
 
 /** The first of the `earlier` runs that did the same work, and whose whole output still exists. */
 export async function findUnchanged(
@@ -38,7 +39,8 @@ export async function findUnchanged(
       const hasObjects = (await keptObjectsVersion(services.ossFiles, kept.files)) !== undefined;
       const outputs = hasObjects ? kept.files.outputs.with(0, null) : kept.files.outputs;
       const instances = await readableInstances(services.pangu, { ...kept, files: { ...kept.files, outputs } });
-      if (instances.size === kept.counts.instances) return kept;
+      const usable = instances.size === kept.counts.instances ? kept : await withStoredRows(services, kept);
+      if (usable) return usable;
     }
   return undefined;
 }
@@ -84,7 +86,9 @@ export async function reuseInstances(
     recordsOut: files.reduce((sum, [file]) => sum + (file ? recordsOfVersion(file.version!) : 0), 0),
   };
   const toRun = rangesOf(keptInstances.flatMap((keptInstance, instance) => (keptInstance === undefined ? [instance] : [])));
-  return { kept, reuse: await storeReuse(pangu, runId, task, { ...kept.files, outputs }, { ...originOf(kept, programs), counts, toRun }) };
+  // What is known of the earlier table as a whole does not hold for this one.
+  const some: KeptFiles = { directories: kept.files.directories, outputs };
+  return { kept, reuse: await storeReuse(pangu, runId, task, some, { ...originOf(kept, programs), counts, toRun }) };
 }
 
 export async function storeReuse(

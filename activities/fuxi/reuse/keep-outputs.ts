@@ -67,7 +67,7 @@ async function entryOf(
   finished: TaskToKeep,
   shared?: SharedFiles,
 ): Promise<KeptTask | undefined> {
-  const { task, key, reuse, calls, outputs, used, written, hasPassed, open, winners: _, ...facts } = finished;
+  const { task, key, reuse, calls, outputs, used, written, hasPassed, open, rowsVersion, stored, winners: _, ...facts } = finished;
   const winners = { ...finished.winners, exceptions: { ...finished.winners.exceptions } };
   if (open) facts.failed = numbersIn(open);
   for (const instance of numbersIn(open ?? [])) winners.exceptions[instance] = NO_WINNER;
@@ -82,9 +82,10 @@ async function entryOf(
     },
   };
   const earlier = reuse && (await readStored<KeptFiles>(pangu, reuse.files));
-  if (isSkipped(finished)) return { ...entry, madeBy: reuse!.madeBy, files: earlier! };
+  if (isSkipped(finished))
+    return { ...entry, madeBy: reuse!.madeBy, files: { ...earlier!, ...(stored && { stored }), storedRows: undefined } };
 
-  const files: KeptFiles = { directories: [], outputs: [] };
+  const files: KeptFiles = { directories: [], outputs: [], rowsVersion, stored };
   const directories = new Set(hasPassed ? [] : [keptTaskDirectory(scope.directory, runId, task), ...(calls?.directories ?? [])]);
   for (const [position, output] of outputs.entries()) {
     const versions: (string | null)[] = Array(winners.instances).fill(null);

@@ -11,6 +11,7 @@ import { nonShufflePredecessorsOf, predecessorsOf } from '../../../services/fuxi
 import type { FinishedTasks, PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { type KeptIndex, type KeptTask, lastRunOf, winnersOfReuse } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isFresh, shuffleGroupOf, whyNeverSkipped } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { asksForOrder } from '../../../services/fuxi/differences-contract.ts';
 import { isRepeatableQuery, tryResolveTask } from '../inputs/resolve-task.ts';
 import type { TaskPrograms } from '../record/observe-program.ts';
 import type { ExaminedTask, Predecessors } from '../record/observe-task.ts';
@@ -20,6 +21,7 @@ import { TASKS_AT_ONCE } from '../services.ts';
 import { findUnchanged } from './find-reusable.ts';
 import { keptRunsOf } from './kept-indexes.ts';
 import { planSkipped } from './plan-or-skip.ts';
+import { usableRuns } from './stored-output.ts';
 
 export type Verdict =
   | { kind: 'skipped'; plan: PlannedTask }
@@ -95,7 +97,8 @@ async function decideGroup(
   for (const task of tasks) {
     const one = await examineTask(services, runId, task, programs[task.name]!, done);
     examined.push(one);
-    kept.push(one.unversioned.length > 0 ? undefined : await findUnchanged(services, keptRunsOf(indexes, task.name), one));
+    const earlier = usableRuns(keptRunsOf(indexes, task.name), { keepsOrder: asksForOrder(job, task) });
+    kept.push(one.unversioned.length > 0 ? undefined : await findUnchanged(services, earlier, one));
   }
   // The output of a shuffle's reader fits only the writers of the same run.
   if (kept.some((one) => !one || one.madeBy.runId !== kept[0]!.madeBy.runId))

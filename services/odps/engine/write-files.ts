@@ -41,6 +41,8 @@ interface FileSizes {
   groupRows?: number;
   /** For rows of unknown width. DuckDB allows it only without `preserve_insertion_order`. */
   limitsGroupBytes?: true;
+  /** Writes no dictionaries, which have one entry for 0.0 and -0.0. */
+  isPlain?: boolean;
 }
 
 /** @param query SQL that returns the table's columns in order. If it returns no rows, no file is written. Errors: InvalidSql. */
@@ -49,7 +51,7 @@ export async function writeFiles(
   query: string,
   { columns, partitionedBy }: Pick<StoredTable, 'columns' | 'partitionedBy'>,
   directory: string,
-  { fileSize = FILE_SIZE, groupRows = GROUP_ROWS_MAX, limitsGroupBytes }: FileSizes = {},
+  { fileSize = FILE_SIZE, groupRows = GROUP_ROWS_MAX, limitsGroupBytes, isPlain }: FileSizes = {},
 ): Promise<TableFile[]> {
   const typed = columns.map((column, i) => `${castToType(`c${i}`, column.type)} as c${i}`);
   const stored = columns.map((column, i) => `${valueInFiles(`c${i}`, column)} as ${quotedName(nameInFiles(column))}`);
@@ -65,10 +67,11 @@ export async function writeFiles(
       ? `partition_by (${keys.map(quotedName).join(', ')}), write_partition_columns, filename_pattern '{uuid}'`
       : `file_size_bytes '${fileSize}'`;
   const groupOptions = `row_group_size ${groupRows}${limitsGroupBytes ? `, row_group_size_bytes ${GROUP_BYTES}` : ''}`;
+  const encoding = isPlain ? ', dictionary_size_limit 0' : '';
   const to = await mkdtemp(join(directory, 'written-'));
   const answer = await connection
     .runAndReadAll(
-      `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, ${groupOptions}, field_ids {${ids.join(', ')}}, ${splitOptions})`,
+      `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, ${groupOptions}${encoding}, field_ids {${ids.join(', ')}}, ${splitOptions})`,
     )
     .catch((error) => Promise.reject(writeError(error, columns)));
   const written = answer.getRowObjectsJS() as unknown as WrittenFile[];

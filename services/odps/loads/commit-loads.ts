@@ -23,7 +23,7 @@ import type { TableFile, TableRow } from '../store/stored-table.ts';
 import { readPrograms, setPrograms } from '../store/table-programs.ts';
 import { commitMirror } from './commit-mirror.ts';
 import { commitRelations } from './commit-relations.ts';
-import { type LoadChange, manifestPath, overlap, type StagedLoad } from './manifest.ts';
+import { type LoadChange, manifestPath, overlap, pathsHashOf, type StagedLoad } from './manifest.ts';
 
 /** Errors: Conflict if a load was written for another layout than its table has now; TransactionConflict for a merge; ReadChanged for a mirror or relations; InvalidSql, UnknownTable. */
 export const commitLoads: Participant<readonly LoadChange[]>['commit'] = async (transaction, changes) => {
@@ -99,11 +99,12 @@ const comparedColumns = ({ key, partition, layout }: StagedLoad): string[] | und
 
 /**
  * Inserts since the merge began count as later than it, unless it replaces all rows. A compaction of other files has no effect. Any other change may
- * have moved or added its keys.
+ * have moved or added its keys. The changes of a whole table also hold if it has the same files again, as after an undo.
  */
 async function isMergeCurrent(tx: Queryable, load: StagedLoad, table: TableRow | undefined): Promise<boolean> {
   if (!load.merged || load.merged.base?.id !== table?.id) return false;
   if (!table) return true;
+  if (load.changes && fitsTable(load, table) && load.changes.pathsHash === (await presentPathsHash(tx, table))) return true;
   const { version } = load.merged.base!;
   const harmless = await rows(
     tx,
@@ -111,6 +112,11 @@ async function isMergeCurrent(tx: Queryable, load: StagedLoad, table: TableRow |
   );
   if (version + harmless.length !== table.version || !fitsTable(load, table)) return false;
   return harmless.length === 0 || areFilesCurrent(tx, load.merged.remove);
+}
+
+async function presentPathsHash(tx: Queryable, { name }: TableRow): Promise<string> {
+  const files = await rows<{ path: string }>(tx, sql`select path from odps.table_files where "table" = ${name}`);
+  return pathsHashOf(files.map(({ path }) => path));
 }
 
 /** A load may replace only columns that are still provisional, since others have values. */

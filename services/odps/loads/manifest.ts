@@ -1,6 +1,7 @@
 /** The manifest of a load: it lists the files that a job has staged for a SQL table, until its publication commits them. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { jsonHash } from '../../base/json-hash.ts';
 import type { LoadProgram, StaleKeys, TableDestination, TableLoad } from '../../fuxi/tables-contract.ts';
 import type { CopyState, StagedMirror } from '../copies-contract.ts';
 import type { TableLayout } from '../core/load-target.ts';
@@ -28,8 +29,8 @@ export interface StagedLoad
   follows?: true;
   /** Set with `replaces`, unless the table follows: the earlier files that have zeros in those columns, written again from this version of the table. */
   rewritten?: { version: number; remove: string[]; add: TableFile[] };
-  /** Set if `files` has only the new rows of a load that replaces the table. The others are in the files with this hash, unless their key is stale. */
-  changes?: { pathsHash: string; stale: StaleKeys };
+  /** Set if `files` has only the new rows of a load that replaces the table. The others are in the files with this hash, unless their key is stale. A difference has no keys, and comes with `merged`. */
+  changes?: { pathsHash: string; stale?: StaleKeys };
   /** Set with `key` or `changes`: the files that had some of the keys, and those that replace them. `base` is absent if there was no table. */
   merged?: { base?: Pick<StoredTable, 'id' | 'version'> | undefined; remove: string[]; add: TableFile[] };
   /** The ids of the columns in which the load shows no type. */
@@ -78,6 +79,8 @@ export interface LoadChange {
   mirror?: StagedMirror;
   relations?: StagedRelations;
 }
+
+export const pathsHashOf = (paths: readonly string[]): string => jsonHash(paths.toSorted());
 
 export const overlap = (a: TableFile['partition'], b: TableFile['partition']): boolean =>
   a.length === 0 || b.length === 0 || isDeepStrictEqual(a, b);

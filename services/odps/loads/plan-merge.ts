@@ -1,7 +1,6 @@
 /** Plans the removal of the rows that a load replaces: those with its keys, or with the stale keys of its `changes`. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { jsonHash } from '../../base/json-hash.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import { type LooseColumn, loosenessOf, normalizedSql } from '../../connections/keys-contract.ts';
 import { knownColumn } from '../core/alter-columns.ts';
@@ -11,9 +10,7 @@ import { isOrdered } from '../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { removalOf } from '../tasks/plan-removal.ts';
 import type { TableWork } from '../tasks/table-work.ts';
-import { overlap, type StagedLoad } from './manifest.ts';
-
-export const pathsHashOf = (paths: readonly string[]): string => jsonHash(paths.toSorted());
+import { overlap, pathsHashOf, type StagedLoad } from './manifest.ts';
 
 /** The files that may have such rows. `isOutdated`: the changes are for other files than the table has now. */
 export async function findCandidates(
@@ -24,7 +21,7 @@ export async function findCandidates(
 ): Promise<{ candidates: TableFile[]; isOutdated?: boolean }> {
   if (!load.changes) return { candidates: await mergeCandidates(connection, table, load, looseColumns) };
   const isOutdated = load.changes.pathsHash !== pathsHashOf(table.files.map(({ path }) => path));
-  return { candidates: isOutdated || load.changes.stale.files.length === 0 ? [] : table.files, isOutdated };
+  return { candidates: isOutdated || !load.changes.stale?.files.length ? [] : table.files, isOutdated };
 }
 
 export function mergeWork(
@@ -34,7 +31,7 @@ export function mergeWork(
   looseColumns?: LooseColumn[],
 ): TableWork {
   const partitions = Object.fromEntries(candidates.map(({ path, partition }) => [path, partition]));
-  if (changes) return { ...removalOf(layout.columns, changes.stale), markable, rewrite: { columns: layout.columns, partitions } };
+  if (changes?.stale) return { ...removalOf(layout.columns, changes.stale), markable, rewrite: { columns: layout.columns, partitions } };
   const batches = batchesByPath(candidates);
   return { kind: 'merge', layout, key, looseColumns, newFiles: files.length, partitions, batches, markable, comparesValues: !replaces };
 }

@@ -21,6 +21,7 @@ import {
   type SqlTables,
   type TableDestination,
   type TableLoad,
+  type TableRows,
   type TrialRefusal,
   type WrittenDestination,
 } from '../../fuxi/tables-contract.ts';
@@ -29,7 +30,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
 import { batchOfFile } from '../core/batches.ts';
 import { needsPortableForm } from '../core/column-form.ts';
-import { isSameLayout, partitionColumns } from '../core/load-target.ts';
+import { isSameLayout, partitionColumns, type TableLayout } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
 import { jobTableName } from '../core/table-name.ts';
 import { writerOfFile } from '../core/writers.ts';
@@ -51,12 +52,22 @@ import { createPortableGate, createVectorGate } from '../store/table-format.ts';
 import { addProgram } from '../store/table-programs.ts';
 import { planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
+import { createDifferences } from './differences.ts';
 import { describeColumnChanges, describeLabelChanges, followsLoad, mayFollow } from './follow-program.ts';
-import { draftPath, type LoadChange, type Manifest, manifestPath, overlap, type SchemaManifest, type StagedLoad } from './manifest.ts';
+import {
+  draftPath,
+  type LoadChange,
+  type Manifest,
+  manifestPath,
+  overlap,
+  pathsHashOf,
+  type SchemaManifest,
+  type StagedLoad,
+} from './manifest.ts';
 import { createMirrors } from './mirrors.ts';
 import { createPendingTables } from './pending-tables.ts';
 import { findLayout, type LoadPlan, planLoads, type Workspace } from './plan-load.ts';
-import { findCandidates, mergeWork, pathsHashOf } from './plan-merge.ts';
+import { findCandidates, mergeWork } from './plan-merge.ts';
 import { queryAfterLoads } from './query-after.ts';
 import { createRelations } from './relations.ts';
 import { rewriteZeros, stageFiles } from './stage-files.ts';
@@ -142,6 +153,14 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
       return layout || columns.length > 0 ? (await plan([{ destination, rows: { columns, files: [] } }], layout))[0]!.layout.columns : [];
     });
 
+  const confirmProgram: SqlTables['confirmProgram'] = async (destination, { program, isEmpty }, version) => {
+    if (program && !isEmpty && replacesAll(destination))
+      await addProgram(catalogue(), jobTableName(destination.table), version, program.hash);
+  };
+
+  const layoutAfter = (destination: TableDestination, rows: TableRows): Promise<TableLayout> =>
+    withJobErrors(async () => (await plan([{ destination, rows }], await findLayout(catalogue(), destination)))[0]!.layout);
+
   /** @param source the new files, or who writes them. @returns the files, unless tasks have to write them */
   async function stage(
     request: TableLoad,
@@ -179,6 +198,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
     resolve: (request) => withJobErrors(() => resolve(request)),
 
     mirrors: createMirrors(catalogue, pangu, vectors, portable),
+    differences: createDifferences({ catalogue, pangu, vectors, format: portable, layoutAfter, confirmProgram }),
     relations: createRelations(catalogue, pangu, portable, readPending),
 
     queryAfter: (loads, stored) =>
@@ -226,10 +246,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
         return earlierTypeNotes(rows.columns, added);
       }),
 
-    async confirmProgram(destination, { program, isEmpty }, version) {
-      if (program && !isEmpty && replacesAll(destination))
-        await addProgram(catalogue(), jobTableName(destination.table), version, program.hash);
-    },
+    confirmProgram,
 
     load: (request, directory, signal) =>
       withJobErrors(async () => {
@@ -294,7 +311,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
         await pangu.writeFile((candidates.length > 0 ? draftPath : manifestPath)(directory), JSON.stringify(manifest), { parents: true });
         if (candidates.length === 0) return { ...load, directory, keptRows: rowsBefore };
         const work = mergeWork(staged, candidates, await vectors!.markable(candidates), looseColumns);
-        const [units, shared] = [candidates.map((file) => [file]), staged.changes?.stale.files ?? staged.files];
+        const [units, shared] = [candidates.map((file) => [file]), staged.changes?.stale?.files ?? staged.files];
         return { ...load, directory, plan: planTableWork(work, units, instancesFor(sizeOfFiles(candidates)), directory, shared) };
       }),
 

@@ -87,8 +87,8 @@ function conversionError(cause: unknown, localPaths: readonly string[], batch: F
 }
 
 /** Skips files without bytes, which is what an instance without rows may leave. */
-function batchesOf(files: Files): Files[] {
-  const batches: Files[] = [];
+export function batchesOf<File extends Files[number]>(files: readonly File[]): File[][] {
+  const batches: File[][] = [];
   let bytes = 0;
   for (const file of files.filter(({ size }) => size > 0)) {
     const last = batches.at(-1);

@@ -12,6 +12,7 @@ import { type Rewrite, rewriteFile, type WrittenFiles } from '../engine/changes/
 import { sqlErrorOf } from '../engine/errors.ts';
 import type { Workspace } from '../loads/plan-load.ts';
 import { stageFiles, uploadFiles } from '../loads/stage-files.ts';
+import { compareLoad } from './compare-load.ts';
 import type { Upload } from './file-rows.ts';
 import { joinFiles } from './join-files.ts';
 import { removeKeys } from './remove-keys.ts';
@@ -34,6 +35,7 @@ export async function doTableWork(
   try {
     if (work.kind === 'merge') return await removeKeys(own, work, files, upload);
     if (work.kind === 'remove') return await removeStaleKeys(own, work, files, upload);
+    if (work.kind === 'compare') return await compareLoad(own, work, upload);
     if (work.kind === 'load')
       return {
         add: await stageFiles(pangu, workspace, { rows: { files, columns: work.columns }, plan: work.plan, to }, signal),

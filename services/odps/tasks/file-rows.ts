@@ -1,4 +1,5 @@
 /** How merges, changes of rows and compactions read a table's files: with the reader of queries, which skips deleted rows. */
+import { createReadStream } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { newId } from '../../base/ids.ts';
@@ -20,6 +21,8 @@ interface Selection {
   columns: readonly TableColumn[];
   /** For one file: only the row groups that have one of these rows are read. */
   positions?: readonly number[] | undefined;
+  /** @default the files are in Pangu */
+  isLocal?: boolean | undefined;
 }
 
 export function readableFiles(pangu: PanguClient, files: Readonly<Files>, signal?: AbortSignal): ReadableFile[] {
@@ -29,17 +32,25 @@ export function readableFiles(pangu: PanguClient, files: Readonly<Files>, signal
   );
 }
 
+const readableLocalFile = ({ path, size }: Files[number]): ReadableFile => ({
+  path,
+  size,
+  isCompressed: false,
+  read: (start, length) => createReadStream(path, { start, end: start + length - 1 }),
+});
+
 /** Fetches these columns. `use` gets the quoted name of a view that has them and the row ids, and the rows of the largest row group. */
 export async function withFileRows<T>(
   { pangu, connection, directory: parent, signal }: FileWorkspace,
-  { files, columns, positions }: Selection,
+  { files, columns, positions, isLocal }: Selection,
   use: (view: string, groupRows: number) => Promise<T>,
 ): Promise<T> {
   const [name, directory] = [newId('rows'), await mkdtemp(join(parent, 'rows-'))];
   const used = new LocalFiles(directory, 0).begin();
   const reads = { columns: new Set(columns.map((column) => column.name)), filters: [new Map()], rowsMax: Number.POSITIVE_INFINITY };
+  const readable = isLocal ? files.map(readableLocalFile) : readableFiles(pangu, files, signal);
   const choose = (rowGroups?: [number, number, number][]) =>
-    sparseTable(connection, name, readableFiles(pangu, files, signal), [...columns, ...ROW_ID_COLUMNS], { used, rowGroups }).choose(reads);
+    sparseTable(connection, name, readable, [...columns, ...ROW_ID_COLUMNS], { used, rowGroups }).choose(reads);
   try {
     const all = await choose();
     await (positions ? await choose(groupsWith(all.rowGroups, positions).map((group) => [0, group, 1])) : all).fetch();
@@ -63,6 +74,9 @@ function groupsWith(groups: readonly { rows: number }[], positions: readonly num
     return next > first ? group : [];
   });
 }
+
+export const countOf = async ({ connection }: Pick<Workspace, 'connection'>, rows: string): Promise<number> =>
+  Number((await connection.runAndReadAll(`select count(*) from ${rows}`)).value(0, 0));
 
 export const columnListSql = (columns: readonly TableColumn[]): string => columns.map(({ name }) => quotedName(name)).join(', ');
 

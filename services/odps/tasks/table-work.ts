@@ -9,6 +9,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import type { TableLayout } from '../core/load-target.ts';
 import type { RowRewrite, WrittenFiles } from '../engine/changes/rewrite-file.ts';
 import type { LoadPlan } from '../loads/plan-load.ts';
+import type { TableFile } from '../store/stored-table.ts';
 
 export type Files = TableRows['files'];
 
@@ -34,6 +35,8 @@ export type TableWork =
       markable: RowRewrite['markable'];
       rewrite?: { columns: TableLayout['columns']; partitions: Record<string, (string | null)[]> };
     })
+  /** One instance compares the files of a table with those that would replace them. */
+  | { kind: 'compare'; columns: TableLayout['columns']; old: TableFile[]; fresh: TableFile[]; markable: Record<string, TableFile> }
   /** Each file is written again, as one file with the same rows. */
   | { kind: 'compact'; columns: TableLayout['columns'] }
   /** Each of the table's files is followed by one with its changes. */

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { newId } from '../../base/ids.ts';
 import { quoted, quotedName } from '../../datasets/client.ts';
+import type { RowCounts } from '../../fuxi/differences-contract.ts';
 import type { CopyWorkspace, RowStream, SourceChanges } from '../../fuxi/engine-contract.ts';
 import type { Copy, FileChanges } from '../copies-contract.ts';
 import { knownColumn } from '../core/alter-columns.ts';
@@ -15,16 +16,17 @@ import { MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
 import { followColumns } from '../loads/follow-program.ts';
 import { uploadFiles } from '../loads/stage-files.ts';
 import type { TableFile } from '../store/stored-table.ts';
-import { uploadAndRemove, withFileRows } from './file-rows.ts';
+import { type DifferenceWriter, newRowHash, type RowDifference, writeDifference } from './compare-rows.ts';
+import { countOf, uploadAndRemove, withFileRows } from './file-rows.ts';
 import { FILE, type MatchedFile, matchedFiles, ROW, removeMatches } from './remove-rows.ts';
+import { rowsOf } from './row-files.ts';
 
 export { isSameLayout } from '../core/load-target.ts';
 export { earlierTypeNotes } from '../engine/new-columns.ts';
 export { asTaskError } from './do-table-work.ts';
+export { rowsOf };
 
 export const NO_CHANGES: FileChanges = { add: [], remove: [], addedRows: 0, removedRows: 0 };
-
-export const rowsOf = (files: readonly TableFile[]): number => files.reduce((sum, { rows }) => sum + rows, 0);
 
 /** The columns of the copy for these of its source. One that stays as it is keeps its id. */
 export async function copyColumns(
@@ -73,29 +75,29 @@ export const replacing = (copy: Copy | undefined, add: TableFile[]): FileChanges
   removedRows: rowsOf(copy?.files ?? []),
 });
 
-/** Compares all rows, which need no key, and may repeat. @param local the source's rows. @returns undefined if most of the copy must go anyway */
+const markableOf = ({ mayWriteVectors }: CopyWorkspace, files: readonly TableFile[]): Record<string, TableFile> =>
+  Object.fromEntries(mayWriteVectors ? files.filter(isMarkable).map((file) => [file.path, file]) : []);
+
+export function compareWithLocal(
+  workspace: CopyWorkspace,
+  { columns, files }: Pick<Copy, 'columns' | 'files'>,
+  local: TableFile[],
+  isFew: (counts: RowCounts) => boolean,
+): Promise<RowDifference | undefined> {
+  const { pangu, to, signal } = workspace;
+  const writer: DifferenceWriter = {
+    isFew,
+    markable: markableOf(workspace, files),
+    upload: (written) => uploadFiles(pangu, written, to, signal),
+  };
+  return writeDifference(workspace, { columns, old: { files }, fresh: { files: local, isLocal: true } }, writer);
+}
+
+/** Compares all rows. @param local the source's rows. @returns undefined if most of the copy must go anyway */
 export async function applyDifference(workspace: CopyWorkspace, copy: Copy, local: TableFile[]): Promise<FileChanges | undefined> {
-  const [{ connection }, { columns, files }] = [workspace, copy];
-  if (files.length + local.length === 0) return NO_CHANGES;
-  if (files.length === 0 || local.length === 0) return undefined;
-  const numbered = `(select *, row_number() over () as ${ROW} from ${localRowsSql(columns, local)})`;
-  await connection.run(`create temp table new_rows as select ${ROW}, ${hashSql(columns)} as hash from ${numbered}`);
-  await withFileRows(workspace, { files, columns }, (rows) =>
-    connection.run(`create temp table old_rows as select ${FILE}, ${ROW}, ${hashSql(columns)} as hash from ${rows}`),
-  );
-  const surplusOf = (rows: string, sign: number): string =>
-    `select ${rows}.* from ${rows} join surplus using (hash) where ${sign} * surplus > 0 qualify row_number() over (partition by hash) <= abs(surplus)`;
-  await connection.run(
-    `create temp table surplus as select hash, sum(side)::bigint as surplus
-       from (select hash, 1 as side from new_rows union all select hash, -1 from old_rows) group by hash having surplus <> 0;
-     create temp table matches as ${surplusOf('old_rows', -1)} order by 1`,
-  );
-  const removedRows = await count(workspace, 'matches');
-  if (2 * removedRows > rowsOf(files)) return undefined;
-  const hasNewRows = rowsOf(local) + removedRows > rowsOf(files);
-  const added = `select * exclude (${ROW}) from ${numbered} semi join (${surplusOf('new_rows', 1)}) using (${ROW})`;
-  const fresh = hasNewRows ? await writeRows(workspace, columns, added) : [];
-  return replaceMatches(workspace, copy, await matchedFiles(workspace, files), fresh, removedRows);
+  if (copy.files.length + local.length === 0) return NO_CHANGES;
+  if (copy.files.length === 0 || local.length === 0) return undefined;
+  return compareWithLocal(workspace, copy, local, ({ removedRows }) => 2 * removedRows <= rowsOf(copy.files));
 }
 
 /** With the changed rows, the copy has every key of the source. So it has deleted rows exactly if it has more. @returns undefined if the counts still differ */
@@ -114,12 +116,12 @@ export async function applyChanges(
   const hasDeletes = await withFileRows(workspace, { files, columns: keyColumns }, async (old) => {
     const replaced = local.length > 0 ? `semi join ${localRowsSql(columns, local)} ${using}` : 'limit 0';
     await connection.run(`create temp table matches as select ${FILE}, ${ROW} from ${old} ${replaced}`);
-    if ((await count(workspace, 'matches')) === toRemove) return false;
+    if ((await countOf(workspace, 'matches')) === toRemove) return false;
     await allKeys((query) => connection.run(`create temp table keys as ${query}`));
     await connection.run(`insert into matches select ${FILE}, ${ROW} from ${old} anti join keys ${using}`);
     return true;
   });
-  if (hasDeletes && (await count(workspace, 'matches')) !== toRemove) return undefined;
+  if (hasDeletes && (await countOf(workspace, 'matches')) !== toRemove) return undefined;
   const matched = await matchedFiles(workspace, files);
   const mayBeSame = !hasDeletes && toRemove === rowsOf(local);
   if (mayBeSame && (await haveSameRows(workspace, columns, matched, local))) return NO_CHANGES;
@@ -129,11 +131,14 @@ export async function applyChanges(
 /** A row is read again while an older transaction stays open, and after an update that has changed no value. */
 async function haveSameRows(workspace: CopyWorkspace, columns: TableColumn[], files: MatchedFile[], local: TableFile[]): Promise<boolean> {
   const { connection } = workspace;
-  await connection.run(`create temp table new_rows as select ${hashSql(columns)} as hash from ${localRowsSql(columns, local)}`);
+  const hashRows = newRowHash(columns);
+  await withFileRows(workspace, { files: local, columns, isLocal: true }, (rows) =>
+    connection.run(`create temp table new_rows as from ${hashRows(rows, ROW)}`),
+  );
   const isSameIn = (file: MatchedFile, chosen: string, positions?: number[]): Promise<boolean> =>
     withFileRows(workspace, { files: [file], columns, positions }, async (rows) => {
-      const old = `select ${hashSql(columns)} as hash from ${rows} where ${ROW} ${chosen}`;
-      return (await count(workspace, `(from (${old}) anti join new_rows using (hash) limit 1)`)) === 0;
+      const old = hashRows(`(from ${rows} where ${ROW} ${chosen})`, ROW);
+      return (await countOf(workspace, `(from ${old} anti join new_rows using (low, high) limit 1)`)) === 0;
     });
   // Most changes show in the first row.
   if (!(await isSameIn(files[0]!, `= ${files[0]!.firstRow}`, [files[0]!.firstRow]))) return false;
@@ -148,7 +153,7 @@ async function replaceMatches(
   local: TableFile[],
   removedRows: number,
 ): Promise<FileChanges> {
-  const markable = Object.fromEntries(workspace.mayWriteVectors ? files.filter(isMarkable).map((file) => [file.path, file]) : []);
+  const markable = markableOf(workspace, files);
   const [kept, added] = await Promise.all([
     removeMatches(workspace, { columns, markable }, matched, (_, written) => upload(workspace, written)),
     upload(workspace, local),
@@ -156,19 +161,5 @@ async function replaceMatches(
   return { add: [...kept, ...added], remove: matched.map(({ path }) => path), addedRows: rowsOf(local), removedRows };
 }
 
-const count = async ({ connection }: CopyWorkspace, rows: string): Promise<number> =>
-  Number((await connection.runAndReadAll(`select count(*) from ${rows}`)).value(0, 0));
-
 const localRowsSql = (columns: readonly TableColumn[], files: readonly TableFile[]): string =>
   `read_parquet([${files.map(({ path }) => quoted(path))}], hive_partitioning = false) as local (${columns.map(({ name }) => quotedName(name))})`;
-
-/** 128 bits of SHA-256, so that not even a chosen text gives two rows the same hash. */
-function hashSql(columns: readonly TableColumn[]): string {
-  const fields = columns.map(({ name, type }) => {
-    const text = `${quotedName(name)}::${type}::varchar`;
-    // Formatting a time in its zone is slow.
-    const value = type === 'TIMESTAMP WITH TIME ZONE' ? `coalesce(epoch_us(${quotedName(name)})::varchar, ${text})` : text;
-    return `strlen(${value}), ':', ${value}, ','`;
-  });
-  return `left(sha256(concat(${fields.join(', ')})), 32)::uuid`;
-}

@@ -10,6 +10,7 @@ import type { FuxiServices } from '../../../activities/fuxi/services.ts';
 import { newId } from '../../../services/base/ids.ts';
 import { attemptPath, taskDirectory } from '../../../services/fuxi/contract.ts';
 import type { TaskPublication } from '../../../services/fuxi/core/plan/planned-job.ts';
+import { declareColumns, describeRows, writeTable } from '../../../services/fuxi/functions/write-table.ts';
 import type { LoadedTable, TableDestination, TableRows } from '../../../services/fuxi/tables-contract.ts';
 import { createSqlTables } from '../../../services/odps/client.ts';
 import { filesHandlers } from '../../../services/oss/files/handlers.ts';
@@ -46,6 +47,20 @@ export async function startPublishing(options: PanguClusterOptions = {}) {
     return { files, columns: described.map(([name, type]) => ({ name: String(name), type: String(type) })) };
   }
 
+  /** Writes the result of a query as a task does, with its exact types. */
+  async function taskRowsOf(runId: string, query: string): Promise<TableRows> {
+    const connection = await duckDb.connect();
+    const name = newId();
+    const rows = `(${query})`;
+    await writeTable(connection, rows, { columns: await declareColumns(connection, rows) }, join(directory, name));
+    const columns = await describeRows(connection, rows);
+    connection.closeSync();
+    const path = `${taskDirectory(runId, 'rows')}/${name}`;
+    const bytes = await readFile(join(directory, name));
+    await pangu.writeFile(path, bytes, { parents: true });
+    return { files: [{ path, size: bytes.length }], columns };
+  }
+
   const loadRows = (runId: string, destination: TableDestination, rows: TableRows, activity = new MockActivityEnvironment()) =>
     activity.run(loadTable, services, { runId, task: 'rows', destination, rows, owner: 'ann' }) as Promise<LoadedTable>;
   const load = async (runId: string, destination: TableDestination, ...queries: string[]) =>
@@ -57,6 +72,7 @@ export async function startPublishing(options: PanguClusterOptions = {}) {
     objects,
     sqlTables,
     rowsOf,
+    taskRowsOf,
     loadRows,
     load,
     publish,

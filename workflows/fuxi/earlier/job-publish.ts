@@ -16,7 +16,7 @@ import { commitRequestOf, isOutputChanged, ROUNDS_MAX } from '../job-publish.ts'
 import { JOB_ACTIVITY_OPTIONS, type JobRun, PUBLISH_OPTIONS } from '../job-run.ts';
 import { hold } from '../job-trial.ts';
 import type { Merger } from '../table-writer.ts';
-import { forLooseKey, runMerge, runWriter } from '../table-writer.ts';
+import { forLooseKey, runMerge, runWriter, whilePublishing } from '../table-writer.ts';
 import type { TaskMasters } from '../task-masters.ts';
 import { has } from '../version.ts';
 import { compareLoads, needsCurrentWorker, preparesTables, publishesLocally, publishLocally } from './old-histories.ts';
@@ -54,8 +54,9 @@ async function prepareTables(run: JobRun, masters: TaskMasters): Promise<[Compar
     const { loaded } = prepared;
     if (index && loaded?.movesTo) index = withMovedTable(index, load.table, loaded);
     if (prepared.indexed) recordIndexed(run, index!, prepared.indexed);
-    if (loaded) tables.push(loaded.writing ? await runWriter(run, masters, load.table.task, loaded) : loaded);
-    if (loaded && isMerge(load.destination)) tables.push(await runMerge(run, masters, load.table.task, tables.pop()!, mergerOf));
+    if (loaded) tables.push(loaded.writing ? await runWriter(run, whilePublishing(run, masters), load.table.task, loaded) : loaded);
+    if (loaded && isMerge(load.destination))
+      tables.push(await runMerge(run, whilePublishing(run, masters), load.table.task, tables.pop()!, mergerOf));
     if (loaded) run.state.addNotes(warnAfterFullRead(run, load.table.task, tables.at(-1)!.keptRows));
     compared.push(prepared.compared);
     run.state.addNotes(prepared);
@@ -99,7 +100,7 @@ async function loadTables(run: JobRun, masters: TaskMasters, compared: ComparedL
   const tables: LoadedTable[] = [];
   for (const { summary, ...load } of loadsOf(run).filter((_, i) => !compared[i]!.unchanged)) {
     const loaded = await loadTaskTable.executeWithOptions({ summary }, [load]);
-    tables.push(loaded.writing ? await runWriter(run, masters, load.table.task, loaded) : loaded);
+    tables.push(loaded.writing ? await runWriter(run, whilePublishing(run, masters), load.table.task, loaded) : loaded);
   }
   return tables;
 }

@@ -5,6 +5,7 @@ import type { Splits } from '../../../datasets/contract.ts';
 import type { AttemptReport, BatchRequest, UsedFiles, WrittenTable } from '../../batch-contract.ts';
 import type { KeyColumn, Publication } from '../../connections-contract.ts';
 import type { InstanceValues, SideInputs, TaskInput, Winners } from '../../contract.ts';
+import type { KeptRows } from '../../differences-contract.ts';
 import type { PlannedFiles } from '../../files-contract.ts';
 import type { StoredInputs } from '../../inputs-contract.ts';
 import type { FailedInstance, TaskProgress } from '../../progress-contract.ts';
@@ -116,7 +117,7 @@ export interface TreePlaces {
 }
 
 /** Locates the table of a finished task: its position among the task's outputs, and the attempts that wrote it. */
-export interface TaskTable extends EarlierOutput {
+export interface TaskTable extends EarlierOutput, Pick<KeptRows, 'rowsVersion'> {
   task: string;
   position: number;
   winners: Winners;

@@ -9,6 +9,7 @@ import { escapeSegment } from '../../../base/escape-segment.ts';
 import type { Notes } from '../../../base/notes.ts';
 import type { WrittenTable } from '../../batch-contract.ts';
 import { JOBS_DIRECTORY, NO_WINNER, type Winners } from '../../contract.ts';
+import type { KeptRows } from '../../differences-contract.ts';
 import type { EarlierRun, TaskProgress } from '../../progress-contract.ts';
 import type { LoadedTable } from '../../tables-contract.ts';
 import type { Job } from '../document/job.ts';
@@ -61,7 +62,7 @@ interface KeptPlace {
   tree?: string;
 }
 
-export interface KeptFiles {
+export interface KeptFiles extends KeptRows {
   /** The kept directories of the task that have these files. */
   directories: string[];
   /** By position among the task's outputs. A shuffle is not kept, and has null. */
@@ -147,6 +148,7 @@ export function winnersOfReuse({ instances, skipping }: PlannedTask): Winners {
 export interface TaskToKeep
   extends Pick<KeptTask, 'counts' | 'failed' | keyof Notes>,
     Pick<Skipping, 'reuse' | 'calls'>,
+    Pick<KeptRows, 'rowsVersion' | 'stored'>,
     Pick<TaskOutcome, 'used'> {
   task: string;
   key: TaskKey;

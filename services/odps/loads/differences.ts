@@ -1,0 +1,81 @@
+/** Turns a staged load into its difference, in the worker (services/fuxi/differences-contract.ts). */
+
+import type { Database } from '../../base/database.ts';
+import { newId } from '../../base/ids.ts';
+import { type Differences, EARLIER_RELEASE, isSmallDifference, MANY_ROWS_DIFFER } from '../../fuxi/differences-contract.ts';
+import type { SqlTables, StoredRows, TableDestination, TableRows } from '../../fuxi/tables-contract.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import { hasEarlierForm } from '../core/column-form.ts';
+import type { TableLayout } from '../core/load-target.ts';
+import { whyNotCompared } from '../core/why-whole.ts';
+import { readTables } from '../store/read-tables.ts';
+import type { StoredTable } from '../store/stored-table.ts';
+import type { FormatGate, VectorGate } from '../store/table-format.ts';
+import type { LoadComparison } from '../tasks/compare-load.ts';
+import { rowsOf } from '../tasks/row-files.ts';
+import { planTableWork, type TableWork } from '../tasks/table-work.ts';
+import { draftPath, type Manifest, manifestPath, pathsHashOf } from './manifest.ts';
+import { storedRows } from './table-rows.ts';
+
+interface DifferencesOptions extends Pick<SqlTables, 'confirmProgram'> {
+  catalogue(): Database;
+  pangu: PanguClient;
+  vectors: VectorGate | undefined;
+  /** That of portable columns, which came with the first release that compares loads. */
+  format: FormatGate | undefined;
+  layoutAfter(destination: TableDestination, rows: TableRows): Promise<TableLayout>;
+}
+
+/** The whole load, and the version of the table with which it is compared. */
+interface Draft extends Manifest {
+  base: Pick<StoredTable, 'id' | 'version'>;
+  table: StoredRows;
+}
+
+export function createDifferences({ catalogue, pangu, vectors, format, layoutAfter, confirmProgram }: DifferencesOptions): Differences {
+  const readJson = async <Value>(path: string): Promise<Value> => JSON.parse(String(await pangu.readFile(path)));
+
+  return {
+    async storesExactly(destination, rows) {
+      const { columns, partitionedBy } = await layoutAfter(destination, rows);
+      if (partitionedBy.length > 0 || columns.length !== rows.columns.length || columns.some(hasEarlierForm)) return false;
+      return rows.columns.every(({ name, type }, i) => name === columns[i]!.name && type === columns[i]!.type);
+    },
+
+    async begin(load) {
+      const manifest = await readJson<Manifest>(manifestPath(load.directory));
+      const { layout, files: fresh } = manifest.staged;
+      const [table] = await readTables(catalogue(), [load.table]);
+      if (!table || table.files.length === 0) return { whyWhole: 'it has no rows' };
+      const whyWhole = whyNotCompared(table, { ...layout, files: fresh });
+      if (whyWhole) return { whyWhole };
+      const growth = Math.abs(rowsOf(fresh) - rowsOf(table.files));
+      if (!isSmallDifference({ addedRows: growth, removedRows: 0 }, rowsOf(table.files))) return { whyWhole: MANY_ROWS_DIFFER };
+      if (!(await format?.allows())) return { whyWhole: EARLIER_RELEASE };
+
+      // A call that has timed out may still be running, with another version of the table.
+      const directory = `${load.directory}/${newId('compare')}`;
+      const draft: Draft = { ...manifest, base: { id: table.id, version: table.version }, table: storedRows(table) };
+      await pangu.writeFile(draftPath(directory), JSON.stringify(draft), { parents: true });
+      const old = table.files;
+      const work: TableWork = { kind: 'compare', columns: layout.columns, old, fresh, markable: await vectors!.markable(old) };
+      return { directory, plan: planTableWork(work, [[...old, ...fresh]], 1, directory) };
+    },
+
+    async finish({ table: name, rows, directory }, output) {
+      const { request, staged, base, table } = await readJson<Draft>(draftPath(directory));
+      const compared = await readJson<LoadComparison>(output);
+      if ('whyWhole' in compared) return { replacement: { way: 'whole', because: compared.whyWhole } };
+      const { add, remove, addedRows, removedRows } = compared;
+      if (addedRows + removedRows === 0) {
+        await confirmProgram(request.destination, request.rows, base.version);
+        return { replacement: { way: 'unchanged' }, table };
+      }
+      if (!(await vectors!.admits(add))) return { replacement: { way: 'whole', because: EARLIER_RELEASE } };
+      const changes = { pathsHash: pathsHashOf(table.files.map(({ path }) => path)) };
+      const manifest: Manifest = { request, staged: { ...staged, files: [], changes, merged: { base, add, remove } } };
+      await pangu.writeFile(manifestPath(directory), JSON.stringify(manifest));
+      return { replacement: { way: 'difference', addedRows, removedRows }, loaded: { table: name, rows, directory } };
+    },
+  };
+}
