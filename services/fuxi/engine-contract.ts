@@ -3,6 +3,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { Relation, RelationChange, RelationColumn } from '../odps/relations-contract.ts';
 import type { PanguClient } from '../pangu/contract.ts';
+import type { Replacement } from './differences-contract.ts';
 import type { Copy, CopyChange, CopyFile, FileChanges } from './mirror-contract.ts';
 import type { NamedPath } from './tables-contract.ts';
 
@@ -90,6 +91,15 @@ export interface CopyWriter {
 export interface WrittenRelation extends Pick<RelationChange, 'columns' | 'content'> {
   /** Absent for a view. */
   rows?: number;
+  /** For a large table that has changed. */
+  replacement?: Replacement;
+}
+
+export interface TableQuery {
+  /** Returns the rows. */
+  query: string;
+  /** The SQL that has made them, if it is known. */
+  definition: string | undefined;
 }
 
 export interface ViewNames {
@@ -109,8 +119,8 @@ export interface ViewQuery {
 
 /** Turns the tables and views of a DuckDB into changes of relations. */
 export interface RelationWriter {
-  /** Writes the files of a table, unless `before` has the same columns and rows. @param query returns the rows */
-  writeTable(workspace: CopyWorkspace, before: Relation | undefined, columns: RelationColumn[], query: string): Promise<WrittenRelation>;
+  /** Writes the files of a table, unless `before` has the same columns and rows. A large one gets only its difference. */
+  writeTable(workspace: CopyWorkspace, before: Relation | undefined, columns: RelationColumn[], rows: TableQuery): Promise<WrittenRelation>;
   writeView(before: Relation | undefined, columns: RelationColumn[], view: { query: string; reads: string[] }): WrittenRelation;
   /** @param statement a `create view`. @returns `whyNot` if the cluster can't have that view */
   readViewQuery(connection: DuckDBConnection, statement: string, names: ViewNames): Promise<ViewQuery | { whyNot: string }>;

@@ -1,5 +1,6 @@
 /** The activity after the attempts of a task with a private database. */
 
+import { dataFileOf, vectorEndingOf } from '../../../services/base/deletion-vectors.ts';
 import { memoize } from '../../../services/base/memoize.ts';
 import { asWarnings, joinNotes } from '../../../services/base/notes.ts';
 import { ownValue } from '../../../services/base/own-value.ts';
@@ -126,7 +127,12 @@ function isValidChange(request: DatabaseToStage, { duckdb }: DuckDbProgram, give
   if (content.kind === 'unchanged') return stored !== undefined;
   if (content.kind === 'view') return true;
   const directory = attemptDirectory(request.runId, request.task.name, request.attempt);
-  return content.files.every(({ path }) => path.startsWith(`${directory}/`) && !path.includes('/../'));
+  const removed = stored?.files?.filter(({ path }) => content.remove?.includes(path)) ?? [];
+  if (content.remove && (!stored?.files || removed.length !== content.remove.length)) return false;
+  // A deletion vector gives access to the data file that its name says.
+  const marked = new Set(removed.map(({ path }) => dataFileOf(path)));
+  const isOwn = (path: string): boolean => path.startsWith(`${directory}/`) && !path.includes('/../');
+  return content.files.every(({ path }) => isOwn(path) && (!vectorEndingOf(path) || marked.has(dataFileOf(path))));
 }
 
 /** A container has written the result, so nothing in it is trusted. */

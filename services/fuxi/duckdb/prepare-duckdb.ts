@@ -6,6 +6,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { vectorAt } from '../../base/deletion-vectors.ts';
 import { newId } from '../../base/ids.ts';
 import { asWarnings, joinNotes } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
@@ -74,7 +75,8 @@ export async function prepareDuckDb(
       const changes = await readChanges(attempt, { duckdb, given, restored: created.restored, models });
       const notes = joinNotes(asWarnings([...created.warnings, ...(dbt?.warnings ?? [])]), dbt?.notes, changes);
       await writeResult({ ...changes, ...notes, needs: dbt?.needs ?? given.needs, built: dbt?.built ?? [], declared: dbt?.declared });
-      const files = changes.relations.flatMap(({ change: { content } }) => (content.kind === 'table' ? content.files : []));
+      const added = changes.relations.flatMap(({ change: { content } }) => (content.kind === 'table' ? content.files : []));
+      const files = added.filter(({ path }) => !vectorAt(path));
       return { recordsOut: files.reduce((sum, { rows }) => sum + rows, 0), bytesOut: files.reduce((sum, { size }) => sum + size, 0) };
     },
   };
@@ -136,7 +138,7 @@ async function readChanges(
       );
     });
     const to = attemptDirectory(job.runId, task, attempt);
-    const options = { signal: new AbortController().signal, mayWriteVectors: false, allowsPortable: true };
+    const options = { signal: new AbortController().signal, mayWriteVectors: true, allowsPortable: true };
     const workspace = { connection, directory, pangu: await services.pangu(), to, ...options };
     return await readDatabase({ ...left, workspace, plain: plain.connection, writer });
   } finally {

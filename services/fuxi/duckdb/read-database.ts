@@ -7,6 +7,7 @@ import { ownValue } from '../../base/own-value.ts';
 import { duckDbMessage, withoutSql } from '../../datasets/duckdb/database.ts';
 import { FuxiError } from '../contract.ts';
 import { catalogueNameOf, MAIN, nameProblem, ownSchemaOf, SOURCES_SCHEMA, schemaProblem, VIEW_ROWS_SCHEMA } from '../core/duckdb/names.ts';
+import { describeReplacement } from '../differences-contract.ts';
 import {
   DATABASE_NAME,
   type DatabaseResult,
@@ -146,7 +147,10 @@ class RelationReader {
       if (!('whyNot' in view)) return writer.writeView(before, columns, view);
       this.notes.push(`the view ${name} is published as a table with its present rows, because ${view.whyNot}`);
     }
-    return writer.writeTable(workspace, before, columns, withoutCollations(this.#rows.get(name)!, columns));
+    const query = withoutCollations(this.#rows.get(name)!, columns);
+    const written = await writer.writeTable(workspace, before, columns, { query, definition: model?.sql });
+    if (written.replacement) this.notes.push(describeReplacement(name, written.replacement));
+    return written;
   }
 
   /** DuckDB looks for a name without a schema in that of the view first. */

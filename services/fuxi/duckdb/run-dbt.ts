@@ -40,6 +40,8 @@ const modelSchema = z.object({
   /** Descriptions by column. */
   columns: z.record(z.string(), z.string()),
   parents: namesSchema,
+  /** Its compiled query, if that may have `order by`. */
+  sql: z.string().optional(),
 });
 export type Model = z.output<typeof modelSchema>;
 

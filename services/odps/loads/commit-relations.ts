@@ -8,7 +8,7 @@ import { splitTableName } from '../core/table-name.ts';
 import type { RelationChange, StagedRelations } from '../relations-contract.ts';
 import { setNextLayout } from '../store/alter-table.ts';
 import { createTable } from '../store/create-table.ts';
-import { publish } from '../store/publish.ts';
+import { areFilesCurrent, publish } from '../store/publish.ts';
 import { readTables } from '../store/read-tables.ts';
 import { readRelations, type StampedRow, setQuery } from '../store/relation-rows.ts';
 import { createSchema } from '../store/schema-store.ts';
@@ -20,6 +20,10 @@ import { textRowsSql } from '../store/text-list.ts';
 type StagedChange = StagedRelations['changes'][number];
 
 export const newFilesOf = ({ content }: RelationChange): TableFile[] => (content.kind === 'table' ? content.files : []);
+
+/** Undefined if all files go. */
+export const removedPathsOf = ({ content }: RelationChange): string[] | undefined =>
+  content.kind === 'table' ? content.remove : undefined;
 
 /** Errors: ReadChanged if a relation is not the one that the run began with. */
 export async function commitRelations({ tx, moveFiles }: PublishTransaction, { owner, changes }: StagedRelations): Promise<void> {
@@ -51,10 +55,13 @@ async function createRelation(tx: Queryable, owner: string, change: StagedChange
   await setPrograms(tx, name, []);
 }
 
-async function replaceFiles(tx: Queryable, row: StampedRow, { name, columns }: StagedChange, add: TableFile[]): Promise<void> {
+async function replaceFiles(tx: Queryable, row: StampedRow, change: StagedChange, add: TableFile[]): Promise<void> {
+  const { name, columns } = change;
   await setNextLayout(tx, row, { columns, partitionedBy: [] }, []);
   const [table] = await readTables(tx, [name]);
-  await publish(tx, row.id, { change: 'overwrite', add, remove: table!.files.map(({ path }) => path) });
+  const remove = removedPathsOf(change) ?? table!.files.map(({ path }) => path);
+  if (!(await areFilesCurrent(tx, remove))) throw new LineageError('ReadChanged', `${name} was compacted after the job read it`);
+  await publish(tx, row.id, { change: 'overwrite', add, remove });
 }
 
 async function setContentKind(tx: Queryable, before: StampedRow | undefined, { id, content }: StagedChange): Promise<void> {

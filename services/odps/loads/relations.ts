@@ -6,7 +6,7 @@ import type { NextVersions, Relation, Relations } from '../relations-contract.ts
 import { readTables } from '../store/read-tables.ts';
 import { readRelations, readRelationsIn, stampOf } from '../store/relation-rows.ts';
 import type { FormatGate } from '../store/table-format.ts';
-import { newFilesOf } from './commit-relations.ts';
+import { newFilesOf, removedPathsOf } from './commit-relations.ts';
 import type { RelationsManifest } from './manifest.ts';
 import { type PendingTables, withoutStatistics, writeManifest } from './pending-tables.ts';
 
@@ -54,7 +54,11 @@ export const createRelations = (
       const version = row?.version ?? 0;
       const query = content.kind === 'view' ? content.query : null;
       const kept = content.kind === 'unchanged' ? stored.get(name)! : undefined;
-      const files = withoutStatistics(kept?.files ?? newFilesOf(change));
+      const removed = kept ? [] : removedPathsOf(change);
+      const staying = removed ? stored.get(name)!.files.filter(({ path }) => !removed.includes(path)) : [];
+      // A compaction has replaced a file from which rows are removed.
+      if (removed && staying.length + removed.length !== stored.get(name)!.files.length) return { outdated: name };
+      const files = withoutStatistics([...staying, ...newFilesOf(change)]);
       manifest.relations.changes.push({ ...change, id });
       manifest.pending.push({
         id,

@@ -1,36 +1,55 @@
 /** Turns the tables and views of a container's DuckDB into changes of relations (relations-contract.ts). */
 
-import type { DuckDBConnection } from '@duckdb/node-api';
-import { quotedName } from '../../datasets/client.ts';
-import type { CopyWorkspace, WrittenRelation } from '../../fuxi/engine-contract.ts';
+import { rm } from 'node:fs/promises';
+import { COMPARED_BYTES_MIN, isSmallDifference, MANY_ROWS_DIFFER, type RowCounts } from '../../fuxi/differences-contract.ts';
+import type { CopyWorkspace, TableQuery, WrittenRelation } from '../../fuxi/engine-contract.ts';
+import { isSameLayout } from '../core/load-target.ts';
+import { sortsRows } from '../core/sorts-rows.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { storableColumns } from '../engine/new-columns.ts';
 import { describeColumnChanges, followColumns } from '../loads/follow-program.ts';
 import type { Relation, RelationColumn } from '../relations-contract.ts';
-import { withFileRows } from './file-rows.ts';
-import { rowsOf, upload, writeRows } from './update-copy.ts';
+import { sizeOfFiles } from './table-work.ts';
+import { compareWithLocal, rowsOf, upload, writeRows } from './update-copy.ts';
 
 export { readViewQuery } from '../engine/view-query.ts';
 export { asTaskError } from './do-table-work.ts';
 
-/** Two values of these types are equal only if no reader can tell them apart. That is not so for 0.0 and -0.0, or for one month and 30 days. */
-const COMPARED_AS_THEY_ARE = /^(U?(TINY|SMALL|BIG|HUGE)INT|U?INTEGER|BOOLEAN|VARCHAR|BLOB|UUID|DATE|TIMESTAMP[A-Z_ ]*|DECIMAL\([\d,]+\))$/;
-
-/** Writes the files of a table, unless `before` has the same columns and rows. @param query returns the rows. Errors: InvalidSql. */
+/** Writes the files of a table, or only its difference. Errors: InvalidSql. */
 export async function writeTable(
   workspace: CopyWorkspace,
   before: Relation | undefined,
   given: readonly RelationColumn[],
-  query: string,
+  { query, definition }: TableQuery,
 ): Promise<WrittenRelation> {
-  const rows = await count(workspace.connection, `(${query})`);
-  const mayBeSame = before?.query === null && hasColumns(before, given) && before.files && rowsOf(before.files) === rows;
-  if (mayBeSame && (rows === 0 || (await hasSameRows(workspace, before, query)))) return { ...unchanged(before, given), rows };
   const storable = await storableColumns(workspace, given, async () => workspace.allowsPortable);
   const columns = numberColumns(before, storable, { isView: false });
-  const files = await upload(workspace, await writeRows(workspace, columns, query));
-  return { columns, content: { kind: 'table', files }, rows };
+  const local = await writeRows(workspace, columns, query);
+  const rows = rowsOf(local);
+  const isLarge = sizeOfFiles(local) > COMPARED_BYTES_MIN;
+  const isSorted = sortsRows(definition ?? '');
+  const old = before?.query === null && hasLayout(before, columns) ? before.files : undefined;
+  const isFew = (counts: RowCounts): boolean =>
+    isLarge && !isSorted ? isSmallDifference(counts, rowsOf(old!)) : counts.addedRows + counts.removedRows === 0;
+  const difference = old && (await compareWithLocal(workspace, { columns, files: old }, local, isFew));
+  if (!difference) {
+    const because = !old ? 'its columns change' : isSorted ? 'its model has "order by"' : MANY_ROWS_DIFFER;
+    const content = { kind: 'table', files: await upload(workspace, local) } as const;
+    return { columns, content, rows, ...(isLarge && before?.files && { replacement: { way: 'whole', because } }) };
+  }
+  await Promise.all(local.map(({ path }) => rm(path)));
+  const { add, remove, ...counts } = difference;
+  if (add.length + remove.length === 0) return { ...unchanged(before!, given), rows };
+  return { columns, content: { kind: 'table', files: add, remove }, rows, replacement: { way: 'difference', ...counts } };
 }
+
+/** `not null` has no effect on the files. */
+const hasLayout = (before: Relation, columns: TableColumn[]): boolean =>
+  !before.isPartitioned &&
+  isSameLayout(
+    { columns: before.columns.map(({ isRequired: _, ...column }) => column), partitionedBy: [] },
+    { columns, partitionedBy: [] },
+  );
 
 export function writeView(
   before: Relation | undefined,
@@ -62,23 +81,3 @@ function numberColumns(before: Relation | undefined, given: readonly RelationCol
     comment: given[i]!.comment ?? comment,
   }));
 }
-
-/** Compares exactly, and in any order. Both sides have equally many rows. */
-function hasSameRows(workspace: CopyWorkspace, { columns, files }: Relation, query: string): Promise<boolean> {
-  const { connection } = workspace;
-  const values = columns.map(({ name, type }, i) => {
-    const value = `${quotedName(name)}::${type}`;
-    return `${COMPARED_AS_THEY_ARE.test(type) ? value : `${value}::varchar`} as c${i}`;
-  });
-  const differs = columns.map((_, i) => `old.c${i} is distinct from new.c${i}`).join(' or ');
-  return withFileRows(workspace, { files: files!, columns }, async (stored) => {
-    const oldRows = `(select ${values} from ${stored})`;
-    const newRows = `(select ${values} from (${query}))`;
-    // Most tables keep their order, which is the cheaper comparison.
-    if ((await count(connection, `(from ${oldRows} old positional join ${newRows} new where ${differs} limit 1)`)) === 0) return true;
-    return (await count(connection, `(${newRows} except all ${oldRows} limit 1)`)) === 0;
-  });
-}
-
-const count = async (connection: DuckDBConnection, rows: string): Promise<number> =>
-  Number((await connection.runAndReadAll(`select count(*) from ${rows}`)).value(0, 0));

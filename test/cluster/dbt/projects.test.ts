@@ -71,6 +71,33 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
     expect(await freshnessOf('early.worth', 'early.plenty_ids')).toEqual({ 'early.worth': 'fresh', 'early.plenty_ids': 'fresh' });
   });
 
+  it('writes only the difference of a large table, unless its model sorts the rows', async () => {
+    await runAll('create schema heap', 'create table heap.items as select range as id, 0 as v from range(20000)');
+    const text = Array.from({ length: 10 }, (_, i) => `sha256(id || '${i}')`);
+    const select = `select *, concat(${text}) as text from {{ source('heap', 'items') }}`;
+    const job = project('bulky', {
+      'models/sources.yml': sources('heap', 'items'),
+      'models/wide.sql': table(select),
+      'models/sorted.sql': table(`${select} order by id`),
+    });
+    const tasks = { build: dbt(), total: query('select count(*) as n, sum(v) as v from bulky.wide', { output: { table: 'bulky_total' } }) };
+    await run(tasks, job);
+    await runAll('update heap.items set v = 1 where id % 1000 = 0', 'delete from heap.items where id = 7');
+    expect((await run(tasks, job)).notes).toEqual(
+      expect.arrayContaining([
+        'build: the table bulky.wide gets only its difference: 20 rows added, 21 rows removed',
+        'build: the table bulky.sorted is written whole: its model has "order by"',
+      ]),
+    );
+    expect(await sql('select n::int, v::int from bulky_total')).toEqual([[19_999, 20]]);
+    expect(await sql('(from bulky.wide except all from bulky.sorted) union all (from bulky.sorted except all from bulky.wide)')).toEqual(
+      [],
+    );
+    const version = await versionOf('bulky.wide');
+    await run(tasks, job);
+    expect(await versionOf('bulky.wide')).toBe(version);
+  });
+
   it('gives its new tables and views to later tasks and to checks, and a failed check publishes nothing', async () => {
     await runAll('create schema till', 'create table till.sales as select 5 as amount');
     const job = project('later', {

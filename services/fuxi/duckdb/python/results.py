@@ -71,9 +71,11 @@ def models_of(project: Project, results: list[Result], unnamed: Unnamed) -> dict
     """`Model` of run-dbt.ts, by name."""
     models: dict[str, Json] = {}
     for name, node in project.by_name(each.node for each in results).items():
+        sql = getattr(node, "compiled_code", None) or ""
         models[name] = {
             "columns": {column: info.description for column, info in node.columns.items() if info.description},
             "parents": sorted({*project.parents_of(node), *unnamed.get(key_of(node), [])}),
             **({"description": node.description} if node.description else {}),
+            **({"sql": sql} if re.search(r"\border\b", sql, re.IGNORECASE) else {}),
         }
     return models
