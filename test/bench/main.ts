@@ -32,6 +32,7 @@ interface Bench {
 const BENCHES: Record<string, () => Promise<Bench>> = {
   batch: () => import('./batch.ts'),
   dbt: () => import('./dbt.ts'),
+  differences: () => import('./differences.ts'),
   ecs: () => import('./ecs.ts'),
   extract: () => import('./extract.ts'),
   faults: () => import('./faults.ts'),
