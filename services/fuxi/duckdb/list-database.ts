@@ -40,6 +40,14 @@ export async function listRelations(connection: DuckDBConnection): Promise<LeftR
 export const columnsOf = (connection: DuckDBConnection, rows: string): Promise<RelationColumn[]> =>
   select(connection, `select column_name as name, column_type as type from (describe from ${rows})`);
 
+/** Whether a column has a collation, also inside a list or a struct. DuckDB shows the latter only in a plan. */
+export async function hasCollation(connection: DuckDBConnection, rows: string): Promise<boolean> {
+  // The plan of a view would also have the collations that it uses only inside.
+  await connection.run(`create or replace temp table collations as from ${rows} limit 0`);
+  const [found] = await select<{ plan: string }>(connection, "select json_serialize_plan('from temp.main.collations') as plan");
+  return /"collation":"[^"]/.test(found!.plan);
+}
+
 /** A query for the rows as the cluster compares them. With `collate nocase`, a table in which only capitals have changed would count as unchanged. */
 export function withoutCollations(rows: string, columns: readonly RelationColumn[]): string {
   const values = columns.map(({ name, type }) => {

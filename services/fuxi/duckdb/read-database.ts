@@ -22,7 +22,7 @@ import {
 } from '../duckdb-contract.ts';
 import type { CopyWorkspace, RelationWriter, WrittenRelation } from '../engine-contract.ts';
 import { schemaOfTable } from '../mirror-contract.ts';
-import { columnsOf, type LeftRelation, listRelations, readSetup, withoutCollations } from './list-database.ts';
+import { columnsOf, hasCollation, type LeftRelation, listRelations, readSetup, withoutCollations } from './list-database.ts';
 import type { Model } from './run-dbt.ts';
 import { isMisfit, nameSql } from './sql-steps.ts';
 import { builtInFunctions, storableView, type ViewChecker } from './store-view.ts';
@@ -53,7 +53,7 @@ export async function readDatabase(left: LeftDatabase): Promise<Changes> {
   const warnings = dropped.map((name) => `the program has dropped ${name}, but it stays published; drop it in SQL if nothing needs it`);
   if (own.size === 0 && !duckdb.dbt) warnings.push('the program has left no table in the file FEITIAN_DUCKDB, so nothing is published');
   const setup = await readSetup(workspace.connection, all, workspace.directory);
-  return { setup, relations, dropped, ...joinNotes(asWarnings(warnings), reader.notes) };
+  return { setup, relations, dropped, ...joinNotes(asWarnings([...warnings, ...reader.warnings]), reader.notes) };
 }
 
 /** The views that create-database.ts has put in place of sources and other tables. */
@@ -85,6 +85,7 @@ function ownRelations(duckdb: PrivateDatabase, all: readonly LeftRelation[]): Ma
 
 class RelationReader {
   readonly notes: string[] = [];
+  readonly warnings: string[] = [];
   readonly #left: LeftDatabase;
   /** Where the rows of each relation are read, by its name in the catalogue. */
   readonly #rows = new Map<string, string>();
@@ -97,7 +98,8 @@ class RelationReader {
     for (const [name, each] of own) this.#rows.set(name, nameSql(each));
     for (const each of all) if (each.schema === VIEW_ROWS_SCHEMA && own.has(each.table)) this.#rows.set(each.table, nameSql(each));
     const columnsOfName = memoize((name: string) => columnsOf(workspace.connection, this.#rows.get(name)!));
-    this.#checker = { connection: plain, writer, builtIn, columnsOf: columnsOfName, nameOf: () => undefined };
+    const hasCollationIn = memoize((name: string) => hasCollation(workspace.connection, this.#rows.get(name)!));
+    this.#checker = { connection: plain, writer, builtIn, columnsOf: columnsOfName, hasCollation: hasCollationIn, nameOf: () => undefined };
   }
 
   /** @returns nothing for a relation that the run has only read */
@@ -113,6 +115,8 @@ class RelationReader {
     } catch (error) {
       if (!relation.isView || !isMisfit(error)) throw writer.asTaskError(error, `${name}: `);
       // A view may have lost a table that this run did not build.
+      if (isAsGiven && String((error as Error).message).includes(UNFETCHED))
+        this.warnings.push(`the view ${name} may give old or other rows than in its project, until a run builds it again`);
       if (isAsGiven) return [];
       const why = withoutSql(duckDbMessage(error));
       throw new FuxiError('InvalidJob', `the view ${name} can't be read without its program; make it a table: ${why}`);
@@ -120,15 +124,17 @@ class RelationReader {
     // An unchanged table is published only if the run has built it, or if a command or a hook keeps it.
     const isOfProgram = model !== undefined || (definition !== undefined && !(duckdb.dbt && definition.isModel));
     if (written.content.kind === 'unchanged' && !isOfProgram) return [];
-    const { schema, table, isView } = relation;
+    const { schema, table } = relation;
     const { columns, content, rows } = written;
     const comment = relation.comment ?? model?.description ?? before?.comment ?? null;
     const origin = { description: comment ?? undefined, parents: model?.parents };
+    // Such a view needs files or extensions, so it can't be created again without its program.
+    const hasStoredRows = this.#rows.get(name) !== nameSql(relation);
     const spelling = table === table.toLowerCase() ? null : table;
     return [
       {
         ...{ schema, table, rows, isModel: model !== undefined || definition?.isModel === true },
-        statements: isView && rows !== undefined ? [] : relation.statements,
+        statements: hasStoredRows && rows !== undefined ? [] : relation.statements,
         change: { name, base: before?.stamp, spelling, columns, comment, content, origin },
       },
     ];

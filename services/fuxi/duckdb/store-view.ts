@@ -14,6 +14,7 @@ export interface ViewChecker extends Pick<ViewNames, 'nameOf'> {
   writer: RelationWriter;
   builtIn: ReadonlySet<string>;
   columnsOf(name: string): Promise<RelationColumn[]>;
+  hasCollation(name: string): Promise<boolean>;
 }
 
 export async function builtInFunctions(connection: DuckDBConnection): Promise<Set<string>> {
@@ -32,6 +33,7 @@ export async function storableView(
   if ('whyNot' in view) return view;
   try {
     for (const [identifier, name] of Object.entries(view.tables)) {
+      if (await checker.hasCollation(name)) return { whyNot: `${name} has a column with a collation, which the cluster does not keep` };
       const nulls = (await checker.columnsOf(name)).map((column) => `cast(null as ${column.type}) as ${quotedName(column.name)}`);
       await connection.run(`create or replace temp view ${quotedName(identifier)} as select ${nulls.join(', ')}`);
     }

@@ -118,6 +118,7 @@ it.each([
     ...{ connection: plain.connection, writer, builtIn: await builtInFunctions(plain.connection) },
     nameOf: (parts: readonly string[]) => (parts.at(-1) === 't' ? 'crm.t' : undefined),
     columnsOf: (name: string) => columnsOf(database.connection, name),
+    hasCollation: async () => false,
   };
   const stored = await storableView(checker, view.statements[0]!, await columnsOf(database.connection, 'v'));
   plain.close();

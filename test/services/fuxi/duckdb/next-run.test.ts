@@ -72,6 +72,18 @@ async function run(program: string, { isDbt = false } = {}): Promise<string> {
   return JSON.stringify([warnings, changes.warnings, changes.notes]);
 }
 
+it('publishes a view over a collation as a table, also through another view or in a list', async () => {
+  const notes = await run(`
+    create table crm.people (name text collate nocase); insert into crm.people values ('Ann'), ('ann');
+    create view crm.everyone as from crm.people;
+    create view crm.counted as select count(distinct name) as n from crm.everyone;
+    create view crm.doubled as select 2 * n as n from crm.counted;
+    create table crm.lists as select list(name) as names from crm.people;
+    create view crm.firsts as select names[1] = 'ANN' as is_ann from crm.lists`);
+  expect(['crm.everyone', 'crm.counted', 'crm.firsts', 'crm.doubled'].map(kindOf)).toEqual(['table', 'table', 'table', 'view']);
+  expect(notes).toContain('crm.people has a column with a collation');
+});
+
 it.each(['or replace view', 'view if not exists'])('gives a view that was published as a table back, for create %s', async (words) => {
   const program = `
     create macro if not exists twice(x) as 2 * x;
