@@ -214,6 +214,8 @@ export interface FunctionProgram {
   hasCursor?: true;
   /** Set for the calls of a task with `cache.by` (core/plan/key-stages.ts). */
   key?: string[];
+  /** With `key`, in place of calls: the Pangu path of `GivenJournals`. */
+  recovers?: string;
 }
 
 export type JsonValue = null | boolean | number | string | JsonValue[] | { [key: string]: JsonValue };

@@ -101,6 +101,8 @@ export interface SavedCall {
   tree: TreeEntry[];
   /** The name and content of each input file. */
   inputs?: [string, string][] | undefined;
+  /** With `cache.by`: the text and the content of each key. */
+  keys?: [string, string][] | undefined;
 }
 
 /** The planned input of one instance whose rows are files. */

@@ -13,6 +13,9 @@ export const DUCKDB_NODE_LABEL = { 'feitian.duckdb': 'on' } as const;
 /** The label of nodes that compare a load with its table. */
 export const DIFFERENCES_NODE_LABEL = { 'feitian.differences': 'on' } as const;
 
+/** The label of nodes that can make a segment of the call cache from a journal. */
+export const CALL_CACHE_NODE_LABEL = { 'feitian.call-cache': 'on' } as const;
+
 /** Each node has these. */
 export const VERSION_NODE_LABELS = {
   ...NODE_LABEL_0_4,
@@ -20,4 +23,5 @@ export const VERSION_NODE_LABELS = {
   ...COPY_TYPES_NODE_LABEL,
   ...DUCKDB_NODE_LABEL,
   ...DIFFERENCES_NODE_LABEL,
+  ...CALL_CACHE_NODE_LABEL,
 };

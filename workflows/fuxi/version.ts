@@ -42,6 +42,7 @@ const PATCHES = {
   'attempt-waits': undefined,
   'backfill-is-checked': undefined,
   'backfill-is-planned': undefined,
+  'call-cache': undefined,
   connections: 'one-plan',
   'exact-values': 'one-plan',
   'exports-together': 'one-plan',

@@ -15,23 +15,25 @@ import {
   type KeyColumns,
   type KeyStep,
   type KeyStepRequest,
+  lastStep,
   stageNameOf,
 } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import type { StoredVersions } from '../../../services/fuxi/core/record/dependency.ts';
+import type { KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { asReadFailure, refuse } from '../failures.ts';
 import { type ListedFile, LOCATE_CONCURRENCY, locateFiles, plannedFileOf } from '../inputs/find-input.ts';
-import { type FoundTable, tableInputOf } from '../inputs/find-tables.ts';
+import { type FoundTable, findTaskTable, tableInputOf } from '../inputs/find-tables.ts';
 import type { TaskInputs } from '../inputs/find-task-inputs.ts';
 import { tableFiles } from '../inputs/output-files.ts';
 import type { ObservedInputs } from '../record/observe-inputs.ts';
 import type { TaskPrograms } from '../record/observe-program.ts';
 import type { ExaminedTask } from '../record/observe-task.ts';
 import type { EarlierKeys } from '../reuse/earlier-keys.ts';
-import type { WorkRequest } from '../reuse/saved-work.ts';
 import type { FuxiServices } from '../services.ts';
 import { planTask, type TaskToPlan } from './plan-task.ts';
 import { readStored, writeUniqueFile } from './store-plan.ts';
@@ -39,6 +41,8 @@ import { readStored, writeUniqueFile } from './store-plan.ts';
 /** What the first planning has found. All stages read these versions, whatever changes in between. */
 export interface FixedInputs extends Pick<ExaminedTask, 'found'> {
   versions: StoredVersions;
+  /** The hash of the calls' record. Absent if release 0.4 has begun the task. */
+  program?: string;
   tables: Record<string, FoundTable>;
   key: KeyColumns;
   earlier: EarlierKeys | undefined;
@@ -49,9 +53,10 @@ export interface FixedInputs extends Pick<ExaminedTask, 'found'> {
 export interface StepToPlan extends TaskToPlan, KeyStepRequest {
   /** The task's own plan, from `beginByKey`. */
   planned: PlannedTask;
-  /** It reads the project's manifest, which only the calls need. */
+  /** It reads the project's manifest, which only some steps need. */
   programs(): Promise<TaskPrograms>;
-  saving: WorkRequest['saving'];
+  kept: KeptScope;
+  shared: SharedFiles;
 }
 
 /** A directory that no retry takes over. */
@@ -80,9 +85,6 @@ function decodeFixed(fixed: EncodedFixed): FixedInputs {
   const { task } = fixed.found;
   return { ...fixed, found: { ...fixed.found, task: { ...task, inputs: mapInputs(task.inputs, decodeInput) } } };
 }
-
-export const lastStep = ({ done }: KeyStepRequest): KeyStep =>
-  (['rest', 'new', 'mark', 'stale', 'known', 'calls', 'changes'] as const).find((step) => done[step])!;
 
 /** None if the step has not run. */
 export const filesOfStep = async (pangu: PanguClient, { runId, done }: StepToPlan, step: KeyStep): Promise<ListedFile[]> =>
@@ -139,7 +141,35 @@ export async function planStage(
   found: Omit<TaskInputs, 'task'> = NOTHING_FOUND,
 ): Promise<Required<TaskPlan>> {
   const { tasks, stages } = await planTask(services, { runId, task, found: { ...found, task }, opened, ...(earlier && { earlier }) });
+  // How the inner queries run is nothing that a user could change.
+  if (task.program.kind === 'sql') for (const planned of Object.values(tasks)) delete planned.notes;
   return { tasks, stages: { [name]: stages?.[task.name] ?? [encodeTask(task)] } };
+}
+
+/** Plans a stage that starts the task's function, with its named inputs and rights. */
+export async function planFunctionStage(
+  services: FuxiServices,
+  request: StepToPlan,
+  { found, tables: { input: _rows, ...named } }: FixedInputs,
+  stage: Task,
+  input?: FoundTable,
+): Promise<Required<TaskPlan>> {
+  const { bound, inputRights } = request.planned;
+  const plan = await planStage(services, request, stage, { ...named, ...(input && { input }) }, found);
+  Object.assign(plan.tasks[stage.name]!, bound && { bound }, inputRights && { inputRights });
+  return plan;
+}
+
+/** The table of a step that has run. */
+export async function tableOfStep(services: FuxiServices, { runId, done }: StepToPlan, step: KeyStep): Promise<FoundTable> {
+  const { files, format, reading } = await findTaskTable(services, runId, done[step]!);
+  return { files, format, reading };
+}
+
+/** Files of the function's output as one table. Failures: those of `readKeyedTable`. */
+export async function keyedTable(services: FuxiServices, task: string, files: readonly ListedFile[]): Promise<FoundTable> {
+  const { columns, isEmpty } = await readKeyedTable(services, task, files);
+  return { files: await locateFiles(services.pangu, files), format: 'parquet', reading: { columns, ...(isEmpty && { isEmpty }) } };
 }
 
 /** Merges the columns of files of the task's table. Failures: InvalidJob if no type holds all values of a column. */
@@ -164,8 +194,8 @@ export async function planJoin(
 ): Promise<Required<TaskPlan>> {
   const [{ pangu }, { task, done }] = [services, request];
   const earlier = done.changes!.rows < done.keys!.rows ? kept!.table : [];
-  const calls = await filesOfStep(pangu, request, 'calls');
-  const about = earlier.length > 0 ? ', with the rows of its unchanged keys' : '';
+  const calls = [...(await filesOfStep(pangu, request, 'restore')), ...(await filesOfStep(pangu, request, 'calls'))];
+  const about = earlier.length > 0 || done.restore ? ', with the rows of its unchanged keys' : '';
   const { columns, isEmpty } = await readKeyedTable(services, task.name, [...earlier, ...calls], about);
   const reading = { columns, ...(isEmpty && { isEmpty }) };
   const stage = joinStage(task, step, lastStep(request), key, columns);

@@ -1,42 +1,45 @@
 import { joinNotes } from '../../../services/base/notes.ts';
 import { filesToCarry } from '../../../services/fuxi/core/plan/carried-files.ts';
 import {
+  calledStep,
   callsStage,
   changesStage,
   findKeyColumns,
   keysStage,
   knownStage,
+  lastStep,
   staleStage,
 } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts';
-import { filterVersions, isAmong, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
-import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
-import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
-import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts';
+import type { KeptScope, KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { tooManyCalls } from '../../../services/fuxi/core/reuse/key-counts.ts';
 import { checkAdmitted } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
-import { type FoundTable, findRejectedTable, findTaskTable } from '../inputs/find-tables.ts';
+import { type FoundTable, findRejectedTable } from '../inputs/find-tables.ts';
 import { hiddenFileNotes } from '../inputs/find-task-inputs.ts';
-import { contentHashOf, tableFiles } from '../inputs/output-files.ts';
-import { callsHashOf } from '../record/digests.ts';
+import { tableFiles } from '../inputs/output-files.ts';
+import { observeCalls, programHashOf } from '../record/observe-calls.ts';
 import { recordInputs } from '../record/observe-inputs.ts';
 import type { ExaminedTask } from '../record/observe-task.ts';
+import { CallCache } from '../reuse/call-cache.ts';
 import { columnsHashOf, findEarlierKeys, withSameCalls } from '../reuse/earlier-keys.ts';
-import { describeSavedWork, GOES_ON, takeSavedWork } from '../reuse/saved-work.ts';
+import { beginJournal } from '../reuse/saved-work.ts';
 import type { FuxiServices } from '../services.ts';
+import { addFinishedSegment } from './add-segment.ts';
 import {
   digestTable,
   type FixedInputs,
-  lastStep,
   NOTHING_OBSERVED,
+  planFunctionStage,
   planJoin,
   planStage,
   readFixed,
   type StepToPlan,
   storeFixed,
+  tableOfStep,
 } from './key-step.ts';
+import { beginCacheSteps, cacheOfStep, planCacheStep } from './plan-cache-steps.ts';
 import { planMark, planRest } from './plan-carried.ts';
 import { planLastStage } from './plan-keyed-table.ts';
 import { NO_INPUT, openTables, type TaskToPlan } from './plan-task.ts';
@@ -44,7 +47,7 @@ import { NO_INPUT, openTables, type TaskToPlan } from './plan-task.ts';
 /** Plans the task itself. Undefined if its input has no columns, and so no keys. @param because why it is not skipped */
 export async function beginByKey(
   services: FuxiServices,
-  request: TaskToPlan & { examined: ExaminedTask },
+  request: TaskToPlan & { examined: ExaminedTask; kept?: KeptScope },
   keptRuns: readonly KeptTask[],
   because: string | undefined,
 ): Promise<PlannedTask | undefined> {
@@ -65,11 +68,14 @@ export async function beginByKey(
   const fixed: FixedInputs = {
     found: { ...found, tables: {}, stored: {}, observed: NOTHING_OBSERVED },
     versions,
+    program: programHashOf(observeCalls(task, examined)),
     tables: Object.fromEntries(tables),
     key,
     earlier,
   };
   const [notes, sourceTypes] = [joinNotes(...Object.values(opened)), sourceTypesOf(found.task, opened, found.definitions)];
+  const isVersioned = examined.unversioned.length === 0;
+  const cache = isVersioned ? CallCache.open(pangu, runId, task, examined, request.kept) : undefined;
   return {
     ...NO_INPUT,
     instances: 1,
@@ -77,9 +83,10 @@ export async function beginByKey(
     sourceTypes,
     byKey: await storeFixed(pangu, request, fixed),
     ...(task.output.kind === 'table' && filesToCarry(earlier?.table ?? []).length > 0 && { mayCarry: true }),
+    ...(cache && { cacheSteps: await beginCacheSteps(cache, earlier) }),
     skipping: {
       ...(because && { because: earlier || sameCalls.length === 0 ? because : `${because}, and ${loss}` }),
-      ...(examined.unversioned.length === 0 && { key: { versions, sourceTypes } }),
+      ...(isVersioned && { key: { versions, sourceTypes } }),
       ...(request.isFresh && { isFresh: true }),
       ...notes,
     },
@@ -91,12 +98,13 @@ export async function beginByKey(
 export async function planKeyStep(services: FuxiServices, request: StepToPlan): Promise<TaskPlan> {
   const [{ pangu }, { runId, task, planned, step, done }] = [services, request];
   const fixed = await readFixed(pangu, planned.byKey!);
+  await addFinishedSegment(services, request);
   const input = fixed.tables.input!;
   const keys = async (): Promise<FoundTable> => digestTable(pangu, await tableFiles(pangu, runId, done.keys!));
   switch (step) {
     case 'keys': {
       const earlier = await digestTable(pangu, fixed.earlier?.digests ?? []);
-      return planStage(services, request, keysStage(task, fixed.key, input.reading.columns), { input, earlier });
+      return planStage(services, request, keysStage(task, done.recover && 'recover', fixed.key, input.reading.columns), { input, earlier });
     }
     case 'changes':
       return planStage(services, request, changesStage(task, fixed.key, input.reading.columns), { input, keys: await keys() });
@@ -118,29 +126,25 @@ export async function planKeyStep(services: FuxiServices, request: StepToPlan): 
       return planRest(services, request, fixed);
     case 'join':
       return planLastStage(services, request, fixed);
+    default:
+      return planCacheStep(services, { ...request, step }, fixed);
   }
 }
 
-async function planCalls(services: FuxiServices, request: StepToPlan, { found, versions, tables, key }: FixedInputs): Promise<TaskPlan> {
-  const [{ pangu }, { runId, task, planned, programs, saving, done }] = [services, request];
-  const names = key.map(({ name }) => name);
-  const stage = callsStage(task, names, done.keys!.rows);
-  const { files, format, reading } = await findTaskTable(services, runId, done.changes!);
-  const plan = await planStage(services, request, stage, { ...tables, input: { files, format, reading } }, found);
-  const { bound, inputRights, skipping } = planned;
-  const calls = Object.assign(plan.tasks[stage.name]!, bound && { bound }, inputRights && { inputRights });
-  if (!skipping!.key) return plan;
-  // A journal names rows by their positions.
-  const rows = contentHashOf(await tableFiles(pangu, runId, done.changes!)) ?? runId;
-  const isOwnInput = isAmong(ownInputKeys(task));
-  const others = filterVersions(readVersions(versions), (dependency) => !isOwnInput(dependency));
-  const examined = {
-    programs: await programs(),
-    versions: { ...others, [DEFINITION]: callsHashOf(task), [keyOf('changedRows')]: rows },
-  };
-  const work = { runId, task: stage, examined, isFresh: skipping!.isFresh, saving };
-  const saved = await takeSavedWork(pangu, work);
-  const because = saved ? GOES_ON : work.isFresh ? undefined : await describeSavedWork(pangu, work);
-  calls.skipping = { savedWork: saved ? 'found' : 'none', ...(because && { because }) };
+/** Failure: InvalidJob if `cache.callsMax` forbids the calls. */
+async function planCalls(services: FuxiServices, request: StepToPlan, fixed: FixedInputs): Promise<TaskPlan> {
+  const { task, planned, shared, done } = request;
+  const called = calledStep(request);
+  const problem = tooManyCalls(task, done[called]!.rows, planned.skipping!.because);
+  if (problem) throw refuse('InvalidJob', problem);
+  const names = fixed.key.map(({ name }) => name);
+  const stage = callsStage(task, names, done.keys!.rows, called);
+  const plan = await planFunctionStage(services, request, fixed, stage, await tableOfStep(services, request, called));
+  const cache = await cacheOfStep(services, request, fixed);
+  if (!cache) return plan;
+  const columns = fixed.tables.input!.reading.columns.map(({ name, type }) => ({ name, type }));
+  const journal = { columns, key: fixed.key };
+  await beginJournal(services.pangu, stage.name, { ...cache.describe(), journal, keptAt: cache.pathOf('calls'), shared });
+  plan.tasks[stage.name]!.skipping = { savedWork: 'none' };
   return plan;
 }

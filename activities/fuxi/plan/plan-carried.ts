@@ -9,7 +9,7 @@ import { outputDirectory, taskDirectory } from '../../../services/fuxi/contract.
 import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { helperResources } from '../../../services/fuxi/core/document/helper-task.ts';
 import { directoryOf, filesToCarry } from '../../../services/fuxi/core/plan/carried-files.ts';
-import { bareStage, keySql } from '../../../services/fuxi/core/plan/key-stages.ts';
+import { bareStage, keySql, lastStep } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { recordsOfVersion } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { ChangedRows, StaleKeys } from '../../../services/fuxi/tables-contract.ts';
@@ -25,7 +25,6 @@ import { findCapacity } from './find-capacity.ts';
 import {
   type FixedInputs,
   filesOfStep,
-  lastStep,
   moveFiles,
   planJoin,
   readKeyedTable,

@@ -76,34 +76,24 @@ export function createPlanDeferredTask(published: FuxiServices) {
       const task: Task = { ...decodeTask(encoded), isUnsized: hints?.isUnsized, checks: hints?.checks };
       const services = withMirroredTables(withTrials(published, trials), runId, task);
       try {
-        if (keyStep) {
-          const [programs, saving] = [() => programsOf(services, task, deferred, shared), { ...kept!.saving!, shared }];
-          return await planKeyStep(services, {
-            ...keyStep,
-            runId,
-            task,
-            planned: deferred,
-            programs,
-            saving,
-            earlier: { tables, secrets },
-          });
-        }
+        const programs = (): Promise<TaskPrograms> => programsOf(services, task, deferred, shared);
+        const earlier = { tables, secrets };
+        if (keyStep)
+          return await planKeyStep(services, { ...keyStep, runId, task, planned: deferred, programs, kept: kept!, shared, earlier });
         // The records of a hash shuffle are already partitioned for the planned number of readers.
         const isFixed = shuffleSources.some((source) => shuffleBetween(source, task.name) === 'hash');
         const shuffleInstances =
           shuffleSources.length === 0 ? undefined : isFixed ? deferred.instances : await planShuffle(services, runId, task, shuffleSources);
-        const request = { runId, task, ...hints, shuffleInstances, admitted: deferred.admitted, earlier: { tables, secrets } };
+        const request = { runId, task, ...hints, shuffleInstances, admitted: deferred.admitted, earlier };
         const plan = kept
           ? await planOrSkip(services, {
               ...request,
-              examined: await examineTask(services, runId, task, await programsOf(services, task, deferred, shared), {
-                tables,
-                ranIn: kept.ranIn,
-              }),
+              examined: await examineTask(services, runId, task, await programs(), { tables, ranIn: kept.ranIn }),
               keptRuns: usableRuns(keptRunsOf(await indexes.orCompute(runId, () => readIndexes(services.pangu, kept)), task.name), {
                 keepsOrder,
               }),
               isFresh: deferred.skipping!.isFresh,
+              kept,
               saving: kept.saving && { ...kept.saving, shared },
             })
           : await planTask(services, request);

@@ -98,7 +98,10 @@ async function planJob(
     const programs = await admittedPrograms(pangu, admitted);
     for (const [name, hash] of Object.entries({ ...job.selection, ...definitions }))
       if (Object.hasOwn(programs, name)) programs[name]!.versions[DEFINITION] = hash;
-    const scope = await findKeptScope(services, job, linked.fresh === true && skips !== 'nothing' ? job.retryOf : undefined);
+    const scope = await findKeptScope(services, job, {
+      fresh: admitted.job.fresh,
+      continues: linked.fresh === true && skips !== 'nothing' ? job.retryOf : undefined,
+    });
     const saving = { ...scope.saving!, shared: sharedFilesOf(runId, job) };
     const indexes = skips ? await readIndexes(pangu, scope) : [];
     await logRun(services, runId, resolved, indexes);

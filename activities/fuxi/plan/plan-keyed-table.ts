@@ -1,26 +1,34 @@
 /** Plans the last stage of a task with `cache.by`, which has the task's name, its whole table, and the state for the next run. */
 
 import { posix } from 'node:path';
-import { joinNotes } from '../../../services/base/notes.ts';
-import { formatCount, quantity } from '../../../services/base/units.ts';
+import { asWarnings, joinNotes } from '../../../services/base/notes.ts';
 import { attemptPath } from '../../../services/fuxi/contract.ts';
+import { calledStep } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
-import type { Skipping } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import type { KeyedTable, Skipping } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { describeSkippedKeys } from '../../../services/fuxi/core/reuse/key-counts.ts';
+import { joinUsedFiles } from '../../../services/fuxi/core/reuse/used-files.ts';
 import { attachmentsIn, rejectedDirectory, savedDirectory } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { FINAL_ATTEMPT, rejectedFiles } from '../inputs/output-files.ts';
 import { callsHashOf } from '../record/digests.ts';
-import { columnsHashOf, digestsHashOf } from '../reuse/earlier-keys.ts';
+import { filesHashOf } from '../reuse/call-cache.ts';
+import { columnsHashOf } from '../reuse/earlier-keys.ts';
 import type { FuxiServices } from '../services.ts';
+import { hasAddedSegments } from './add-segment.ts';
 import { type FixedInputs, moveFiles, planJoin, type StepToPlan } from './key-step.ts';
+import { readsOfHits } from './plan-cache-steps.ts';
 import { planAssembly } from './plan-carried.ts';
+
+const NOT_CACHED =
+  'its results could not be added to the cache, so a later run may pay for them again; see "feitian fs quota" for /.fuxi/kept';
 
 export async function planLastStage(services: FuxiServices, request: StepToPlan, fixed: FixedInputs): Promise<TaskPlan> {
   const [{ pangu }, { runId, task, planned, done }] = [services, request];
-  const [all, changed] = [done.keys!.rows, done.changes!.rows];
-  const earlier = changed < all ? fixed.earlier : undefined;
+  const counts = { all: done.keys!.rows, changed: done.changes!.rows, called: done[calledStep(request)]!.rows };
+  const earlier = counts.changed < counts.all ? fixed.earlier : undefined;
   const digests = await moveFiles(pangu, runId, done.known ?? done.keys, attachmentsIn(savedDirectory(runId, task.name), 'keys'));
   if (done.known) await takeRejected(pangu, runId, task.name, done.calls!);
   const plan = fixed.carried
@@ -30,24 +38,32 @@ export async function planLastStage(services: FuxiServices, request: StepToPlan,
 
   const { fingerprints, inputs, sourceTypes, programs, bound } = planned;
   const { because, key } = planned.skipping!;
-  const byKey = {
+  const isAdded = await hasAddedSegments(pangu, request);
+  const isPrivate = task.cacheVersion !== undefined && request.kept.cache?.trial !== undefined;
+  const hasEarlier = !earlier || earlier.isCached === true || done.adopt !== undefined;
+  const byKey: KeyedTable = {
     calls: callsHashOf(task),
     inputNames: ownInputKeys(task),
     columns: columnsHashOf(fixed.tables.input!.reading),
-    digests: digestsHashOf(digests),
+    digests: filesHashOf(digests),
+    ...(fixed.program && { program: fixed.program }),
+    isCached: request.usesCache === true && isAdded && hasEarlier && !isPrivate,
   };
+  const reads = [
+    ...(earlier ? [earlier.used] : []),
+    ...(counts.called < counts.changed ? [await readsOfHits(services, request, fixed)] : []),
+  ];
+  const reason = describeSkippedKeys(because, counts);
   const skipping: Skipping = {
     ...planned.skipping,
     ...last.skipping,
-    ...(because && {
-      because: `${because}; ${formatCount(all - changed)} of ${quantity(all, 'key')} skipped${earlier ? ': unchanged' : ''}`,
-    }),
+    ...(reason && { because: reason }),
     ...(key && { key: { ...key, byKey } }),
-    ...(earlier && { calls: { files: 0, directories: [], used: earlier.used } }),
+    ...(reads.length > 0 && { calls: { files: 0, directories: [], used: joinUsedFiles(reads) } }),
   };
   plan.tasks[task.name] = {
     ...last,
-    ...joinNotes(planned, last),
+    ...joinNotes(planned, last, asWarnings(isAdded ? [] : [NOT_CACHED])),
     fingerprints,
     inputs,
     sourceTypes,

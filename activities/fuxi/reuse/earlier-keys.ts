@@ -20,10 +20,12 @@ import { type ListedFile, LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
 import { hasReplicas } from '../inputs/has-replicas.ts';
 import { contentHashOf, findKeptFiles } from '../inputs/output-files.ts';
 import { callsHashOf } from '../record/digests.ts';
+import { changedFilesSince, observeCalls, programHashOf } from '../record/observe-calls.ts';
 import { usedFilesOf } from '../record/observe-program.ts';
 import type { ExaminedTask } from '../record/observe-task.ts';
 import { changesOf } from '../record/observe-task.ts';
 import type { FuxiServices } from '../services.ts';
+import { filesHashOf } from './call-cache.ts';
 
 export interface EarlierKeys {
   table: ListedFile[];
@@ -31,6 +33,7 @@ export interface EarlierKeys {
   content: string | undefined;
   digests: ListedFile[];
   used: UsedFiles | undefined;
+  isCached?: boolean | undefined;
 }
 
 export const columnsHashOf = ({ columns }: TableReading): string => hashOf(columns.map(({ name, type }) => [name, type]));
@@ -39,8 +42,6 @@ export const IF_SAME_COLUMNS = ', or all if the columns of its input change';
 
 export const digestsIn = (pangu: PanguClient, directory: string): Promise<ListedFile[]> =>
   entriesOf(pangu, attachmentsIn(directory, 'keys'));
-
-export const digestsHashOf = (files: readonly ListedFile[]): string => hashOf(files.map(({ version }) => version));
 
 /** The rows of the main input are compared one by one, so it needs no version. */
 export function withComparedInput(examined: ExaminedTask, runId: string): ExaminedTask {
@@ -53,18 +54,25 @@ export function withComparedInput(examined: ExaminedTask, runId: string): Examin
   };
 }
 
-/** The earlier runs that differ at most in their main input and their destinations. */
+/** The earlier runs whose calls have seen the same, apart from their rows. */
 export function withSameCalls(keptRuns: readonly KeptTask[], task: Task, examined: ExaminedTask): KeptTask[] {
-  const calls = callsHashOf(task);
+  const calls = observeCalls(task, examined);
+  const program = programHashOf(calls);
+  return keptRuns.filter((kept) => {
+    const { byKey, versions } = kept.key;
+    if (byKey?.program === undefined) return hasSameReleasedCalls(kept, task, examined);
+    return byKey.program === program && changedFilesSince(versions, calls).length === 0;
+  });
+}
+
+/** A run of release 0.4 may differ only in its main input and its destinations. */
+function hasSameReleasedCalls(kept: KeptTask, task: Task, examined: ExaminedTask): boolean {
+  const { byKey } = kept.key;
+  if (byKey?.calls !== callsHashOf(task)) return false;
   // Another reader of workbooks may give other rows, which the digests show. Those of a further input have no digests.
   const ofReader = Object.keys(task.inputs).length === 1 ? [keyOf('reader')] : [];
-  const own = [DEFINITION, ...ofReader, ...ownInputKeys(task)];
-  return keptRuns.filter((kept) => {
-    const { byKey } = kept.key;
-    if (byKey?.calls !== calls) return false;
-    const formerInput = byKey.inputNames.map((name) => readKey(name));
-    return changesOf(examined, kept).every(isAmong([...own, ...formerInput]));
-  });
+  const formerInput = byKey.inputNames.map((name) => readKey(name));
+  return changesOf(examined, kept).every(isAmong([DEFINITION, ...ofReader, ...ownInputKeys(task), ...formerInput]));
 }
 
 /** The first of these runs whose table and digests are whole. */
@@ -77,13 +85,14 @@ export async function findEarlierKeys(
     const found = await findKeptFiles(pangu, files, files.outputs.length - 1);
     const table = [...found].flatMap(([instance, file]) => (file ? { ...file, instance } : []));
     const digests = await digestsIn(pangu, files.directories[0]!);
-    if (found.size < counts.instances || digestsHashOf(digests) !== key.byKey!.digests) continue;
+    if (found.size < counts.instances || filesHashOf(digests) !== key.byKey!.digests) continue;
     const readable = await mapInParallel(
       [...table, ...digests],
       LOCATE_CONCURRENCY,
       async ({ path, size }) => size === 0 || hasReplicas(pangu, path),
     );
-    if (readable.every(Boolean)) return { table, content: contentHashOf(table), digests, used: usedFilesOf(programs, key.versions) };
+    if (!readable.every(Boolean)) continue;
+    return { table, content: contentHashOf(table), digests, used: usedFilesOf(programs, key.versions), isCached: key.byKey!.isCached };
   }
   return undefined;
 }

@@ -104,7 +104,7 @@ async function entryOf(
 }
 
 /** Kept directories expire by their modification time. */
-const markUsed = (pangu: PanguClient, directory: string): Promise<void> =>
+export const markUsed = (pangu: PanguClient, directory: string): Promise<void> =>
   pangu.utimes(directory, { modifiedAtMs: Date.now() }).catch(ignoreCodes('ENOENT'));
 
 /** Moves the private directories of these tasks to the job's kept directory. Idempotent. @returns why one of them could not be moved */

@@ -2,7 +2,9 @@
 
 import { ignoreCodes, tryOr } from '../../../services/base/errors.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import type { CacheScope } from '../../../services/fuxi/core/reuse/call-cache.ts';
 import { type KeptIndex, type KeptScope, type KeptTask, keptDirectoryOf } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
 import type { FuxiServices } from '../services.ts';
@@ -23,10 +25,27 @@ export function keptScopeOf(job: Job): KeptScope {
 /** A trial must not take the saved work of production with it. */
 export const savingPrefixOf = (job: Job): string => `${keptDirectoryOf(job)}/saved-${hashOf([job.user, job.trial])}`;
 
+/** @param fresh what the user has asked to run anew. A run that Feitian starts again has no reason to pay again. */
+export function cacheScopeOf(job: Job, fresh: Job['fresh'], productionUser?: string): CacheScope | undefined {
+  const keyed = job.order.filter((name) => job.tasks[name]!.cacheKey);
+  if (keyed.length === 0) return undefined;
+  const asked = { tasks: job.tasks, fresh: fresh ?? [] };
+  return {
+    user: job.user,
+    trial: job.trial && { productionUser },
+    fresh: keyed.filter((name) => isFresh(asked, name)),
+    continues: job.retryOf,
+  };
+}
+
 /** A trial also reads the indexes of the user for whom production runs. It writes none. */
-export async function findKeptScope({ otherRuns }: Pick<FuxiServices, 'otherRuns'>, job: Job, continues?: string): Promise<KeptScope> {
-  const saving = { prefix: savingPrefixOf(job), continues };
-  const [own, user] = [{ ...keptScopeOf(job), saving }, job.trial && (await otherRuns?.lastSuccessOf(job))?.user];
+export async function findKeptScope(
+  { otherRuns }: Pick<FuxiServices, 'otherRuns'>,
+  job: Job,
+  { fresh, continues }: { fresh: Job['fresh']; continues: string | undefined },
+): Promise<KeptScope> {
+  const user = job.trial && (await otherRuns?.lastSuccessOf(job))?.user;
+  const own = { ...keptScopeOf(job), saving: { prefix: savingPrefixOf(job), continues }, cache: cacheScopeOf(job, fresh, user) };
   return user && user !== job.user ? { ...own, indexes: [...keptScopeOf({ ...job, user }).indexes, ...own.indexes] } : own;
 }
 

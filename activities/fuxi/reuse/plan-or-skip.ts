@@ -9,7 +9,7 @@ import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options
 import type { PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts';
 import { nameOf } from '../../../services/fuxi/core/record/describe-changes.ts';
-import { type KeptTask, type Skipping, VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { type KeptScope, type KeptTask, type Skipping, VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { FRESH_RUN, hasShuffle, skipsByInstance, whyRunsAgain } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { keptWorkDirectory } from '../../../services/fuxi/files-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -35,6 +35,8 @@ export interface SkippableTask extends TaskToPlan {
   keptRuns: KeptTask[];
   /** Absent in a forecast, which must take nothing. */
   saving?: WorkRequest['saving'] | undefined;
+  /** Set for a deferred task. */
+  kept?: KeptScope;
 }
 
 const keysPath = (runId: string, { name }: Task): string => `${jobDirectory(runId)}/${VERSION_LISTS_DIRECTORY}/${name}.keys`;

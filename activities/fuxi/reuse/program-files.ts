@@ -10,13 +10,15 @@ import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import { numbersIn, rangesOf } from '../../../services/fuxi/core/plan/instance-ranges.ts';
 import type { Change, PresentFiles } from '../../../services/fuxi/core/record/compare.ts';
 import { BUILD_RECORD } from '../../../services/fuxi/core/reuse/file-order.ts';
-import { comparePaths, kindOf, SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
+import { comparePaths, isTest, kindOf, SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
 import type { ProjectFile } from '../../../services/fuxi/project-contract.ts';
 import { hashOf } from '../hash.ts';
 
 /** A fingerprint of more files can't tell which of them has changed. The plan of 100 tasks must fit a payload. */
 const NAMED_FILES_MAX = 100;
 const SHORT_HASH_LENGTH = 4;
+/** Stands among the kinds of a fingerprint that leaves out tests. */
+const NO_TESTS = 'no-tests';
 
 type Ranges = UsedFiles['ranges'];
 
@@ -72,8 +74,18 @@ export class ProgramFiles implements PresentFiles {
 
   /** Without a report that fits, all files count as used. */
   fingerprint(used?: UsedFiles, upload = ''): string {
+    return this.#fingerprint(used, upload, { mayLeaveTests: false });
+  }
+
+  /** Leaves out the project's tests too, unless one was read. It is no default, because stored hashes of fingerprints cover them. */
+  fingerprintWithoutTests(used: UsedFiles): string {
+    return this.#fingerprint(used, '', { mayLeaveTests: true });
+  }
+
+  #fingerprint(used: UsedFiles | undefined, upload: string, { mayLeaveTests }: { mayLeaveTests: boolean }): string {
     const read = used?.count === this.all.length ? new Set(filesIn(this.all, used.ranges)) : undefined;
-    const kinds = read && [...new Set([...read].flatMap((file) => kindOf(file) ?? []))].sort().join();
+    const leavesTests = mayLeaveTests && read && ![...read].some(isTest);
+    const kinds = read && [...new Set([...read].flatMap((file) => kindOf(file) ?? [])), ...(leavesTests ? [NO_TESTS] : [])].sort().join();
     const { files, names } = this.#covered(kinds);
     const ranges: Ranges = read ? rangesOf(files.flatMap((file, i) => (read.has(file) ? i : []))) : [[0, files.length]];
     const { rest, shortHashes } = this.#hashesOf({ kinds, ranges });
@@ -140,7 +152,9 @@ export class ProgramFiles implements PresentFiles {
   }
 
   readonly #covered = memoize((kinds: string | undefined): { files: ProjectFile[]; names: string } => {
-    const files = this.all.filter((file) => kinds === undefined || [undefined, ...kinds.split(',')].includes(kindOf(file)));
+    const listed = kinds?.split(',');
+    const ofKinds = this.all.filter((file) => !listed || [undefined, ...listed].includes(kindOf(file)));
+    const files = listed?.includes(NO_TESTS) ? ofKinds.filter((file) => !isTest(file)) : ofKinds;
     return { files, names: hashOf(files.map(({ path }) => path)) };
   });
 

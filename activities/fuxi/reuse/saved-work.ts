@@ -18,6 +18,8 @@ import type { DependencyKey, StoredVersions } from '../../../services/fuxi/core/
 import { isAmong } from '../../../services/fuxi/core/record/dependency.ts';
 import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
 import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
+import { readVersions } from '../../../services/fuxi/core/record/released.ts';
+import type { EntryDescription } from '../../../services/fuxi/core/reuse/call-cache.ts';
 import type { KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { VARIABLES } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { attachmentsIn, keptWorkDirectory, SAVED_DIRECTORY, savedDirectory } from '../../../services/fuxi/files-contract.ts';
@@ -26,10 +28,12 @@ import { type PanguClient, PanguError } from '../../../services/pangu/contract.t
 import { hashOf } from '../hash.ts';
 import { hashableEntries } from '../record/digests.ts';
 import { uploadsIn, withFileNames } from '../record/explain-files.ts';
+import { withReadFiles } from '../record/observe-calls.ts';
 import { usedFilesOf, withUsedFiles } from '../record/observe-program.ts';
 import type { ExaminedTask } from '../record/observe-task.ts';
 import { presentOf } from '../record/observe-task.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
+import { readProgramFiles } from './read-program-files.ts';
 
 /** The file `description.json` among the saved work. */
 interface Description {
@@ -41,6 +45,8 @@ interface Description {
   shared: SharedFiles;
   /** The hour that the program was told. */
   date?: string | undefined;
+  /** Set if it becomes an entry of the call cache. */
+  journal?: EntryDescription['journal'];
 }
 
 export interface WorkRequest {
@@ -55,7 +61,7 @@ export const GOES_ON = 'it goes on from its saved work';
 /** Long enough for a run that has failed before a weekend. */
 const MENTIONED_MS = 3 * DAY_MS;
 
-const descriptionIn = (directory: string): string => `${directory}/description.json`;
+export const descriptionIn = (directory: string): string => `${directory}/description.json`;
 /** The files of a tree, which the journals refer to, travel with them. */
 const treeIn = (directory: string): string => `${directory}/tree`;
 
@@ -135,6 +141,23 @@ export async function takeSavedWork(pangu: PanguClient, request: WorkRequest): P
   return isFound ? { used: await recordedReads(pangu, own) } : undefined;
 }
 
+/** Prepares the directory of work that no later run takes over, because it is kept as an entry of the call cache. Idempotent. */
+export async function beginJournal(pangu: PanguClient, task: string, description: EntryDescription & Description): Promise<void> {
+  const own = keptWorkDirectory(description.runId, task);
+  await remove(pangu, own);
+  await pangu.writeFile(descriptionIn(own), JSON.stringify(description), { parents: true });
+}
+
+async function narrowedVersions(
+  pangu: PanguClient,
+  directory: string,
+  { versions, shared, journal }: Description,
+): Promise<StoredVersions> {
+  const used = await recordedReads(pangu, directory);
+  if (!journal) return withUsedFiles(pangu, shared, versions, used);
+  return withReadFiles(readVersions(versions), await readProgramFiles(pangu, shared), used);
+}
+
 /** Part of a run's clean-up. Idempotent. @param complete the tasks whose saved work no run needs @returns why some could not be kept */
 export async function keepSavedWork(pangu: PanguClient, runId: string, complete: readonly string[] = []): Promise<string | undefined> {
   const tasks = (await entriesOf(pangu, `${jobDirectory(runId)}/${SAVED_DIRECTORY}`)).map(({ path }) => posix.basename(path));
@@ -143,8 +166,7 @@ export async function keepSavedWork(pangu: PanguClient, runId: string, complete:
     const own = keptWorkDirectory(runId, task);
     const found = await readDescription(pangu, own);
     if (!found || !(await hasWork(pangu, own))) return;
-    const versions =
-      found.runId === runId ? await withUsedFiles(pangu, found.shared, found.versions, await recordedReads(pangu, own)) : found.versions;
+    const versions = found.runId === runId ? await narrowedVersions(pangu, own, found) : found.versions;
     await pangu.writeFile(descriptionIn(own), JSON.stringify({ ...found, versions }));
     await move(pangu, attachmentsIn(savedDirectory(runId, task), 'files'), treeIn(own));
     // Kept directories expire by their modification time.

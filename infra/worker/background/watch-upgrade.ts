@@ -14,7 +14,15 @@ import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 /** Shorter than an upgrade takes to prepare its hosts, after which it replays the running jobs. */
 const POLL_MS = 2_000;
 /** The patches that a job can do without, and that an older worker may not know. */
-const NEWER_PATCHES = ['one-plan', 'attempt-waits', 'resync-while-cancelled', 'retries-claim', 'table-differences', 'waits-for-attribute'];
+const NEWER_PATCHES = [
+  'one-plan',
+  'attempt-waits',
+  'call-cache',
+  'resync-while-cancelled',
+  'retries-claim',
+  'table-differences',
+  'waits-for-attribute',
+];
 
 export async function startWatchingUpgrade({
   nuwa,

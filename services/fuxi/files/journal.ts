@@ -1,12 +1,7 @@
 /** An attempt's view of its instance's journal: the calls that have a result, and those that have failed. */
 
-import { createWriteStream } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { messageOf } from '../../base/errors.ts';
 import { inParallel } from '../../base/in-parallel.ts';
-import { FuxiError } from '../contract.ts';
 import type { FileRows, SavedCall, SavedWork } from '../files-contract.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
@@ -20,19 +15,15 @@ export class Journal {
   readonly #services: RunnerServices;
   readonly #directory: string;
   readonly #saved: SavedWork;
-  readonly #local: string;
   readonly #calls = new Map<string, SavedCall>();
   readonly #failures = new Map<string, FailedCall>();
+  readonly #rejectedBefore = new Set<number>();
   readonly #unsaved: JournalIndex = { calls: [], failures: [] };
-  /** Local copies of the journal's files, by their paths in Pangu. */
-  readonly #copies = new Map<string, string>();
 
-  /** @param local the directory for the attempt's own records, and for copies */
-  constructor({ saved, instance }: AttemptAssignment, services: RunnerServices, local: string) {
+  constructor({ saved, instance }: AttemptAssignment, services: RunnerServices) {
     this.#services = services;
     this.#saved = saved!;
     this.#directory = `${saved!.directory}/${instance}`;
-    this.#local = local;
   }
 
   /** Reads what is known of the rows `[from, to)`. @returns whether an attempt has saved results for them */
@@ -44,6 +35,7 @@ export class Journal {
       for (const call of calls) if (isDeepStrictEqual(call.inputs, inputsOf(fileRows, call))) this.#calls.set(keyOf(call), call);
       for (const failure of failures) {
         const isTriedAgain = failure.to - failure.from === 1 && failure.runStartMs !== this.#saved.runStartMs;
+        if (isTriedAgain) this.#rejectedBefore.add(failure.from);
         if (!isTriedAgain && failure.count > (this.failureOf(failure)?.count ?? 0)) this.#failures.set(keyOf(failure), failure);
       }
     });
@@ -58,6 +50,11 @@ export class Journal {
 
   failureOf(rows: RowRange): FailedCall | undefined {
     return this.#failures.get(keyOf(rows));
+  }
+
+  /** Whether the row has failed alone in an earlier run. */
+  wasRejected(row: number): boolean {
+    return this.#rejectedBefore.has(row);
   }
 
   addCall(call: SavedCall): void {
@@ -82,24 +79,6 @@ export class Journal {
     if (this.#saved.isKept && index.calls.length > 0) await this.#services.control?.ask('reads');
     await writeJournalFile(await this.#services.pangu(), this.#directory, index);
     this.hasSavedCalls ||= index.calls.length > 0;
-  }
-
-  /** The call with its record on the local disk. */
-  async fetch(call: SavedCall): Promise<SavedCall> {
-    const { path, length } = call.record;
-    if (length === 0 || dirname(path) === this.#local) return call;
-    if (!this.#copies.has(path)) {
-      const copy = join(this.#local, `journal-${this.#copies.size}`);
-      await pipeline((await this.#services.pangu()).createReadStream(path), createWriteStream(copy)).catch((error) => {
-        throw new FuxiError(
-          'StorageFailed',
-          `could not read the saved results in ${path}: ${messageOf(error)}. With --fresh, all calls are made again`,
-          { details: { path } },
-        );
-      });
-      this.#copies.set(path, copy);
-    }
-    return { ...call, record: { ...call.record, path: this.#copies.get(path)! } };
   }
 }
 

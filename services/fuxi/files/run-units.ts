@@ -16,6 +16,7 @@ import type { AttemptAssignment } from '../runner/messages.ts';
 import { NeedsNewRunner } from '../runner/module/history.ts';
 import type { ProgramOutcome, RunnerServices } from '../runner/runner-services.ts';
 import { inputsOf, Journal, type RowRange } from './journal.ts';
+import { JournalCopies } from './journal-copies.ts';
 import { writeJournalFile } from './journal-file.ts';
 import { type FileRow, fetchRows, rowOfFile, taskPath } from './local-files.ts';
 import { type DescribedRow, isCausedByRows, RejectedRows } from './rejected-rows.ts';
@@ -43,10 +44,12 @@ export interface Call extends RowRange {
 export interface Caller {
   /** Prepares the first call, as by loading a model. */
   load?(): Promise<void>;
-  call(call: Call): Promise<Pick<SavedCall, 'record' | 'droppedRows'>>;
+  call(call: Call): Promise<Pick<SavedCall, 'record' | 'droppedRows' | 'keys'>>;
   /** Adds recorded results to the output. */
   replay(records: readonly Extent[]): Promise<void>;
   describeRow?(row: number, keepsFrom: number): Promise<DescribedRow>;
+  /** Whether an earlier run, whose journal this one lacks, has rejected the row. */
+  wasRejected?(row: number): boolean;
   /** Whether earlier calls have left work that a crash would lose. */
   hasUnfinishedWork?(): Promise<boolean>;
   /** Completes that work. */
@@ -71,6 +74,7 @@ export const runUnits = (context: UnitsContext): Promise<ProgramOutcome> => new 
 class UnitRun {
   readonly #context: UnitsContext;
   readonly #journal: Journal;
+  readonly #copies: JournalCopies;
   readonly #tree: TreeOutput | undefined;
   readonly #rejected: RejectedRows;
   readonly #suspects: SuspectRows | undefined;
@@ -92,7 +96,8 @@ class UnitRun {
   constructor(context: UnitsContext) {
     const { assignment, services, directory, input, log } = context;
     this.#context = context;
-    this.#journal = new Journal(assignment, services, directory);
+    this.#journal = new Journal(assignment, services);
+    this.#copies = new JournalCopies(services, directory);
     this.#tree = assignment.hasTree && new TreeOutput(assignment, services);
     this.#rejected = new RejectedRows(assignment, log);
     this.#suspects = assignment.narrowing?.backsOff && new SuspectRows();
@@ -136,16 +141,25 @@ class UnitRun {
     const { from, to } = rows;
     const tries = narrowing && (isUnit || to - from === 1) ? narrowing.tries : 1;
     const saved = this.#journal.callOf(rows);
-    if (saved) return void (this.#isSlice || this.#results.push(await this.#journal.fetch(saved)));
+    if (saved) return void (this.#isSlice || this.#results.push(await this.#copies.fetch(saved)));
     for (let failures = this.#journal.failureOf(rows)?.count ?? 0; failures < tries; failures++) {
       if (failures > 0) await systemClock.sleep(narrowing!.delayMs);
       const hasSucceeded = await this.#call(rows);
-      if (hasSucceeded || (this.#suspects && to - from === 1)) return this.#trySuspects({ isLast: false });
+      if (hasSucceeded || this.#maySuspect(rows)) return this.#trySuspects({ isLast: false });
     }
     if (to - from === 1) return this.#reject(from);
     const middle = Math.floor((from + to) / 2);
     await this.#process({ from, to: middle });
     await this.#process({ from: middle, to });
+  }
+
+  /** A row that an earlier run has rejected says nothing about the service when it fails again. */
+  #maySuspect(rows: RowRange): boolean {
+    return this.#suspects !== undefined && rows.to - rows.from === 1 && !this.#wasRejected(rows);
+  }
+
+  #wasRejected({ from, to }: RowRange): boolean {
+    return to - from === 1 && (this.#journal.wasRejected(from) || this.#context.caller.wasRejected?.(from) === true);
   }
 
   async #reject(row: number): Promise<void> {
@@ -219,9 +233,9 @@ class UnitRun {
     if (!assignment.narrowing || !isCausedByRows(error)) throw withDetails(withFileNames(error, this.#filesOf(rows)), { failedRows: rows });
     const reason = this.#context.log.mask.text(error.reason).split('\n', 1)[0]!;
     // No service makes a program crash.
-    const isSuspect = this.#suspects && rows.to - rows.from === 1 && !caller.hasCrashed?.();
+    const isSuspect = this.#maySuspect(rows) && !caller.hasCrashed?.();
     if (!isSuspect) this.#journal.addFailure(rows, reason);
-    this.#suspects?.recordFailure(isSuspect ? { row: rows.from, error: reason } : undefined);
+    if (!this.#wasRejected(rows)) this.#suspects?.recordFailure(isSuspect ? { row: rows.from, error: reason } : undefined);
     if (out) await removeUntrusted(out.local);
     if (!caller.hasCrashed?.()) return undefined;
     this.#journal.forgetUnsavedCalls();

@@ -27,6 +27,7 @@ import type { BatchLimits, CallRequest, InputColumn } from './function-messages.
 import { sideSources } from './open-input-table.ts';
 import { isFirstOfEmptyInput, type PlannedInput } from './planned-input.ts';
 import type { RunningFunction } from './prepare-function.ts';
+import { recoverCalls } from './recover-calls.ts';
 import { seenByProgram } from './start-function.ts';
 
 /** The share of the container's memory for one batch of input. The function's copies of it and its result need several times as much. */
@@ -86,6 +87,7 @@ export async function callFunction(attempt: FunctionAttempt): Promise<ProgramOut
   let nextCursor: string | undefined;
   let outcome: ProgramOutcome;
   try {
+    if (attempt.program.recovers) return await recoverCalls({ ...attempt, request, caller, directory });
     if (bounds) {
       const input = { fileRows, bounds, bytes: fileRows ? bytesOfFiles(fileRows.files) : inputs.input!.bytes };
       const setupMs = performance.now() - startMs;
@@ -134,10 +136,7 @@ async function prepareInputs(
 ): Promise<Record<string, FunctionInput>> {
   const inputs: Record<string, FunctionInput> = {};
   const uncounted = () => ({ program, resources: assignment.resources, counts: { bytesIn: 0, recordsIn: 0 } });
-  const byKey = program.key && {
-    limits: { rows: program.batchRows!, bytes: assignment.resources.memoryMiB * 2 ** 20 * KEY_TEXT_SHARE },
-    needsNames: assignment.narrowing !== undefined,
-  };
+  const byKey = program.key && { rows: program.batchRows!, bytes: assignment.resources.memoryMiB * 2 ** 20 * KEY_TEXT_SHARE };
   if (planned && open.kind !== 'none')
     inputs.input = await prepareInput({ ...uncounted(), ...(!assignment.isDivided && { counts }), open, planned, directory, byKey });
   for (const { name, ...source } of await sideSources(namedTablesOf(assignment), services)) {

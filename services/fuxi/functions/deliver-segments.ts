@@ -52,7 +52,7 @@ export async function deliverSegments(segments: readonly Segment[], { outputs, o
   });
 }
 
-const rowBytesOf = (segments: readonly Segment[]): number =>
+export const rowBytesOf = (segments: readonly Segment[]): number =>
   segments.reduce((sum, { bytes }) => sum + bytes, 0) /
   Math.max(
     1,
@@ -66,7 +66,7 @@ function linesQuery(segment: Segment, directory: string): string {
   return decodedRowsSql(pathOf(segment, directory), segment.columns!, lineBytesMax);
 }
 
-async function mergeSegments(
+export async function mergeSegments(
   connection: DuckDBConnection,
   segments: readonly Segment[],
   directory: string,

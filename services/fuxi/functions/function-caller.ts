@@ -1,12 +1,16 @@
 /** Sends a function's process the request of one attempt: as a whole, or in steps for `runUnits`. */
 
 import { basename, join } from 'node:path';
+import { systemClock } from '../../base/clock.ts';
+import { FuxiError } from '../contract.ts';
+import { retryDelayMs } from '../core/node/retry-after.ts';
 import { joinExtents } from '../files/journal-file.ts';
 import type { DescribedRow } from '../files/rejected-rows.ts';
 import type { Call, Caller } from '../files/run-units.ts';
 import type { Extent } from '../files-contract.ts';
 import type { CallResult, Segment, Step, StepResult } from './function-messages.ts';
 import type { CallOptions, FunctionProcess } from './function-process.ts';
+import { keysOfCall } from './keyed-input.ts';
 
 /** How long a process may take to end after a failure, whose report should not wait for threads that nobody will stop. */
 const FAILED_WAIT_MS = 2_000;
@@ -44,10 +48,34 @@ export class FunctionCaller implements Caller {
 
   async call(call: Call): ReturnType<Caller['call']> {
     const [first, ...others] = this.#callsOf(call);
-    const { offset, length, droppedRows } = await this.#ask({ step: 'call', ...first! });
+    const { offset, length, droppedRows } = await this.#callPatiently(first!);
     const record = { path: join(this.#options.directory, 'calls'), offset, length };
-    for (const other of others) record.length += (await this.#ask({ step: 'call', ...other })).length;
-    return { record, droppedRows };
+    for (const other of others) record.length += (await this.#callPatiently(other)).length;
+    const keys = this.#options.inputs.input?.keys;
+    return { record, droppedRows, ...(keys && { keys: keysOfCall(keys, call) }) };
+  }
+
+  /** Repeats a call whose error passes on a service's `Retry-After`. That is no failure, unless the call may have left a part of its result. */
+  async #callPatiently(call: Call): Promise<StepResult> {
+    const keepsFrom = Math.min(call.from, call.keepsFrom ?? call.from);
+    for (let waitedMs = 0; ; ) {
+      try {
+        return await this.#ask({ step: 'call', ...call, keepsFrom });
+      } catch (error) {
+        const mayRepeat = error instanceof FuxiError && call.isRecorded && !call.out && !this.hasCrashed();
+        const delayMs = mayRepeat ? retryDelayMs(error.details.retryAfter, waitedMs, Date.now()) : undefined;
+        if (delayMs === undefined) throw error;
+        this.#options.log.write(
+          Buffer.from(`feitian: the service asks to wait, so the call is repeated in ${Math.ceil(delayMs / 1_000)} s\n`),
+        );
+        await systemClock.sleep(delayMs);
+        waitedMs += delayMs;
+      }
+    }
+  }
+
+  wasRejected(row: number): boolean {
+    return this.#options.inputs.input?.keys?.rejectedBefore.has(row) ?? false;
   }
 
   /** With a key, the ranges of `runUnits` count keys, and those of the process rows. */

@@ -11,11 +11,12 @@ import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts'
 import { type FunctionProgram, FuxiError, type Resources } from '../contract.ts';
 import { refusedColumn } from '../core/columns/column-support.ts';
 import { encodedRowsSql } from '../core/columns/json-rows.ts';
+import type { KeyBatchLimits } from '../core/node/key-batches.ts';
 import { runQuery } from '../sql/run-query.ts';
 import { withDatabase } from './attempt-database.ts';
 import type { InputColumn, LocalPiece } from './function-messages.ts';
 import { bytesRead, fetchPieces, type InputPiece, listPieces } from './input-pieces.ts';
-import { type InputKeys, type KeyOptions, MEMBER_ROWS, readKeys } from './keyed-input.ts';
+import { type InputKeys, MEMBER_ROWS, readKeys } from './keyed-input.ts';
 import { fillInputView, hasUnknownColumns } from './open-input-table.ts';
 import { provideOriginalTypes } from './original-types.ts';
 import type { PlannedInput } from './planned-input.ts';
@@ -37,7 +38,7 @@ export interface InputContext {
   counts: InputCounts;
   directory: string;
   /** Set for the main input of a function with a key. */
-  byKey?: KeyOptions | undefined;
+  byKey?: KeyBatchLimits | undefined;
 }
 
 /** The types that Arrow and DuckDB read alike from any Parquet file. */

@@ -50,7 +50,7 @@ export interface CallRequest {
 /** With `batches`, the runner chooses each call (../files/run-units.ts). The answer to `finish` is the `CallResult`, and to `probe` its `unfinished`. */
 export type Step =
   | { step: 'load' | 'probe' | 'finish' }
-  /** The record is appended to the file `calls`. */
+  /** The record is appended to the file `calls`. A call that fails appends nothing. */
   | ({ step: 'call' } & Call)
   | { step: 'replay'; records: Extent[] }
   | { step: 'row'; row: number; keepsFrom: number };
@@ -111,6 +111,8 @@ export interface CallFailure {
   headline: string;
   stack?: string;
   isOutOfMemory?: boolean;
+  /** The value of a `Retry-After` that the error, or one of its causes, passes on. */
+  retryAfter?: string | null | undefined;
   /** The process takes no further step. */
   isEnding?: boolean;
 }

@@ -158,13 +158,13 @@ async function readPendingOutput(): Promise<void> {
   await nextTurn();
 }
 
-function callFailure({ code, headline, stack = '', isOutOfMemory }: CallFailure, log: AttemptLog): FuxiError {
+function callFailure({ code, headline, stack = '', isOutOfMemory, retryAfter }: CallFailure, log: AttemptLog): FuxiError {
   log.write(Buffer.from(`${stack.trimEnd() || headline}\n`));
   // Texts are masked before they are cut, because a part of a secret would not be recognized.
   const first = shortenLine(log.mask.text(headline));
   const lines = log.mask.text(stack).split('\n').map(shortenLine).join('\n');
   const rest = lines.length > STDERR_TAIL_BYTES ? lines.slice(-STDERR_TAIL_BYTES).replace(/^.*/, '…') : lines;
-  const details = isOutOfMemory ? { isOutOfMemory } : {};
+  const details = { ...(isOutOfMemory && { isOutOfMemory }), ...(retryAfter && { retryAfter: log.mask.text(retryAfter) }) };
   return new FuxiError(FUXI_CODES.includes(code) ? code : 'ProgramFailed', `${first}\n${rest}`.trimEnd(), { details });
 }
 

@@ -6,12 +6,13 @@ import type { FunctionProgram } from '../../../services/fuxi/contract.ts';
 import { type EncodedTask, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { CHANGED_SHARE_MAX } from '../../../services/fuxi/core/plan/carried-files.ts';
-import { type KeyStep, type KeyStepRequest, stageNameOf } from '../../../services/fuxi/core/plan/key-stages.ts';
+import { calledStep, type KeyStep, type KeyStepRequest, stageNameOf } from '../../../services/fuxi/core/plan/key-stages.ts';
 import { isSmallOutput } from '../../../services/fuxi/core/plan/small-tasks.ts';
 import { joinUsedFiles } from '../../../services/fuxi/core/reuse/used-files.ts';
 import { type JobRun, PLAN_OPTIONS } from '../job-run.ts';
 import { callTaskPlanner } from '../plan-deferred.ts';
 import { runStep } from '../short-steps.ts';
+import { has } from '../version.ts';
 import type { StageRunner, TaskKind } from './task-kind.ts';
 
 export const KEYED_FUNCTION: TaskKind<FunctionProgram> = {
@@ -24,8 +25,8 @@ export const KEYED_FUNCTION: TaskKind<FunctionProgram> = {
 
 function inputOfFailedCalls({ state }: JobRun, { name }: Task): string[] {
   const mayHaveFailed = !state.isFinished(name) || state.outcomeOf(name).failed;
-  const stage = stageNameOf(name, 'changes');
-  return mayHaveFailed && state.isFinished(stage) ? [stage] : [];
+  const stage = [stageNameOf(name, 'misses'), stageNameOf(name, 'changes')].find((each) => state.isFinished(each));
+  return mayHaveFailed && stage ? [stage] : [];
 }
 
 /** A retry has the table of a finished task, but not the files of its stages. */
@@ -36,14 +37,16 @@ function changesOf({ planned }: JobRun, task: string): string | undefined {
 
 async function runByKey(run: JobRun, task: Task, { runStages, countPlanning }: StageRunner): Promise<void> {
   const { state } = run;
-  const [done, earlierStages]: [KeyStepRequest['done'], EncodedTask[]] = [{}, []];
+  const done: KeyStepRequest['done'] = {};
+  const earlierStages: EncodedTask[] = [];
+  const { cacheSteps } = run.planned!.tasks[task.name]!;
+  const usesCache = cacheSteps !== undefined && has('call-cache');
 
   async function take(step: KeyStep): Promise<void> {
-    const isLocal = step !== 'keys' && Object.values(done).every((table) => isSmallOutput(state.taskProgress(table.task)));
+    const isLocal = done.keys !== undefined && Object.values(done).every((table) => isSmallOutput(state.taskProgress(table.task)));
     countPlanning(1);
-    const plan = await runStep(PLAN_OPTIONS, (steps) => callTaskPlanner(steps.planDeferredTask, run, task, {}, { step, done }), {
-      isLocal,
-    });
+    const request = { step, done, ...(usesCache && { usesCache }) };
+    const plan = await runStep(PLAN_OPTIONS, (steps) => callTaskPlanner(steps.planDeferredTask, run, task, {}, request), { isLocal });
     countPlanning(-1);
     const stages = plan.stages?.[task.name] ?? [];
     earlierStages.push(...stages);
@@ -53,20 +56,29 @@ async function runByKey(run: JobRun, task: Task, { runStages, countPlanning }: S
     await runStages(stages.map(({ name }) => run.job.tasks[name]!));
     const name = stageNameOf(task.name, step);
     const rows = state.taskProgress(name).recordsOut;
-    done[step] = { task: name, position: 0, winners: state.winners(name), written: run.smallTables.get(name), rows };
+    const { used } = state.outcomeOf(name);
+    done[step] = { task: name, position: 0, winners: state.winners(name), written: run.smallTables.get(name), rows, used };
   }
+  const needs = (step: KeyStep): boolean => usesCache && cacheSteps.includes(step);
 
+  if (needs('recover')) await take('recover');
   await take('keys');
   await take('changes');
+  if (needs('hits') && done.changes!.rows > 0) await take('hits');
+  if (done.hits?.rows) for (const step of ['segments', 'restore', 'misses'] as const) await take(step);
+  const called = done[calledStep({ done })]!.rows;
   // Without any key, the function is called with no rows, which shows its columns.
-  if (done.changes!.rows > 0 || done.keys!.rows === 0) await take('calls');
+  if (called > 0 || done.keys!.rows === 0) await take('calls');
   const { failed, report, ...calls } = state.outcomeOf(stageNameOf(task.name, 'calls'));
   if (failed) await take('known');
+  if (needs('store') && called > 0) await take('store');
+  if (needs('adopt') && done.changes!.rows < done.keys!.rows) await take('adopt');
+  if (needs('merge')) await take('merge');
   const isFew = (step: KeyStep): boolean => done[step]!.rows < CHANGED_SHARE_MAX * done.keys!.rows;
   if (run.planned!.tasks[task.name]!.mayCarry && isFew('changes')) await take('stale');
   if (done.stale && isFew('stale')) {
     if (done.stale.rows > 0) await take('mark');
-    if (done.calls) await take('new');
+    if (done.calls || done.restore) await take('new');
     await take('rest');
   }
   await take('join');

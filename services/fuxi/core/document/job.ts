@@ -176,6 +176,10 @@ export interface Task {
   cache?: boolean;
   /** The columns of `cache.by`: only the rows of new and changed keys reach the function. */
   cacheKey?: string[];
+  /** With `cacheKey`: stands for the function's code. */
+  cacheVersion?: string;
+  /** With `cacheKey`: a run that would call more keys fails before its first call. */
+  callsMax?: number;
 }
 
 export interface Job {

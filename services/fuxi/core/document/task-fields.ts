@@ -226,7 +226,11 @@ export const mayFailSchema = z.union([z.int().min(0), z.string().regex(/^(100|\d
   error: 'must be a number of instances, or a share such as "5%"',
 });
 
-export const cacheSchema = z.union([z.boolean(), z.strictObject({ by: columnsSchema })], {
+/** A fraction is refused, because YAML turns 1.10 into 1.1. */
+const cacheVersionSchema = z.union([z.int(), z.string().min(1).max(256)], { error: 'must be a whole number, or a text such as "1.10"' });
+const keyedCacheSchema = z.strictObject({ by: columnsSchema, version: cacheVersionSchema.optional(), callsMax: z.int().min(0).optional() });
+
+export const cacheSchema = z.union([z.boolean(), keyedCacheSchema], {
   error: 'must be true, false or like { "by": ["id"] }',
 });
 

@@ -24,6 +24,8 @@ type TaskOptions = Pick<
   | 'atOnce'
   | 'cache'
   | 'cacheKey'
+  | 'cacheVersion'
+  | 'callsMax'
   | 'mayFail'
   | 'timeoutMs'
   | 'graceMs'
@@ -39,6 +41,7 @@ const GRACE_MINUTES_MAX = 5;
 /** Fields that the document leaves out are absent, so that the jobs of older documents keep their signatures. */
 export function taskOptionsOf(document: UsableDocument, spec: TaskSpec, program: Program, at: string, refuse: ReportProblem): TaskOptions {
   const { types, env, secrets, bind, forEach, needs, when, atOnce, mayFail, timeout, retry, cache } = spec;
+  const keyed = typeof cache === 'object' ? cache : undefined;
   const options = {
     types,
     env,
@@ -53,7 +56,9 @@ export function taskOptionsOf(document: UsableDocument, spec: TaskSpec, program:
     isResult: spec.result || undefined,
     atOnce,
     cache: typeof cache === 'object' || cache,
-    cacheKey: typeof cache === 'object' ? cache.by : undefined,
+    cacheKey: keyed?.by,
+    cacheVersion: keyed?.version?.toString(),
+    callsMax: keyed?.callsMax,
     mayFail,
     timeoutMs: timeout === undefined ? undefined : parseMs(timeout),
     graceMs: spec.grace === undefined ? undefined : parseMs(spec.grace),

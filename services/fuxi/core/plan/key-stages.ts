@@ -3,7 +3,7 @@
  *
  *     <task>.keys      a digest of each key's rows, and whether the earlier run had the same
  *     <task>.changes   the rows of the other keys, as one list for each key, so that no split or batch divides a key
- *     <task>.calls     the function
+ *     <task>.calls     the function, for those keys whose results are not in the call cache (cache-stages.ts)
  *     <task>.known     the digests without the rejected keys, if there are any
  *     <task>           the earlier output of the unchanged keys, and the output of the calls
  *
@@ -20,19 +20,32 @@ import { quoted, quotedName } from '../../../base/sql-quote.ts';
 import { withoutUndefined } from '../../../base/without-undefined.ts';
 import type { TableColumn } from '../../../datasets/contract.ts';
 import { type FunctionProgram, outputsOf } from '../../contract.ts';
+import { rowTextSql } from '../columns/row-text.ts';
 import { helperQueryOf } from '../document/helper-task.ts';
 import { asInputs } from '../document/inputs.ts';
 import type { OneDestination, TableSource, Task } from '../document/job.ts';
 import { failuresAllowed } from '../task-master/task-limits.ts';
-import type { TaskTable } from './planned-job.ts';
+import type { TaskOutcome, TaskTable } from './planned-job.ts';
 
-export type KeyStep = 'keys' | 'changes' | 'calls' | 'known' | 'stale' | 'mark' | 'new' | 'rest' | 'join';
+/** In their order. */
+const KEY_STEPS = [
+  ...(['recover', 'keys', 'changes', 'hits', 'segments', 'restore', 'misses', 'calls', 'known', 'store', 'adopt', 'merge'] as const),
+  ...(['stale', 'mark', 'new', 'rest', 'join'] as const),
+] as const;
+export type KeyStep = (typeof KEY_STEPS)[number];
 
 export interface KeyStepRequest {
   step: KeyStep;
-  /** The tables of the steps that have run, with their numbers of rows. */
-  done: Partial<Record<KeyStep, TaskTable & { rows: number }>>;
+  /** The tables of the steps that have run, with their numbers of rows, and the files that the calls have read. */
+  done: Partial<Record<KeyStep, TaskTable & Pick<TaskOutcome, 'used'> & { rows: number }>>;
+  /** Absent in runs that an earlier release may replay. */
+  usesCache?: true;
 }
+
+export const lastStep = ({ done }: KeyStepRequest): KeyStep => KEY_STEPS.findLast((step) => done[step])!;
+
+/** The step whose table has the keys that the function gets. */
+export const calledStep = ({ done }: Pick<KeyStepRequest, 'done'>): KeyStep => (done.misses ? 'misses' : 'changes');
 
 export type KeyColumns = readonly Pick<TableColumn, 'name' | 'type'>[];
 
@@ -74,10 +87,14 @@ const structOf = (fields: [name: string, value: string][]): string =>
 export const keySql = (key: KeyColumns, table: string): string =>
   `cast(${structOf(key.map(({ name, type }) => [name, `try_cast(${table}.${quotedName(name)} as ${type})`]))} as varchar)`;
 
-const keyedRowsSql = (key: KeyColumns, columns: readonly TableColumn[]): string =>
+export const keyedRowsSql = (key: KeyColumns, columns: readonly TableColumn[]): string =>
   `(select ${keySql(key, 'input')} as key, ${structOf(columns.map(({ name }) => [name, `input.${quotedName(name)}`]))} as fields from input)`;
 
-const keysSql = (isKnown: boolean): string => `(select keys.key from keys where keys.is_known = ${isKnown})`;
+/** An aggregate of `keyedRowsSql`. With 128 bits, nobody can make rows that get the result of others. */
+export const contentSql = (columns: readonly TableColumn[]): string =>
+  `cast(left(sha256(cast(list_sort(list(${rowTextSql('fields', columns)})) as varchar)), 32) as uuid)`;
+
+export const keysSql = (isKnown: boolean): string => `(select keys.key from keys where keys.is_known = ${isKnown})`;
 
 /** The planner gives the stage these files itself. */
 const given = (name: string, splitBytes?: number): TableSource => ({
@@ -85,7 +102,7 @@ const given = (name: string, splitBytes?: number): TableSource => ({
   files: [{ filePattern: name, ...(splitBytes && { splitBytes }) }],
 });
 
-function queryStage(task: Task, step: KeyStep, after: KeyStep | undefined, sql: string, tables: string[]): Task {
+export function queryStage(task: Task, step: KeyStep, after: KeyStep | undefined, sql: string, tables: string[]): Task {
   const { package: _package, programs: _programs, ...stage } = helperQueryOf(task, stageNameOf(task.name, step), sql);
   return {
     ...stage,
@@ -97,23 +114,23 @@ function queryStage(task: Task, step: KeyStep, after: KeyStep | undefined, sql: 
 }
 
 /** The sum of the rows' hashes does not depend on their order. */
-export function keysStage(task: Task, key: KeyColumns, columns: readonly TableColumn[]): Task {
+export function keysStage(task: Task, after: KeyStep | undefined, key: KeyColumns, columns: readonly TableColumn[]): Task {
   const digest = `cast(sum(md5_number_lower(cast(fields as varchar))) % ${2n ** 64n} as ubigint)`;
   const sql = `select present.key, present.digest, earlier.key is not null as is_known
     from (select key, ${digest} as digest from ${keyedRowsSql(key, columns)} group by key) as present
     left join earlier on present.key = earlier.key and present.digest = earlier.digest`;
-  return queryStage(task, 'keys', undefined, sql, ['input', 'earlier']);
+  return queryStage(task, 'keys', after, sql, ['input', 'earlier']);
 }
 
-/** The same rows give the same file, so that a run can go on from the saved work of one that has failed. */
 export function changesStage(task: Task, key: KeyColumns, columns: readonly TableColumn[]): Task {
-  const sql = `select key, cast(sum(strlen(cast(fields as varchar))) as bigint) as size, list_sort(list(fields)) as members
+  const sql = `select key, cast(sum(strlen(cast(fields as varchar))) as bigint) as size, list_sort(list(fields)) as members,
+      ${contentSql(columns)} as content
     from ${keyedRowsSql(key, columns)} as keyed where keyed.key in ${keysSql(false)} group by key order by key`;
   return queryStage(task, 'changes', 'keys', sql, ['input', 'keys']);
 }
 
 /** @param keys the number of all keys, to which a share in `mayFail` refers as it does in a run from nothing */
-export function callsStage(task: Task, key: readonly string[], keys: number): Task {
+export function callsStage(task: Task, key: readonly string[], keys: number, after: KeyStep = 'changes'): Task {
   const { load: _load, isResult: _result, checks: _checks, afterChecks: _after, ...settings } = task;
   return withoutUndefined({
     ...settings,
@@ -121,7 +138,7 @@ export function callsStage(task: Task, key: readonly string[], keys: number): Ta
     program: { ...(task.program as FunctionProgram), key: [...key] },
     inputs: { ...task.inputs, ...asInputs({ input: given('changes', CALLS_SPLIT_BYTES) }) },
     output: { kind: 'table' },
-    needs: [stageNameOf(task.name, 'changes')],
+    needs: [stageNameOf(task.name, after)],
     mayFail: failuresAllowed(task.mayFail, keys) || undefined,
   }) as Task;
 }
@@ -135,7 +152,7 @@ export const staleStage = (task: Task, after: KeyStep): Task =>
 /** A stage whose work is no query. */
 export const bareStage = (task: Task, step: KeyStep, after: KeyStep): Task => queryStage(task, step, after, '', []);
 
-export const hasKeyColumns = (key: KeyColumns, columns: readonly TableColumn[]): boolean =>
+export const hasKeyColumns = (key: KeyColumns, columns: readonly Pick<TableColumn, 'name'>[]): boolean =>
   key.every(({ name }) => columns.some((column) => column.name === name));
 
 export type JoinStep = 'new' | 'rest' | 'join';

@@ -15,6 +15,7 @@ import type { EncodedProgram, EncodedTask } from '../document/encoding.ts';
 import type { JobLinks } from '../document/link-tables.ts';
 import type { StoredVersions } from '../record/dependency.ts';
 import type { KeptScope, Skipping, StoredFiles } from '../reuse/kept-outputs.ts';
+import type { KeyStep } from './key-stages.ts';
 import type { SourceTypes } from './source-types.ts';
 import type { NeededMemory } from './start-resources.ts';
 
@@ -58,6 +59,8 @@ export interface PlannedTask extends InstanceInputs, Notes {
   byKey?: string;
   /** With `byKey`: files of its earlier table can be carried into the new one. */
   mayCarry?: true;
+  /** With `byKey`: the steps of the call cache that may have work. */
+  cacheSteps?: KeyStep[];
   instanceValues?: BatchRequest['instanceValues'];
   inputRights?: BatchRequest['inputRights'];
   valueTypes?: BatchRequest['valueTypes'];

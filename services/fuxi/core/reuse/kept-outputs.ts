@@ -19,6 +19,7 @@ import type { PlannedTask, TaskOutcome, TaskTable } from '../plan/planned-job.ts
 import type { SourceTypes } from '../plan/source-types.ts';
 import type { SharedFiles } from '../plan/task-settings.ts';
 import type { StoredVersions } from '../record/dependency.ts';
+import type { CacheScope } from './call-cache.ts';
 
 export const KEPT_DIRECTORY = `${JOBS_DIRECTORY}/kept`;
 /** Days after its last use until a kept output expires. Long enough for a weekly job to miss one run. */
@@ -80,8 +81,20 @@ export interface TaskKey {
   instances?: string[] | string;
   /** Follows from `versions`. It is kept because a skipped task does not open its files. */
   sourceTypes?: SourceTypes | undefined;
-  /** With `cache.by`: hashes of the calls' definition, the input's columns and the files of digests, and the input's keys in `versions`. */
-  byKey?: { calls: string; columns: string; digests: string; inputNames: string[] } | undefined;
+  byKey?: KeyedTable | undefined;
+}
+
+/** What the table of a task with `cache.by` was made from. */
+export interface KeyedTable {
+  /** Hashes of the input's columns, and of the files of digests. */
+  columns: string;
+  digests: string;
+  /** The hash of the calls' record. Release 0.4 has the next two in its place: a hash of their definition, and the input's keys in `versions`. */
+  program?: string;
+  calls: string;
+  inputNames: string[];
+  /** The call cache has got all its results. */
+  isCached?: boolean;
 }
 
 /** Its notes, such as what was guessed about its input, hold for a skipped task too. */
@@ -104,6 +117,8 @@ export interface KeptScope {
   indexes: string[];
   /** `prefix` begins the paths of saved work. A fresh run takes only that of the run which it `continues`. Plans before 0.4 have none. */
   saving?: { prefix: string; continues?: string | undefined };
+  /** Set if a task has `cache.by`. Plans before 0.5 have none. */
+  cache?: CacheScope | undefined;
 }
 
 /** What a run takes from an earlier one. Instances are listed as ranges `[from, to)`. */

@@ -16,7 +16,18 @@ export const DEFINITION = keyOf('definition');
 /** The date and the parameters. */
 export const VARIABLES = keyOf('variables');
 
-const LIMITS = ['resources', 'labels', 'backup', 'maxAttempts', 'memoryMiBMax', 'atOnce', 'timeoutMs', 'graceMs', 'retryDelayMs'] as const;
+const LIMITS = [
+  'resources',
+  'labels',
+  'backup',
+  'maxAttempts',
+  'memoryMiBMax',
+  'atOnce',
+  'timeoutMs',
+  'graceMs',
+  'retryDelayMs',
+  'callsMax',
+] as const;
 
 /** Leaves out what a retry may change. */
 export const withoutLimits = <Fields extends object>(task: Fields): Omit<Fields, (typeof LIMITS)[number]> =>

@@ -45,6 +45,11 @@ export const DOCUMENT_FILE = /\.(json|ya?ml)$/;
 export const isJobDocument = (path: string, text = ''): boolean =>
   DOCUMENT_FILE.test(path) && /\btasks["']?\s*:|^models: +[\w.{]/m.test(text);
 
+/** By the conventions of pytest, Vitest and Jest. */
+const TEST_FILE = /(^|\/)((tests?|__tests__)\/|(test_[^/]*|[^/]*_test|conftest)\.py$)|\.(test|spec)\.[cm]?[jt]sx?$/;
+
+export const isTest = ({ path }: Pick<ProjectFile, 'path'>): boolean => TEST_FILE.test(path);
+
 /** Projects have such files for people, and for other tasks. They concern only a task that has read one of the same kind. */
 export type FileKind = 'notebook' | 'docs' | 'query' | 'job';
 

@@ -4,6 +4,8 @@ import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 
 const OWN_URL = new URL('.', import.meta.url).href;
+const CAUSES_MAX = 5;
+const HEADER_LENGTH_MAX = 64;
 
 /** A failure whose message is complete without a stack. `code` is an error code of Fuxi. */
 export class Refusal extends Error {
@@ -32,7 +34,18 @@ export function describe(error, userDirectory) {
     headline: shorten(headline),
     stack: place ? undefined : shorten(lines.join('\n')),
     isOutOfMemory: error instanceof RangeError && /allocation failed/.test(error.message),
+    retryAfter: retryAfterOf(error),
   };
+}
+
+/** The errors of most SDKs have headers, and those of axios, ky and got a response. */
+function retryAfterOf(first) {
+  const headerOf = ({ headers } = {}) => headers?.get?.('retry-after') ?? headers?.['retry-after'];
+  for (let error = first, depth = 0; error && depth < CAUSES_MAX; error = error.cause, depth++) {
+    const values = [error.retryAfter, headerOf(error), headerOf(error.response ?? {})];
+    const found = values.find((value) => ['string', 'number'].includes(typeof value));
+    if (found !== undefined) return String(found).slice(0, HEADER_LENGTH_MAX);
+  }
 }
 
 function locationOf(lines, shorten) {

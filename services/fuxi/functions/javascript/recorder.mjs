@@ -1,6 +1,6 @@
 /** Records what a function returns, so that another attempt can give it to its writer as if it had made the call itself. */
 
-import { appendFileSync, closeSync, openSync, readSync, statSync } from 'node:fs';
+import { appendFileSync, closeSync, openSync, readSync, statSync, truncateSync } from 'node:fs';
 import { deserialize, serialize } from 'node:v8';
 
 /** The estimated size of the rows in one frame, which begins with its length. */
@@ -24,6 +24,11 @@ export class Recorder {
     this.#rows.push(this.#writer.snapshot(row));
     this.#bytes += this.#rows.at(-1)[1];
     if (this.#bytes >= FRAME_BYTES) this.flush();
+  }
+
+  /** Removes all that it has written. */
+  discard() {
+    if (this.#length > 0) truncateSync(this.#path, this.#offset);
   }
 
   /** @returns the extent of all that it has written */

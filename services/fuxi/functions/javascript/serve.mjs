@@ -180,9 +180,19 @@ class Attempt {
       throw new Refusal(`${name} has ${call.length} parameters, but is called as ${name}(${input ? 'rows, ' : ''}values)`);
   }
 
-  async call({ files, out, isRecorded, ...range }) {
-    const { directory, input, hasOutput, hasSteps, waitMsMax, key } = this.#request;
+  async call({ isRecorded, ...step }) {
+    const { directory, hasOutput } = this.#request;
     const recorder = hasOutput && isRecorded && new Recorder(this.#writer, join(directory, 'calls'));
+    try {
+      return await this.#call(step, recorder);
+    } catch (error) {
+      if (recorder) recorder.discard();
+      throw error;
+    }
+  }
+
+  async #call({ files, out, ...range }, recorder) {
+    const { input, hasOutput, hasSteps, waitMsMax, key } = this.#request;
     const check = key && new KeyCheck(recorder || this.#writer, key);
     const rowsOf = (result) => (this.#cursor ? this.#cursor.rowsOf(result) : result);
     const warn = () => hasOutput && this.#warnings.add(PENDING_WARNING);

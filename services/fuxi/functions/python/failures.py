@@ -6,6 +6,8 @@ import traceback
 
 PACKAGE_DIRECTORY = os.path.dirname(os.path.abspath(__file__))
 IMPORT_FILES = ('<frozen importlib', importlib.__file__)
+CAUSES_MAX = 5
+HEADER_LENGTH_MAX = 64
 
 
 class Refusal(Exception):
@@ -32,7 +34,33 @@ def describe(error, user_directory):
         'headline': _summary(error) + _location(error, described.stack, user_directory),
         'stack': ''.join(described.format()).replace(f'File "{user_directory}/', 'File "'),
         'isOutOfMemory': isinstance(error, MemoryError),
+        'retryAfter': _safely(_retry_after, error),
     }
+
+
+def _safely(inspect, error):
+    """The attributes of a user's error can raise errors themselves."""
+    try:
+        return inspect(error)
+    except Exception:
+        return None
+
+
+def _retry_after(error):
+    """The errors of urllib and aiohttp have headers, and those of requests, httpx and most SDKs a response."""
+    for _ in range(CAUSES_MAX):
+        owners = (error, getattr(error, 'response', None))
+        values = [getattr(error, 'retry_after', None), *(_header(owner) for owner in owners)]
+        found = next((value for value in values if isinstance(value, (str, int, float))), None)
+        if found is not None:
+            return str(found)[:HEADER_LENGTH_MAX]
+        error = getattr(error, '__cause__', None)
+    return None
+
+
+def _header(owner):
+    headers = getattr(owner, 'headers', None)
+    return (headers.get('Retry-After') or headers.get('retry-after')) if hasattr(headers, 'get') else None
 
 
 def _remove_own_frames(described):

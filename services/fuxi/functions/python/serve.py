@@ -174,7 +174,12 @@ class Server:
         with open(os.path.join(self._request['directory'], 'calls'), 'ab') as file:
             offset = file.tell()
             collector = Recorder(self._writer, file if step['isRecorded'] else None) if has_output else Discarder()
-            self._call_each(((table,) for table in tables), step.get('out'), collector)
+            try:
+                self._call_each(((table,) for table in tables), step.get('out'), collector)
+            except BaseException:
+                if os.getpid() == self._pid:
+                    file.truncate(offset)
+                raise
             if has_output and os.getpid() == self._pid:
                 collector.flush()
             return {'offset': offset, 'length': file.tell() - offset, 'droppedRows': 0 if has_output else collector.rows}

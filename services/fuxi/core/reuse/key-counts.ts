@@ -1,0 +1,27 @@
+/** The messages about how many keys a function with `cache.by` gets. */
+
+import { formatCount, quantity } from '../../../base/units.ts';
+import type { Task } from '../document/job.ts';
+
+export interface KeyCounts {
+  all: number;
+  /** The keys that the task's earlier table lacks. */
+  changed: number;
+  /** Those of them that the call cache lacks too. */
+  called: number;
+}
+
+/** @param because why the task runs, unless it is its first run */
+export function describeSkippedKeys(because: string | undefined, { all, changed, called }: KeyCounts): string | undefined {
+  if (!because && called === all) return undefined;
+  const restored = changed > called ? `, ${formatCount(changed - called)} of them since an older run or a trial` : '';
+  const skipped = `${formatCount(all - called)} of ${quantity(all, 'key')} skipped${called < all ? ': unchanged' : ''}${restored}`;
+  return because ? `${because}; ${skipped}` : skipped;
+}
+
+export function tooManyCalls({ name, callsMax }: Task, called: number, because: string | undefined): string | undefined {
+  if (callsMax === undefined || called <= callsMax) return undefined;
+  const reason = because ? ` (${because.replace(/^runs( again)?: /, '')})` : '';
+  const problem = `task ${name} would call its function for ${quantity(called, 'key')}${reason}, but "cache.callsMax" is ${formatCount(callsMax)}`;
+  return `${problem}. It has made no call; if that many are intended, raise the limit`;
+}
