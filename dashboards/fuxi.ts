@@ -132,6 +132,14 @@ export function fuxiDashboard(settings: DashboardSettings): Dashboard {
         queries: [{ expression: sum(rate(JOB_METRICS.replacedTables), 'way'), legend: '{{way}}' }],
       }),
       graph({
+        title: 'Keys of functions',
+        description:
+          'Keys per second that functions with cache.by are called for, or skip. A peak of calls means that a run has paid for many keys; its notes say why.',
+        unit: 'ops',
+        link: JOBS,
+        queries: [{ expression: sum(rate(JOB_METRICS.keys), 'outcome'), legend: '{{outcome}}' }],
+      }),
+      graph({
         title: 'Duration of attempts',
         description:
           'Duration of successful attempts. If the 95th percentile is far above the median, there are stragglers, which backup attempts should help.',

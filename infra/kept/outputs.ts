@@ -6,10 +6,10 @@ import { removeTrial } from '../../activities/fuxi/trials/stored-trial.ts';
 import { ignoreCodes } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { DAY_MS } from '../../services/base/units.ts';
+import { expiredEntries } from '../../services/fuxi/core/reuse/expiry.ts';
 import {
   FAILED_JOBS_DIRECTORY,
   FAILED_KEPT_MS,
-  KEPT_DAYS,
   KEPT_DIRECTORY,
   OLD_FAILED_DIRECTORY,
   TRIALS_DIRECTORY,
@@ -25,7 +25,13 @@ const OTHER_DIRECTORIES = [FAILED_JOBS_DIRECTORY, REPLACED_DIRECTORY, TRIALS_DIR
 
 type Services = Pick<FuxiServices, 'pangu' | 'sqlTables'> & { log: Logger };
 
-export async function expireKeptOutputs({ pangu, sqlTables, log, nowMs }: Services & { nowMs: number }): Promise<void> {
+interface Expiry extends Services {
+  nowMs: number;
+  /** The kept directories of the jobs that have a schedule. */
+  scheduled?: ReadonlySet<string>;
+}
+
+export async function expireKeptOutputs({ pangu, sqlTables, log, nowMs, scheduled }: Expiry): Promise<void> {
   for (const directory of [FAILED_JOBS_DIRECTORY, OLD_FAILED_DIRECTORY]) {
     const expired = await oldEntries(pangu, directory, nowMs - FAILED_KEPT_MS);
     for (const path of expired) await removeForGood(pangu, path);
@@ -33,7 +39,9 @@ export async function expireKeptOutputs({ pangu, sqlTables, log, nowMs }: Servic
   }
   for (const path of await oldEntries(pangu, TRIALS_DIRECTORY, nowMs - TRIAL_DAYS * DAY_MS))
     await removeTrial({ pangu, sqlTables }, basename(path));
-  const expired = (await keptEntries(pangu)).filter(({ modifiedAtMs }) => modifiedAtMs < nowMs - KEPT_DAYS * DAY_MS);
+  const expired = [...(await keptEntriesByJob(pangu))].flatMap(([job, entries]) =>
+    expiredEntries(entries, nowMs, scheduled?.has(job) ?? false),
+  );
   for (const { path } of expired) await removeForGood(pangu, path);
   if (expired.length > 0) log.info({ removed: expired.length }, 'job.kept-removed');
 }
@@ -46,15 +54,19 @@ const groupDirectories = async (pangu: PanguClient): Promise<string[]> =>
     .map(({ path }) => path)
     .filter((path) => !OTHER_DIRECTORIES.some((other) => path.endsWith(other)));
 
-/** The indexes and the directories of tasks, of all jobs. It removes the directories of jobs that have none. */
-export async function keptEntries(pangu: PanguClient): Promise<FileStat[]> {
-  const kept: FileStat[][] = [];
+/** The indexes, the directories of tasks and the entries of call caches. */
+export const keptEntries = async (pangu: PanguClient): Promise<FileStat[]> => [...(await keptEntriesByJob(pangu)).values()].flat();
+
+/** By the job's directory, which is removed if it is empty. */
+async function keptEntriesByJob(pangu: PanguClient): Promise<Map<string, FileStat[]>> {
+  const kept = new Map<string, FileStat[]>();
   for (const group of await groupDirectories(pangu))
     for (const job of await entriesOf(pangu, group)) {
-      kept.push(await entriesOf(pangu, job.path));
-      if (kept.at(-1)!.length === 0) await pangu.rm(job.path, { force: true, skipTrash: true }).catch(ignoreCodes('ENOTEMPTY'));
+      const entries = await entriesOf(pangu, job.path);
+      kept.set(job.path, entries);
+      if (entries.length === 0) await pangu.rm(job.path, { force: true, skipTrash: true }).catch(ignoreCodes('ENOTEMPTY'));
     }
-  return kept.flat();
+  return kept;
 }
 
 /** With replicas. */

@@ -45,7 +45,6 @@ const LABELS: Record<DependencyKind, string | undefined> = {
   tree: 'its files',
   rejected: 'its rejected rows',
   lastRun: 'a new run of a task in `needs`',
-  changedRows: 'the new and changed rows of a function with `cache.by`',
   engine: "a correction of Feitian's SQL engine",
   reader: 'a correction of its reader of workbooks and zip files',
   format: 'a new format in which it passes values to programs',

@@ -235,7 +235,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     startWatchingInputs({ services, lineage, client, log }),
     startCleaningEndedJobs({ pangu, client, log }),
     startCleaningLibraries({ pangu, log }),
-    startCleaningKeptData({ ...services, db: lineageDatabase?.db, isLocal: Boolean(process.env.FEITIAN_DIR) && !host, log }),
+    startCleaningKeptData({ ...services, db: lineageDatabase?.db, isLocal: Boolean(process.env.FEITIAN_DIR) && !host, client, log }),
     startCleaningStepTables({ pangu, client, log }),
     startCleaningSentPrograms({ pangu, client, log }),
     startDeletingDeployments({ dayuMaster, client, log }),

@@ -46,5 +46,6 @@ export const JOB_METRICS = {
     'Large SQL tables that jobs have replaced; way is whole, difference or unchanged',
     'way',
   ),
+  keys: counter('feitian_fuxi_keys_total', 'Keys of functions with cache.by; outcome is called or skipped', 'outcome'),
   backups: counter('feitian_fuxi_backups_total', 'Backup attempts started for stragglers'),
 } as const satisfies MetricSpecs;

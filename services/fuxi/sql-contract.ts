@@ -93,6 +93,13 @@ export interface RowCounts {
   withoutNulls: string[];
 }
 
+export interface SmallTable {
+  name: string;
+  format: TableFormat;
+  /** Planned for one instance, with the columns to read. */
+  splits: SplitsFile;
+}
+
 export interface SqlPlanner {
   link(job: Job): Promise<LinkedJob>;
   /** Checks a query against the columns of its tables. */
@@ -111,6 +118,8 @@ export interface SqlPlanner {
   countRows(input: TableInput, columns: readonly string[]): Promise<RowCounts>;
   /** The first rows of a small Parquet table. */
   values(splits: SplitsFile, rowsMax: number): Promise<InstanceValues[]>;
+  /** The rows of a query on small tables. Undefined if it fails, as for a lack of memory or a faulty file. */
+  query(sql: string, tables: readonly SmallTable[]): Promise<InstanceValues[] | undefined>;
   /** The columns that a query names, in lowercase, and whether it works row by row, so that instances can each run it on a part of the input. */
   analyze(query: QueryText): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean }>;
   /** How a query maps the rows of the `traced` tables, by default of all, to its own. */

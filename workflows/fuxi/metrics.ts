@@ -4,7 +4,7 @@ import { REPLACEMENT_WAYS, type Replacement } from '../../services/fuxi/differen
 import { JOB_METRICS } from '../../services/fuxi/metrics.ts';
 
 type Name = keyof typeof JOB_METRICS;
-type Outcome = 'done' | 'failed' | 'cancelled';
+type Outcome = 'done' | 'failed' | 'cancelled' | 'called' | 'skipped';
 
 export function countMetric(name: Name, by = 1, tags: { outcome?: Outcome; way?: Replacement['way'] } = {}): void {
   const { name: metric, help } = JOB_METRICS[name];

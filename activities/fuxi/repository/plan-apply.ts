@@ -4,6 +4,7 @@ import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import type { AffectedJob, ApplyPlan, PlanProblem, ProbeOutcome, StaleJob } from '../../../services/fuxi/repository-contract.ts';
 import { hasOtherWork } from '../../../services/fuxi/repository-contract.ts';
 import { admitJobs } from './admit-jobs.ts';
+import { callWarnings } from './check-calls.ts';
 import { checkColumns } from './check-columns.ts';
 import { mergeWarnings } from './check-merges.ts';
 import { checkMirrors } from './check-mirrors.ts';
@@ -33,6 +34,7 @@ export async function planApply(context: RepositoryContext, outcomes: readonly P
     ...(await writerProblems(planning)),
     ...checkMirrors(planning),
     ...problems,
+    ...(await callWarnings(planning)),
   ];
   const stale = repository ? await staleJobs(planning) : [];
   return {

@@ -62,6 +62,10 @@ export class CallCache {
     this.#prefix = `${directory}/${CACHE_PREFIX}${programHashOf(calls)}.`;
   }
 
+  get isFresh(): boolean {
+    return this.#reader.isFresh;
+  }
+
   get isOfTrial(): boolean {
     return this.#reader.trial !== undefined;
   }

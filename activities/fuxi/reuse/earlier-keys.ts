@@ -1,11 +1,8 @@
 /** Finds the earlier run from which a task with `cache.by` takes the output of its unchanged keys (core/plan/key-stages.ts). */
 
-import { heartbeat } from '@temporalio/activity';
-import { vectorAt } from '../../../services/base/deletion-vectors.ts';
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import type { TableReading } from '../../../services/datasets/contract.ts';
 import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
-import { tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { isAmong, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
 import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
@@ -24,7 +21,6 @@ import { changedFilesSince, observeCalls, programHashOf } from '../record/observ
 import { usedFilesOf } from '../record/observe-program.ts';
 import type { ExaminedTask } from '../record/observe-task.ts';
 import { changesOf } from '../record/observe-task.ts';
-import type { FuxiServices } from '../services.ts';
 import { filesHashOf } from './call-cache.ts';
 
 export interface EarlierKeys {
@@ -37,8 +33,6 @@ export interface EarlierKeys {
 }
 
 export const columnsHashOf = ({ columns }: TableReading): string => hashOf(columns.map(({ name, type }) => [name, type]));
-
-export const IF_SAME_COLUMNS = ', or all if the columns of its input change';
 
 export const digestsIn = (pangu: PanguClient, directory: string): Promise<ListedFile[]> =>
   entriesOf(pangu, attachmentsIn(directory, 'keys'));
@@ -95,25 +89,4 @@ export async function findEarlierKeys(
     return { table, content: contentHashOf(table), digests, used: usedFilesOf(programs, key.versions), isCached: key.byKey!.isCached };
   }
   return undefined;
-}
-
-/** For `job plan`: which rows would reach the function. Only a run can tell how many keys have changed. */
-export async function forecastKeys(
-  { sql }: FuxiServices,
-  keptRuns: readonly KeptTask[],
-  task: Task,
-  examined: ExaminedTask,
-): Promise<string> {
-  const { found, sources, unversioned } = withComparedInput(examined, '');
-  const columns = found.tables.input?.reading && columnsHashOf(found.tables.input.reading);
-  const usable = withSameCalls(keptRuns, task, examined).filter(({ key }) => key.byKey!.columns === (columns ?? key.byKey!.columns));
-  if (unversioned.length === 0 && usable.length > 0) return `only new and changed keys run${columns ? '' : IF_SAME_COLUMNS}`;
-  const source = tablesOf(task).input!;
-  const files = source.kind === 'task' ? sources[source.task] : source.kind === 'sql' ? found.tables.input?.files : undefined;
-  if (!files || files.some(({ path }) => vectorAt(path))) return 'all rows run';
-  const groups = await sql.rowGroups(
-    { files: files.map(({ path }) => path), sizes: files.map(({ size }) => size), format: 'parquet' },
-    () => heartbeat(),
-  );
-  return `all rows run: ${groups.flat().reduce((sum, { rows }) => sum + rows, 0)}`;
 }

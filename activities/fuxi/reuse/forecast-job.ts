@@ -2,10 +2,14 @@ import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import { decodeJob, type EncodedJob } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
+import type { Change } from '../../../services/fuxi/core/record/compare.ts';
 import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
+import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { filterVersions, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
 import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
 import { readVersions } from '../../../services/fuxi/core/record/released.ts';
+import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
+import { describeKeyForecast, exceedsCallsMax } from '../../../services/fuxi/core/reuse/key-counts.ts';
 import { FRESH_RUN, hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { FORECAST_SIGNED_ID, type JobForecast, type TaskForecast } from '../../../services/fuxi/forecast-contract.ts';
 import { admitJob, admittedPrograms } from '../admit/admit-job.ts';
@@ -14,13 +18,14 @@ import { abandonedInputWarnings } from '../plan/abandoned-inputs.ts';
 import { numbersAsTextWarnings } from '../plan/numbers-as-text.ts';
 import { pinImages } from '../plan/pin-images.ts';
 import { uploadsIn, withFileNames } from '../record/explain-files.ts';
+import type { TaskPrograms } from '../record/observe-program.ts';
 import { examineTask } from '../record/observe-task.ts';
 import type { FuxiServices } from '../services.ts';
-import { forecastKeys, IF_SAME_COLUMNS } from './earlier-keys.ts';
+import { forecastKeys } from './forecast-keys.ts';
 import { forecastTaskWarnings } from './forecast-warnings.ts';
-import { keptRunsOf, keptScopeOf, readIndexes, savingPrefixOf } from './kept-indexes.ts';
+import { findKeptScope, keptRunsOf, readIndexes } from './kept-indexes.ts';
 import { planOrSkip, whyRuns } from './plan-or-skip.ts';
-import { describeSavedWork, type WorkRequest } from './saved-work.ts';
+import { describeSavedWork } from './saved-work.ts';
 import { type SkipRequest, skipTasks, type Verdict } from './skip-tasks.ts';
 
 /** The activity that tells which tasks `planJob` would skip, and what it would warn of. It changes nothing. Failures: those of `planJob`. */
@@ -31,25 +36,33 @@ export function createForecastJob(services: FuxiServices) {
     const admitted = await pinImages(services, await admitJob(services, parsed, parsed, FORECAST_SIGNED_ID));
     const { job, resolved } = admitted;
     try {
+      const scope = await findKeptScope(services, job, { fresh: job.fresh, continues: undefined });
       const request = {
         runId,
         job,
         programs: await admittedPrograms(pangu, admitted),
-        indexes: await readIndexes(pangu, keptScopeOf(job)),
+        indexes: await readIndexes(pangu, scope),
       };
-      const [forecast, saving]: [JobForecast, WorkRequest['saving']] = [{}, { prefix: savingPrefixOf(job), shared: {} }];
+      const forecast: JobForecast = {};
+      const saving = { ...scope.saving!, shared: {} };
       const replaced = (await services.otherRuns?.replacedOutputNotes(job)) ?? [];
       const abandoned = await abandonedInputWarnings(services, resolved);
       const ofJob = [...replaced, ...abandoned, ...(await numbersAsTextWarnings(services, resolved, { isForecast: true }))];
       for (const [name, verdict] of await skipTasks(services, request)) {
         const ofTask = await forecastTaskWarnings(services, { runId, job, resolved }, name, verdict);
-        const warnings = name === job.order[0] ? [...ofJob, ...ofTask] : ofTask;
-        const { outcome, because } = await forecastTask(services, request, job.tasks[name]!, verdict);
-        const examined = verdict.kind === 'undecided' && job.tasks[name]!.cache && verdict.examined;
-        const saved = examined && (await describeSavedWork(pangu, { runId, task: job.tasks[name]!, examined, saving }));
+        const task = job.tasks[name]!;
+        const { outcome, because } = await forecastTask(services, request, task, verdict);
+        const examined = verdict.kind === 'undecided' ? verdict.examined : undefined;
+        const saved = task.cache && examined && (await describeSavedWork(pangu, { runId, task, examined, saving }));
+        const ofKeys = { runId, task, programs: request.programs[name]!, examined, keptRuns: keptRunsOf(request.indexes, name), scope };
+        const keys = task.cacheKey && outcome !== 'skipped' ? await forecastKeys(services, ofKeys) : undefined;
+        const called = keys && `${outcome === 'depends' ? 'otherwise ' : ''}${describeKeyForecast(keys)}`;
+        const refusal = keys && exceedsCallsMax(task, keys);
+        const warnings = [...(name === job.order[0] ? ofJob : []), ...ofTask, ...(refusal ? [`${name}: ${refusal}`] : [])];
         forecast[name] = {
           outcome,
-          because: saved ? `${because}; ${saved}` : because,
+          because: [because, called, saved].filter(Boolean).join('; '),
+          ...(keys && { keys }),
           ...(warnings.length > 0 && { warnings }),
         };
       }
@@ -70,25 +83,18 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
   const { isFresh, examined, waitsFor = [] } = verdict;
   const keptRuns = keptRunsOf(indexes, task.name);
   if (isFresh) return runs(FRESH_RUN);
-  const keys = task.cacheKey && examined ? `; ${await forecastKeys(services, keptRuns, task, examined)}` : '';
-  if (keptRuns.length === 0) return runs(`runs: no earlier output is kept${keys}`);
+  if (keptRuns.length === 0) return runs('runs: no earlier output is kept');
   if (examined) {
     const skippable = { runId, task, examined, keptRuns, isFresh };
-    if (!skipsByInstance(task) || waitsForInput(task)) return runs(`${await whyRuns(services, skippable)}${keys}`);
+    if (!skipsByInstance(task) || waitsForInput(task)) return runs(`${await whyRuns(services, skippable)}`);
     // Only its plan tells how many of its instances are skipped.
     return runs((await planOrSkip(services, skippable)).tasks[task.name]!.skipping!.because!);
   }
   // A task in `needs` may still create the files that this one reads.
   const own = programs[task.name]!;
   const known = task.needs || task.mirrors ? own.versions : (await examineTask(services, runId, task, own)).versions;
-  const changes = keptRuns.map(({ key }) => {
-    const comparable = filterVersions(readVersions(key.versions), ({ kind, id }) => keyOf(kind, id) in known);
-    return compareRecord('skip', comparable, { ...own, versions: known });
-  });
-  if (changes.every((each) => each.length > 0))
-    return runs(
-      `runs again: ${describeChanges(await withFileNames(changes[0]!, keptRuns[0]!.key.versions, own, uploadsIn(services.pangu)))}`,
-    );
+  const changes = await Promise.all(keptRuns.map((kept) => knownChanges(services, kept, own, known)));
+  if (changes.every((each) => each.length > 0)) return runs(`runs again: ${describeChanges(changes[0]!)}`);
   if (hasShuffle(task)) return runs(`runs again: it has a shuffle, and comes after ${waitsFor.join(', ')}`);
   const conditions = waitsFor.map((name) =>
     task.needs?.includes(name)
@@ -99,6 +105,11 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
           ? `${name} changes none of its tables`
           : `${name} gives the same output`,
   );
-  const otherwise = task.cacheKey ? `; otherwise its new and changed keys run${IF_SAME_COLUMNS}` : '';
-  return { outcome: 'depends', because: `skipped if ${conditions.join(', and ')}${otherwise}` };
+  return { outcome: 'depends', because: `skipped if ${conditions.join(', and ')}` };
+}
+
+/** What has changed since a kept run, as far as the present versions are `known`. */
+export function knownChanges({ pangu }: FuxiServices, { key }: KeptTask, programs: TaskPrograms, known: Versions): Promise<Change[]> {
+  const comparable = filterVersions(readVersions(key.versions), ({ kind, id }) => keyOf(kind, id) in known);
+  return withFileNames(compareRecord('skip', comparable, { ...programs, versions: known }), key.versions, programs, uploadsIn(pangu));
 }

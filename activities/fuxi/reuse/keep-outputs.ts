@@ -115,6 +115,7 @@ export async function keepDirectories(
   tasks: readonly string[],
 ): Promise<string | undefined> {
   let problem: string | undefined;
+  let created: Promise<unknown> | undefined;
   const saved = new Set((await entriesOf(pangu, `${jobDirectory(runId)}/${SAVED_DIRECTORY}`)).map(({ path }) => path));
   await inParallel(tasks, TASKS_AT_ONCE, async (task) => {
     try {
@@ -123,6 +124,8 @@ export async function keepDirectories(
           .rename(attachmentsIn(savedDirectory(runId, task)), attachmentsIn(taskDirectory(runId, task)))
           .catch(ignoreCodes('ENOENT'));
       await markUsed(pangu, taskDirectory(runId, task));
+      // A first run that has finished no task has written no index there.
+      await (created ??= pangu.mkdir(directory, { recursive: true }));
       await pangu.rename(taskDirectory(runId, task), keptTaskDirectory(directory, runId, task)).catch(ignoreCodes('ENOENT'));
     } catch (error) {
       if (!(error instanceof PanguError)) throw error;

@@ -23,7 +23,7 @@ export function keptScopeOf(job: Job): KeptScope {
 }
 
 /** A trial must not take the saved work of production with it. */
-export const savingPrefixOf = (job: Job): string => `${keptDirectoryOf(job)}/saved-${hashOf([job.user, job.trial])}`;
+const savingPrefixOf = (job: Job): string => `${keptDirectoryOf(job)}/saved-${hashOf([job.user, job.trial])}`;
 
 /** @param fresh what the user has asked to run anew. A run that Feitian starts again has no reason to pay again. */
 export function cacheScopeOf(job: Job, fresh: Job['fresh'], productionUser?: string): CacheScope | undefined {

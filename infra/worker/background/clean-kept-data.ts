@@ -1,12 +1,16 @@
 /** A loop of each worker: expires kept outputs, and keeps all kept data within its budget. */
 
+import type { Client } from '@temporalio/client';
+import { groupOf } from '../../../activities/fuxi/repository/context.ts';
 import { systemClock } from '../../../services/base/clock.ts';
 import { isDatabaseUnavailable } from '../../../services/base/database.ts';
-import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
+import { hasCode, ignoreCodes, messageOf } from '../../../services/base/errors.ts';
 import type { Logger } from '../../../services/base/log.ts';
 import { type Loop, startLoop } from '../../../services/base/loop.ts';
 import { collectOnScrape, createMetrics } from '../../../services/base/metrics.ts';
 import { orAborted } from '../../../services/base/within.ts';
+import { firstNameOf } from '../../../services/fuxi/core/document/job-names.ts';
+import { keptDirectoryOf } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { readOpenRuns } from '../../../services/lineage/runs.ts';
 import type { Masters } from '../../../services/pangu/client/masters.ts';
 import { PANGU_KEPT_METRICS } from '../../../services/pangu/metrics.ts';
@@ -16,6 +20,7 @@ import { limitKept } from '../../kept/limit-kept.ts';
 import { expireKeptOutputs } from '../../kept/outputs.ts';
 import type { Space } from '../../kept/space.ts';
 import { localDevices, sumSpace, withKept } from '../../kept/space.ts';
+import { clientSchedules, jobSchedules } from '../../temporal/job-schedules.ts';
 
 const POLL_MS = 10_000;
 /** The pause is at least this many times the duration of a round, unless that would let the report expire. */
@@ -29,7 +34,19 @@ interface Options extends KeptServices {
   panguMaster: Pick<Masters, 'setKeptSpace'>;
   /** All nodes run on this host. */
   isLocal: boolean;
+  client: Pick<Client, 'schedule'>;
   log: Logger;
+}
+
+/** Undefined while Temporal is unavailable. Nothing expires then, but the budget still holds. */
+async function scheduledDirectories(client: Options['client'], log: Logger): Promise<Set<string> | undefined> {
+  try {
+    const schedules = [...(await jobSchedules(client)), ...(await clientSchedules(client))];
+    return new Set(schedules.map(({ document }) => keptDirectoryOf({ name: firstNameOf(document), quotaGroup: groupOf(document) })));
+  } catch (error) {
+    log.info({ error: messageOf(error) }, 'kept.schedules-not-listed');
+    return undefined;
+  }
 }
 
 export function startCleaningKeptData(services: Options): Pick<Loop, 'stop'> {
@@ -38,7 +55,8 @@ export function startCleaningKeptData(services: Options): Pick<Loop, 'stop'> {
   async function round(): Promise<number> {
     if (Date.now() - expiredAtMs > EXPIRE_EVERY_MS) {
       expiredAtMs = Date.now();
-      await expireKeptOutputs({ ...services, nowMs: expiredAtMs });
+      const scheduled = await scheduledDirectories(services.client, log);
+      if (scheduled) await expireKeptOutputs({ ...services, nowMs: expiredAtMs, scheduled });
       if (db) await readOpenRuns(db, services.isRunning);
     }
     const nowMs = Date.now();

@@ -26,7 +26,7 @@ import { countRows } from './count-rows.ts';
 import { describeQuery } from './describe-query.ts';
 import { readRowGroupSizes } from './inspect-files.ts';
 import { linkQueries } from './link-queries.ts';
-import { readValues } from './read-values.ts';
+import { querySmallTables, readValues } from './read-values.ts';
 
 /** Enough for a DuckDB that only parses queries. */
 const MEMORY_MIB = 64;
@@ -78,6 +78,7 @@ export function createSqlPlanner(
     rowStarts: (input, reading, partBytes, onFile) => divideCsvFiles(asTableFiles(parquet, input, onFile), reading, partBytes),
     countRows: (input, columns) => countRows(asTableFiles(parquet, input), columns),
     values: (splits, rowsMax) => readValues(parquet, splits, rowsMax),
+    query: (sql, tables) => querySmallTables((kind) => new FileInput(storage, sharedDirectories, { kind }), sql, tables),
     async analyze(query) {
       try {
         const { connection } = await database();

@@ -3,22 +3,46 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DuckDBValueConverter, Json } from '@duckdb/node-api';
-import type { SplitsFile } from '../../datasets/contract.ts';
+import { quotedName } from '../../base/sql-quote.ts';
+import type { SplitsFile, TableFormat } from '../../datasets/contract.ts';
 import { openDatabase } from '../../datasets/duckdb/database.ts';
 import { openTable } from '../../datasets/duckdb/source-tables.ts';
+import { nullColumnSql } from '../../datasets/duckdb/stored-files.ts';
 import type { FileInput } from '../../datasets/files/input-files.ts';
 import type { InstanceValues } from '../contract.ts';
+import type { SmallTable } from '../sql-contract.ts';
+
+type InputOf = (format: TableFormat) => FileInput;
 
 /** @param splits Parquet files, planned for one instance. @returns the first `rowsMax` rows */
-export async function readValues(input: FileInput, splits: SplitsFile, rowsMax: number): Promise<InstanceValues[]> {
+export const readValues = (input: FileInput, splits: SplitsFile, rowsMax: number): Promise<InstanceValues[]> =>
+  runOnTables(() => input, `from rows limit ${rowsMax}`, [{ name: 'rows', format: 'parquet', splits }]);
+
+export const querySmallTables = (inputOf: InputOf, sql: string, tables: readonly SmallTable[]): Promise<InstanceValues[] | undefined> =>
+  runOnTables(inputOf, sql, tables).catch(() => undefined);
+
+async function runOnTables(inputOf: InputOf, sql: string, tables: readonly SmallTable[]): Promise<InstanceValues[]> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-values-'));
-  const database = await openDatabase({ threads: 1, memoryMiB: 256, directories: [directory], spillDirectory: '' });
+  const database = await openDatabase({ threads: 1, memoryMiB: 256, directories: [directory], spillDirectory: join(directory, 'spills') });
   try {
     const { connection } = database;
-    const files = { kind: 'files', format: { kind: 'parquet' }, pieces: input.pieces(splits, 0) } as const;
-    const table = await openTable(connection, 'rows', files, splits, { columns: new Set(), isStar: true }, directory);
-    await table!.fill({ bytesIn: 0, recordsIn: 0 });
-    const rows = await connection.runAndReadAll(`from rows limit ${rowsMax}`);
+    for (const { name, format, splits } of tables) {
+      const files = { kind: 'files', format: { kind: format }, pieces: inputOf(format).pieces(splits, 0) } as const;
+      const table = await openTable(
+        connection,
+        name,
+        files,
+        splits,
+        { columns: new Set(), isStar: true },
+        await mkdtemp(join(directory, 'table-')),
+      );
+      if (table) await table.fill({ bytesIn: 0, recordsIn: 0 });
+      else
+        await connection.run(
+          `create temp view ${quotedName(name)} as select ${splits.table!.columns.map(nullColumnSql).join(', ')} where false`,
+        );
+    }
+    const rows = await connection.runAndReadAll(sql);
     return rows.convertRowObjects(await exactJson()) as InstanceValues[];
   } finally {
     database.close();

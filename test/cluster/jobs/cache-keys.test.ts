@@ -1,85 +1,24 @@
 /** With `cache.by`, only new and changed keys reach a function, and its table is that of a run from nothing. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { userInfo } from 'node:os';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { newId } from '../../../services/base/ids.ts';
 import { failureOf, openCluster, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
-import { fileJobs } from '../../helpers/file-jobs.ts';
-import { seededRandom } from '../../helpers/seeded-random.ts';
-import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
 import { feitian } from '../../infra/feitian.ts';
+import { describeCallCache } from './call-cache.suite.ts';
+import { expected, RUNS, textsOf, wordsJob } from './words-job.ts';
 
 let test: TestCluster;
-const { run, start, fail, notes, put, sql } = shortJobs(() => test);
-const { callLog } = fileJobs(() => test);
+const { run, start, fail, notes, put } = shortJobs(() => test);
 beforeAll(async () => {
   test = await openCluster({ nodes: 2, cpuPerNode: 2, memoryMiBPerNode: 4_096 });
 });
 afterAll(() => test?.stop());
 
-/** A key gives a row for each word of its texts, with the number of its rows. It fails while CALLS.<id> exists, and is killed once by CALLS.kill. */
-const WORDS = {
-  'words.py': `import os
-calls = os.environ['CALLS']
-def words(table):
-    texts = {}
-    for row in table.to_pylist(): texts.setdefault(row['id'], []).append(row['text'])
-    if os.path.exists(f'{calls}.kill'):
-        os.remove(f'{calls}.kill')
-        os._exit(3)
-    if any(os.path.exists(f'{calls}.{id}') for id in texts): raise RuntimeError('refused')
-    with open(calls, 'a') as log: log.writelines(f'{id}\\n' for id in texts)
-    mark = open('mark.txt').read()
-    return [{'id': id, 'word': word + mark, 'n': len(own)} for id, own in texts.items() for word in ' '.join(own).split()]`,
-  'words.mjs': `import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
-const calls = process.env.CALLS;
-export function words(rows) {
-  const ids = [...new Set(rows.map(({ id }) => id))];
-  if (existsSync(calls + '.kill')) (rmSync(calls + '.kill'), process.exit(3));
-  if (ids.some((id) => existsSync(calls + '.' + id))) throw new Error('refused');
-  appendFileSync(calls, ids.map((id) => id + '\\n').join(''));
-  const mark = readFileSync('mark.txt', 'utf8');
-  return rows.flatMap(({ id, text }) => text.split(' ').filter(Boolean).map((word) => ({ id, word: word + mark, n: rows.filter((row) => row.id === id).length })));
-}`,
-};
-const RUNS = [{ python: 'words.py#words' }, { typescript: 'words.mjs#words' }];
-
-type Texts = Map<number, string[]>;
-const textsOf = (byId: Record<number, string[]>): Texts => new Map(Object.entries(byId).map(([id, texts]) => [Number(id), texts]));
-
-const expected = (texts: Texts, mark = ''): string[] =>
-  [...texts]
-    .flatMap(([id, own]) => own.flatMap((text) => text.split(' ').filter(Boolean)).map((word) => `${id} ${word}${mark} ${own.length}`))
-    .sort();
-
-function wordsJob(program: object) {
-  const [calls, name] = [callLog(), `w${newId('').replace(/\W/g, '').toLowerCase()}`];
-  const tasks = (more: object = {}) => ({
-    words: { run: program, input: `/${name}/in.json`, batches: 3, cache: { by: ['id'] }, env: calls.env, output: { table: name }, ...more },
-  });
-  return {
-    name,
-    calls,
-    tasks,
-    // The command promotes as this user, whose kept outputs the next run must read.
-    more: (mark = '', others: object = {}) => ({ name, user: userInfo().username, files: { ...WORDS, 'mark.txt': mark }, ...others }),
-    write(texts: Texts, order: (rows: string[]) => string[] = (rows) => rows) {
-      const rows = [...texts].flatMap(([id, own]) => own.map((text) => `${JSON.stringify({ id, text })}\n`));
-      return put(`/${name}/in.json`, order(rows).join(''));
-    },
-    table: async () => (await sql(`select id || ' ' || word || ' ' || n from ${name}`)).flat().sort(),
-    refuse(what: number | string) {
-      writeFileSync(`${calls.path}.${what}`, '');
-      return () => rmSync(`${calls.path}.${what}`);
-    },
-  };
-}
-
 describe.each(RUNS)('%o', (program) => {
   it('gets all rows of each new or changed key in one call, and no others', async () => {
-    const job = wordsJob(program);
+    const job = wordsJob(() => test, program);
     const texts = textsOf({ 1: ['a b'], 2: ['c', 'd', 'e', 'f', 'g'], 3: [''], 4: ['h'], 5: ['i', 'i'] });
     await job.write(texts);
     await run(job.tasks(), job.more());
@@ -103,7 +42,7 @@ describe.each(RUNS)('%o', (program) => {
   });
 
   it('tries rejected keys again, and counts a share of all keys', async () => {
-    const job = wordsJob(program);
+    const job = wordsJob(() => test, program);
     const texts = textsOf({ 1: ['a'], 2: ['b', 'c'], 3: ['d'], 4: ['e'] });
     const tasks = { ...job.tasks({ mayFail: '25%' }), bad: query('select name from words.rejected', { result: true }) };
     await job.write(texts);
@@ -200,7 +139,7 @@ it('merges the columns of old and new rows, and takes inputs and outputs without
 });
 
 it('goes on from the calls of a failed run, and shows them to job logs, job debug and job plan', async () => {
-  const job = wordsJob(RUNS[1]!);
+  const job = wordsJob(() => test, RUNS[1]!);
   const tasks = job.tasks({ batches: 1, atOnce: 1, retry: { maxAttempts: 1 } });
   const texts = textsOf({ 1: ['a'], 2: ['b'], 3: ['c'], 4: ['d'] });
   await job.write(texts);
@@ -222,41 +161,7 @@ it('goes on from the calls of a failed run, and shows them to job logs, job debu
     writeFileSync(file, JSON.stringify({ ...job.more(mark), tasks: job.tasks({ input: { table: job.name }, output: undefined }) }));
     return (await feitian(['job', 'plan', file, '--dir', test.dir])).stdout;
   };
-  expect(await planOf('!')).toContain('all rows run: 4');
+  expect(await planOf('!')).toContain('4 of 4 keys would run');
 });
 
-it('generated edits of rows and files, with kills, failures, trials and undo, give the table of a plain loop', async () => {
-  const random = seededRandom(RUN_SEED);
-  const below = random.int;
-  const job = wordsJob(RUNS[RUN_SEED % 2]!);
-  const newTexts = (): string[] => Array.from({ length: 1 + below(4) }, () => ['', 'a', 'b c', `w${below(100)}`][below(4)]!);
-  const texts: Texts = new Map([[0, ['always']], ...Array.from({ length: 8 }, (_, i): [number, string[]] => [i + 1, newTexts()])]);
-  const versionOf = (id: number, mark: string): string => JSON.stringify([mark, texts.get(id)!.toSorted()]);
-  let [mark, known] = ['', new Map<number, string>()];
-
-  for (let round = 0, rounds = seeds(30, 6); round < rounds; round++) {
-    for (let edits = below(4); edits > 0; edits--) below(3) === 0 ? texts.delete(1 + below(12)) : texts.set(1 + below(12), newTexts());
-    if (below(6) === 0) mark = `${round}`;
-    await job.write(texts, (rows) => rows.sort(() => random.next() - 0.5));
-    const changed = [...texts.keys()].filter((id) => known.get(id) !== versionOf(id, mark));
-    const event = round === 0 ? 'run' : ['run', 'kill', 'fail', 'trial', 'promote', 'undo'][below(6)];
-    const [before, seen] = [round === 0 ? [] : await job.table(), `round ${round}: ${event}`];
-    const tasks = job.tasks({ atOnce: 1 });
-    if (event === 'kill' && changed.length > 0) job.refuse('kill');
-    if (event === 'fail' && changed.length > 0) {
-      const allow = job.refuse(changed[below(changed.length)]!);
-      await fail(tasks, job.more(mark));
-      allow();
-    }
-    const isTrial = event === 'trial' || event === 'promote';
-    const handle = await start(tasks, job.more(mark, isTrial ? { trial: true } : {}));
-    await resultOf(handle);
-    if (event === 'promote' || event === 'undo') {
-      const { code, stderr } = await feitian(['job', event, handle.workflowId, '--dir', test.dir]);
-      expect(code === 0 || stderr, seen).toBe(true);
-    }
-    expect(job.calls.takeNew(), seen).toEqual(changed.map(String).sort());
-    expect(await job.table(), seen).toEqual(event === 'trial' || event === 'undo' ? before : expected(texts, mark));
-    if (event !== 'trial') known = new Map([...texts.keys()].map((id) => [id, versionOf(id, mark)]));
-  }
-}, 900_000);
+describeCallCache(() => test);

@@ -1,5 +1,7 @@
 import { hash } from 'node:crypto';
 import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { batchOf, type Code, enumOf, factorOf, labelsOf, offsetOf, typeOf } from './model.ts';
 import { type JobShape, MONTH_DAYS, STEADY_ID } from './scenario.ts';
 
@@ -68,7 +70,7 @@ function plainDocumentOf(job: JobDefinition) {
   const sql = `select ${select.join(', ')} from (${from})`;
   const files = {
     ...(shape.hasFunction && { 'changes.mjs': CHANGES }),
-    ...(shape.hasCacheKey && { 'same.mjs': 'export const same = (rows) => rows;' }),
+    ...(shape.hasCacheKey && { 'same.mjs': SAME }),
     ...(shape.hasDatabase && { 'load.cjs': LOAD }),
     ...(shape.isModel && { [`models/${taskOf(job)}.sql`]: sql }),
   };
@@ -96,7 +98,13 @@ function plainDocumentOf(job: JobDefinition) {
         },
       }),
       ...(shape.hasCacheKey && {
-        keyed: { run: { typescript: 'same.mjs#same' }, input: `/${id}/{date}.csv`, batches: 3, cache: { by: ['id'] } },
+        keyed: {
+          run: { typescript: 'same.mjs#same' },
+          input: `/${id}/{date}.csv`,
+          batches: 3,
+          cache: { by: ['id'] },
+          env: { CALLS: callLogOf(job), JOB: nameOf(job) },
+        },
       }),
       [taskOf(job)]: {
         ...input,
@@ -118,6 +126,16 @@ const scriptOf = ({ id }: JobDefinition) => ({
   forEach: '{"rate": [1.10]}',
   cache: true,
 });
+
+export const callLogOf = ({ id }: JobDefinition) => join(tmpdir(), `feitian-calls-${id}`);
+
+/** It logs each row with all else that it could see. */
+const SAME = `import { appendFileSync } from 'node:fs';
+const seen = Object.entries(process.env).filter(([name]) => /^JOB$|FACTOR/.test(name)).sort();
+export function same(rows) {
+  appendFileSync(process.env.CALLS, rows.map(({ id, v }) => [...seen, id, v].join(' ') + '\\n').join(''));
+  return rows;
+}`;
 
 /** Its cursor is the rows that it has seen. It always repeats one, so that its table has columns. */
 const CHANGES = `export const changes = ({ source, cursor }) => ({

@@ -1,6 +1,7 @@
 /** Plays the events of a scenario, and compares the tables and their states with the model after each. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { promotionOf, resultOf, startUndo } from '../../../infra/operations/trials.ts';
 import { applySchedule, scheduleHandle } from '../../../infra/temporal/job-schedules.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
@@ -8,7 +9,7 @@ import { FRESHNESS } from '../../../services/lineage/contract.ts';
 import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
 import { followAdvice } from './advice.ts';
 import { deploy, mistakesOf } from './deploy.ts';
-import { dateOf, documentOf, nameOf, taskOf, valueColumnOf } from './document.ts';
+import { callLogOf, dateOf, documentOf, nameOf, taskOf, valueColumnOf } from './document.ts';
 import { write } from './model.ts';
 import { type EndedRun, isPublished, PlayedJob, type Run } from './played-job.ts';
 import { repair } from './repair.ts';
@@ -42,6 +43,7 @@ class Month {
   readonly trace: string[] = [];
   readonly client: Servers['cluster']['temporal'];
   readonly #servers: Servers;
+  readonly #calls = new Set<string>();
   #scheduled = new Map<string, string>();
 
   constructor(servers: Servers) {
@@ -78,6 +80,18 @@ class Month {
     await this.#act(job, event, dateOf(Math.max(0, event.day - (('ago' in event && event.ago) || 0))));
     if (job.runs.length > runs) for (const target of job.targets) await target.backUp();
     for (const each of this.jobs) await this.#checkState(each);
+    for (const each of this.jobs) this.#checkCalls(each, event);
+  }
+
+  /** Only runs that overlap may pay for the same rows. */
+  #checkCalls(job: PlayedJob, event: MonthEvent): void {
+    if (!existsSync(callLogOf(job))) return;
+    const calls = readFileSync(callLogOf(job), 'utf8').split('\n').slice(0, -1);
+    rmSync(callLogOf(job));
+    for (const call of event.kind === 'overlap' ? new Set(calls) : calls) {
+      assert(!this.#calls.has(call), `the function has got the same row twice: ${call}`);
+      this.#calls.add(call);
+    }
   }
 
   async #checkState(job: PlayedJob): Promise<void> {

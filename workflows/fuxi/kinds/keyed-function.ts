@@ -10,6 +10,7 @@ import { calledStep, type KeyStep, type KeyStepRequest, stageNameOf } from '../.
 import { isSmallOutput } from '../../../services/fuxi/core/plan/small-tasks.ts';
 import { joinUsedFiles } from '../../../services/fuxi/core/reuse/used-files.ts';
 import { type JobRun, PLAN_OPTIONS } from '../job-run.ts';
+import { countMetric } from '../metrics.ts';
 import { callTaskPlanner } from '../plan-deferred.ts';
 import { runStep } from '../short-steps.ts';
 import { has } from '../version.ts';
@@ -33,6 +34,11 @@ function inputOfFailedCalls({ state }: JobRun, { name }: Task): string[] {
 function changesOf({ planned }: JobRun, task: string): string | undefined {
   const reuse = planned!.tasks[task]!.skipping?.reuse;
   return reuse?.madeBy.runId === workflowInfo().runId ? reuse.assembled?.changes : undefined;
+}
+
+function countKeys(called: number, skipped: number): void {
+  countMetric('keys', called, { outcome: 'called' });
+  countMetric('keys', skipped, { outcome: 'skipped' });
 }
 
 async function runByKey(run: JobRun, task: Task, { runStages, countPlanning }: StageRunner): Promise<void> {
@@ -62,6 +68,7 @@ async function runByKey(run: JobRun, task: Task, { runStages, countPlanning }: S
   const needs = (step: KeyStep): boolean => usesCache && cacheSteps.includes(step);
 
   if (needs('recover')) await take('recover');
+  countKeys(0, 0);
   await take('keys');
   await take('changes');
   if (needs('hits') && done.changes!.rows > 0) await take('hits');
@@ -69,6 +76,7 @@ async function runByKey(run: JobRun, task: Task, { runStages, countPlanning }: S
   const called = done[calledStep({ done })]!.rows;
   // Without any key, the function is called with no rows, which shows its columns.
   if (called > 0 || done.keys!.rows === 0) await take('calls');
+  countKeys(called, done.keys!.rows - called);
   const { failed, report, ...calls } = state.outcomeOf(stageNameOf(task.name, 'calls'));
   if (failed) await take('known');
   if (needs('store') && called > 0) await take('store');

@@ -23,6 +23,7 @@ import type { Task } from '../document/job.ts';
 import {
   callsStage,
   contentSql,
+  DIGEST_SQL,
   hasKeyColumns,
   type KeyColumns,
   type KeyStep,
@@ -135,3 +136,9 @@ export function adoptStage(
 
 export const mergeStage = (task: Task, after: KeyStep, { segment }: SegmentTag): Task =>
   queryStage(task, 'merge', after, `select * replace (${quoted(segment)} as ${SEGMENT}) from cache`, ['cache']);
+
+/** For a forecast: what the stages up to `misses` would find, as one row. */
+export const countKeysSql = (key: KeyColumns, columns: readonly TableColumn[]): string =>
+  `with present as (select key, ${DIGEST_SQL} as digest, ${contentSql(columns)} as content from ${keyedRowsSql(key, columns)} group by key)
+  select (select count(*) from present) as keys, count(*) as called
+  from present anti join earlier using (key, digest) anti join (from cache where ${STATE} <> 'rejected') on content = ${CONTENT}`;

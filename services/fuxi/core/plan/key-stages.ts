@@ -90,7 +90,10 @@ export const keySql = (key: KeyColumns, table: string): string =>
 export const keyedRowsSql = (key: KeyColumns, columns: readonly TableColumn[]): string =>
   `(select ${keySql(key, 'input')} as key, ${structOf(columns.map(({ name }) => [name, `input.${quotedName(name)}`]))} as fields from input)`;
 
-/** An aggregate of `keyedRowsSql`. With 128 bits, nobody can make rows that get the result of others. */
+/** An aggregate of `keyedRowsSql`, which is quick enough for all keys. The sum of the rows' hashes does not depend on their order. */
+export const DIGEST_SQL = `cast(sum(md5_number_lower(cast(fields as varchar))) % ${2n ** 64n} as ubigint)`;
+
+/** Another one, by which the call cache finds a key's result. With 128 bits, nobody can make rows that get the result of others. */
 export const contentSql = (columns: readonly TableColumn[]): string =>
   `cast(left(sha256(cast(list_sort(list(${rowTextSql('fields', columns)})) as varchar)), 32) as uuid)`;
 
@@ -113,11 +116,9 @@ export function queryStage(task: Task, step: KeyStep, after: KeyStep | undefined
   };
 }
 
-/** The sum of the rows' hashes does not depend on their order. */
 export function keysStage(task: Task, after: KeyStep | undefined, key: KeyColumns, columns: readonly TableColumn[]): Task {
-  const digest = `cast(sum(md5_number_lower(cast(fields as varchar))) % ${2n ** 64n} as ubigint)`;
   const sql = `select present.key, present.digest, earlier.key is not null as is_known
-    from (select key, ${digest} as digest from ${keyedRowsSql(key, columns)} group by key) as present
+    from (select key, ${DIGEST_SQL} as digest from ${keyedRowsSql(key, columns)} group by key) as present
     left join earlier on present.key = earlier.key and present.digest = earlier.digest`;
   return queryStage(task, 'keys', after, sql, ['input', 'earlier']);
 }

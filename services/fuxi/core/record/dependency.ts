@@ -31,7 +31,7 @@ export const DEPENDENCY_KINDS = [
   // Stored data.
   ...(['pattern', 'table', 'view', 'cursor', 'pendingLoads', 'target', 'watched'] as const),
   // Earlier tasks of the same job.
-  ...(['output', 'tree', 'rejected', 'lastRun', 'changedRows'] as const),
+  ...(['output', 'tree', 'rejected', 'lastRun'] as const),
   // Feitian itself.
   ...(['engine', 'reader', 'format'] as const),
   // The document as it is written.

@@ -40,7 +40,6 @@ const OTHER_NAMES: Record<Exclude<DependencyKind, ProgramKind>, (change: Change)
   tree: ({ id }) => `the files of ${id}`,
   rejected: ({ id }) => rejectedNameOf(id),
   lastRun: ({ id }) => `the last run of ${id}`,
-  changedRows: () => 'its new and changed rows',
   engine: () => "Feitian's SQL engine",
   reader: () => "Feitian's reader of workbooks and zip files",
   format: ({ id }) => `Feitian's format of ${id === 'python' ? 'Python tables' : id}`,

@@ -46,7 +46,6 @@ export const POLICIES: Readonly<Record<DependencyKind, readonly Question[]>> = {
   tree: REUSE,
   rejected: REUSE,
   lastRun: REUSE,
-  changedRows: ['savedWork'],
 
   // An upgrade makes nothing stale, since that would start repairs of all past periods.
   engine: [...REUSE, 'cursor', 'trial'],

@@ -36,7 +36,6 @@ const NAMES = new Map<DependencyKey, string>([
   ['fileList:', 'the list of source and data files'],
   ['cursor:', 'its cursor'],
   ['pendingLoads:', 'the tables that its job loads'],
-  ['changedRows:', 'its new and changed rows'],
   ['engine:', "Feitian's SQL engine"],
   ['reader:', "Feitian's reader of workbooks and zip files"],
   ['format:python', "Feitian's format of Python tables"],
