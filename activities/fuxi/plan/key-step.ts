@@ -195,7 +195,7 @@ export async function planJoin(
   const [{ pangu }, { task, done }] = [services, request];
   const earlier = done.changes!.rows < done.keys!.rows ? kept!.table : [];
   const calls = [...(await filesOfStep(pangu, request, 'restore')), ...(await filesOfStep(pangu, request, 'calls'))];
-  const about = earlier.length > 0 || done.restore ? ', with the rows of its unchanged keys' : '';
+  const about = earlier.length > 0 || done.restore ? ', with the earlier rows of its unchanged keys (--fresh would call these again)' : '';
   const { columns, isEmpty } = await readKeyedTable(services, task.name, [...earlier, ...calls], about);
   const reading = { columns, ...(isEmpty && { isEmpty }) };
   const stage = joinStage(task, step, lastStep(request), key, columns);

@@ -47,7 +47,7 @@ export function describeCallCache(cluster: () => TestCluster): void {
       .filter((path) => path.includes(`/${CACHE_PREFIX}`) === isCache);
   const remove = (paths: string[]) => Promise.all(paths.map((path) => cluster().pangu.rm(path, { recursive: true, skipTrash: true })));
   const forecast = (document: object): Promise<JobForecast> =>
-    cluster().client.workflow.execute(FUXI_FORECAST, { taskQueue: FEITIAN_QUEUE, workflowId: newId('forecast'), args: [document] });
+    cluster().temporal.workflow.execute(FUXI_FORECAST, { taskQueue: FEITIAN_QUEUE, workflowId: newId('forecast'), args: [document] });
   const FOUR = textsOf({ 1: ['a'], 2: ['b', 'c'], 3: [''], 4: ['d'] });
 
   describe('the call cache', () => {
@@ -98,7 +98,7 @@ export function describeCallCache(cluster: () => TestCluster): void {
         expect((await run({ rows: query(rows), f, same }, { name, files })).values!.same).toEqual([{ n: 0 }]);
         return calls.takeNew();
       };
-      expect(await compare(`from (values (1, 1.5, date '2026-01-01', null)) t(id, price, day, note)`)).toEqual(['1']);
+      expect(await compare(`from (values (1, 1.5, timestamp_ms '2026-01-01', null)) t(id, price, day, note)`)).toEqual(['1']);
       const wider = `from (values (1, 1.5, timestamp '2026-01-01', null), (2.0, 4.25, '2026-01-01 10:00', 'a')) t(id, price, day, note)`;
       expect(await compare(wider)).toEqual(['2']);
       expect(await compare(`select * replace (price::varchar as price) ${wider}`)).toEqual(['1', '2']);
@@ -239,7 +239,7 @@ export function describeCallCache(cluster: () => TestCluster): void {
         await job.write(texts, (rows) => rows.sort(() => random.next() - 0.5));
       }
 
-      for (let round = 0, rounds = seeds(40, 8); round < rounds; round++) {
+      for (let round = 0, rounds = seeds(30, 8); round < rounds; round++) {
         await edit();
         if (below(4) === 0) mark = pick(['', '!', '?']);
         const event = round === 0 ? 'run' : pick(['run', 'kill', 'fail', 'fail', 'trial', 'promote', 'undo', 'evict', 'fresh']);

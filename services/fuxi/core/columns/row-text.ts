@@ -8,13 +8,12 @@ import { quoted, quotedName } from '../../../base/sql-quote.ts';
 import type { TableColumn } from '../../../datasets/contract.ts';
 
 const NUMBER = scalar('NUMBER');
-const MOMENT = scalar('MOMENT');
 
-/** Equal values of the types of one family have one text. */
+/** Equal values of the types of one family have one text. A date is no timestamp, because no column of results could hold both. */
 function familyOf(leaf: ColumnType): ColumnType {
   const name = typeSql(leaf);
   if (/^(U?(TINYINT|SMALLINT|INTEGER|BIGINT|HUGEINT)|DECIMAL\(.*\)|DOUBLE)$/.test(name)) return NUMBER;
-  if (/^(DATE|TIMESTAMP(_S|_MS|_NS)?)$/.test(name)) return MOMENT;
+  if (/^TIMESTAMP_(S|MS|NS)$/.test(name)) return scalar('TIMESTAMP');
   return leaf.kind === 'enum' ? scalar('VARCHAR') : leaf;
 }
 
@@ -30,8 +29,7 @@ function valueText(value: string, type: ColumnType): string {
   if (typeSql(type) === 'FLOAT') return valueText(`cast(${value} as double)`, scalar('DOUBLE'));
   const family = mapLeaves(type, familyOf);
   const text = `cast(${value} as varchar)`;
-  const hasOnly = (wanted: ColumnType): boolean => leavesOf(family).every((leaf) => leaf === wanted);
-  const plain = hasOnly(NUMBER) ? withoutPadding(text) : family === MOMENT ? `regexp_replace(${text}, ' 00:00:00$', '')` : text;
+  const plain = leavesOf(family).every((leaf) => leaf === NUMBER) ? withoutPadding(text) : text;
   return `${quoted(`${typeSql(family)} `)} || ${plain}`;
 }
 

@@ -32,7 +32,8 @@ test('two numbers have the same text exactly if they are equal', async () => {
 
 test.each([
   ['null::int', 'null::varchar', true],
-  ["date '2026-01-01'", "timestamp_ns '2026-01-01'", true],
+  ["timestamp '2026-01-01 10:00:00.5'", "timestamp_ns '2026-01-01 10:00:00.5'", true],
+  ["date '2026-01-01'", "timestamp '2026-01-01'", false],
   ["'a'::enum('a', 'b')", "'a'", true],
   ['1.5::float', '1.5', true],
   ['0.1::float', '0.1::double', false],
@@ -50,7 +51,7 @@ test.each([
 test('the text stays as it is, because its hashes are stored', async () => {
   expect([await textOf('1.50'), await textOf("[date '2026-01-01']"), await textOf("'it''s'")]).toEqual([
     "{'a': NUMBER 1.5}",
-    "{'a': 'MOMENT[] [2026-01-01]'}",
+    "{'a': 'DATE[] [2026-01-01]'}",
     "{'a': 'VARCHAR it\\'s'}",
   ]);
 });
