@@ -599,8 +599,23 @@ export type TaskForecast = {
   /** `depends`: it is skipped if its predecessors, which run, give the same bytes as before. */
   outcome: 'depends' | 'runs' | 'skipped';
   because: string;
+  keys?: KeyForecast;
   /** The warnings that are known before anything runs, as in a job's `notes`. The first task also has those about the whole job. */
   warnings?: string[];
+};
+
+export type KeyForecast = {
+  /** `all`: no result of its program is kept. `unknown`: that depends on a task that has to run first. */
+  runs: 'all' | 'changed' | 'unknown';
+  /** Set if its input is there, and small. With `isUpperBound`, a failed run has results for some of the called keys. */
+  counts?: {
+    all: number;
+    called: number;
+    isUpperBound?: true;
+  };
+  /** Otherwise, if all keys run: the rows of its input, and the keys of its last run. */
+  rows?: number;
+  lastKeys?: number;
 };
 
 export type FuxiDiffInput = {

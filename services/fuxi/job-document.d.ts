@@ -127,15 +127,7 @@ export interface JobTask {
   /** The time from SIGTERM to SIGKILL when an attempt is stopped, up to `5m`. @default '10s' */
   grace?: string;
   /** Whether the task is skipped if its program and inputs are unchanged. With `by`, a function gets only the rows of new and changed keys. @default true for SQL without the clock or random numbers, and with `network: false` */
-  cache?:
-    | boolean
-    | {
-        by: string[];
-        /** Stands for the function's code, so that only a new version calls its keys again. */
-        version?: number | string;
-        /** A run that would call more keys fails before its first call. */
-        callsMax?: number;
-      };
+  cache?: boolean | { by: string[]; version?: number | string; callsMax?: number };
   /** Environment variables of the program. */
   env?: Record<string, string>;
   /** Secrets that become environment variables: a list of names, or names by variable. */

@@ -141,9 +141,9 @@ export async function planStage(
   found: Omit<TaskInputs, 'task'> = NOTHING_FOUND,
 ): Promise<Required<TaskPlan>> {
   const { tasks, stages } = await planTask(services, { runId, task, found: { ...found, task }, opened, ...(earlier && { earlier }) });
-  // How the inner queries run is nothing that a user could change.
-  if (task.program.kind === 'sql') for (const planned of Object.values(tasks)) delete planned.notes;
-  return { tasks, stages: { [name]: stages?.[task.name] ?? [encodeTask(task)] } };
+  // The task has the notes about its inputs, and how its stages run is nothing that a user could change.
+  const plans = Object.entries(tasks).map(([stage, { notes: _notes, warnings: _warnings, ...planned }]) => [stage, planned]);
+  return { tasks: Object.fromEntries(plans), stages: { [name]: stages?.[task.name] ?? [encodeTask(task)] } };
 }
 
 /** Plans a stage that starts the task's function, with its named inputs and rights. */

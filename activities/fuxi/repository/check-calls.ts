@@ -5,11 +5,10 @@ import { newId } from '../../../services/base/ids.ts';
 import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
 import { isInRegistry } from '../../../services/fuxi/core/images/reference.ts';
-import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
 import { describeKeyForecast, exceedsCallsMax } from '../../../services/fuxi/core/reuse/key-counts.ts';
 import { hasOtherWork, type PlanProblem } from '../../../services/fuxi/repository-contract.ts';
 import { examineTask } from '../record/observe-task.ts';
-import { knownChanges } from '../reuse/forecast-job.ts';
+import { describeKnownChange } from '../reuse/forecast-job.ts';
 import { forecastKeys } from '../reuse/forecast-keys.ts';
 import { cacheScopeOf, keptRunsOf, keptScopeOf, readIndexes } from '../reuse/kept-indexes.ts';
 import type { Planning } from './planning.ts';
@@ -46,8 +45,8 @@ async function checkCalls(
   const keys = await forecastKeys(services, { ...request, examined }).catch(ignoreRefusal);
   if (!keys || keys.runs === 'unknown') return { level: 'unchecked', message: 'only a run can tell how many keys it calls' };
   if (keys.counts ? keys.counts.called === 0 : keys.runs === 'changed') return undefined;
-  const changes = keptRuns[0] && (await knownChanges(services, keptRuns[0], programs, examined?.versions ?? programs.versions));
-  const reason = changes?.length ? `, because ${describeChanges(changes)}` : '';
+  const change = await describeKnownChange(services, keptRuns, programs, examined?.versions ?? programs.versions);
+  const reason = change ? `, because ${change}` : '';
   const refusal = exceedsCallsMax(task, keys);
   return { level: 'warning', message: `in its next run, ${describeKeyForecast(keys)}${reason}${refusal ? `; ${refusal}` : ''}` };
 }

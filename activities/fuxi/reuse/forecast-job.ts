@@ -2,7 +2,6 @@ import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import { decodeJob, type EncodedJob } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { waitsForInput } from '../../../services/fuxi/core/document/task-graph.ts';
-import type { Change } from '../../../services/fuxi/core/record/compare.ts';
 import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
 import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { filterVersions, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
@@ -93,8 +92,8 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
   // A task in `needs` may still create the files that this one reads.
   const own = programs[task.name]!;
   const known = task.needs || task.mirrors ? own.versions : (await examineTask(services, runId, task, own)).versions;
-  const changes = await Promise.all(keptRuns.map((kept) => knownChanges(services, kept, own, known)));
-  if (changes.every((each) => each.length > 0)) return runs(`runs again: ${describeChanges(changes[0]!)}`);
+  const change = await describeKnownChange(services, keptRuns, own, known);
+  if (change) return runs(`runs again: ${change}`);
   if (hasShuffle(task)) return runs(`runs again: it has a shuffle, and comes after ${waitsFor.join(', ')}`);
   const conditions = waitsFor.map((name) =>
     task.needs?.includes(name)
@@ -108,8 +107,17 @@ async function forecastTask(services: FuxiServices, request: SkipRequest, task: 
   return { outcome: 'depends', because: `skipped if ${conditions.join(', and ')}` };
 }
 
-/** What has changed since a kept run, as far as the present versions are `known`. */
-export function knownChanges({ pangu }: FuxiServices, { key }: KeptTask, programs: TaskPrograms, known: Versions): Promise<Change[]> {
-  const comparable = filterVersions(readVersions(key.versions), ({ kind, id }) => keyOf(kind, id) in known);
-  return withFileNames(compareRecord('skip', comparable, { ...programs, versions: known }), key.versions, programs, uploadsIn(pangu));
+/** Why no kept run can serve, as far as the present versions are `known`. Undefined if one may. */
+export async function describeKnownChange(
+  { pangu }: FuxiServices,
+  keptRuns: readonly KeptTask[],
+  programs: TaskPrograms,
+  known: Versions,
+): Promise<string | undefined> {
+  const changes = keptRuns.map(({ key }) => {
+    const comparable = filterVersions(readVersions(key.versions), ({ kind, id }) => keyOf(kind, id) in known);
+    return compareRecord('skip', comparable, { ...programs, versions: known });
+  });
+  if (!changes[0] || changes.some((each) => each.length === 0)) return undefined;
+  return describeChanges(await withFileNames(changes[0], keptRuns[0]!.key.versions, programs, uploadsIn(pangu)));
 }

@@ -57,12 +57,13 @@ export class FunctionCaller implements Caller {
 
   /** Repeats a call whose error passes on a service's `Retry-After`. That is no failure, unless the call may have left a part of its result. */
   async #callPatiently(call: Call): Promise<StepResult> {
-    const keepsFrom = Math.min(call.from, call.keepsFrom ?? call.from);
+    // Other calls drop their rows as they go, since these may exceed the memory.
+    const hasRows = call.keepsFrom !== undefined;
     for (let waitedMs = 0; ; ) {
       try {
-        return await this.#ask({ step: 'call', ...call, keepsFrom });
+        return await this.#ask({ step: 'call', ...call });
       } catch (error) {
-        const mayRepeat = error instanceof FuxiError && call.isRecorded && !call.out && !this.hasCrashed();
+        const mayRepeat = error instanceof FuxiError && hasRows && call.isRecorded && !call.out && !this.hasCrashed();
         const delayMs = mayRepeat ? retryDelayMs(error.details.retryAfter, waitedMs, Date.now()) : undefined;
         if (delayMs === undefined) throw error;
         this.#options.log.write(
@@ -85,7 +86,7 @@ export class FunctionCaller implements Caller {
       ...call,
       from: this.#rowOf(bounds![i]!),
       to: this.#rowOf(to),
-      keepsFrom: this.#rowOf(call.keepsFrom ?? to),
+      keepsFrom: this.#rowOf(call.keepsFrom ?? bounds![i]!),
     });
     return bounds?.slice(1).map(rangeOf) ?? [call];
   }

@@ -164,4 +164,18 @@ it('goes on from the calls of a failed run, and shows them to job logs, job debu
   expect(await planOf('!')).toContain('4 of 4 keys would run');
 });
 
+it('job debug repeats a call of a first run that has failed at once, and no note names a stage', async () => {
+  const job = wordsJob(() => test, RUNS[1]!);
+  await job.write(textsOf({ 1: ['a'] }));
+  const allow = job.refuse(1);
+  const failed = await start(job.tasks({ retry: { maxAttempts: 1 } }), job.more());
+  await failureOf(failed);
+  const project = mkdtempSync(join(test.dir, 'project-'));
+  writeFileSync(join(project, 'words.mjs'), 'export const words = (rows) => rows;');
+  const debugged = await feitian(['job', 'debug', failed.workflowId, 'words', '--no-debugger', '--project', project, '--dir', test.dir]);
+  expect(debugged.stdout + debugged.stderr).toContain('returned 1 row');
+  allow();
+  expect(await notes(job.tasks(), job.more())).not.toMatch(/^words\.\w+:/m);
+});
+
 describeCallCache(() => test);

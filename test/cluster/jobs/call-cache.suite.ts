@@ -75,7 +75,9 @@ export function describeCallCache(cluster: () => TestCluster): void {
       allow();
       const [journal] = await pangu.glob(`${keptDirectory(job.name)}/${CACHE_PREFIX}*/0/*`);
       await pangu.writeFile(journal!.path, (await pangu.readFile(journal!.path)).subarray(0, -5));
-      expect((await run(tasks, job.more())).warnings).toEqual([expect.stringContaining('some calls of a failed run are made again')]);
+      expect((await run(tasks, job.more())).warnings).toEqual([
+        expect.stringContaining('words: some calls of a failed run are made again'),
+      ]);
       expect([await job.table(), job.calls.takeNew()]).toEqual([expected(FOUR), ['1', '1', '2', '3', '4']]);
 
       await remove(await keptOf(job.name, { isCache: false }));
@@ -261,8 +263,10 @@ export function describeCallCache(cluster: () => TestCluster): void {
         if (event === 'kill' && called.length > 0) job.refuse('kill');
 
         const fields = more({ ...(['trial', 'promote'].includes(event) && { trial: true }), ...(event === 'fresh' && { fresh: true }) });
-        const { counts } = (await forecast({ ...fields, tasks })).words!.keys ?? {};
-        if (counts && !counts.isUpperBound) expect(counts, seen).toEqual({ all: texts.size, called: called.length });
+        const { outcome, keys } = (await forecast({ ...fields, tasks })).words!;
+        if (event === 'fresh') expect(keys!.runs, seen).toBe('all');
+        else if (outcome !== 'skipped' && !keys!.counts!.isUpperBound)
+          expect(keys!.counts, seen).toEqual({ all: texts.size, called: called.length });
         const handle = await start(tasks, fields);
         await resultOf(handle);
         const hasChanged = String(await job.table()) !== String(before);

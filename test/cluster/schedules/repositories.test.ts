@@ -371,3 +371,19 @@ it('a job that is removed and comes back under another name must say whether it 
   await repository.commit(appends('entry4', { renamedFrom: [] }));
   expect(await repository.problems()).toEqual(matching(/renamedFrom: \[entry3\]/));
 });
+
+it('a plan warns of the keys that a change would pay for', async () => {
+  await put('/asked.csv', 'id\n1\n2\n3\n');
+  const ask = { run: { typescript: 'ask.mjs#ask' }, batches: 2, cache: { by: ['id'] } };
+  const tasks = { direct: { ...ask, input: '/asked.csv' }, rows: query("from '/asked.csv'"), later: { ...ask, input: 'rows' } };
+  const code = (text: string) => ({ 'jobs/ask.mjs': `export const ask = (rows) => rows; ${text}` });
+  const repository = await repositoryOf({ ...job('asking', tasks), ...code('') });
+  await repository.apply();
+  await runDay('asking');
+  await repository.commit(job('asking', { ...tasks, direct: { ...tasks.direct, batches: 1 } }));
+  expect(await repository.problems('warning')).toEqual([]);
+  await repository.commit(code('// edited'));
+  expect(await repository.problems('warning')).toEqual(
+    matching(/3 of 3 keys would run, because .*ask.mjs changed/, /all keys would run \(3 in the last run\), because .*ask.mjs changed/),
+  );
+});

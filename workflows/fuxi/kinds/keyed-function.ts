@@ -67,8 +67,9 @@ async function runByKey(run: JobRun, task: Task, { runStages, countPlanning }: S
   }
   const needs = (step: KeyStep): boolean => usesCache && cacheSteps.includes(step);
 
-  if (needs('recover')) await take('recover');
+  // Prometheus shows an increase only of a counter that it has seen before.
   countKeys(0, 0);
+  if (needs('recover')) await take('recover');
   await take('keys');
   await take('changes');
   if (needs('hits') && done.changes!.rows > 0) await take('hits');
@@ -95,6 +96,7 @@ async function runByKey(run: JobRun, task: Task, { runStages, countPlanning }: S
   const { calls: earlier } = run.planned!.tasks[task.name]!.skipping!;
   const used = joinUsedFiles([...(done.calls ? [calls] : []), ...(earlier ? [earlier] : [])].map((each) => each.used));
   const own = state.outcomeOf(task.name);
-  if (done.calls) state.finishTask(done.calls.task, { winners: done.calls.winners }, Date.now());
-  state.finishTask(task.name, { ...own, used, ...(failed && { failed }), report: joinNotes(report, own.report) }, Date.now());
+  const notes = joinNotes(state.outcomeOf(stageNameOf(task.name, 'recover')).report, report, own.report);
+  for (const stage of [done.recover, done.calls]) if (stage) state.finishTask(stage.task, { winners: stage.winners }, Date.now());
+  state.finishTask(task.name, { ...own, used, ...(failed && { failed }), report: notes }, Date.now());
 }
