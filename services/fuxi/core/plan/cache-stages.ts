@@ -35,7 +35,7 @@ import {
 } from './key-stages.ts';
 
 const CONTENT = '_feitian_content';
-/** Of several results for one content, the greatest counts. */
+/** Names a result. If a content has several, the greatest name counts. */
 const RESULT = '_feitian_result';
 const SEGMENT = '_feitian_segment';
 /** `row`, `empty` or `rejected`. */

@@ -15,7 +15,7 @@ export interface KeyCounts {
 /** @param because why the task runs, unless it is its first run */
 export function describeSkippedKeys(because: string | undefined, { all, changed, called }: KeyCounts): string | undefined {
   if (!because && called === all) return undefined;
-  const restored = changed > called ? `, ${formatCount(changed - called)} of them since an older run or a trial` : '';
+  const restored = changed > called ? `, ${formatCount(changed - called)} of them from the call cache` : '';
   const skipped = `${formatCount(all - called)} of ${quantity(all, 'key')} skipped${called < all ? ': unchanged' : ''}${restored}`;
   return because ? `${because}; ${skipped}` : skipped;
 }
