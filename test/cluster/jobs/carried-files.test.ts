@@ -76,13 +76,16 @@ it('adds little to the disks, and gives all rows to queries, functions and check
     () => wide.values.set(-1, 5).set(7, 3).set(KEYS, 2).delete(9),
     () => wide.values.delete(11),
     () => wide.values.set(KEYS + 1, 1),
+    () => wide.values.set(7, 9).set(9, 11),
   ].entries()) {
     edit();
     await wide.write();
     const before = await storedBytes();
     const { values, tasks } = await run(wide.tasks(readers), wide.more);
     expect([...values!.all!, ...values!.seen!, { digest: await wide.published() }]).toEqual(Array(5).fill({ digest: wide.expected() }));
-    expect(wide.calls()).toEqual([[KEYS, 7, -1], [], [KEYS + 1]][round]);
+    expect(wide.calls()).toEqual([[KEYS, 7, -1], [], [KEYS + 1], []][round]);
+    // A lookup fetches only the cache's own columns.
+    expect(tasks['wide.hits']?.bytesIn ?? 0).toBeLessThan(tableBytes / 50);
     expect(tasks.wide!.skipped ?? 0).toBe(0);
     expect((await storedBytes()) - before).toBeLessThan(tableBytes / 50);
   }
@@ -93,7 +96,7 @@ it('adds little to the disks, and gives all rows to queries, functions and check
   expect([(await sql(digestOf(`${wide.name}_copy`)))[0]![0], wide.calls()]).toEqual([wide.expected(), []]);
 }, 600_000);
 
-it('calls all keys again if a carried file is gone, and fills a table whose key has another type', async () => {
+it('takes all keys from the call cache if a carried file is gone, and fills a table whose key has another type', async () => {
   const wide = wideJob();
   await sql(`create table ${wide.name} (id double, n bigint, part bigint, late bigint, data blob)`);
   const published = async () => (await sql(digestOf(`(select * replace (id::int as id) from ${wide.name})`)))[0]![0];
@@ -106,18 +109,18 @@ it('calls all keys again if a carried file is gone, and fills a table whose key 
   const [vector] = await test.pangu.glob(`/.fuxi/kept/*/${wide.name}/*/*.dv`);
   await test.pangu.rm(vector!.path.replace(/(\/\d+\.\d+)\.[^/]+$/, '$1'), { skipTrash: true });
   await run(wide.tasks(), wide.more);
-  expect([await published(), wide.calls().length]).toEqual([wide.expected(), KEYS]);
+  expect([await published(), wide.calls().length]).toEqual([wide.expected(), 0]);
 }, 600_000);
 
 it('generated edits of the input and of the table, with failures, trials and undo, give the rows of a plain loop', async () => {
   const { int: below } = seededRandom(RUN_SEED);
   const wide = wideJob();
-  let known = new Map<number, number>();
+  const paid = new Set<string>();
   for (let round = 0, rounds = seeds(40, 8); round < rounds; round++) {
     // Many edits exceed the share that a file may have deleted, or that is carried at all.
     for (let edits = [0, 1, 5, 20, 90, 200][below(6)]!; edits > 0; edits--) {
       const id = below(KEYS + 50) - 1;
-      below(5) === 0 ? wide.values.delete(id) : wide.values.set(id, below(1_000));
+      below(5) === 0 ? wide.values.delete(id) : wide.values.set(id, below(2) === 0 ? id + 2 : below(1_000));
     }
     await wide.write();
     const event = round === 0 ? 'run' : ['run', 'run', 'run', 'edit', 'retry', 'trial', 'promote', 'undo'][below(8)]!;
@@ -139,9 +142,9 @@ it('generated edits of the input and of the table, with failures, trials and und
     expect((await resultOf(handle)).values!.seen, seen).toEqual([{ digest: wide.expected() }]);
     const isUndone = event === 'undo' && before !== wide.expected();
     if (event === 'promote' || isUndone) expect(await job(event, handle.workflowId), seen).toMatchObject({ code: 0 });
-    const changed = [...wide.values].flatMap(([id, n]) => (known.get(id) === n ? [] : id));
+    const changed = [...wide.values].flatMap(([id, n]) => (paid.has(`${id} ${n}`) ? [] : id));
     expect(wide.calls().sort(), seen).toEqual(changed.sort());
     expect(await wide.published(), seen).toBe(event === 'trial' || isUndone ? before : wide.expected());
-    if (event !== 'trial') known = new Map(wide.values);
+    for (const [id, n] of wide.values) paid.add(`${id} ${n}`);
   }
 }, 1_800_000);
