@@ -31,6 +31,7 @@ export interface ExaminedTask {
   found: TaskInputs;
   /** The files of the earlier tasks' tables. */
   sources: Record<string, TaskFile[]>;
+  predecessors?: Predecessors;
   versions: Versions;
   programs: TaskPrograms;
   /** Inputs that may have changed although their version has not. */
@@ -80,7 +81,7 @@ export async function examineTask(
   // Earlier releases gave a command the DOUBLE 1.0 as `1`, so their outputs are not reused.
   if (task.program.kind === 'command' && isFromTask(task.forEach)) versions[keyOf('format', 'numbers')] = '2';
   for (const needed of task.needs ?? []) versions[keyOf('lastRun', needed)] = ranIn[needed]!;
-  return { found, sources, versions, programs, unversioned };
+  return { found, sources, predecessors, versions, programs, unversioned };
 }
 
 export const presentOf = ({ versions, programs }: Pick<ExaminedTask, 'versions' | 'programs'>): TaskPrograms => ({

@@ -12,8 +12,8 @@ import { bytesOfFiles } from '../../../services/fuxi/files-contract.ts';
 import type { KeyForecast } from '../../../services/fuxi/forecast-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { plannedFileOf } from '../inputs/find-input.ts';
-import { type FoundTable, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
-import { digestTable, keyedTable } from '../plan/key-step.ts';
+import { type FoundTable, findRejectedTable, findTaskTable, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
+import { digestTable } from '../plan/key-step.ts';
 import { wholeSplits } from '../plan/plan-tables.ts';
 import type { TaskPrograms } from '../record/observe-program.ts';
 import { type ExaminedTask, examineTask } from '../record/observe-task.ts';
@@ -44,7 +44,7 @@ export async function forecastKeys(services: FuxiServices, request: KeyForecastR
   const hasResults = earlierRuns.length > 0 || hasJournals || (cache !== undefined && (await cache.segments()).length > 0);
   const runs = hasResults ? 'changed' : 'all';
 
-  const input = request.examined && (await openInput(services, task, request.examined));
+  const input = request.examined && (await openInput(services, request, request.examined));
   const counts = input && (await countKeys(services, task, input, { examined, cache, earlierRuns }));
   if (counts) return { runs, counts: { ...counts, ...(hasJournals && { isUpperBound: true }) } };
   if (hasResults) return { runs };
@@ -62,12 +62,16 @@ async function examineWithoutRows(
   return waitsForInput(withoutRows) ? undefined : examineTask(services, runId, withoutRows, programs);
 }
 
-async function openInput(services: FuxiServices, task: Task, { found, sources }: ExaminedTask): Promise<FoundTable | undefined> {
+async function openInput(
+  services: FuxiServices,
+  { runId, task }: KeyForecastRequest,
+  { found, predecessors }: ExaminedTask,
+): Promise<FoundTable | undefined> {
   const source = tablesOf(task).input!;
   // A run first loads or mirrors such a table.
   if (source.kind === 'sql' && (task.mirrors || task.pendingLoads)) return undefined;
   if (source.kind !== 'task') return readTableFiles(services, found.task, 'input', found.tables.input!);
-  return source.isRejected ? undefined : keyedTable(services, source.task, sources[source.task]!);
+  return (source.isRejected ? findRejectedTable : findTaskTable)(services, runId, predecessors!.tables[source.task]!);
 }
 
 /** Undefined for a large input, and for one that a run would fail on. */

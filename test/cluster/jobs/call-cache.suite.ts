@@ -92,8 +92,8 @@ export function describeCallCache(cluster: () => TestCluster): void {
       const files = {
         'f.py': `import os\ndef f(table):\n    open(os.environ['CALLS'], 'a').writelines(f'{int(id)}\\n' for id in table['id'].to_pylist())\n    return table`,
       };
+      const f = { run: { python: 'f.py#f' }, input: 'rows', batches: 5, cache: { by: ['id'] }, env: calls.env };
       const compare = async (rows: string): Promise<string[]> => {
-        const f = { run: { python: 'f.py#f' }, input: 'rows', batches: 5, cache: { by: ['id'] }, env: calls.env };
         const same = query('select count(*) as n from ((from f except all from rows) union all (from rows except all from f))', {
           result: true,
         });
@@ -103,6 +103,8 @@ export function describeCallCache(cluster: () => TestCluster): void {
       expect(await compare(`from (values (1, 1.5, timestamp_ms '2026-01-01', null)) t(id, price, day, note)`)).toEqual(['1']);
       const wider = `from (values (1, 1.5, timestamp '2026-01-01', null), (2.0, 4.25, '2026-01-01 10:00', 'a')) t(id, price, day, note)`;
       expect(await compare(wider)).toEqual(['2']);
+      const edited = { name, files: { 'f.py': `${files['f.py']}\n` }, tasks: { rows: query(wider), f } };
+      expect((await forecast(edited)).f!.keys!.counts).toEqual({ all: 2, called: 2 });
       expect(await compare(`select * replace (price::varchar as price) ${wider}`)).toEqual(['1', '2']);
     });
 
