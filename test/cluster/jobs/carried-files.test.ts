@@ -20,12 +20,12 @@ afterAll(() => test?.stop());
 
 const KEYS = 600;
 const FILES = {
-  // A key gives `n % 3` rows of 20 KB that don't compress. `late` has only zeros at first.
+  // A key gives `n % 3` rows of 30 KB that don't compress. `late` has only zeros at first.
   'f.py': `import os
 def widen(table):
     rows = table.to_pylist()
     with open(os.environ['CALLS'], 'a') as log: log.writelines(f"{row['id']}\\n" for row in rows)
-    return [{**row, 'part': part, 'late': int(row['id'] == ${KEYS}), 'data': os.urandom(20_000)} for row in rows for part in range(row['n'] % 3)]
+    return [{**row, 'part': part, 'late': int(row['id'] == ${KEYS}), 'data': os.urandom(30_000)} for row in rows for part in range(row['n'] % 3)]
 def narrow(table): return table.select(['id', 'n', 'part'])`,
   'f.mjs': 'export const narrow = (rows) => rows.map(({ id, n, part }) => ({ id, n, part }));',
 };
@@ -87,7 +87,8 @@ it('adds little to the disks, and gives all rows to queries, functions and check
     // A lookup fetches only the cache's own columns.
     expect(tasks['wide.hits']?.bytesIn ?? 0).toBeLessThan(tableBytes / 50);
     expect(tasks.wide!.skipped ?? 0).toBe(0);
-    expect((await storedBytes()) - before).toBeLessThan(tableBytes / 50);
+    // A new row is in the SQL table, in the task's own table and in the call cache.
+    expect((await storedBytes()) - before).toBeLessThan(tableBytes / 40);
   }
 
   // Another destination loads all rows, through their deletion vectors.

@@ -87,7 +87,8 @@ export function recoverStage(task: Task, key: KeyColumns, given: string, instanc
 }
 
 export function hitsStage(task: Task): Task {
-  const sql = `select content, unnest(arg_max({result: ${RESULT}, segment: ${SEGMENT}, state: ${STATE}}, (${STATE} <> 'rejected', ${RESULT})))
+  // With `arg_max`, one instance would fetch all columns of the cache.
+  const sql = `select content, unnest(max({is_paid: ${STATE} <> 'rejected', result: ${RESULT}, segment: ${SEGMENT}, state: ${STATE}}))
     from changes join cache on content = ${CONTENT} group by content`;
   return queryStage(task, 'hits', 'changes', sql, ['changes', 'cache']);
 }
