@@ -184,3 +184,15 @@ it('a table with marked rows is right after a promotion, an undo and a restore',
   );
   expect(await vectors()).toBeGreaterThan(before);
 });
+
+it('a table that gets only its difference is right after a promotion, an undo, a retry, damage and new columns', { timeout }, async () => {
+  const vectors = async () => (await servers.cluster.pangu.glob(`${TABLES_DIRECTORY}/*/*.dv`)).length;
+  const before = await vectors();
+  await checkDays(
+    { reads: 'database', mode: 'replace', sides: ['inside'], isLarge: true, hasChecks: true },
+    [run, row, run, run, { ...row, id: 1 }, { kind: 'trial' }, { kind: 'promote' }, { kind: 'undo' }, run],
+    [{ kind: 'row', id: 3 }, { kind: 'failCheck' }, { kind: 'retry' }, { kind: 'damage', side: 'inside', how: 'delete' }, run],
+    [{ kind: 'edit', edit: 'column' }, run, { ...row, id: 0 }, { kind: 'overlap', edit: 'jobName' }, run],
+  );
+  expect(await vectors()).toBeGreaterThan(before);
+});

@@ -19,6 +19,10 @@ export interface Load extends Table {
   replaces: string[];
 }
 
+/** The model knows only how the long texts of a replaced table begin, since all of them don't fit into a statement. */
+export const hasCutTexts = ({ isLarge, mode }: JobShape): boolean => isLarge === true && mode === 'replace';
+export const CUT_TEXT_LENGTH = 8;
+
 export const factorOf = ({ parameter }: Code) => (parameter ? 3 : 2);
 export const offsetOf = ({ query }: Code) => (query ? 1000 : 0);
 export const typeOf = ({ type }: Code) => (type ? 'BIGINT' : 'INTEGER');

@@ -22,7 +22,7 @@ export interface JobShape {
   hasFunction?: boolean;
   /** A mirror copies the view and its table, and the job's query reads the copies. */
   hasMirror?: boolean;
-  /** Its source has long rows that never change, so a merge marks rows in a deletion vector. */
+  /** Its source has long rows that never change, so a merge marks rows in a deletion vector, and a replaced table gets only its difference. */
   isLarge?: boolean;
   /** Its tasks are the steps of a pipeline, which may await them before it publishes. */
   pipeline?: 'oneJob' | 'twoJobs';
@@ -104,7 +104,8 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
   const exportsIds = sides.includes('outside') && random.int(3) === 0;
   const hasScript = reads === 'files' && !pipeline && random.int(2) === 0;
   const hasFunction = reads === 'changes' && random.int(3) === 0;
-  const isLarge = reads === 'changes' && !hasFunction && sides.includes('inside') && random.int(3) > 0;
+  const mayBeLarge = reads === 'changes' ? !hasFunction : reads === 'database' && mode === 'replace';
+  const isLarge = mayBeLarge && sides.includes('inside') && random.int(3) > 0;
   const [hasChecks, hasAfter] = [random.int(2) === 0, isFed && random.int(3) > 0];
   const hasMirror = reads === 'database' && !pipeline && random.int(3) > 0;
   const [isModel, isRenamed] = [!pipeline && sides.includes('inside') && random.int(2) === 0, !pipeline && random.int(3) === 0];

@@ -1,6 +1,6 @@
 /** The input of a job that no other job feeds. Each change is made to the real source and to its model. */
 import { createHash } from 'node:crypto';
-import type { Table } from './model.ts';
+import { CUT_TEXT_LENGTH, hasCutTexts, type Table } from './model.ts';
 import { type JobShape, STEADY_ID } from './scenario.ts';
 import type { Servers } from './servers.ts';
 
@@ -44,16 +44,21 @@ export function fileSource({ put }: Servers, directory: string): Source {
   };
 }
 
-/** Together these exceed the size from which a file gets a deletion vector, also when they are compressed. */
-const LONG_ROWS = Array.from({ length: 32 }, (_, i) => ({
-  id: -1 - i,
-  v: i,
-  text: createHash('shake128', { outputLength: 10_000 }).update(String(i)).digest('base64'),
-}));
+/** Together these exceed the size from which a file gets a deletion vector, or a replaced table is compared, also when they are compressed. */
+const longRowsOf = ({ mode }: JobShape) =>
+  Array.from({ length: 32 }, (_, i) => ({
+    id: -1 - i,
+    v: i,
+    text: createHash('shake128', { outputLength: mode === 'replace' ? 210_000 : 10_000 })
+      .update(String(i))
+      .digest('base64url'),
+  }));
 
-export async function databaseSource({ postgres }: Servers, schema: string, { isLarge }: JobShape): Promise<Source> {
+export async function databaseSource({ postgres }: Servers, schema: string, shape: JobShape): Promise<Source> {
+  const { isLarge } = shape;
   const values = valuesOf([0, 1, 2, 3, STEADY_ID, STEADY_ID + 1], 10);
-  const longRows = isLarge ? LONG_ROWS : [];
+  const longRows = isLarge ? longRowsOf(shape) : [];
+  const shownRows = longRows.map((row) => ({ ...row, text: hasCutTexts(shape) ? row.text.slice(0, CUT_TEXT_LENGTH) : row.text }));
   const has = { sourceColumn: false, sourceView: false };
   let valueColumn = 'v';
   const lastId = () => STEADY_ID + Number(has.sourceView);
@@ -66,7 +71,7 @@ export async function databaseSource({ postgres }: Servers, schema: string, { is
   return {
     read: async () => ({
       columns: { ...COLUMNS, ...(isLarge && { text: 'VARCHAR' }), ...(has.sourceColumn && { tag: 'INTEGER' }) },
-      rows: [...[...values].map(([id, v]) => ({ id, v })), ...longRows]
+      rows: [...[...values].map(([id, v]) => ({ id, v })), ...shownRows]
         .filter(({ id }) => id <= lastId())
         .map((row) => ({ ...row, tag: -row.id })),
     }),

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { quoted } from '../../../services/base/sql-quote.ts';
 import type { JobDefinition } from './document.ts';
-import { followsProgram, lacksLabel, linesOf, type Row, type Table, withColumns } from './model.ts';
+import { CUT_TEXT_LENGTH, followsProgram, hasCutTexts, lacksLabel, linesOf, type Row, type Table, withColumns } from './model.ts';
 import type { Damage, Side } from './scenario.ts';
 import type { Servers } from './servers.ts';
 
@@ -40,7 +40,9 @@ export class Target {
   }
 
   async #rows(): Promise<Row[]> {
-    const rows = await this.run(`select to_json(t)::text from ${this.name} t`).catch((error) => {
+    const cut = `regexp_replace(to_json(t)::text, '("text":"[^"]{${CUT_TEXT_LENGTH}})[^"]*', '\\1')`;
+    const json = hasCutTexts(this.#job.shape) ? cut : 'to_json(t)::text';
+    const rows = await this.run(`select ${json} from ${this.name} t`).catch((error) => {
       if (/does not exist|no table/.test(error.message)) return [];
       throw error;
     });
