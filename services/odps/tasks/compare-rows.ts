@@ -23,6 +23,8 @@ export interface RowDifference extends RowCounts {
 export interface DifferenceWriter {
   /** Whether so small a difference is worth writing. */
   isFew(counts: RowCounts): boolean;
+  /** The old rows serve only if they are in the order of the new ones. */
+  keepsOrder?: boolean;
   /** The old files that may get a deletion vector, by path. */
   markable: Record<string, TableFile>;
   upload: Upload;
@@ -38,7 +40,7 @@ export const newRowHash = (columns: readonly TableColumn[]): HashRows => createR
 export async function writeDifference(
   workspace: FileWorkspace,
   compared: ComparedRows,
-  { isFew, markable, upload }: DifferenceWriter,
+  { isFew, keepsOrder, markable, upload }: DifferenceWriter,
 ): Promise<RowDifference | undefined> {
   const { columns, old, fresh } = compared;
   const growth = rowsOf(fresh.files) - rowsOf(old.files);
@@ -47,6 +49,7 @@ export async function writeDifference(
   try {
     const counts = await findDifference(workspace, compared);
     if (!isFew(counts)) return undefined;
+    if (keepsOrder && !(await haveSameOrder(workspace))) return undefined;
     const save = (local: TableFile[]): Promise<TableFile[]> => uploadAndRemove(upload, local);
     const matched = await matchedFiles(workspace, old.files);
     const kept = await removeMatches(workspace, { columns, markable }, matched, (_, written) => save(written));
@@ -85,6 +88,11 @@ async function findDifference(workspace: FileWorkspace, { columns, old, fresh }:
      create temp table additions as ${surplusOf('new_rows', 1)}`,
   );
   return { addedRows: await countOf(workspace, 'additions'), removedRows: await countOf(workspace, 'matches') };
+}
+
+async function haveSameOrder(workspace: FileWorkspace): Promise<boolean> {
+  const numbered = (rows: string): string => `select low, high, row_number() over (order by ${FILE}, ${ROW}) from ${rows}`;
+  return (await countOf(workspace, `(${numbered('new_rows')} except ${numbered('old_rows')})`)) === 0;
 }
 
 /** @returns local files */

@@ -27,7 +27,7 @@ export async function seemsMostlyChanged(workspace: FileWorkspace, { columns, ol
 
   let key: TableColumn | undefined;
   for (const { file, position } of spreadPositions(old.files)) {
-    await withFileRows(workspace, { files: [file], columns, positions: [position] }, async (rows) => {
+    await withFileRows(workspace, { files: [file], columns, positions: [position], isLocal: old.isLocal }, async (rows) => {
       const store = key ? 'insert into sample' : 'create or replace temp table sample as';
       key ??= await mostDistinct(workspace, plain, rows);
       await connection.run(

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { newId } from '../../base/ids.ts';
 import { quoted, quotedName } from '../../datasets/client.ts';
-import type { RowCounts } from '../../fuxi/differences-contract.ts';
 import type { CopyWorkspace, RowStream, SourceChanges } from '../../fuxi/engine-contract.ts';
 import type { Copy, FileChanges } from '../copies-contract.ts';
 import { knownColumn } from '../core/alter-columns.ts';
@@ -82,11 +81,11 @@ export function compareWithLocal(
   workspace: CopyWorkspace,
   { columns, files }: Pick<Copy, 'columns' | 'files'>,
   local: TableFile[],
-  isFew: (counts: RowCounts) => boolean,
+  wanted: Pick<DifferenceWriter, 'isFew' | 'keepsOrder'>,
 ): Promise<RowDifference | undefined> {
   const { pangu, to, signal } = workspace;
   const writer: DifferenceWriter = {
-    isFew,
+    ...wanted,
     markable: markableOf(workspace, files),
     upload: (written) => uploadFiles(pangu, written, to, signal),
   };
@@ -97,7 +96,7 @@ export function compareWithLocal(
 export async function applyDifference(workspace: CopyWorkspace, copy: Copy, local: TableFile[]): Promise<FileChanges | undefined> {
   if (copy.files.length + local.length === 0) return NO_CHANGES;
   if (copy.files.length === 0 || local.length === 0) return undefined;
-  return compareWithLocal(workspace, copy, local, ({ removedRows }) => 2 * removedRows <= rowsOf(copy.files));
+  return compareWithLocal(workspace, copy, local, { isFew: ({ removedRows }) => 2 * removedRows <= rowsOf(copy.files) });
 }
 
 /** With the changed rows, the copy has every key of the source. So it has deleted rows exactly if it has more. @returns undefined if the counts still differ */

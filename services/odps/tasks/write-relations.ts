@@ -31,7 +31,7 @@ export async function writeTable(
   const old = before?.query === null && hasLayout(before, columns) ? before.files : undefined;
   const isFew = (counts: RowCounts): boolean =>
     isLarge && !isSorted ? isSmallDifference(counts, rowsOf(old!)) : counts.addedRows + counts.removedRows === 0;
-  const difference = old && (await compareWithLocal(workspace, { columns, files: old }, local, isFew));
+  const difference = old && (await compareWithLocal(workspace, { columns, files: old }, local, { isFew, keepsOrder: isSorted }));
   if (!difference) {
     const because = !old ? 'its columns change' : isSorted ? 'its model has "order by"' : MANY_ROWS_DIFFER;
     const content = { kind: 'table', files: await upload(workspace, local) } as const;

@@ -10,6 +10,7 @@ import type { Replacement } from '../../../../services/fuxi/differences-contract
 import { readTables } from '../../../../services/odps/store/read-tables.ts';
 import { doTableWork } from '../../../../services/odps/tasks/do-table-work.ts';
 import type { TableWork } from '../../../../services/odps/tasks/table-work.ts';
+import { writeTable } from '../../../../services/odps/tasks/write-relations.ts';
 import { type PublishingUnderTest, startPublishing } from '../../../activities/fuxi/publishing-under-test.ts';
 import { DISTINCT_VALUES } from '../../../helpers/distinct-values.ts';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
@@ -161,4 +162,24 @@ it('repairs a table whose file is lost', { timeout }, async () => {
   await jobs.pangu.rm((await filesOf('damaged'))[0]!.path);
   expect(await replace('damaged', numbers(1_001))).toEqual({ way: 'whole', because: expect.stringContaining('could not be compared') });
   expect(await jobs.linesOf('select count(text) from damaged')).toEqual(['1001']);
+});
+
+it('counts another order as a change only for a model that sorts its rows', { timeout }, async () => {
+  await replace('model', numbers(1_000));
+  const before = (await jobs.sqlTables.relations.list(['public'], ['model'])).find(({ name }) => name === 'model')!;
+  const database = await DuckDBInstance.create(':memory:', { threads: '1', preserve_insertion_order: 'false' });
+  const workspace = {
+    connection: await database.connect(),
+    directory: await mkdtemp(join(tmpdir(), 'feitian-test-difference-')),
+    ...{ pangu: jobs.pangu, signal: new AbortController().signal, to: `/${newId()}`, mayWriteVectors: false, allowsPortable: true },
+  };
+  const kindAfter = async (order: string, { isAskedFor }: { isAskedFor: boolean }): Promise<string> => {
+    const query = `${numbers(1_000)} order by ${order}`;
+    return (await writeTable(workspace, before, before.columns, { query, definition: isAskedFor ? query : undefined })).content.kind;
+  };
+  expect(await kindAfter('id', { isAskedFor: true })).toBe('unchanged');
+  expect(await kindAfter('text', { isAskedFor: true })).toBe('table');
+  expect(await kindAfter('text', { isAskedFor: false })).toBe('unchanged');
+  database.closeSync();
+  await rm(workspace.directory, { recursive: true });
 });
