@@ -93,9 +93,15 @@ export const keyedRowsSql = (key: KeyColumns, columns: readonly TableColumn[]): 
 /** An aggregate of `keyedRowsSql`, which is quick enough for all keys. The sum of the rows' hashes does not depend on their order. */
 export const DIGEST_SQL = `cast(sum(md5_number_lower(cast(fields as varchar))) % ${2n ** 64n} as ubigint)`;
 
-/** Another one, by which the call cache finds a key's result. With 128 bits, nobody can make rows that get the result of others. */
-export const contentSql = (columns: readonly TableColumn[]): string =>
-  `cast(left(sha256(cast(list_sort(list(${rowTextSql('fields', columns)})) as varchar)), 32) as uuid)`;
+/**
+ * Another one, by which the call cache finds a key's result. It sums 128 bits of each row's hash, because a list of the rows could not spill to disk.
+ * The least hash is a part of it, so that no choice of rows gets the result of another key.
+ */
+export function contentSql(columns: readonly TableColumn[]): string {
+  const hash = `sha256(${rowTextSql('fields', columns)})`;
+  const [high, low] = [1, 17].map((start) => `cast('0x' || substr(${hash}, ${start}, 16) as ubigint)`);
+  return `cast(left(sha256(concat_ws(' ', count(*), min(${high}), sum(${high}), sum(${low}))), 32) as uuid)`;
+}
 
 export const keysSql = (isKnown: boolean): string => `(select keys.key from keys where keys.is_known = ${isKnown})`;
 
