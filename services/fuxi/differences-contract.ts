@@ -7,6 +7,7 @@ import { quantity } from '../base/units.ts';
 import { sortsRows } from '../odps/relations-contract.ts';
 import type { Job, Task } from './core/document/job.ts';
 import { upstreamOf } from './core/document/task-graph.ts';
+import { CHANGED_SHARE_MAX } from './core/plan/carried-files.ts';
 import type { QueryPlan } from './query-contract.ts';
 import type { LoadedTable, StoredRows, TableDestination, TableRows } from './tables-contract.ts';
 
@@ -32,9 +33,6 @@ export const MANY_ROWS_DIFFER = 'a fifth or more of its rows differ';
 
 /** A smaller table is written whole in less time than a comparison takes. */
 export const COMPARED_BYTES_MIN = 8 << 20;
-
-/** With a larger share of added or removed rows, most files would be written again anyway. */
-const CHANGED_SHARE_MAX = 0.2;
 
 export const isSmallDifference = ({ addedRows, removedRows }: RowCounts, rowsBefore: number): boolean =>
   Math.max(addedRows, removedRows) < CHANGED_SHARE_MAX * rowsBefore;

@@ -56,7 +56,7 @@ export async function prepareLoads(run: JobRun, masters: TaskMasters): Promise<[
   return [compared.concat(staged.flatMap((each) => each.compared)), tables.concat(staged.flatMap((each) => each.tables))];
 }
 
-/** Prepares the load of a task before its successors are planned, so that these are skipped if its rows are the same as before. */
+/** Prepares the load of a task before its successors are planned, so that these are skipped if its rows are unchanged. */
 export async function prepareEarly(run: JobRun, runner: HelperRunner, { name, load: destination }: Task): Promise<void> {
   const loads = requestsOf(run, [{ task: name, destination: destination! }]);
   const [prepared] = await beginLoads(run, loads);

@@ -7,9 +7,9 @@ import type { EntryDescription } from '../../../services/fuxi/core/reuse/call-ca
 import { bytesOfFiles, keptWorkDirectory } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import { type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
-import { hashOf } from '../hash.ts';
+import { columnsHashOf, hashOf } from '../hash.ts';
 import { type CallCache, filesHashOf, rowsIn } from '../reuse/call-cache.ts';
-import { columnsHashOf } from '../reuse/earlier-keys.ts';
+import { markUsed } from '../reuse/keep-outputs.ts';
 import { descriptionIn } from '../reuse/saved-work.ts';
 import type { FuxiServices } from '../services.ts';
 import { moveFiles, readKeyedTable, type StepToPlan, stepsDirectory } from './key-step.ts';
@@ -54,7 +54,7 @@ export async function addFinishedSegment(services: FuxiServices, request: StepTo
   try {
     await pangu.mkdir(request.kept.directory, { recursive: true });
     // The budget spares it while this run is open.
-    await pangu.utimes(own, { modifiedAtMs: Date.now() });
+    await markUsed(pangu, own);
     await pangu.rename(own, pending.keptAt);
   } catch (error) {
     if (error instanceof PanguError && error.code === 'EDQUOT') return;

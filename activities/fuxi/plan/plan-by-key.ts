@@ -16,6 +16,7 @@ import type { KeptScope, KeptTask } from '../../../services/fuxi/core/reuse/kept
 import { tooManyCalls } from '../../../services/fuxi/core/reuse/key-counts.ts';
 import { checkAdmitted } from '../admit/check-submitter.ts';
 import { refuse } from '../failures.ts';
+import { columnsHashOf } from '../hash.ts';
 import { type FoundTable, findRejectedTable } from '../inputs/find-tables.ts';
 import { hiddenFileNotes } from '../inputs/find-task-inputs.ts';
 import { tableFiles } from '../inputs/output-files.ts';
@@ -23,7 +24,7 @@ import { observeCalls, programHashOf } from '../record/observe-calls.ts';
 import { recordInputs } from '../record/observe-inputs.ts';
 import type { ExaminedTask } from '../record/observe-task.ts';
 import { CallCache } from '../reuse/call-cache.ts';
-import { columnsHashOf, findEarlierKeys, withSameCalls } from '../reuse/earlier-keys.ts';
+import { findEarlierKeys, withSameCalls } from '../reuse/earlier-keys.ts';
 import { beginJournal } from '../reuse/saved-work.ts';
 import type { FuxiServices } from '../services.ts';
 import { addFinishedSegment } from './add-segment.ts';

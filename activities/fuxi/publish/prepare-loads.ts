@@ -7,10 +7,10 @@ import { sortsRows } from '../../../services/odps/core/sorts-rows.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
+import { columnsHashOf } from '../hash.ts';
 import type { TableChanges } from '../plan/plan-carried.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { hashReadFiles } from '../record/digests.ts';
-import { hashColumns } from '../reuse/stored-output.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
 import { assertNotRestored, withoutExpiredClearance } from './check-restored.ts';
@@ -66,7 +66,7 @@ export async function prepareLoad(services: FuxiServices, { isForced, upload, me
     ...{ compared, loaded, earlierMerge, readFilesHash },
     ...(!target?.files.length && { isFirst: true }),
     ...(whyWhole && { replacement: { way: 'whole', because: whyWhole } }),
-    ...(isExact && { exactColumns: hashColumns(rows.columns) }),
+    ...(isExact && { exactColumns: columnsHashOf(rows) }),
   };
 }
 

@@ -1,7 +1,6 @@
 /** Finds the earlier run from which a task with `cache.by` takes the output of its unchanged keys (core/plan/key-stages.ts). */
 
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
-import type { TableReading } from '../../../services/datasets/contract.ts';
 import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { isAmong, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
@@ -12,7 +11,6 @@ import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts
 import { attachmentsIn } from '../../../services/fuxi/files-contract.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
-import { hashOf } from '../hash.ts';
 import { type ListedFile, LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
 import { hasReplicas } from '../inputs/has-replicas.ts';
 import { contentHashOf, findKeptFiles } from '../inputs/output-files.ts';
@@ -31,8 +29,6 @@ export interface EarlierKeys {
   used: UsedFiles | undefined;
   isCached?: boolean | undefined;
 }
-
-export const columnsHashOf = ({ columns }: TableReading): string => hashOf(columns.map(({ name, type }) => [name, type]));
 
 export const digestsIn = (pangu: PanguClient, directory: string): Promise<ListedFile[]> =>
   entriesOf(pangu, attachmentsIn(directory, 'keys'));

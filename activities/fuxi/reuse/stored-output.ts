@@ -1,18 +1,15 @@
 /** A task's large table is not kept if a SQL table has the same rows. A run that skips the task reads the present files of that table. */
 
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
-import type { TableColumn } from '../../../services/datasets/contract.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { FoundLoad } from '../../../services/lineage/publish-contract.ts';
-import { hashOf } from '../hash.ts';
+import { columnsHashOf } from '../hash.ts';
 import { LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
 import { hasReplicas } from '../inputs/has-replicas.ts';
 import { contentHashOf } from '../inputs/output-files.ts';
 import type { FuxiServices } from '../services.ts';
 
 type Services = Pick<FuxiServices, 'pangu' | 'findUnchangedLoad'>;
-
-export const hashColumns = (columns: readonly TableColumn[]): string => hashOf(columns.map(({ name, type }) => [name, type]));
 
 /** Finds a load whose table still has its rows. If a replica is missing, the load is repeated, which repairs the table. */
 export async function findIntactLoad({ pangu, findUnchangedLoad }: Services, content: string): Promise<FoundLoad | undefined> {
@@ -26,13 +23,13 @@ export async function withStoredRows(services: Services, kept: KeptTask): Promis
   const { stored, outputs } = kept.files;
   if (!stored || outputs.length > 1) return undefined;
   const table = (await findIntactLoad(services, stored.content))?.table;
-  if (!table || hashColumns(table.columns) !== stored.columns) return undefined;
+  if (!table || columnsHashOf(table) !== stored.columns) return undefined;
   const files = table.files.map(({ path, size }) => ({ path, size })).sort((a, b) => (a.path < b.path ? -1 : 1));
   const ownFiles = outputs[0]!.versions.flatMap((version, instance) => (version ? { instance, version } : []));
   const rowsVersion = kept.files.rowsVersion ?? contentHashOf(ownFiles);
   return { ...kept, files: { ...kept.files, rowsVersion, storedRows: { files, columns: table.columns } } };
 }
 
-/** An earlier task may have got an `order by` and still give the same bytes. The SQL table then lacks the order that is asked for now. */
+/** A task that asks for an order can't take its rows from a SQL table that has got them in any order, even if its inputs have the same bytes. */
 export const usableRuns = (kept: readonly KeptTask[], { keepsOrder }: { keepsOrder: boolean | undefined }): KeptTask[] =>
   kept.filter(({ files }) => !(keepsOrder && files.stored));

@@ -311,7 +311,8 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
         await pangu.writeFile((candidates.length > 0 ? draftPath : manifestPath)(directory), JSON.stringify(manifest), { parents: true });
         if (candidates.length === 0) return { ...load, directory, keptRows: rowsBefore };
         const work = mergeWork(staged, candidates, await vectors!.markable(candidates), looseColumns);
-        const [units, shared] = [candidates.map((file) => [file]), staged.changes?.stale?.files ?? staged.files];
+        const units = candidates.map((file) => [file]);
+        const shared = staged.changes?.stale?.files ?? staged.files;
         return { ...load, directory, plan: planTableWork(work, units, instancesFor(sizeOfFiles(candidates)), directory, shared) };
       }),
 

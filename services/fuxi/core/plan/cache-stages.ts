@@ -62,7 +62,7 @@ export function segmentSql(
   const head = `paid.content as ${CONTENT}, ${quoted(tag.result)} as ${RESULT}, ${quoted(tag.segment)} as ${SEGMENT}`;
   const withoutRow = `case when paid.is_rejected then 'rejected' else 'empty' end`;
   if (!hasKeyColumns(key, output.columns)) return `select ${head}, ${withoutRow} as ${STATE} from ${keys} as paid`;
-  // The state of a returned row holds its key for now.
+  // The key of a returned row borrows the name of the state, which no column of the function has.
   const returned = `(select ${keySql(key, 'given')} as ${STATE}, given.* from ${output.rows} as given)`;
   return `select ${head}, case when returned.${STATE} is null then ${withoutRow} else 'row' end as ${STATE}, returned.* exclude (${STATE})
     from ${keys} as paid left join ${returned} as returned on returned.${STATE} = paid.key`;

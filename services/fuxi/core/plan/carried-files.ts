@@ -8,7 +8,7 @@ interface File {
   size: number;
 }
 
-/** With more changed or stale keys, most files would have too many deleted rows to stay. */
+/** With a larger share of changed keys or rows, most files would have too many deleted rows to stay. */
 export const CHANGED_SHARE_MAX = 0.2;
 /** Each run's directory is listed by every reader of the table, and keeps that run's digests. */
 const RUNS_MAX = 16;

@@ -99,7 +99,9 @@ export const DIGEST_SQL = `cast(sum(md5_number_lower(cast(fields as varchar))) %
  */
 export function contentSql(columns: readonly TableColumn[]): string {
   const hash = `sha256(${rowTextSql('fields', columns)})`;
-  const [high, low] = [1, 17].map((start) => `cast('0x' || substr(${hash}, ${start}, 16) as ubigint)`);
+  const wordAt = (start: number): string => `cast('0x' || substr(${hash}, ${start}, 16) as ubigint)`;
+  const high = wordAt(1);
+  const low = wordAt(17);
   return `cast(left(sha256(concat_ws(' ', count(*), min(${high}), sum(${high}), sum(${low}))), 32) as uuid)`;
 }
 
