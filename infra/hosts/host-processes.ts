@@ -60,6 +60,7 @@ export class HostProcesses {
       if (!running) this.supervisor.start(spec).catch((error) => this.#log.warn({ reason: messageOf(error) }, 'process.not_ready'));
       else if (this.#revisions.get(spec.role) === revision) running.spec = spec;
       else await this.#replace(running, spec);
+      if (this.#failedReplacements.delete(spec.role)) this.#onChange();
       this.#revisions.set(spec.role, revision);
     }
   }
@@ -68,9 +69,10 @@ export class HostProcesses {
     await this.supervisor.removeAll(({ name }) => !specs.some(({ role }) => role === name), STOP_MS_MAX);
   }
 
+  /** Leaves out a failed replacement, which the error of `ensure` reports. */
   problems(): string[] {
     return this.#essential()
-      .filter(({ state }) => state !== 'ready')
+      .filter(({ role, state }) => state !== 'ready' && !this.#failedReplacements.has(role))
       .map(({ role, state, restarts, log }) =>
         state === 'backing-off' || restarts > 0 ? `${role} has ended and is starting again; see ${log}` : `${role} is starting`,
       );
@@ -99,7 +101,6 @@ export class HostProcesses {
   async #replace(running: SupervisedProcess, spec: ProcessSpec): Promise<void> {
     try {
       await running.replace(spec, STOP_MS_MAX);
-      this.#failedReplacements.delete(spec.role);
     } catch (error) {
       this.#failedReplacements.set(spec.role, (this.#failedReplacements.get(spec.role) ?? 0) + 1);
       throw new Error(`the replacement of ${spec.role} has failed (${messageOf(error)}); see ${spec.log}`, { cause: error });

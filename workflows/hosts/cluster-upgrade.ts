@@ -155,7 +155,9 @@ class Upgrade {
   }
 
   #show(message: string): void {
-    setCurrentDetails(withCodeBlocks(`**Upgrade of the cluster**: ${this.#state.phase}`, message));
+    const { phase } = this.#state;
+    const title = this.#document.to === 'previous' ? 'Rollback' : 'Upgrade';
+    setCurrentDetails(withCodeBlocks(`**${title} of the cluster**: ${phase === 'upgrading' ? 'running' : phase}`, message));
   }
 
   #turnBack(cause: string, failed?: UpgradeStep): void {

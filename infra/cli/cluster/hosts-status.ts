@@ -14,6 +14,7 @@ import { formatBytes } from '../../terminal/units.ts';
 import { describeStillPaused } from '../backup/paused-view.ts';
 import { describeMissingServices } from '../dayu/missing-services.ts';
 import { abandonAfter } from '../shared/abandon.ts';
+import { describeRunningUpgrade } from './running-upgrade.ts';
 import { shownAddresses } from './shown-addresses.ts';
 
 const DETAILS_MS_MAX = 6_000;
@@ -29,8 +30,11 @@ export async function hostsStatus(dir: string, cluster: HostsCluster): Promise<R
     abandonAfter(DETAILS_MS_MAX, lines, reporting).catch((error) =>
       hasCode(error, 'PermissionDenied', 'Unauthenticated') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`],
     );
-  const [report, missing, paused] = await Promise.all([
+  const upgrading = hasKey ? withClusterConnection(dir, ({ nuwa }) => describeRunningUpgrade(nuwa)) : Promise.resolve([]);
+  const [report, upgrade, missing, paused] = await Promise.all([
     reporting,
+    // If Nuwa does not answer, the report says so.
+    abandonAfter(DETAILS_MS_MAX, upgrading, reporting).catch(() => []),
     details(
       'the services',
       hasKey ? withClusterConnection(dir, (connection) => describeMissingServices(connection, dir)) : Promise.resolve([]),
@@ -44,6 +48,7 @@ export async function hostsStatus(dir: string, cluster: HostsCluster): Promise<R
   const more = exceptions.length - EXCEPTIONS_SHOWN_MAX;
   const head = [
     colour(summary),
+    ...upgrade.map((line) => pc.yellow(line)),
     ...exceptions.slice(0, EXCEPTIONS_SHOWN_MAX).map((each) => `  except: ${sanitizeLine(each)}`),
     ...(more > 0 ? [`  and ${more} more: feitian status --json`] : []),
     ...(isAvailable && hosts.length < 3 ? ['three hosts survive the loss of one; to add a host: feitian token'] : []),
@@ -73,7 +78,7 @@ export async function hostsStatus(dir: string, cluster: HostsCluster): Promise<R
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join('\n'))
     .join('\n\n');
-  return resultWithText(withNpxPrefix(text), { ...info, dir, ...report, missing, paused });
+  return resultWithText(withNpxPrefix(text), { ...info, dir, ...report, upgrade, missing, paused });
 }
 
 const hostsTable = (hosts: readonly HostReport[]): string =>

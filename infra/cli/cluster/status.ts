@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { isAlmostFull, isFull } from '../../../services/base/disk-reserve.ts';
-import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { hasCode, ignoreCodes, messageOf } from '../../../services/base/errors.ts';
 import { measureDisk } from '../../../services/base/measure-disk.ts';
 import { isSameProcess } from '../../../services/base/process.ts';
 import { withoutPassword } from '../../cluster/database-url.ts';
@@ -26,6 +26,7 @@ import { describeStillPaused } from '../backup/paused-view.ts';
 import { describeMissingServices } from '../dayu/missing-services.ts';
 import { verb } from '../shared/verb.ts';
 import { describeMissingProcesses, describeUnregistered, unregisteredProcesses } from './missing-processes.ts';
+import { describeRunningUpgrade } from './running-upgrade.ts';
 import { shownAddresses } from './shown-addresses.ts';
 
 /** `feitian status`: asks a local cluster's launcher for its processes. For roles that were started by hand, Nuwa is asked instead. */
@@ -103,7 +104,7 @@ async function status({ dir }: VerbOptions) {
 async function findMissing(
   dir: string,
   launcherStatus: typeof EXTERNAL_STATUS,
-): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
+): Promise<{ registered?: RegisteredProcess[]; upgrade?: string[]; missing: string[] }> {
   const reportUnknown = (what: string) => (error: unknown) =>
     hasCode(error, 'PermissionDenied') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`];
   const ask = async (connection: ClusterConnection) => {
@@ -114,7 +115,8 @@ async function findMissing(
       launcherStatus === EXTERNAL_STATUS ? await describeMissingProcesses(connection, registered) : silent.map(describeUnregistered);
     const hasMaster = registered.some(({ roles }) => roles.includes('dayu-master'));
     const missingServices = hasMaster ? await describeMissingServices(connection, dir).catch(reportUnknown('the services')) : [];
-    return { ...(launcherStatus === EXTERNAL_STATUS ? { registered } : {}), missing: [...missingProcesses, ...missingServices] };
+    const upgrade = await describeRunningUpgrade(connection.nuwa).catch(ignoreCodes('PermissionDenied'));
+    return { ...(launcherStatus === EXTERNAL_STATUS ? { registered } : {}), upgrade, missing: [...missingProcesses, ...missingServices] };
   };
   return await withClusterConnection(dir, ask).catch((error) => ({ missing: reportUnknown('the processes')(error) }));
 }
@@ -208,9 +210,8 @@ function statusPage(info: Awaited<ReturnType<typeof status>>): string {
   ];
   const addresses = endpoints.filter(([, address]) => address !== undefined).map(([what, address]) => `${what.padEnd(10)} ${address}`);
   const table = info.state === 'elsewhere' ? info.registered && registeredTable(info.registered) : renderTable(COLUMNS, rows);
-  const missing = [...describeUnprotected(info), ...(info.missing ?? []), ...(info.paused ?? [])].map((line) =>
-    pc.yellow(withNpxPrefix(line)),
-  );
+  const warnings = [describeUnprotected(info), info.upgrade ?? [], info.missing ?? [], info.paused ?? []].flat();
+  const missing = warnings.map((line) => pc.yellow(withNpxPrefix(line)));
   return [table, addresses.join('\n'), missing.join('\n')].filter(Boolean).join('\n\n');
 }
 

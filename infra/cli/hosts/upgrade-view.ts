@@ -10,7 +10,11 @@ import { createWaitAndReport } from '../shared/start-workflow.ts';
 const POLL_MS = 1_000;
 const CALL_MS = 5_000;
 
-const upgradeLine = ({ phase, message }: UpgradeProgress): string => (message ? `${phase}: ${message}` : phase);
+function upgradeLine({ phase, message }: UpgradeProgress): string {
+  if (!message) return phase;
+  // A rollback on request has this phase too. The step names the version.
+  return phase === 'upgrading' ? message : `${phase}: ${message}`;
+}
 
 /** The exit code is 1 unless the upgrade ends in the `wanted` phase. */
 export const followUpgrade = (wanted: UpgradePhase): LongWorkKind['waitAndReport'] =>

@@ -38,7 +38,7 @@ function newHost() {
     await gate.until(() => gate.state === 'ready');
     return gate.run!.pid;
   }
-  return { ensure, warnings };
+  return { ensure, processes, warnings };
 }
 
 test('a process with a revision outlasts a release, and its replacement is no warning', async () => {
@@ -56,6 +56,17 @@ test('a replacement that fails is named with its log', async () => {
   await expect(ensure('2', { startsBeside: true, args: ['-e', 'process.exit(3)'] })).rejects.toThrow(
     /^the replacement of gate has failed \(ended with exit code 3\); see .*gate\.log$/,
   );
+});
+
+test('a replacement that fails is no second problem, and a later failure of that role is one again', async () => {
+  const { ensure, processes } = newHost();
+  await ensure('1');
+  await expect(ensure('2', { args: ['-e', 'process.exit(3)'] })).rejects.toThrow('the replacement of gate has failed');
+  expect(processes.problems()).toEqual([]);
+  process.kill((await ensure('1'))!, 'SIGKILL');
+  const gate = processes.supervisor.named('gate')!;
+  await gate.until(() => gate.state !== 'ready');
+  expect(processes.problems()).toEqual([expect.stringContaining('gate has ended and is starting again')]);
 });
 
 test("an engine's revision follows its own code and version, and no other", () => {
