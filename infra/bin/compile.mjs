@@ -52,12 +52,12 @@ const KEEP_CODE_MS = 3600 * 1000;
 
 /**
  * The path of the compiled `infra/cli/main.ts`; compiles it first if necessary. Child processes reuse their parent's build (FEITIAN_BUILD), which
- * saves a `stat` of two thousand sources. A build of another installation is ignored.
+ * saves a `stat` of two thousand sources. A build of another installation is ignored. `onCompile` is called before it compiles.
  */
-export async function compiledMain() {
+export async function compiledMain(onCompile) {
   const given = process.env.FEITIAN_BUILD;
   if (given && dirname(given) === CACHES[0] && isReadable(given)) return join(given, 'main.js');
-  return join(await buildDirectory(SOURCES, PROGRAMS), 'main.js');
+  return join(await buildDirectory(SOURCES, PROGRAMS, onCompile), 'main.js');
 }
 
 /** Compiles `source`, the URL of a TypeScript program below `test`, for tests that start many processes. @returns the compiled program's path */
@@ -108,13 +108,13 @@ function discard(temporary, error) {
 /** Cache of build directories, by set of programs. A process checks the sources only once, so later changes apply to the next process. */
 const builds = new Map();
 
-function buildDirectory(sources, programs) {
+function buildDirectory(sources, programs, onCompile) {
   const key = JSON.stringify(programs);
-  if (!builds.has(key)) builds.set(key, findOrBuild(sources, programs));
+  if (!builds.has(key)) builds.set(key, findOrBuild(sources, programs, onCompile));
   return builds.get(key);
 }
 
-async function findOrBuild(sources, programs) {
+async function findOrBuild(sources, programs, onCompile) {
   const name = fingerprint(sources, programs);
   const found = CACHES.map((cache) => join(cache, name)).find(isReadable);
   if (found) return found;
@@ -125,7 +125,10 @@ async function findOrBuild(sources, programs) {
     if (!cache) throw new Error(`no directory for compiled programs is writable: ${CACHES.join(', ')}`);
     const prebuilt = isReadable(join(ROOT, PREBUILT)) && prebuiltOf(sources, programs, ROOT);
     if (prebuilt && isReadable(prebuilt)) copyBuild(prebuilt, join(cache, name), (path) => resolve(ROOT, path));
-    else await build(join(cache, name), programs);
+    else {
+      onCompile?.();
+      await build(join(cache, name), programs);
+    }
     removeOldBuilds(cache);
     return join(cache, name);
   } finally {

@@ -12,10 +12,10 @@ for (const print of process.listeners('warning'))
   process.off('warning', print).on('warning', (warning) => warning.code === 'DEP0176' || print(warning));
 
 // The first start takes seconds. Say so, because people press Ctrl-C when nothing happens.
-const slow = setTimeout(() => process.stderr.isTTY && console.error('feitian: preparing the first start of this version …'), 1_000);
+const onCompile = () => console.error('feitian: preparing the first start of this version …');
 let main;
 try {
-  const compiled = await compiledMain().finally(() => clearTimeout(slow));
+  const compiled = await compiledMain(onCompile);
   main = pathToFileURL(compiled).href;
   // Containers that this process starts use the same build.
   process.env.FEITIAN_BUILD = dirname(compiled);

@@ -152,7 +152,7 @@ test('an upgrade is noticed neither by jobs and pipelines, nor by clients of Pan
   const changes = { 'infra/roles/all.ts': roles, 'services/fuxi/pipeline/jobs.cjs': library };
   const { code, stdout, stderr } = await upgradeTo('upgrade', '100.0.0', changes, await shownFiles());
   working.on = false;
-  expect([code, stderr]).toEqual([0, '']);
+  expect([code, stderr]).toEqual([0, 'feitian: preparing the first start of this version …\n']);
   expect(stdout).toMatch(/upgraded from \S+ to 100\.0\.0/);
   await Promise.all([writing, storing]);
   expect(await jobs).toBeGreaterThan(0);
