@@ -1,7 +1,7 @@
 /** The attempts of a job by node over time, and the reasons of retries, backup attempts and skipped tasks. */
 
 import { append } from '../../../services/base/append.ts';
-import type { Decision } from '../../../services/fuxi/progress-contract.ts';
+import type { Decision, JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { describeWaitCause } from '../../../services/fuxi/wait-contract.ts';
 import { type TracedAttempt, traceJob } from '../../operations/job-trace.ts';
 import { formatCount, formatMs, quantity } from '../../terminal/units.ts';
@@ -9,6 +9,7 @@ import type { Query, Viewer } from '../contract.ts';
 import { type Content, type Html, html } from '../html.ts';
 import { badge, command, heading, hint, inRow, link, prose, SYMBOLS, shorten, table } from '../widgets.ts';
 import type { Run } from './run.ts';
+import { checkedBy } from './shown-tasks.ts';
 
 /** More bars than this would be thinner than a pixel, and their histories take seconds to read. */
 const INSTANCES_MAX = 5_000;
@@ -26,7 +27,10 @@ export async function renderAttempts({ client }: Viewer, run: Run, { task }: Que
   return [
     inRow(heading(task ? `Attempts of ${task}` : 'Attempts'), task && link(run.url({}, 'attempts'), 'Show all tasks')),
     attempts
-      ? drawTimeline(run, attempts)
+      ? drawTimeline(
+          run,
+          attempts.map((each) => withFailedChecks(each, progress)),
+        )
       : hint(`${quantity(instances, 'instance')} are too many to draw here. ${advice}`, command('job', 'trace', id)),
     decisionTable(
       // The graph has a mark for passed checks.
@@ -34,6 +38,14 @@ export async function renderAttempts({ client }: Viewer, run: Run, { task }: Que
       startTime.getTime(),
     ),
   ];
+}
+
+/** The query of checks succeeds also if it finds problems. */
+function withFailedChecks(attempt: TracedAttempt, { failedTask, tasks }: JobProgress): TracedAttempt {
+  const { task, outcome } = attempt;
+  if (outcome !== 'done' || task !== failedTask || checkedBy(task) === undefined) return attempt;
+  const hasFoundProblems = tasks[task]?.done === tasks[task]?.instances;
+  return hasFoundProblems ? { ...attempt, outcome: 'failed', message: 'the checks have failed' } : attempt;
 }
 
 /** A reason quotes the end of the log, which has a section of its own. */

@@ -15,7 +15,7 @@ export interface ShownTask {
 }
 
 /** The checks of a large table have stages, such as `totals.checks.s1`. */
-const checkedBy = (name: string): string | undefined => /^([^.]+)\.checks(\.|$)/.exec(name)?.[1];
+export const checkedBy = (name: string): string | undefined => /^([^.]+)\.checks(\.|$)/.exec(name)?.[1];
 
 const CHECKS: Partial<Record<State, string>> = {
   done: 'checks passed',

@@ -34,6 +34,13 @@ export const pagesSuite = (cluster: () => TestCluster) =>
     afterEach(() => expect(errors.splice(0)).toEqual([]));
     afterAll(() => ui?.close());
 
+    it('checks that have failed have no successful attempt', async () => {
+      const tasks = { orders: { run: { sql: 'select null::int as amount' }, checks: { notNull: ['amount'] }, output: '/page-unchecked' } };
+      await failureOf(await test.submit({ name: 'unchecked', tasks }, 'page-unchecked'));
+      await page.goto(urlOf('job', { id: 'page-unchecked' }));
+      await shows('attempts', /orders\.checks #0: failed.*the checks have failed.*1 done.*1 failed/s);
+    });
+
     it('a failure leads to its traceback, from the overview and from the status', async () => {
       const tasks = {
         pull: { run: { command: ['python3', '-c', '{}["city"]'] }, retry: { maxAttempts: 2 } },
