@@ -16,7 +16,7 @@ import {
   type TaskKey,
   VERSION_LISTS_DIRECTORY,
 } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
-import { FRESH_RUN, hasShuffle, skipsByInstance, whyRunsAgain } from '../../../services/fuxi/core/reuse/skipping.ts';
+import { FRESH_RUN, hasShuffle, nearestRunOf, skipsByInstance, whyRunsAgain } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { keptWorkDirectory } from '../../../services/fuxi/files-contract.ts';
 import type { KeyedQueryHints } from '../../../services/fuxi/keyed-query-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -114,7 +114,9 @@ export async function whyRuns(
   if (isFresh) return FRESH_RUN;
   if (examined.unversioned.length > 0) return `runs: it is not known whether ${examined.unversioned.map(nameOf).join(', ')} changed`;
   const changes = keptRuns.map((kept) => changesOf(examined, kept));
-  if (changes[0]) changes[0] = await withFileNames(changes[0], keptRuns[0]!.key.versions, examined.programs, uploadsIn(pangu));
+  const nearest = nearestRunOf(changes);
+  if (nearest >= 0)
+    changes[nearest] = await withFileNames(changes[nearest]!, keptRuns[nearest]!.key.versions, examined.programs, uploadsIn(pangu));
   const reason = whyRunsAgain(keptRuns, changes, hasShuffle(task));
   return reason && `runs again: ${reason}`;
 }

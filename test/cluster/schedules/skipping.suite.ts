@@ -27,6 +27,16 @@ export const skippingSuite = (cluster: () => TestCluster) =>
       return { job, ran: instancesRun(result), values: result.values, notes: (await progressOf(job)).notes };
     }
 
+    it('does not name a change that a run for another date has followed already', async () => {
+      const tasks = (factor: number) => ({ total: { run: { sql: `select ${factor} * sum(n) from '/skip/dates.csv'` }, result: true } });
+      await put('/skip/dates.csv', 'n\n1\n');
+      await run('dates', tasks(1), { date: '2026-01-02' });
+      await run('dates', tasks(2), { date: '2026-01-01' });
+      await put('/skip/dates.csv', 'n\n2\n');
+      const { job } = await run('dates', tasks(2), { date: '2026-01-02' });
+      expect(await why(job, 'run-again')).toEqual([expect.stringMatching(/^runs again: \S*\/skip\/dates.csv changed$/)]);
+    });
+
     it('runs only what a change reaches, and says why', async () => {
       await put('/skip/orders.csv', 'city;amount\nUlm;1\nUlm;2\nBonn;-1\n');
       const tasks = {

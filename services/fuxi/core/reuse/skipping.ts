@@ -75,5 +75,12 @@ export function whyRunsAgain(earlier: readonly KeptTask[], changes: readonly Cha
   const unchanged = earlier.find((_, i) => changes[i]!.length === 0);
   if (unchanged && hasShuffle) return 'it is skipped only with the tasks that shuffles connect it with, before anything has run';
   if (unchanged) return unchanged.failed ? 'some of its work has failed' : 'its earlier output is gone or was changed';
-  return changes[0] && describeChanges(changes[0]);
+  const nearest = changes[nearestRunOf(changes)];
+  return nearest && describeChanges(nearest);
+}
+
+/** The kept run that differs least. After a repair, the last run for the same date may be older than those of other dates. */
+export function nearestRunOf(changes: readonly Change[][]): number {
+  const counts = changes.map(({ length }) => length);
+  return counts.indexOf(Math.min(...counts));
 }
