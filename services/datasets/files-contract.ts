@@ -26,3 +26,20 @@ export interface SharedStore extends FileLister {
 
 /** The version of a file outside Pangu, which changes when the file is modified. The version of a file in Pangu is its id. */
 export const versionOf = ({ size, modifiedAtMs }: FoundFile): string => `${size} ${modifiedAtMs}`;
+
+const STORED_AT = ' stored at ';
+
+/**
+ * The version of a file that is stored in Pangu under another path than its plan gives it. A node of an earlier release finds no file with this
+ * version, and fails.
+ */
+export const unpublishedVersion = (id: string, storedAt: string): string => `${id}${STORED_AT}${storedAt}`;
+
+/** Where a file of a plan is stored. */
+export const storedPathOf = (path: string, version = ''): string => parseUnpublishedVersion(version)?.storedAt ?? path;
+
+/** Undefined for any other version than an `unpublishedVersion`. */
+export function parseUnpublishedVersion(version: string): { id: string; storedAt: string } | undefined {
+  const at = version.indexOf(STORED_AT);
+  return at < 0 ? undefined : { id: version.slice(0, at), storedAt: version.slice(at + STORED_AT.length) };
+}

@@ -201,7 +201,7 @@ export interface JobInput {
   connection?: string;
   /** Such as `/sales/*.csv` or `oss://bucket/sales`. */
   path?: string;
-  /** A path, a pattern or an earlier task. As the `input`, these files are rows of `name`, `size` and `path`; among the `inputs`, a directory. */
+  /** A path, a pattern or an earlier task. As the `input`, these files are rows of `name`, `size` and `path`; among the `inputs`, a directory. A query reads those of a task, or `task/*.csv`, as a table. */
   files?: string;
   /** For `files` among the `inputs`: the file or directory of the project that they replace, such as `data/features`. A list takes these paths from them. */
   at?: string | string[];

@@ -80,6 +80,7 @@ async function inputColumns(
   const inputs: Record<string, Columns> = {};
   for (const [name, source] of Object.entries(tablesOf(task))) {
     if (source.kind === 'task') inputs[name] = source.isRejected ? REJECTED_COLUMNS : known.get(source.task);
+    else if (source.kind === 'tree-table') inputs[name] = undefined;
     else {
       const table = isSettled ? await readTableFiles(services, task, name, await findTableFiles(services, resolved, name)) : undefined;
       inputs[name] = table?.reading.isEmpty ? undefined : table?.reading.columns;

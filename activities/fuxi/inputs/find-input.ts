@@ -15,7 +15,7 @@ import type { LeftOut } from '../../../services/datasets/core/left-out.ts';
 import { isObjectPath } from '../../../services/datasets/core/object-path.ts';
 import { isOutsidePath } from '../../../services/datasets/core/outside-path.ts';
 import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
-import { type FileLister, versionOf } from '../../../services/datasets/files-contract.ts';
+import { type FileLister, unpublishedVersion, versionOf } from '../../../services/datasets/files-contract.ts';
 import type { FileSource } from '../../../services/fuxi/core/document/job.ts';
 import type { InputFile } from '../../../services/fuxi/core/plan/splits.ts';
 import { objectContentVersion } from '../../../services/oss/files-contract.ts';
@@ -58,6 +58,8 @@ interface FindOptions {
   withNodes?: boolean;
   /** Refuses the files of a Delta, Hudi or Iceberg table. @default !withHidden */
   asRows?: boolean;
+  /** The files of other trials keep the paths that they would be published at. @default false */
+  asTable?: boolean;
 }
 
 /** Expands a task's file patterns when its job is planned. Failures: InputNotFound, InvalidJob. */
@@ -65,7 +67,7 @@ export async function findInput(
   services: InputServices,
   task: string,
   sources: FileSource[],
-  { withHidden = false, withNodes = true, asRows = !withHidden }: FindOptions = {},
+  { withHidden = false, withNodes = true, asRows = !withHidden, asTable = false }: FindOptions = {},
 ): Promise<PlannedFile[]> {
   const files: PlannedFile[] = [];
   for (const { filePattern, splitBytes } of sources) {
@@ -91,13 +93,12 @@ export async function findInput(
         'InputNotFound',
         `task ${task}: ${filePattern} matches only hidden files, such as ${found[0]!.path}; they are read only if the pattern names them, as /.* and /_* do`,
       );
-    for (const { storedAt, ...file } of input)
-      files.push({
-        ...file,
-        ...(storedAt && { path: storedAt, publishedPath: file.path }),
-        splitBytes: splitBytes ?? file.splitBytes,
-        pattern: filePattern,
-      });
+    for (const each of input) {
+      const { storedAt, ...file } = { ...each, splitBytes: splitBytes ?? each.splitBytes, pattern: filePattern };
+      if (storedAt === undefined) files.push(file);
+      else if (asTable) files.push(readAs({ ...file, path: storedAt }, file.path));
+      else files.push({ ...file, path: storedAt, publishedPath: file.path });
+    }
     Object.assign(files.at(-1)!, notices);
   }
   return files;
@@ -129,6 +130,14 @@ export const plannedFileOf = (
   version: id,
   contentVersion: version,
   changedAtMs: modifiedAtMs,
+});
+
+/** Gives an unpublished file the path by which a task knows it. Readers of rows take its format and its partition from that path. */
+export const readAs = (file: PlannedFile, path: string): PlannedFile => ({
+  ...file,
+  path,
+  storedAt: file.path,
+  version: unpublishedVersion(file.version!, file.path),
 });
 
 /** Adds the nodes that store each file. */

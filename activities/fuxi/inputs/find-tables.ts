@@ -46,7 +46,7 @@ export async function findTableFiles(services: InputServices, { task: resolved, 
   if (source.kind === 'files') {
     if (await isEmptyStepTable(services, source.files[0]!.filePattern)) return { files: [] };
     const withHidden = source.files.every(({ filePattern }) => isUploadedTable(filePattern));
-    return { files: await findInput(services, task, source.files, { withHidden }) };
+    return { files: await findInput(services, task, source.files, { withHidden, asTable: true }) };
   }
   const pending = loadsInto(source.table, resolved.pendingLoads);
   const isReplaced = pending.some(replacesAll);
@@ -74,12 +74,12 @@ async function isEmptyStepTable({ pangu }: InputServices, path: string): Promise
 /** Detects the format, and infers the columns, of the table `name` of a task. Failures: InputCorrupt, InvalidJob. */
 export async function readTableFiles({ sql }: FuxiServices, task: Task, name: string, { files, reading }: TableFiles): Promise<FoundTable> {
   if (reading) return { files, reading, format: 'parquet' };
-  const source = tablesOf(task)[name] as SourceOf<'files'>;
+  const source = tablesOf(task)[name] as SourceOf<'files' | 'tree-table'>;
   const options = optionsOf(task, name, source.options);
   const named = task.program.kind === 'sql' ? (await sql.analyze(task.program)).columns : new Set<string>();
   try {
-    const { filePattern } = source.files[0]!;
-    if (isStepTable(filePattern) || isUploadedTable(filePattern)) {
+    const filePattern = source.kind === 'files' && source.files[0]!.filePattern;
+    if (filePattern && (isStepTable(filePattern) || isUploadedTable(filePattern))) {
       const exact = await sql.readTaskTable(tableInputOf(files, 'parquet'), () => heartbeat());
       return { files, reading: exact, format: 'parquet', ...joinNotes(exact) };
     }

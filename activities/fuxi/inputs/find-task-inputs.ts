@@ -2,6 +2,7 @@
 
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { asWarnings, type Notes } from '../../../services/base/notes.ts';
+import { isTableFormat } from '../../../services/fuxi/core/document/features.ts';
 import { inputsOf, sideInputsOf, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import { type FilesInput, programFiles, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
@@ -44,7 +45,11 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
     );
   assertNoNamedView(linked, task);
   const findPiped = ({ sources, format }: FilesInput, isCopy = false): Promise<PlannedFile[]> =>
-    findInput(services, name, sources, { withHidden: isCopy, asRows: !isCopy && format.kind !== 'file' });
+    findInput(services, name, sources, {
+      withHidden: isCopy,
+      asRows: !isCopy && format.kind !== 'file',
+      asTable: isTableFormat(format.kind),
+    });
   const files = input?.kind === 'files' ? await findPiped(input, isCopyTask(task)) : [];
   const sideInputs: TaskInputs['sideInputs'] = {};
   for (const [side, piped] of sideInputsOf(task)) sideInputs[side] = await findPiped(piped);
@@ -59,7 +64,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
   observer.addFiles(Object.values(fileInputs).flat(), { withHidden: true });
   const tables: TaskInputs['tables'] = {};
   for (const [table, source] of Object.entries(tablesOf(task))) {
-    if (source.kind === 'task') continue;
+    if (source.kind === 'task' || source.kind === 'tree-table') continue;
     tables[table] = await findTableFiles(services, resolved, table);
     if (source.kind === 'sql') observer.addTable(source.table, tables[table], stored[table]?.defaults);
     else observer.addFiles(tables[table].files);

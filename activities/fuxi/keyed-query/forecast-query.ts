@@ -59,6 +59,7 @@ async function inputColumns(
   }
   async function ofInput(name: string, source: TableSource): Promise<readonly TableColumn[] | undefined> {
     if (source.kind === 'sql') return resolved.stored[name]?.columns;
+    if (source.kind === 'tree-table') return undefined;
     if (source.kind !== 'task') return ofFiles(name).catch(ignoreRefusal);
     if (!known.has(source.task)) known.set(source.task, await ofTask(job.tasks[source.task]!));
     return known.get(source.task);

@@ -2,6 +2,7 @@ import { heartbeat } from '@temporalio/activity';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { isObjectPath } from '../../../services/datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
+import { storedPathOf } from '../../../services/datasets/files-contract.ts';
 import { shuffleSourcesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -53,9 +54,10 @@ export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Pr
   return planned;
 }
 
-async function locateFiles(pangu: PanguClient, { files, sizes }: QueryTablePlan): Promise<InputFile['chunks'][]> {
+async function locateFiles(pangu: PanguClient, { files, versions, sizes }: QueryTablePlan): Promise<InputFile['chunks'][]> {
   const chunks: InputFile['chunks'][] = files.map(() => []);
-  await inParallel(files.entries(), LOCATE_CONCURRENCY, async ([i, path]) => {
+  await inParallel(files.entries(), LOCATE_CONCURRENCY, async ([i, planned]) => {
+    const path = storedPathOf(planned, versions?.[i]);
     if (!isObjectPath(path) && !isSharedDirectoryPath(path) && sizes[i]! > 0) chunks[i] = await locateChunks(pangu, path);
     heartbeat(path);
   });

@@ -14,7 +14,7 @@ import { refusedColumn } from '../../../services/fuxi/core/columns/column-suppor
 import { encodeProgram, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { isFromTask } from '../../../services/fuxi/core/document/for-each.ts';
 import { hasInput, sideInputsOf, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
-import type { OneDestination, Task } from '../../../services/fuxi/core/document/job.ts';
+import type { OneDestination, TableSource, Task } from '../../../services/fuxi/core/document/job.ts';
 import { allowsParts } from '../../../services/fuxi/core/document/job.ts';
 import type { InstanceInputs, PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX, INSTANCES_MAX } from '../../../services/fuxi/core/plan/shards.ts';
@@ -32,6 +32,7 @@ import { refuse } from '../failures.ts';
 import { type PlannedFile, versionsOf } from '../inputs/find-input.ts';
 import { type FoundTable, findRejectedTable, findTaskTable, optionsOf, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
 import { allFilesOf, findTaskInputs, hiddenFileNotes, type TaskInputs } from '../inputs/find-task-inputs.ts';
+import { findTreeTable } from '../inputs/find-tree-table.ts';
 import { withPendingLoads } from '../inputs/pending-tables.ts';
 import { recordInputs } from '../record/observe-inputs.ts';
 import type { KeptCalls } from '../reuse/kept-calls.ts';
@@ -154,11 +155,16 @@ export async function openTables(
   const { task } = found;
   const tableOf = (source: string): Promise<FoundTable> => findTaskTable(services, runId, earlier!.tables[source]!);
   const tables: Record<string, FoundTable> = {};
+  async function open(name: string, source: TableSource): Promise<FoundTable> {
+    if (source.kind === 'task')
+      return (source.isRejected ? findRejectedTable : findTaskTable)(services, runId, earlier!.tables[source.task]!);
+    if (source.kind !== 'tree-table') return readTableFiles(services, task, name, found.tables[name]!);
+    const { files, ...notes } = await findTreeTable(services.pangu, { runId, task: task.name }, source, earlier!.tables[source.writer]!);
+    const table = await readTableFiles(services, task, name, { files });
+    return { ...table, ...joinNotes(table, notes) };
+  }
   for (const [name, source] of Object.entries(tablesOf(task))) {
-    const table = (tables[name] =
-      source.kind === 'task'
-        ? await (source.isRejected ? findRejectedTable : findTaskTable)(services, runId, earlier!.tables[source.task]!)
-        : await readTableFiles(services, task, name, found.tables[name]!));
+    const table = (tables[name] = await open(name, source));
     const problem = refusedColumn(table.reading.columns, task.program);
     if (problem) throw refuse('InvalidJob', `the input of task ${task.name}: ${problem}`);
   }

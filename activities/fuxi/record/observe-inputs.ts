@@ -31,7 +31,7 @@ export interface ObservedInputs {
   reads: InputVersions[];
 }
 
-export type FileIdentity = Pick<PlannedFile, 'path' | 'pattern' | 'size' | 'version' | 'contentVersion' | 'changedAtMs'>;
+export type FileIdentity = Pick<PlannedFile, 'path' | 'storedAt' | 'pattern' | 'size' | 'version' | 'contentVersion' | 'changedAtMs'>;
 
 /** In base64 characters: 96 bits make a collision negligible and keep the plan small. */
 const VERSION_LENGTH = 16;
@@ -58,7 +58,8 @@ export class InputObserver {
   }
 
   addFiles(files: readonly FileIdentity[], { withHidden = false } = {}): void {
-    for (const { path, pattern, size, version, contentVersion, changedAtMs } of files) {
+    for (const file of files) {
+      const { storedAt: path = file.path, pattern, size, version, contentVersion, changedAtMs } = file;
       const identity = contentVersion === undefined ? [path, size, version, changedAtMs] : [path, contentVersion];
       this.add(keyOf('pattern', pattern ?? path), identity);
       if (contentVersion === undefined) this.#unversioned.add(pattern ?? path);

@@ -106,6 +106,7 @@ export class ColumnFlow {
     for (const [port, source] of Object.entries(tablesOf(task))) {
       if (source.kind === 'task')
         inputs[port] = source.isRejected ? { ...UNKNOWN, columns: REJECTED_COLUMNS } : await this.ofTask(node, source.task);
+      else if (source.kind === 'tree-table') inputs[port] = UNKNOWN;
       else if (source.kind === 'files') inputs[port] = await this.#ofFiles(node, task, port, source);
       else {
         // Only checks, the readers of a mirror and tasks with `when` see what their own job writes.

@@ -17,6 +17,7 @@ import { isObjectPath } from '../core/object-path.ts';
 import { type RangeTrimmer, trimFixed, trimLines } from '../core/records.ts';
 import { isSharedDirectoryPath } from '../core/shared-path.ts';
 import { textStart } from '../core/text-start.ts';
+import { parseUnpublishedVersion } from '../files-contract.ts';
 import { fromUtf16 } from './from-utf16.ts';
 import { inputFailure } from './input-failure.ts';
 import type { ObjectFiles } from './object-files.ts';
@@ -199,6 +200,8 @@ export class FileInput {
     if (this.#openAny) return this.#openAny(path);
     const bytes = this.#cached?.(path, version);
     if (bytes) return { read: async (at, length) => Buffer.from(bytes.subarray(at, at + length)), close: async () => {} };
+    const unpublished = parseUnpublishedVersion(version);
+    if (unpublished) return this.#openStored(unpublished.storedAt, unpublished.id);
     if (isObjectPath(path)) return (await this.#objects()).open(path, version);
     return isSharedDirectoryPath(path)
       ? await this.#shared.open(path, version)

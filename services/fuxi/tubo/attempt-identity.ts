@@ -22,7 +22,7 @@ import { type AttemptId, attemptTokenParts } from '../attempt-contract.ts';
 import { type BatchRequest, followersDirectory } from '../batch-contract.ts';
 import { attemptPath, type OneOutput, outputsOf, type Program, type TaskInput, taskDirectory, usesConnection } from '../contract.ts';
 import { givenFileOf, hasCursor, publishesSchema } from '../core/kinds/program-facts.ts';
-import { coveringPaths, inputFilesOf, tableDirectoriesOf } from '../core/node/attempt-inputs.ts';
+import { coveringPaths, inputFilesOf, originalFilesOf, tableDirectoriesOf } from '../core/node/attempt-inputs.ts';
 import { filesOfStage } from '../core/plan/stage-part.ts';
 import { type FileRows, fileRowsPath, savedDirectory } from '../files-contract.ts';
 import { type GivenMirror, mirrorDirectory } from '../mirror-contract.ts';
@@ -129,9 +129,7 @@ export class AttemptIdentities {
       if (typeof splits === 'string') reads.push(splits);
       const plan = typeof splits === 'string' ? await this.#readJson<SplitsFile>(splits) : splits;
       readFiles(inputFilesOf(plan, part));
-      // The files of other instances describe the table's original types too.
-      if (program.kind === 'function' && program.language === 'python')
-        readFiles(plan.table?.originals?.files.map(({ path }) => path) ?? []);
+      if (program.kind === 'function' && program.language === 'python') readFiles(originalFilesOf(plan));
     };
     if (input.kind === 'files') await readSplits(input, input.isWhole ? 0 : instance);
     for (const side of Object.values(sideInputs)) await readSplits(side, 0);

@@ -2,7 +2,7 @@
 
 import { rm } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { leftovers, openCluster, outputLines, type TestCluster } from '../../helpers/cluster.ts';
+import { leftovers, openCluster, outputLines, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { clearTestDirectories, newTestDirectory } from '../../helpers/cluster-directories.ts';
 import { fileJobs, SHOUT_FILES, SHOUTERS, shouted } from '../../helpers/file-jobs.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
@@ -11,7 +11,7 @@ import { RUN_SEED } from '../../helpers/seeds.ts';
 import { query, sh, shortJobs } from '../../helpers/short-jobs.ts';
 
 let test: TestCluster;
-const { run, start, fail, notes, put, exists } = shortJobs(() => test);
+const { run, start, fail, notes, put, exists, sql } = shortJobs(() => test);
 const { callLog, putAll, readAll } = fileJobs(() => test);
 beforeAll(async () => {
   test = await openCluster({ dir: await newTestDirectory(), nodes: 2, cpuPerNode: 1 });
@@ -128,6 +128,76 @@ it('functions, commands and queries get named tables and files', async () => {
     { files },
   );
   expect(Object.values(values!)).toEqual(Array(4).fill([{ text: 'w1Ulm' }]));
+});
+
+describe('a query on the files of an earlier task', () => {
+  const SCRIPT = `mkdir city=Ulm city=Bern; printf 'n\\n1\\n2\\n' > city=Ulm/a.csv; printf "n\\n$N\\n" | gzip > city=Bern/a.csv.gz
+    cp city=Ulm/a.csv city=Bern/same.csv; echo '{"rate": 10}' > rate.json; printf '1;2\\n' > pair.txt; touch _SUCCESS`;
+  const TOTALS = 'select city, (sum(n) * any_value(rate))::int as total from input, rates group by city order by city';
+  const totalsOf = (n: number) => [
+    { city: 'Bern', total: 30 + 10 * n },
+    { city: 'Ulm', total: 30 },
+  ];
+  const extract = (directory: string, n = 4) => writes(SCRIPT, directory, { env: { N: `${n}` }, cache: true });
+
+  it('reads those of this run by their names, also if that task is skipped', async () => {
+    const tasks = (n: number, sql = TOTALS) => ({
+      extract: extract('/written/day=1', n),
+      totals: query(sql, { input: { files: 'extract/city=*/*' }, inputs: { rates: { files: 'extract/rate.json' } }, result: true }),
+      pair: query('from input', { input: { files: 'extract/pair.txt', format: 'csv', options: { header: false } }, result: true }),
+    });
+    const skippedAfter = async (n: number, sql?: string) => {
+      const handle = await start(tasks(n, sql), { name: 'written' });
+      const { values } = await resultOf(handle);
+      expect(values!.totals).toEqual(totalsOf(n));
+      expect(values!.pair!.map(Object.values)).toEqual([[1, 2]]);
+      return Object.entries((await progressOf(handle)).tasks).flatMap(([name, { skipped }]) => (skipped ? name : []));
+    };
+    expect(await skippedAfter(4)).toEqual([]);
+    expect((await skippedAfter(4)).sort()).toEqual(['extract', 'pair', 'totals']);
+    expect(await skippedAfter(5)).toEqual([]);
+    expect((await skippedAfter(5, `${TOTALS}, total`)).sort()).toEqual(['extract', 'pair']);
+  });
+
+  it('reads Parquet, and leaves out hidden files', async () => {
+    const script =
+      "import pyarrow, pyarrow.parquet\ndef write(out):\n for i in (1, 2): pyarrow.parquet.write_table(pyarrow.table({'n': [i]}), out / f'{i}.parquet')\n (out / '.draft').write_text('x')";
+    const tasks = {
+      extract: { run: { python: 'write.py#write' }, output: { files: '/written-parquet' } },
+      sum: query('select sum(n)::int as n from input', { input: { files: 'extract' }, output: { table: 'written_sum' } }),
+    };
+    expect(await notes(tasks, { files: { 'write.py': script } })).toContain('hidden files, which are not read: 1, such as extract/.draft');
+    expect(await sql('from written_sum')).toEqual([[3]]);
+  });
+
+  it('divides large files among instances and stages', async () => {
+    const tasks = {
+      extract: writes('for i in 1 2 3; do (echo n; seq 3000000) > $i.csv; done', '/written-large'),
+      counts: query('select count(distinct n)::int as kinds, count(*)::int as n from input', { input: { files: 'extract' }, result: true }),
+    };
+    const handle = await start(tasks);
+    expect((await resultOf(handle)).values!.counts).toEqual([{ kinds: 3_000_000, n: 9_000_000 }]);
+    expect(Object.keys((await progressOf(handle)).tasks)).toContain('counts.s1');
+  });
+
+  it.each([
+    ['extract/*.parquet', SCRIPT, 'no file matches extract/*.parquet; extract has written _SUCCESS, city=Bern/a.csv.gz, '],
+    ['extract', SCRIPT, 'have several formats (csv, json)'],
+    ['extract', 'mkdir _delta_log; touch _delta_log/0.json a.parquet', 'has files of the Delta table extract/'],
+    ['missing/a.csv', SCRIPT, 'there is no task "missing"'],
+    ['/written', SCRIPT, 'to read or write a table, use "path"'],
+  ])('fails for %s', async (files, script, reason) => {
+    const tasks = { extract: writes(script, '/written-bad'), rows: query('from input', { input: { files }, result: true }) };
+    expect((await fail(tasks)).message).toContain(reason);
+  });
+
+  it('in a trial, gets the formats and partitions of the files of another trial', async () => {
+    const first = await start({ extract: extract('/written-tried') }, { name: 'tried-writer', trial: true });
+    await resultOf(first);
+    const totals = query(TOTALS, { input: '/written-tried/city=*/*', inputs: { rates: '/written-tried/rate.json' }, result: true });
+    const { values } = await run({ totals }, { name: 'tried-reader', trial: true, readsTrials: [(await first.describe()).runId] });
+    expect(values!.totals).toEqual(totalsOf(4));
+  });
 });
 
 it('a node fetches a named input once, and again after a program has changed it', async () => {

@@ -120,9 +120,14 @@ function plainDocumentOf(job: JobDefinition) {
   };
 }
 
+const CHECK_RATE = '[ "$FEITIAN_EACH_RATE" = 1.10 ]';
+
 /** It gives rows only if its number arrives as it is written. */
-const scriptOf = ({ id }: JobDefinition) => ({
-  run: { command: ['sh', '-ec', '[ "$FEITIAN_EACH_RATE" = 1.10 ]; cat data/day.csv'], stdout: 'csv' },
+const scriptOf = ({ id, shape: { writesFiles } }: JobDefinition) => ({
+  run: writesFiles
+    ? { command: ['sh', '-ec', `${CHECK_RATE}; cp data/day.csv "$FEITIAN_OUT"`] }
+    : { command: ['sh', '-ec', `${CHECK_RATE}; cat data/day.csv`], stdout: 'csv' },
+  ...(writesFiles && { output: { files: `/${id}-written/{date}` } }),
   inputs: { day: { files: `/${id}/{date}.csv`, at: 'data/day.csv' } },
   forEach: '{"rate": [1.10]}',
   cache: true,
@@ -154,13 +159,15 @@ DuckDBInstance.create(process.env.FEITIAN_DUCKDB).then(async (database) => (awai
 
 const viewOf = (id: string) => ({ connection: CONNECTION, table: `${id}.shown` });
 
-function inputOf({ id, code, shape: { reads, hasScript, hasFunction, hasMirror, hasCacheKey, hasDatabase }, upstream }: JobDefinition) {
+function inputOf({ id, code, shape, upstream }: JobDefinition) {
+  const { reads, hasScript, writesFiles, hasFunction, hasMirror, hasCacheKey, hasDatabase } = shape;
   // Only the table is read by its changes, so the values come from there.
   if (hasMirror)
     return {
       from: `select shown.* exclude (updated_at) replace (source.${valueColumnOf(code)} as v) from ${id}.shown join ${id}.source using (id)`,
     };
   if (hasFunction) return { from: 'select columns(* exclude (updated_at))::int from "changes"' };
+  if (hasScript && writesFiles) return { input: { files: 'script/*.csv' }, from: 'select id::int as id, v::int as v from input' };
   if (hasScript) return { from: 'select id::int as id, v::int as v from script' };
   if (hasCacheKey) return { from: 'select id::int as id, v::int as v from keyed' };
   if (hasDatabase) return { from: `from ${id}.shown` };

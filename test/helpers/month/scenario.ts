@@ -14,6 +14,8 @@ export interface JobShape {
   exportsIds?: boolean;
   /** A command with fixed paths reads the day's file. */
   hasScript?: boolean;
+  /** The script writes files, which the query reads. */
+  writesFiles?: boolean;
   /** The day's file passes through a function with `cache.by`. */
   hasCacheKey?: boolean;
   /** Its query reads SQL tables, and has `cache.by`. */
@@ -114,7 +116,8 @@ function generateJob(random: Random, earlier: readonly JobShape[]): JobShape {
   const hasCacheKey = reads === 'files' && !pipeline && !hasScript && random.int(2) > 0;
   const hasDatabase = reads === 'files' && !pipeline && !hasScript && !hasCacheKey && ['replace', 'key'].includes(mode);
   const hasQueryKey = (hasMirror || hasDatabase || isFed) && random.int(2) > 0;
-  const programs = { hasMirror, hasScript, hasFunction, hasCacheKey, hasDatabase, hasQueryKey };
+  const writesFiles = hasScript && random.int(2) === 0;
+  const programs = { hasMirror, hasScript, writesFiles, hasFunction, hasCacheKey, hasDatabase, hasQueryKey };
   const replacesColumns = mode === 'replace' && sides.includes('inside') && random.int(2) === 0;
   const hasEnum = !sides.includes('outside') && random.int(3) > 0;
   const columns = { replacesColumns, hasEnum };

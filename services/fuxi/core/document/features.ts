@@ -6,6 +6,7 @@ import { isInRegistry } from '../images/reference.ts';
 import { publishesSchema, readsTables, writesTable } from '../kinds/program-facts.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import { givesOnlyTables, isDivided, type OneDestination, publishedOutput, type Task, takesOnlyTables } from './job.ts';
+import { isStored } from './task-fields.ts';
 import { hasOwnProcess, runsUserCode } from './task-options.ts';
 
 export interface Feature<Facts> {
@@ -121,6 +122,11 @@ export const INPUT = {
   database: feature<InputFacts>('a database', ({ fields }) => fields.connection && (fields.table ?? fields.query)),
   bucket: feature<InputFacts>('a bucket', ({ fields }) => fields.connection && (fields.path ?? fields.files)),
   sqlTable: feature<InputFacts>('a SQL table', ({ fields }) => !fields.connection && fields.table),
+  files: feature<InputFacts>(
+    '`files`, except those of a task for a query',
+    ({ fields: { files, connection }, program }) => files !== undefined && (program.kind !== 'sql' || connection || isStored(files)),
+    'files',
+  ),
   records: feature<InputFacts>(
     'the formats `lines` and `file`',
     ({ fields }) => fields.format === 'lines' || fields.format === 'file',

@@ -62,7 +62,9 @@ export type TableSource =
   | { kind: 'task'; task: string; isRejected?: true }
   | { kind: 'sql'; table: SqlTableSource }
   /** The format is detected if it is not given. */
-  | { kind: 'files'; files: FileSource[]; format?: TableFormat; options?: TableOptions };
+  | { kind: 'files'; files: FileSource[]; format?: TableFormat; options?: TableOptions }
+  /** The files of the tree of `writer` whose names match the pattern. */
+  | { kind: 'tree-table'; writer: string; pattern: string; format?: TableFormat; options?: TableOptions };
 
 /** Payloads and hashes have sources without their `kind` (source-encoding.ts). */
 export type Source = TableSource | FilesSource;

@@ -130,9 +130,8 @@ function refuseUnused(task: Task, refuse: ReportProblem): void {
       `tasks.${name}.instances`,
       'would run the whole query that many times; leave it out, or name the table to divide as the "input"',
     );
-  const files = [...inputsOf(task, 'files'), ...inputsOf(task, 'table').filter(([, { source }]) => source.kind === 'files')].map(
-    ([table]) => table,
-  );
+  const tablesOfFiles = inputsOf(task, 'table').filter(([, { source }]) => source.kind === 'files' || source.kind === 'tree-table');
+  const files = [...inputsOf(task, 'files'), ...tablesOfFiles].map(([table]) => table);
   const mayBeOfView = (table: string): boolean => table.includes('://') && sqlTablesOf(task).length > 0;
   for (const table of Object.keys(types).filter((each) => !files.includes(each) && !mayBeOfView(each)))
     refuse(

@@ -154,9 +154,10 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
     [outputFields('at'), TASK.manyCalls, 'is not for "batches" or the format "file", whose calls would overwrite each other; write to "out" or FEITIAN_OUT'],
   ],
   input: [
-    [fields('files'), no(PROGRAM.process), FILES_NEED_PROCESS],
+    [[INPUT.files], no(PROGRAM.process), FILES_NEED_PROCESS],
     [[both(INPUT.main, field('files'))], no(PROGRAM.reader), 'is a table of files; give the command "stdin": "csv" or "json", or name the files in "inputs" to get a directory'],
-    [fields('partition', 'format', 'options'), field('files'), 'is not for "files", which the program gets as they are'],
+    [fields('partition', 'format', 'options'), INPUT.files, 'is not for "files", which the program gets as they are'],
+    [[...fields('partition', 'at'), INPUT.records], both(field('files'), no(INPUT.files)), 'is not for a query, which reads these files as a table'],
     [fields('at'), INPUT.main, 'is for the "files" among "inputs", which a program gets whole'],
     [fields('format', 'options'), INPUT.sqlTable, 'is for a "path"'],
     [fields('partition'), field('path'), PARTITION_OF_PATH],

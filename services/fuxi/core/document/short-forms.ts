@@ -14,14 +14,14 @@ import { addFiles, addOutput, fileOutput } from './connect-pipes.ts';
 import type { TaskField } from './connection-fields.ts';
 import { addExport, connectInput, waitForExports } from './connection-fields.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
-import { addFileInput, addTree, setFileBatches } from './file-fields.ts';
+import { addFileInput, addTree, setFileBatches, treeTableOf } from './file-fields.ts';
 import { sqlSource } from './inputs.ts';
 import { rejectedNameOf, type TableSource, type Task } from './job.ts';
 import { completeMirror, isOfMirror } from './mirror-task.ts';
 import { checkOutputList, givenOutputsOf, isSqlTableOutput } from './output-list.ts';
 import { needsAllColumns, rowChangesOf } from './row-changes.ts';
 import type { OutputSpec } from './task-fields.ts';
-import { ANY_PATH } from './task-fields.ts';
+import { ANY_PATH, isStored } from './task-fields.ts';
 
 const EXTENSIONS: Readonly<Record<TableFormat, string>> = { csv: '.csv', json: '.json', parquet: '.parquet' };
 
@@ -75,7 +75,6 @@ function addInput(
 ): void {
   const isMain = port === 'input';
   if (Object.hasOwn(task.inputs, port)) return refuse(at, `a pipe already leads to ${task.name}:${port}; remove one of them`);
-  if (typeof given === 'object' && given.files !== undefined) return addFileInput(task, port, given.files);
   const setTable = (source: TableSource): void => {
     if (readsTables(task.program) || !isMain) task.inputs[port] = { kind: 'table', source };
     else
@@ -84,6 +83,10 @@ function addInput(
         `is a table, but ${task.name} reads none; give its command "stdin": "csv" or "json", or connect it by a pipe with a "shuffle"`,
       );
   };
+  if (typeof given === 'object' && given.files !== undefined) {
+    const isTable = task.program.kind === 'sql' && !isStored(given.files);
+    return isTable ? setTable(treeTableOf(given.files, given)) : addFileInput(task, port, given.files);
+  }
   if (typeof given === 'string' && names.has(given)) return setTable({ kind: 'task', task: given });
   const rejecter = typeof given === 'string' ? given.split('.')[0]! : '';
   if (names.has(rejecter) && given === rejectedNameOf(rejecter)) return setTable({ kind: 'task', task: rejecter, isRejected: true });

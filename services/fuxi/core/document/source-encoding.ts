@@ -5,7 +5,7 @@ import type { FileSource, FilesSource, Input, Source, SourceOf, SqlTableSource, 
 
 type Encoded<Fields> = Fields extends unknown ? Omit<Fields, 'kind'> & { kind?: never } : never;
 
-export type EncodedTableSource = Encoded<SourceOf<'task' | 'files'> | SqlTableSource>;
+export type EncodedTableSource = Encoded<SourceOf<'task' | 'files' | 'tree-table'> | SqlTableSource>;
 export type EncodedFilesSource = Encoded<SourceOf<'tree'> | FileSource>;
 
 export type EncodedInput =
@@ -24,6 +24,7 @@ export function encodeSource(source: Source): EncodedTableSource | EncodedFilesS
       return source.file;
     case 'task':
     case 'tree':
+    case 'tree-table':
     case 'files': {
       const { kind: _, ...fields } = source;
       return fields;
@@ -35,6 +36,7 @@ export function encodeSource(source: Source): EncodedTableSource | EncodedFilesS
 
 export function decodeTableSource(encoded: EncodedTableSource): TableSource {
   if ('sqlTable' in encoded) return { kind: 'sql', table: encoded };
+  if ('writer' in encoded) return { ...encoded, kind: 'tree-table' };
   return 'task' in encoded ? { ...encoded, kind: 'task' } : { ...encoded, kind: 'files' };
 }
 

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { TABLE_FORMATS, tableOptionsSchema } from '../../../datasets/contract.ts';
+import { isOutsidePath } from '../../../datasets/core/outside-path.ts';
 import { webAdvice } from '../../../datasets/core/web-path.ts';
 import { connectionName } from '../../connections-contract.ts';
 import { type JsonValue, secretReference } from '../../contract.ts';
@@ -14,6 +15,8 @@ export const tableFormatSchema = z.enum(TABLE_FORMATS, { error: mustBeOneOf(TABL
 
 /** A path in this cluster's Pangu, or a URL of Pangu, OSS or a shared directory. */
 export const ANY_PATH = /^(\/|pangu:\/\/[^/]+\/|file:\/\/\/.|oss:\/\/[^/]+\/)/;
+/** Whether `files` names stored files, and not those of an earlier task. */
+export const isStored = (files: string): boolean => ANY_PATH.test(files) || isOutsidePath(files);
 const pathSchema = z
   .string()
   .regex(ANY_PATH, { error: ({ input }) => webAdvice(input) ?? 'must be a path such as /sales/*.csv or oss://bucket/sales' });
@@ -62,7 +65,7 @@ export const inputSchema = z.union(
         path: optional(z.string().min(1), 'Such as `/sales/*.csv` or `oss://bucket/sales`.'),
         files: optional(
           z.string().min(1),
-          'A path, a pattern or an earlier task. As the `input`, these files are rows of `name`, `size` and `path`; among the `inputs`, a directory.',
+          'A path, a pattern or an earlier task. As the `input`, these files are rows of `name`, `size` and `path`; among the `inputs`, a directory. A query reads those of a task, or `task/*.csv`, as a table.',
         ),
         at: optional(
           atSchema,

@@ -15,8 +15,10 @@ export function tableSourcesOf({ inputs, pendingLoads = [], forEach }: Task): st
   return [...read, ...pendingLoads.map(({ task }) => task), ...(isFromTask(forEach) ? [forEach.task] : [])];
 }
 
-export const treeSourcesOf = (task: Task): string[] =>
-  inputsOf(task, 'local').flatMap(([, { source }]) => (source.kind === 'tree' ? source.task : []));
+export const treeSourcesOf = (task: Task): string[] => [
+  ...inputsOf(task, 'local').flatMap(([, { source }]) => (source.kind === 'tree' ? source.task : [])),
+  ...inputsOf(task, 'table').flatMap(([, { source }]) => (source.kind === 'tree-table' ? source.writer : [])),
+];
 
 export const rejectersOf = (task: Task): string[] =>
   inputsOf(task, 'table').flatMap(([, { source }]) => (source.kind === 'task' && source.isRejected ? source.task : []));

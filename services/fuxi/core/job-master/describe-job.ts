@@ -49,6 +49,8 @@ function describeInput(input: Input): [sources: string[], carries: string] {
   switch (source.kind) {
     case 'tree':
       return [[`${source.task}:output`], 'files'];
+    case 'tree-table':
+      return [[`${source.writer}:output`], source.format ?? 'table'];
     case 'pattern':
       return [[source.file.filePattern], 'files'];
     case 'files':

@@ -2,11 +2,17 @@
 
 import { storedPathsOf } from '../../../base/deletion-vectors.ts';
 import type { SplitsFile } from '../../../datasets/contract.ts';
+import { storedPathOf } from '../../../datasets/files-contract.ts';
 
 /** The files that an instance reads, in whole or in part. The token of its attempts grants access to these. */
 export function inputFilesOf(splits: SplitsFile, instance: number): string[] {
   const indexes = new Set((splits.instances[instance] ?? []).map(([file]) => file));
-  return [...indexes].flatMap((index) => storedPathsOf(splits.files[index]!));
+  return [...indexes].flatMap((index) => storedPathsOf(storedPathOf(splits.files[index]!, splits.versions?.[index])));
+}
+
+/** The files that describe the original types of a table. They may belong to other instances. */
+export function originalFilesOf({ files, versions, table }: SplitsFile): string[] {
+  return (table?.originals?.files ?? []).map(({ path }) => storedPathOf(path, versions?.[files.indexOf(path)]));
 }
 
 /** The directories that hold the files of these SQL tables. Each table has one. */

@@ -11,6 +11,8 @@ function keysOfSource(source: Source): DependencyKey[] {
   switch (source.kind) {
     case 'tree':
       return [keyOf('tree', source.task)];
+    case 'tree-table':
+      return [keyOf('tree', source.writer)];
     case 'pattern':
       return [keyOf('pattern', source.file.filePattern)];
     case 'task':
