@@ -156,10 +156,21 @@ test.each<[string, Files]>([
   expect([notes, project!.manifest.member]).toEqual([undefined, 'app']);
 });
 
-test('job submit warns of an environment.yml, unless the document wants no libraries', async () => {
-  const directory = directoryWith({ 'environment.yml': 'dependencies: [samtools]' });
+const CONDA_FILES = ['environment.yml', 'environment.yaml', 'conda-lock.yml', 'pixi.toml', 'pixi.lock'];
+
+test.each(CONDA_FILES)('job submit warns of %s, unless the document wants no libraries or has an image', async (name) => {
+  const directory = directoryWith({ [name]: '', 'main.py': '' });
   const notesOf = async (more: object) => (await packPrograms({ tasks, ...more }, directory, 'local')).notes;
   for (const more of [{}, { project: '.' }])
-    expect(await notesOf(more)).toEqual([expect.stringContaining('environment.yml are not installed')]);
+    expect(await notesOf(more)).toEqual([expect.stringMatching(`${name} are not installed.*requirements.txt`)]);
   expect(await notesOf({ requirements: false })).toBeUndefined();
+  expect(await notesOf({ tasks: { main: { run: { python: 'main.py#main' }, image: 'tools:1' } } })).toBeUndefined();
+});
+
+test.each(['bun.lock', 'bun.lockb'])('job submit warns of a %s without its package.json', async (name) => {
+  const document = { tasks: { main: { run: { typescript: 'main.ts#main' } } } };
+  const files = { [name]: '', 'main.ts': 'import ms from "ms"' };
+  const notesOf = async (more: Files) => (await packPrograms(document, directoryWith({ ...files, ...more }), 'local')).notes;
+  expect(await notesOf({})).toEqual([expect.stringMatching(`${name} are not installed.*package.json`)]);
+  expect(await notesOf({ 'package.json': '{ "dependencies": { "ms": "2" } }' })).toBeUndefined();
 });

@@ -53,6 +53,7 @@ import { planStages } from './plan-stages.ts';
 import { planValues } from './plan-tables.ts';
 import { makeDirectories, NO_INPUT, planTask, type TaskToPlan } from './plan-task.ts';
 import { traceKeys } from './trace-keys.ts';
+import { uninstalledLibraryWarnings } from './uninstalled-libraries.ts';
 
 interface PlanRequest {
   runId: string;
@@ -169,6 +170,7 @@ async function planJob(
           asWarnings(await services.otherRuns?.replacedOutputNotes(job)),
           asWarnings(await abandonedInputWarnings(services, resolved)),
           asWarnings(await numbersAsTextWarnings(services, resolved)),
+          asWarnings(await uninstalledLibraryWarnings(pangu, job)),
         );
     const keys = await traceKeys(services, job);
     return {

@@ -17,6 +17,7 @@ import { forecastQuery } from '../keyed-query/forecast-query.ts';
 import { abandonedInputWarnings } from '../plan/abandoned-inputs.ts';
 import { numbersAsTextWarnings } from '../plan/numbers-as-text.ts';
 import { pinImages } from '../plan/pin-images.ts';
+import { uninstalledLibraryWarnings } from '../plan/uninstalled-libraries.ts';
 import { uploadsIn, withFileNames } from '../record/explain-files.ts';
 import type { TaskPrograms } from '../record/observe-program.ts';
 import { examineTask } from '../record/observe-task.ts';
@@ -49,7 +50,8 @@ export function createForecastJob(services: FuxiServices) {
       const saving = { ...scope.saving!, shared: {} };
       const replaced = (await services.otherRuns?.replacedOutputNotes(job)) ?? [];
       const abandoned = await abandonedInputWarnings(services, resolved);
-      const ofJob = [...replaced, ...abandoned, ...(await numbersAsTextWarnings(services, resolved, { isForecast: true }))];
+      const uninstalled = await uninstalledLibraryWarnings(pangu, job);
+      const ofJob = [...replaced, ...abandoned, ...uninstalled, ...(await numbersAsTextWarnings(services, resolved, { isForecast: true }))];
       for (const [name, verdict] of await skipTasks(services, request)) {
         const ofTask = await forecastTaskWarnings(services, { runId, job, resolved }, name, verdict);
         const task = job.tasks[name]!;

@@ -9,7 +9,7 @@ import { planInstalls } from '../../../services/libraries/core/plan-installs.ts'
 import { openProject } from '../../../services/libraries/project-reader.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { importsNpmPackage, importsPythonPackage } from './imported-packages.ts';
-import { checkMembership, documentMember, unusedEnvironments } from './library-problems.ts';
+import { checkMembership, documentMember, uninstalledWarnings } from './library-problems.ts';
 import type { Project } from './project/find-project.ts';
 
 export interface LibraryFiles {
@@ -52,9 +52,12 @@ export async function findLibraries(
     ...(isRequested || (needsPython && !Array.isArray(document.requirements)) ? (['python'] as const) : []),
     ...(isRequested || needsNode ? (['node'] as const) : []),
   ];
+  // conda also installs programs, so a command may need it without importing anything.
+  const mayNeedConda = tasks.some((task) => !task!.image && (task!.run!.python ?? task!.run!.command));
   const warnings = [
     ...languages.flatMap((language) => checkMembership(project, language)),
-    ...(has('python') || has('command') ? unusedEnvironments(project) : []),
+    ...(mayNeedConda ? uninstalledWarnings(project, 'python') : []),
+    ...(languages.includes('node') ? uninstalledWarnings(project, 'node') : []),
   ];
   const member = documentMember(project);
   const files = languages.flatMap((language) => findLibraryFiles(directory, language, member).files);

@@ -7,6 +7,7 @@ import { RUNTIME_LISTS, readPackageJson } from '../../../services/libraries/core
 import { objectOf } from '../../../services/libraries/core/object-of.ts';
 import type { ProjectReader } from '../../../services/libraries/core/project.ts';
 import { listOf, readPyproject, tableAt } from '../../../services/libraries/core/pyproject.ts';
+import { describeUninstalled, uninstalledFiles } from '../../../services/libraries/core/uninstalled-files.ts';
 import { memberAround, nodeMembers, uvMembers } from '../../../services/libraries/core/workspace.ts';
 import { openProject } from '../../../services/libraries/project-reader.ts';
 import { UsageError } from '../../terminal/action.ts';
@@ -66,14 +67,11 @@ export function checkMembership(project: Project, language: Language): string[] 
   return [];
 }
 
-export function unusedEnvironments({ directory, documentDirectory }: Project): string[] {
-  const files = [...new Set([directory, documentDirectory])].flatMap((each) =>
-    ['yml', 'yaml'].map((end) => join(each, `environment.${end}`)),
-  );
-  return files
-    .filter((file) => existsSync(file))
-    .map(
-      (file) =>
-        `the packages in ${relative(directory, file)} are not installed, because jobs don't use conda. List them in requirements.txt, or give the tasks an "image"`,
-    );
+/** Warns of the files in the project, or beside its document, that list libraries which the nodes don't install. */
+export function uninstalledWarnings({ directory, documentDirectory }: Project, language: Language): string[] {
+  return [...new Set([directory, documentDirectory])].flatMap((each) => {
+    const names = uninstalledFiles(language, (name) => existsSync(join(each, name)));
+    const paths = names.map((name) => relative(directory, join(each, name)));
+    return paths.length > 0 ? [describeUninstalled(language, paths)] : [];
+  });
 }

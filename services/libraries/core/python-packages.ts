@@ -19,7 +19,7 @@ const RUN_TOOL = 'PYTHONPATH="$TMPDIR/tools" python3 -m';
 /** Conventional locations of the production requirements, in order of precedence. */
 const REQUIREMENTS = ['requirements.txt', 'requirements/production.txt', 'requirements/prod.txt', 'requirements/base.txt'];
 /** Files of other tools, which pip can't read. */
-const UNSUPPORTED_FILES = /^(?:environment\.ya?ml|conda-lock\.yml|pixi\.toml|pylock\.toml|setup\.cfg)$/;
+const UNSUPPORTED_FILES = /^(?:environment\.ya?ml|conda-lock\.yml|pixi\.(?:toml|lock)|pylock\.toml|setup\.cfg)$/;
 export const PYTHON_LOCK_FILES = ['poetry.lock', 'uv.lock', 'Pipfile.lock', 'pdm.lock'];
 const POETRY_DEPENDENCIES = /^\[tool\.poetry\.dependencies\]/m;
 

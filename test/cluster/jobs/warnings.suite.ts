@@ -1,7 +1,9 @@
+import { gzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { requireJob } from '../../../infra/operations/existing-job.ts';
 import { promotionOf } from '../../../infra/operations/trials.ts';
 import { pageUrl } from '../../../services/base/page-links.ts';
+import { archiveOf } from '../../helpers/archive-of.ts';
 import { failureOf, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
 import { lacks } from '../../helpers/requirements.ts';
@@ -89,6 +91,28 @@ export const warningsSuite = (cluster: () => TestCluster) =>
       );
       const { stdout, stderr } = await feitian(['job', 'plan', file, '--dir', cluster().dir]);
       expect(stderr + stdout).toContain('a run would fail: the input "rows" of task a is a view');
+    });
+
+    it("a Temporal client is told of conda's and Bun's files that are not installed, and its job runs", async () => {
+      const archive = gzipSync(archiveOf({ path: './conda-lock.yml' }));
+      await cluster().pangu.writeFile('/conda.tgz', archive);
+      const tasks = {
+        inline: { run: sh('true') },
+        packed: { run: sh('true'), package: 'pangu://local/conda.tgz' },
+        listed: { run: sh('true'), requirements: [] },
+        script: { run: { typescript: 'main.mjs#main' } },
+      };
+      const files = { 'pixi.lock': '', 'bun.lock': '', 'main.mjs': 'export function main() {}' };
+      const ofBun = expect.stringMatching(/^inline, packed, script: .* bun.lock are not installed.*package.json/);
+      const expected = new Set([
+        expect.stringMatching(/^inline: .* pixi.lock are not installed.*requirements.txt/),
+        expect.stringMatching(/^packed: .* conda-lock.yml and pixi.lock are not installed/),
+        ofBun,
+      ]);
+      const file = await write('conda.json', JSON.stringify({ name: 'conda', tasks, files }));
+      expect(new Set((await succeed('job', 'plan', file)).warnings)).toEqual(expected);
+      expect(new Set((await run(tasks, { files })).warnings)).toEqual(expected);
+      expect((await run(tasks, { files: { ...files, 'requirements.txt': '' } })).warnings).toEqual([ofBun]);
     });
 
     it('a pipeline has the warnings of its steps', async () => {

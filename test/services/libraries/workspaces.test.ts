@@ -41,7 +41,7 @@ async function asAuthor(files: Files, install: string, command: string): Promise
   writeFiles(cwd, files);
   const bins = ['.venv/bin', 'packages/app/node_modules/.bin', 'node_modules/.bin'].map((each) => join(cwd, each)).join(':');
   const { stdout } = await promisify(execFile)('sh', ['-ec', `(${install}) >&2; PATH=${bins}:$PATH; ${command}`], { cwd, env });
-  const locks = ['package-lock.json', 'pnpm-lock.yaml', 'uv.lock'].filter((name) => existsSync(join(cwd, name)));
+  const locks = ['package-lock.json', 'pnpm-lock.yaml', 'bun.lock', 'bun.lockb', 'uv.lock'].filter((name) => existsSync(join(cwd, name)));
   return { given: { ...files, ...Object.fromEntries(locks.map((name) => [name, readFileSync(join(cwd, name))])) }, printed: stdout.trim() };
 }
 
@@ -145,5 +145,21 @@ build-system = { requires = ["uv_build"], build-backend = "uv_build" }\n${more}`
     expect(await (await node.prepare({ given, member })).sh(command)).toBe(printed);
     const second = await node.prepare({ given: edited(given), member });
     expect([second.log, await second.sh(command)]).toEqual(['', printed.replaceAll('old', 'new')]);
+  });
+});
+
+describe.skipIf(lacks('pip with a registry', hasRegistry))('a project of Bun', { timeout: 300_000 }, () => {
+  test.each([
+    ['bun.lock', true],
+    ['bun.lockb', false],
+  ])('gets the versions of its %s, and not the newest', async (lock, isText) => {
+    const files = { 'package.json': json({ name: 'shop' }), 'bunfig.toml': `install.saveTextLockfile = ${isText}` };
+    // The lock file keeps the old version when the range is widened.
+    const install = 'npx --yes bun@1 add ms@2.1.1 && npm pkg set dependencies.ms=^2.1.1 && npx --yes bun@1 install';
+    const command = `node -p 'require("ms/package.json").version'`;
+    const { given, printed } = await asAuthor(files, install, command);
+    const manifest = json({ name: 'shop', dependencies: { ms: '^2.1.1' } });
+    const task = await newNode().prepare({ given: { 'package.json': manifest, [lock]: given[lock]! } });
+    expect([printed, await task.sh(command)]).toEqual(['2.1.1', '2.1.1']);
   });
 });
