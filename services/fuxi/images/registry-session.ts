@@ -17,6 +17,7 @@ const REDIRECTS_MAX = 10;
 const SILENCE_MS = 60_000;
 /** The errors of a TLS handshake with a server that speaks plain HTTP. */
 const NO_TLS = ['EPROTO', 'ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'];
+const EXPIRY_ADVICE = 'A password of Amazon ECR lasts only 12 hours; see "Passwords that expire" in docs/reference/images.md';
 
 const tokenSchema = z.object({ token: z.string().optional(), access_token: z.string().optional() });
 const errorsSchema = z.object({ errors: z.array(z.object({ message: z.string() })) });
@@ -115,7 +116,7 @@ function adviceFor(status: number, hasLogin: boolean): string {
   if (status === 429) return `; its rate limit is reached${hasLogin ? '' : ', which may be higher with an "imageLogin"'}`;
   if (status !== 401 && status !== 403) return '';
   return hasLogin
-    ? '; check the name, and that the "imageLogin" is valid and may read it'
+    ? `; check the name, and that the "imageLogin" is valid and may read it. ${EXPIRY_ADVICE}`
     : '; check the name. A private image needs "imageLogin", a secret with user:password';
 }
 

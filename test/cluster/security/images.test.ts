@@ -4,11 +4,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { traceJob } from '../../../infra/operations/job-trace.ts';
 import { newId } from '../../../services/base/ids.ts';
+import { shellWords } from '../../../services/base/shell-words.ts';
 import { secretsClient } from '../../../services/secrets/client.ts';
 import { archiveOf } from '../../helpers/archive-of.ts';
 import { failureOf, outputLines } from '../../helpers/cluster.ts';
 import { type HttpRelay, startHttpRelay } from '../../helpers/http-relay.ts';
 import { REGISTRY_LOGIN, startRegistry, type TestRegistry } from '../../helpers/image-registry.ts';
+import { Page } from '../../helpers/page.ts';
 import { lacks } from '../../helpers/requirements.ts';
 import { shellLayer } from '../../helpers/runtime-layers.ts';
 import { openSecureCluster, type SecureCluster } from '../../helpers/secure-cluster.ts';
@@ -77,6 +79,40 @@ describe.skipIf(lacks('docker-registry') || lacksFirewall())('a job with an imag
 
     expect((await failureOf(await submit('ads', { a: taskOf(`private/a@${digest}`) }))).message).toContain('needs "imageLogin"');
     expect((await failureOf(await submit('ads', { a: taskOf('private/a:1', { imageLogin: 'REGISTRY' }) }))).type).toBe('SecretNotFound');
+  });
+
+  test.skipIf(lacks('aws'))('logs in again when the script of the manual has renewed a password that has expired', async () => {
+    let password = 'first'.repeat(400);
+    const token = (): string => Buffer.from(`AWS:${password}`).toString('base64');
+    using api = await startHttpRelay(closed.endpoint);
+    api.intercept = (_, response) => response.end(JSON.stringify({ authorizationData: [{ authorizationToken: token() }] }));
+    await push('private/ecr:1', 'ecr');
+    const bearer = await registry.authorization('private/ecr');
+    // ECR asks for Basic, and has no token server.
+    const challenge = `Basic realm="${registry.front.endpoint}/",service="ecr.amazonaws.com"`;
+    registry.front.intercept = ({ headers }, response) => {
+      if (!headers.authorization) return response.writeHead(401, { 'www-authenticate': challenge }).end();
+      if (headers.authorization !== `Basic ${token()}`) return response.writeHead(403).end();
+      headers.authorization = bearer;
+      return undefined;
+    };
+    const variables = { ...secure.ann.variables, FEITIAN_DIR: secure.dir, AWS_EC2_METADATA_DISABLED: 'true' };
+    const exports = Object.entries(variables).map(([name, value]) => shellWords(['export', `${name}=${value}`]));
+    const page = await Page.open('reference/images.md', await mkdtemp(join(secure.dir, 'page-')), (commands) =>
+      [...exports, commands.replace('aws ecr', `aws --endpoint-url ${api.endpoint} ecr`)].join('\n'),
+    );
+    const start = () => submit('sales', { a: taskOf('private/ecr:1', { imageLogin: 'REGISTRY' }) });
+
+    await page.section('Passwords that expire');
+    await (await start()).result();
+    password = 'second'.repeat(400);
+    expect((await failureOf(await start())).message).toContain('see "Passwords that expire" in docs/reference/images.md');
+    await page.section('Passwords that expire');
+
+    api.intercept = (_, response) => response.writeHead(400).end('{ "__type": "AccessDeniedException" }');
+    expect((await page.type('sh renew-registry')).output).toContain('AccessDeniedException');
+    await (await start()).result();
+    registry.front.intercept = () => {};
   });
 
   test('says that it waits for its image while the registry is slow', async () => {

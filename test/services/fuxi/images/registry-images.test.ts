@@ -110,7 +110,7 @@ describe.skipIf(lacks('docker-registry') || lacks('zstd'))('an image in a regist
     await expect(pull('odd:chart')).rejects.toThrow('is no file system');
     await expect(pull('odd:none')).rejects.toThrow('404; check the name and the tag');
     await expect(pull('private/a:1')).rejects.toThrow('A private image needs "imageLogin"');
-    await expect(pull('private/a:1', { login: 'WRONG' })).rejects.toThrow('that the "imageLogin" is valid');
+    await expect(pull('private/a:1', { login: 'WRONG' })).rejects.toThrow(/that the "imageLogin" is valid.*"Passwords that expire"/);
     await expect(pull('private/a:1', { login: 'BARE' })).rejects.toThrow('must have the form user:password');
     registry.front.intercept = ({ url }, response) => response.writeHead(307, { location: url }).end();
     await expect(pull('open:1')).rejects.toThrow('redirects more than');
