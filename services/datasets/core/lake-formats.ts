@@ -22,10 +22,12 @@ export const LAKE_FORMATS: readonly LakeFormat[] = [
     name: 'Delta',
     directory: '_delta_log',
     marker: /./,
-    requirements: 'deltalake',
-    reader: `from deltalake import DeltaTable
+    // `scan` came with this version. Unlike `to_pyarrow_table`, it applies deletion vectors, and streams.
+    requirements: 'deltalake>=1.6.6',
+    reader: `import pyarrow
+from deltalake import DeltaTable
 def read(lake):
-    return DeltaTable(lake).to_pyarrow_table()`,
+    return pyarrow.RecordBatchReader.from_stream(DeltaTable(lake).scan())`,
   },
   {
     name: 'Hudi',

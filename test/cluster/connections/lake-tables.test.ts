@@ -28,6 +28,11 @@ def write(out):
     table.delete('id = 2')
 `;
 
+/**
+ * The same rows and changes, written by Spark 4.0.1 with Delta Lake 4.0.0 and `delta.enableDeletionVectors`. The first file still has all three rows.
+ */
+const WITH_VECTORS = new URL('../../fixtures/delta-deletion-vectors.tgz', import.meta.url);
+
 describe.skipIf(lacks('python3'))('a table in a lake', { timeout: 600_000 }, () => {
   let cluster: TestCluster;
   const { run, fail, sql } = shortJobs(() => cluster);
@@ -38,6 +43,14 @@ describe.skipIf(lacks('python3'))('a table in a lake', { timeout: 600_000 }, () 
       { write: { run: { python: 'writer.py#write' }, output: { files: '/lake' } } },
       { files: { 'writer.py': WRITER }, requirements: ['deltalake', 'pyiceberg[sql-sqlite]'] },
     );
+    await cluster.pangu.writeFile('/vectors.tgz', await readFile(WITH_VECTORS));
+    await run({
+      unpack: {
+        run: sh('mkdir -p table && tar -xzf vectors.tgz -C table'),
+        inputs: { archive: { files: '/vectors.tgz', at: 'vectors.tgz' } },
+        output: { files: '/vectors', at: 'table' },
+      },
+    });
     const { endpoint, region } = cluster.cluster.info.oss!;
     const credentials = JSON.parse(await readFile(clusterLayoutOf(cluster.dir).s3KeyFile, 'utf8'));
     const url = `s3://${credentials.accessKeyId}:${credentials.secretAccessKey}@copy/lake?endpoint=${endpoint}&region=${region}`;
@@ -52,6 +65,7 @@ describe.skipIf(lacks('python3'))('a table in a lake', { timeout: 600_000 }, () 
   it.each([
     ['Delta', 'pangu://local/lake/Delta'],
     ['Delta', 'oss://copy/lake/Delta/id=1'],
+    ['Delta', 'pangu://local/vectors'],
     ['Iceberg', 'pangu://local/lake/Iceberg/data/*.parquet'],
     ['Iceberg', { connection: 'outside', path: 'Iceberg/data' }],
   ])('is refused as %s in %j, with a function that gives its live rows', async (format, input) => {
