@@ -1,23 +1,19 @@
 /** What the tests of upgrades share. They need root on Linux. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { test } from 'vitest';
 import { readHost } from '../../../infra/directory/host-file.ts';
 import { idOfProgram } from '../../../infra/hosts/programs.ts';
 import { anotherVersion } from '../../helpers/another-version.ts';
 import { fetchPrograms, HOST_FLAGS, untilWhole } from '../../helpers/host-faults.ts';
 import { canCreateHosts, type TestHosts, withHosts } from '../../helpers/hosts.ts';
+import { installCommit } from '../../helpers/release.ts';
 import { lacks, lacksRoot } from '../../helpers/requirements.ts';
 import type { TestHost } from '../../helpers/test-host.ts';
 import { Workload } from '../../helpers/workload/workload.ts';
 import type { Ended } from '../../infra/feitian.ts';
-import { ROOT } from '../../runner/paths.ts';
 
 export type Version = Parameters<typeof anotherVersion>;
-
-const RELEASE = '6560bebd';
 
 export function testOnHosts(name: string, count: number, use: (hosts: TestHosts) => Promise<void>): void {
   test.skipIf(lacksRoot() || lacks('network namespaces', canCreateHosts()))(name, { timeout: 3_600_000 }, async () => {
@@ -27,10 +23,9 @@ export function testOnHosts(name: string, count: number, use: (hosts: TestHosts)
 }
 
 /** Installs a release on all hosts, by default the last. */
-export async function installRelease({ dir, all }: TestHosts, commit = RELEASE): Promise<void> {
-  const script = `umask 022; mkdir "$1"; git archive ${commit} | tar -xC "$1"; cd "$1"; npm ci --omit=dev --ignore-scripts`;
-  await promisify(execFile)('sh', ['-ec', script, 'sh', join(dir, 'release')], { cwd: ROOT });
-  for (const host of all) host.program = join(dir, 'release/infra/bin/feitian.mjs');
+export async function installRelease({ dir, all }: TestHosts, commit?: string): Promise<void> {
+  const program = await installCommit(join(dir, 'release'), commit);
+  for (const host of all) host.program = program;
 }
 
 /** Forms the cluster, and runs the steps under the workload. Each object is verified after its step, and again at the end. */
