@@ -32,9 +32,12 @@ const privateWarning = (paths: readonly string[]): string[] =>
 const NPM_SETTINGS = '.npmrc';
 const hasLogin = (file: string): boolean => /_(auth\w*|password)\s*=\s*["']?[^\s"'$]/i.test(readFileSync(file, 'utf8'));
 
+/** Such a file may be a job's settings, or a member's key from `feitian key create`. */
+const isEnvFile = (path: string): boolean => path.endsWith('.env');
+
 export const sentPrivateWarning = (directory: string, paths: readonly string[]): string[] =>
   warn(
-    paths.filter((path) => isPrivate(path) || (path === NPM_SETTINGS && hasLogin(join(directory, path)))),
+    paths.filter((path) => isPrivate(path) || isEnvFile(path) || (path === NPM_SETTINGS && hasLogin(join(directory, path)))),
     (names) => `sent, although it may hold passwords: ${names}. Tasks can have "secrets", and nodes their own logins for installs`,
   );
 

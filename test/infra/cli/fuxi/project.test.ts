@@ -83,6 +83,12 @@ test("a project lacks the developer's own files, and `.feitianignore` has the la
   expect(packed.notes).toEqual([expect.stringMatching(/^not sent, because it may hold passwords: \.env\./)]);
 });
 
+test('a file of variables with a name of its own is sent with a warning', async () => {
+  const packed = await pack(directoryWith({ 'main.py': '', 'ann.env': '' }), MAIN, { project: '.' });
+  expect(pathsOf(packed)).toContain('ann.env');
+  expect(packed.notes).toEqual([expect.stringMatching(/^sent, although it may hold passwords: ann\.env\./)]);
+});
+
 test('links are followed, except for broken ones and loops', async () => {
   const directory = directoryWith({ 'app/main.py': '', 'shared/lib.py': '' });
   for (const [name, target] of Object.entries({ shared: '../shared', loop: '.', broken: 'nowhere' }))
