@@ -22,6 +22,7 @@ export function formatCount(count: number): string {
 /** Formats a count with its noun, such as `1 file` or `1,234 files`. `many` is for irregular plurals. */
 export const quantity = (count: number, one: string, many = `${one}s`): string => `${formatCount(count)} ${count === 1 ? one : many}`;
 
+export const BYTES_PER_MIB = 1_048_576;
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
 export const DAY_MS = 24 * HOUR_MS;

@@ -24,7 +24,7 @@ type Settings = SettingsOf<typeof COMMON_SETTINGS>;
 type Scheme = 'tcp' | 'tls';
 
 /** The roles that may run on a node that can vanish. */
-const COMPUTE_ROLES: readonly RoleName[] = ['balancer', 'router', 'kuafu-proxy', 'tubo'];
+const STATELESS_ROLES: readonly RoleName[] = ['balancer', 'router', 'kuafu-proxy', 'tubo'];
 /** The roles that find and read files outside Pangu. */
 const ROLES_WITH_SHARED_DIRECTORIES: readonly RoleName[] = ['worker', 'tubo', 'odps'];
 
@@ -82,7 +82,7 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
   for (const name of ['requireSubmitter', 'secure'] as const)
     if (common[name] && insecure)
       problems.push(`${nameOf(COMMON_SETTINGS[name])} requires keys, so it cannot be combined with ${nameOf(COMMON_SETTINGS.insecure)}`);
-  const lasting = common.compute ? roles.filter((role) => !COMPUTE_ROLES.includes(role)) : [];
+  const lasting = common.compute ? roles.filter((role) => !STATELESS_ROLES.includes(role)) : [];
   if (lasting.length > 0)
     problems.push(`${nameOf(COMMON_SETTINGS.compute)} is for a node that may vanish, so it can't run ${lasting.join(', ')}`);
   if (problems.length > 0) throw badConfig(problems);

@@ -13,7 +13,7 @@ import type { AgentContext } from '../agent-context.ts';
 import { countChange } from './count-changes.ts';
 import { forgetComputeHost } from './forget.ts';
 
-interface Login {
+export interface Login {
   id: string;
   secret: string;
 }

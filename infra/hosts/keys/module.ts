@@ -21,13 +21,13 @@ import { readRecord, writeRecord } from '../../security/hosts/records.ts';
 import { readReplica, replicaFile } from '../../security/hosts/replica.ts';
 import { changeKeys, pullKeys } from '../../security/hosts/shared-keys.ts';
 import type { AgentContext, AgentModule } from '../agent-context.ts';
-import { admitCompute, authenticateCompute, dismissCompute } from '../compute/admit.ts';
+import { admitCompute, authenticateCompute, dismissCompute, type Login } from '../compute/admit.ts';
 import { issueCertificates, issueForName } from './issue-certificates.ts';
 import { issueTokens } from './issue-tokens.ts';
 import { answerLogin } from './login-server.ts';
 import { maintainKeys } from './maintain.ts';
 
-type Login = { id: string; secret: string; isCompute?: boolean | undefined };
+type HostLogin = Login & { isCompute?: boolean | undefined };
 type Admit = (applicant: Applicant, agent: AgentContext) => Promise<Admission>;
 
 const PULL_MS = 3_000;
@@ -99,7 +99,7 @@ export function asRefusal(error: unknown): never {
   throw error instanceof ZhongkuiError ? error : refused(messageOf(error));
 }
 
-async function authenticate(agent: AgentContext, { id, secret, isCompute }: Login): Promise<Member> {
+async function authenticate(agent: AgentContext, { id, secret, isCompute }: HostLogin): Promise<Member> {
   if (isCompute) return await authenticateCompute(agent, { id, secret }).catch(asRefusal);
   const { layout, member: own } = agent.host;
   if (!(await readRecord(layout, 'hosts', id))) await askNuwa(agent, (nuwa) => pullKeys(layout, nuwa));

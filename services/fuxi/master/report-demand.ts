@@ -1,11 +1,10 @@
 import { collectOnScrape, createMetrics, type Sample } from '../../base/metrics.ts';
+import { BYTES_PER_MIB } from '../../base/units.ts';
 import { GPU } from '../core/node/devices.ts';
 import { demandOf } from '../core/pool/demand.ts';
 import { type Demand, formatLabels, type LabelDemand } from '../demand-contract.ts';
 import { DEMAND_METRICS } from '../metrics.ts';
 import type { FuxiMaster } from './master.ts';
-
-const BYTES_PER_MIB = 1_048_576;
 
 /** Reports the answer of the method `demand` as metrics. While FuxiMaster recovers, they have no series. @returns functions that end it */
 export function reportDemand(master: FuxiMaster): (() => void)[] {

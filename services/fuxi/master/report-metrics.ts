@@ -1,4 +1,5 @@
 import { collectOnScrape, createMetrics } from '../../base/metrics.ts';
+import { BYTES_PER_MIB } from '../../base/units.ts';
 import { missingContainersOf } from '../core/pool/queues.ts';
 import { sumResources } from '../core/pool/resources.ts';
 import type { GroupState } from '../groups-contract.ts';
@@ -6,8 +7,6 @@ import { FUXI_MASTER_METRICS } from '../metrics.ts';
 import type { FuxiMaster } from './master.ts';
 import { groupStates } from './ops/groups.ts';
 import { reportDemand } from './report-demand.ts';
-
-const BYTES_PER_MIB = 1_048_576;
 
 /** Reports the nodes, containers, groups and waiting requests of FuxiMaster as metrics. */
 export function reportFuxiMaster(master: FuxiMaster): { granted(containers: number): void; lost(containers: number): void; stop(): void } {
