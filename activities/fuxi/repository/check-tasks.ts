@@ -55,7 +55,7 @@ export async function jobProblems(planning: Planning, flow: ColumnFlow, node: Jo
       task.program.kind === 'sql'
         ? (bound.unknown[0] ?? 'the columns of the query or of its inputs are not known')
         : usesConnection(task.program)
-          ? 'no outside database or bucket is asked'
+          ? 'it uses a connection, which only a run or a trial opens'
           : 'only a run shows what a program reads and gives';
     if (!task.checksOf || !unbound.some(({ name }) => name === task.checksOf)) append(unchecked, why, task.name);
   }

@@ -4,7 +4,7 @@ import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 import { type odpsService, SqlError } from '../../../services/odps/contract.ts';
 import { EditedSql } from '../../../services/odps/core/edited-sql.ts';
 import { writeOut } from '../../terminal/stdio.ts';
-import { formatCount } from '../../terminal/units.ts';
+import { quantity } from '../../terminal/units.ts';
 import type { LocalFiles } from './local-files.ts';
 import { type SqlFormat, type SqlOutput, sqlOutput } from './output.ts';
 import { createStagesDisplay, type StagesDisplay } from './stages-display.ts';
@@ -49,7 +49,7 @@ export async function runStatement(
     for (const note of notes) process.stderr.write(`feitian: ${files.withLocalPaths(note)}\n`);
     const isPrinted = output
       ? await output.end()
-      : format !== 'table' || (await writeOut(`${command}${rows > 0 ? `: ${formatCount(rows)} rows` : ''}\n`));
+      : format !== 'table' || (await writeOut(`${command}${rows > 0 ? `: ${quantity(rows, 'row')}` : ''}\n`));
     return isPrinted ? rows : undefined;
   } catch (error) {
     if (!(error instanceof SqlError)) throw error;

@@ -116,17 +116,17 @@ export const paths = (label: string, test: (path: string) => boolean): Feature<P
 
 export type InputFacts = TaskFacts<Extract<TaskSpec['input'], object>> & { port: string };
 
+const isTreeTable = ({ fields: { files, connection }, program }: InputFacts): boolean =>
+  files !== undefined && program.kind === 'sql' && !connection && !isStored(files);
+
 export const INPUT = {
   main: feature<InputFacts>('`input`', ({ port }) => port === 'input'),
   named: feature<InputFacts>('`inputs`', ({ port }) => port !== 'input'),
   database: feature<InputFacts>('a database', ({ fields }) => fields.connection && (fields.table ?? fields.query)),
   bucket: feature<InputFacts>('a bucket', ({ fields }) => fields.connection && (fields.path ?? fields.files)),
   sqlTable: feature<InputFacts>('a SQL table', ({ fields }) => !fields.connection && fields.table),
-  files: feature<InputFacts>(
-    '`files`, except those of a task for a query',
-    ({ fields: { files, connection }, program }) => files !== undefined && (program.kind !== 'sql' || connection || isStored(files)),
-    'files',
-  ),
+  files: feature<InputFacts>('`files` as they are', (facts) => facts.fields.files !== undefined && !isTreeTable(facts), 'files'),
+  treeTable: feature<InputFacts>("a query on a task's `files`", isTreeTable),
   records: feature<InputFacts>(
     'the formats `lines` and `file`',
     ({ fields }) => fields.format === 'lines' || fields.format === 'file',

@@ -157,7 +157,7 @@ export const REFUSALS: { [Scope in keyof FactsOf]: Refusal<FactsOf[Scope]>[] } =
     [[INPUT.files], no(PROGRAM.process), FILES_NEED_PROCESS],
     [[both(INPUT.main, field('files'))], no(PROGRAM.reader), 'is a table of files; give the command "stdin": "csv" or "json", or name the files in "inputs" to get a directory'],
     [fields('partition', 'format', 'options'), INPUT.files, 'is not for "files", which the program gets as they are'],
-    [[...fields('partition', 'at'), INPUT.records], both(field('files'), no(INPUT.files)), 'is not for a query, which reads these files as a table'],
+    [[...fields('partition', 'at'), INPUT.records], INPUT.treeTable, 'is not for a query, which reads these files as a table'],
     [fields('at'), INPUT.main, 'is for the "files" among "inputs", which a program gets whole'],
     [fields('format', 'options'), INPUT.sqlTable, 'is for a "path"'],
     [fields('partition'), field('path'), PARTITION_OF_PATH],
