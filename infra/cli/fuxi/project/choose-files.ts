@@ -71,12 +71,11 @@ export function chooseProjectFiles(
   const withReason = (reason: string): string[] =>
     [...listing.leftOut].flatMap(([path, each]) => (each === reason && !sent.has(path) ? path : []));
   const ignored = leftOut.filter((path) => !sent.has(path) && whyLeftOut(listing, path) === 'ignored');
+  const mayHoldPasswords = (path: string): boolean =>
+    path === NPM_SETTINGS || rules.kindOf(path, false) === 'private' || (isEnvFile(path) && !rules.isWanted(path, false));
   const warnings = [
     ...privateWarning([...withReason('private'), ...ignored.filter(isPrivate)]),
-    ...sentPrivateWarning(
-      directory,
-      [...sent].filter((path) => path === NPM_SETTINGS || rules.kindOf(path, false) === 'private'),
-    ),
+    ...sentPrivateWarning(directory, [...sent].filter(mayHoldPasswords)),
     ...checkoutWarnings(directory, listing, rules),
     ...warn(
       added.filter((path) => !isPrivate(path)),
