@@ -1,5 +1,6 @@
 /** Decides when a new format of data may be written. */
 
+import { isKeeperRole } from '../keepers/contract.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../nuwa/contract.ts';
 import { METRICS_SERVICE } from '../shennong/contract.ts';
 import { compareVersions } from './core/compatibility.ts';
@@ -22,11 +23,9 @@ async function allowsFormat(nuwa: Reader, record: UpgradeRecord, wanted: Optiona
   const [members, alive] = [await readMembers(nuwa), await readAlive(nuwa)];
   // A host that is down may return with any version.
   if (record.running !== undefined || members.some(({ name }) => !alive.has(name))) return false;
-  const processes = await childrenOf(nuwa, `${SERVICES_PATH}/${METRICS_SERVICE}`);
-  const versions = [
-    record.current ?? wanted.since,
-    ...processes.map(({ value }) => String(parseServiceInfo(value).attributes.version ?? 0)),
-  ];
+  const registered = await childrenOf(nuwa, `${SERVICES_PATH}/${METRICS_SERVICE}`);
+  const processes = registered.map(({ value }) => parseServiceInfo(value).attributes).filter(({ role }) => !isKeeperRole(role));
+  const versions = [record.current ?? wanted.since, ...processes.map(({ version }) => String(version ?? 0))];
   return versions.every((version) => compareVersions(version, wanted.since) >= 0);
 }
 

@@ -8,6 +8,9 @@ export const resourceName = () =>
 /** The name under which a keeper is registered. */
 export const keeperName = (id: string, node: string): string => `${id}.${node}`;
 
+/** The roles of the processes that Dayu runs as users' services. An upgrade does not replace them, and they open no SQL table. */
+export const isKeeperRole = (role: unknown): boolean => role === 'rds-keeper' || role === 'ecs-keeper' || role === 'pipeline';
+
 /** A change to a resource's record. Null removes a field. */
 export type RecordChange<Fields> = { [Field in keyof Fields]?: Fields[Field] | null };
 

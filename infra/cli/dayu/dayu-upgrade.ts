@@ -1,6 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { whileUpgrading } from '../../../services/dayu/client.ts';
+import { isKeeperRole } from '../../../services/keepers/contract.ts';
+import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 import { isAdministrator } from '../../../workflows/rights/needs.ts';
 import { attachCluster, type ClusterStatus, upgradeCluster } from '../../cluster/launch.ts';
 import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
@@ -8,6 +10,7 @@ import { instancesOf } from '../../connect/dayu.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { awaitAttempts } from '../../operations/running-attempts.ts';
+import { registeredProcesses } from '../../roles/registered-processes.ts';
 import { areWorkflowsCompiled } from '../../temporal/workflow-bundle.ts';
 import { describeError, print, printJson, UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
@@ -73,6 +76,7 @@ async function upgrade({ dir, json, check, waitForJobs }: UpgradeOptions, signal
         );
         isUpgraded = true;
         if (instances.length > 0) say('checking that the services are healthy');
+        for (const line of await describeOlderKeepers(connection.nuwa, oldVersion)) say(line);
         return await waitForServiceRecovery(connection, instances, { dir, withinMs: SERVICE_RECOVERY_MS_MAX, signal });
       });
       if (unrecovered.length > 0)
@@ -86,6 +90,12 @@ async function upgrade({ dir, json, check, waitForJobs }: UpgradeOptions, signal
     const how = check ? '' : '; the cluster runs the version that it ran before. To upgrade it, run this command again';
     process.stderr.write(`feitian: interrupted${how}\n`);
   }
+}
+
+async function describeOlderKeepers(nuwa: NuwaClient, oldVersion: string): Promise<string[]> {
+  const hasKeepers = (await registeredProcesses(nuwa)).some(({ roles }) => roles.some(isKeeperRole));
+  const advice = `keep the installation of ${oldVersion} until they have restarted`;
+  return hasKeepers ? [`databases, guests and the workers of pipelines keep their processes; ${advice}`] : [];
 }
 
 async function attachedStatus(dir: string): Promise<ClusterStatus> {
