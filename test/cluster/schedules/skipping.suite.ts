@@ -37,6 +37,14 @@ export const skippingSuite = (cluster: () => TestCluster) =>
       expect(await why(job, 'run-again')).toEqual([expect.stringMatching(/^runs again: \S*\/skip\/dates.csv changed$/)]);
     });
 
+    it('names the run that it compares with, if that is not the last one', async () => {
+      const tasks = (factor: number) => ({ total: { run: { sql: `select ${factor}, '{date}'` }, result: true } });
+      const first = await run('since', tasks(1), { date: '2026-01-02' });
+      await run('since', tasks(2), { date: '2026-01-01' });
+      const { job } = await run('since', tasks(2), { date: '2026-01-02' });
+      expect(await why(job, 'run-again')).toEqual([`runs again: its query changed since ${first.job.workflowId}`]);
+    });
+
     it('runs only what a change reaches, and says why', async () => {
       await put('/skip/orders.csv', 'city;amount\nUlm;1\nUlm;2\nBonn;-1\n');
       const tasks = {

@@ -75,8 +75,12 @@ export function whyRunsAgain(earlier: readonly KeptTask[], changes: readonly Cha
   const unchanged = earlier.find((_, i) => changes[i]!.length === 0);
   if (unchanged && hasShuffle) return 'it is skipped only with the tasks that shuffles connect it with, before anything has run';
   if (unchanged) return unchanged.failed ? 'some of its work has failed' : 'its earlier output is gone or was changed';
-  const nearest = changes[nearestRunOf(changes)];
-  return nearest && describeChanges(nearest);
+  const nearest = nearestRunOf(changes);
+  if (nearest < 0) return undefined;
+  const { madeBy } = earlier[nearest]!;
+  // A run for another date or hour may have followed the change already.
+  const isLastRun = madeBy.runId === earlier.at(-1)!.madeBy.runId;
+  return `${describeChanges(changes[nearest]!)}${isLastRun ? '' : ` since ${madeBy.workflowId}`}`;
 }
 
 /** The kept run that differs least. After a repair, the last run for the same date may be older than those of other dates. */
