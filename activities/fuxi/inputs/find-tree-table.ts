@@ -1,13 +1,15 @@
 /** Finds the files of an earlier task that a query reads as a table. They are named as in the document: `<task>/<name>`. */
 
 import { hasCode } from '../../../services/base/errors.ts';
-import { asWarnings, type Notes } from '../../../services/base/notes.ts';
+import { asWarnings, joinNotes, type Notes } from '../../../services/base/notes.ts';
 import { isLakeMetadata, patternMatcher, refuseLakeTables, visibleFiles } from '../../../services/datasets/client.ts';
 import type { SourceOf } from '../../../services/fuxi/core/document/job.ts';
+import { filesAdvice } from '../../../services/fuxi/core/document/task-graph.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { refuse } from '../failures.ts';
 import { locateFiles, type PlannedFile, readAs } from './find-input.ts';
+import type { FoundTable } from './find-tables.ts';
 import { treeFiles } from './tree-files.ts';
 
 const NAMES_SHOWN_MAX = 5;
@@ -38,6 +40,12 @@ export async function findTreeTable(
   );
   const files = located.map((file, i) => readAs(file, visible[i]!.path));
   return { files, ...asWarnings(note ? [note] : []) };
+}
+
+/** A function that only writes files gives an empty table, which its reader may have mistaken for those files. */
+export function withMissingRowsWarning(found: FoundTable, { task, treePlaces }: TaskTable): FoundTable {
+  if (!treePlaces || found.reading.columns.length > 0) return found;
+  return { ...found, ...joinNotes(found, asWarnings([`${task} has returned no rows. ${filesAdvice(task)}`])) };
 }
 
 function describeFiles(files: readonly { stored: { name: string } }[]): string {

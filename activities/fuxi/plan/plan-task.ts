@@ -32,7 +32,7 @@ import { refuse } from '../failures.ts';
 import { type PlannedFile, versionsOf } from '../inputs/find-input.ts';
 import { type FoundTable, findRejectedTable, findTaskTable, optionsOf, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
 import { allFilesOf, findTaskInputs, hiddenFileNotes, type TaskInputs } from '../inputs/find-task-inputs.ts';
-import { findTreeTable } from '../inputs/find-tree-table.ts';
+import { findTreeTable, withMissingRowsWarning } from '../inputs/find-tree-table.ts';
 import { withPendingLoads } from '../inputs/pending-tables.ts';
 import { recordInputs } from '../record/observe-inputs.ts';
 import type { KeptCalls } from '../reuse/kept-calls.ts';
@@ -156,8 +156,8 @@ export async function openTables(
   const tableOf = (source: string): Promise<FoundTable> => findTaskTable(services, runId, earlier!.tables[source]!);
   const tables: Record<string, FoundTable> = {};
   async function open(name: string, source: TableSource): Promise<FoundTable> {
-    if (source.kind === 'task')
-      return (source.isRejected ? findRejectedTable : findTaskTable)(services, runId, earlier!.tables[source.task]!);
+    if (source.kind === 'task' && source.isRejected) return findRejectedTable(services, runId, earlier!.tables[source.task]!);
+    if (source.kind === 'task') return withMissingRowsWarning(await tableOf(source.task), earlier!.tables[source.task]!);
     if (source.kind !== 'tree-table') return readTableFiles(services, task, name, found.tables[name]!);
     const { files, ...notes } = await findTreeTable(services.pangu, { runId, task: task.name }, source, earlier!.tables[source.writer]!);
     const table = await readTableFiles(services, task, name, { files });

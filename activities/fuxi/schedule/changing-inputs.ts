@@ -2,7 +2,7 @@
 
 import { asWarnings, joinNotes, type Notes } from '../../../services/base/notes.ts';
 import { type DeclaredInput, declaredInputs, declaredOutputs } from '../../../services/fuxi/core/document/declared-data.ts';
-import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
+import { type Job, publishedOutput, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { ancestorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
 import { isMirrored, mayRead, outputOf } from '../../../services/repair/core/match-outputs.ts';
@@ -25,7 +25,9 @@ export function ownOutputNotes(job: Job, name: string): Notes {
     if (!inputs.some((input) => mayRead(input, output))) return [];
     const comesBefore = declared.task === name || ancestorsOf(job.tasks, declared.task).has(name);
     const note = `it reads ${outputName(output)} as it was before this job, which replaces it only at its end`;
-    return comesBefore ? [note] : asWarnings([`${note}; for the new rows, read the task ${declared.task}`]);
+    const isTree = declared.kind === 'directory' && publishedOutput(job.tasks[declared.task]!)?.isTree;
+    const advice = isTree ? `for the new files, read { "files": "${declared.task}" }` : `for the new rows, read the task ${declared.task}`;
+    return comesBefore ? [note] : asWarnings([`${note}; ${advice}`]);
   });
   return joinNotes(...notes);
 }

@@ -170,6 +170,17 @@ describe('a query on the files of an earlier task', () => {
     expect(await sql('from written_sum')).toEqual([[3]]);
   });
 
+  it('is advised to a query that reads that task, or its destination', async () => {
+    const files = { 'write.py': "def write(out): (out / 'a.csv').write_text('n\\n1\\n')" };
+    const extract = { run: { python: 'write.py#write' }, output: { files: '/written-advice' } };
+    const advice = 'To read the files that it has written, add "input": { "files": "extract" }';
+    const sum = query('select sum(n) from extract', { result: true });
+    expect(await notes({ extract, sum }, { files })).toContain(`extract has returned no rows. ${advice}`);
+    expect((await fail({ extract: writes('true', '/written-advice'), sum })).message).toContain(advice);
+    const old = query("from '/written-advice'", { result: true });
+    expect(await notes({ extract, old }, { files })).toContain('for the new files, read { "files": "extract" }');
+  });
+
   it('divides large files among instances and stages', async () => {
     const tasks = {
       extract: writes('for i in 1 2 3; do (echo n; seq 3000000) > $i.csv; done', '/written-large'),

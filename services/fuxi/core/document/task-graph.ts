@@ -78,6 +78,8 @@ export function orderTasks(tasks: Tasks, refuse: ReportProblem): string[] {
   return order;
 }
 
+export const filesAdvice = (task: string): string => `To read the files that it has written, add "input": { "files": "${task}" }`;
+
 function refuseDependencies(tasks: Tasks, task: Task, refuse: ReportProblem): void {
   const at = `tasks.${task.checksOf ?? task.name}`;
   const find = (name: string, path: string): Task | undefined => {
@@ -95,7 +97,8 @@ function refuseDependencies(tasks: Tasks, task: Task, refuse: ReportProblem): vo
     const source = find(name, at);
     const schema = source && publishedSchemaOf(source.program);
     if (schema !== undefined) refuse(at, `reads ${name}, which publishes a schema; name one of its tables, such as ${schema}.orders`);
-    else if (source && !writesTable(source.program)) refuse(at, `reads ${name}, which ${NO_TABLE_OUTPUT}`);
+    else if (source && !writesTable(source.program))
+      refuse(at, `reads ${name}, which ${NO_TABLE_OUTPUT}${publishedOutput(source)?.isTree ? `. ${filesAdvice(name)}` : ''}`);
   }
   for (const name of treeSourcesOf(task)) {
     const source = find(name, at);
