@@ -77,7 +77,9 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
 
   const hasArchives = await readsArchives(services, task, { files, sideInputs, tables });
   const observed = observer.finish();
-  Object.assign(observed.versions, engineVersions(task), hasArchives && READER_VERSIONS);
+  // The files of an earlier task are not listed yet, and may be archives.
+  const readsTree = Object.values(tablesOf(task)).some(({ kind }) => kind === 'tree-table');
+  Object.assign(observed.versions, engineVersions(task), (hasArchives || readsTree) && READER_VERSIONS);
   return { ...resolved, files, sideInputs, fileInputs, tables, observed, cursor, readsArchives: hasArchives };
 }
 
