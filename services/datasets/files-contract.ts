@@ -1,5 +1,8 @@
 import type { FileStat, GlobOptions } from '../pangu/contract.ts';
 
+import { isObjectPath } from './core/object-path.ts';
+import { isSharedDirectoryPath } from './core/shared-path.ts';
+
 export interface FoundFile extends Pick<FileStat, 'path' | 'type' | 'size' | 'modifiedAtMs'> {
   /** The `ctime` of a file outside Pangu. Unlike `modifiedAtMs`, it can't be preserved by `cp -p` or `rsync`. */
   changedAtMs?: number;
@@ -36,10 +39,11 @@ const STORED_AT = ' stored at ';
 export const unpublishedVersion = (id: string, storedAt: string): string => `${id}${STORED_AT}${storedAt}`;
 
 /** Where a file of a plan is stored. */
-export const storedPathOf = (path: string, version = ''): string => parseUnpublishedVersion(version)?.storedAt ?? path;
+export const storedPathOf = (path: string, version = ''): string => parseUnpublishedVersion(path, version)?.storedAt ?? path;
 
-/** Undefined for any other version than an `unpublishedVersion`. */
-export function parseUnpublishedVersion(version: string): { id: string; storedAt: string } | undefined {
+/** Undefined for any other version than an `unpublishedVersion`. An outside server chooses the versions of its objects, so those never count. */
+export function parseUnpublishedVersion(path: string, version: string): { id: string; storedAt: string } | undefined {
+  if (isObjectPath(path) || isSharedDirectoryPath(path)) return undefined;
   const at = version.indexOf(STORED_AT);
   return at < 0 ? undefined : { id: version.slice(0, at), storedAt: version.slice(at + STORED_AT.length) };
 }

@@ -200,7 +200,7 @@ export class FileInput {
     if (this.#openAny) return this.#openAny(path);
     const bytes = this.#cached?.(path, version);
     if (bytes) return { read: async (at, length) => Buffer.from(bytes.subarray(at, at + length)), close: async () => {} };
-    const unpublished = parseUnpublishedVersion(version);
+    const unpublished = parseUnpublishedVersion(path, version);
     if (unpublished) return this.#openStored(unpublished.storedAt, unpublished.id);
     if (isObjectPath(path)) return (await this.#objects()).open(path, version);
     return isSharedDirectoryPath(path)
