@@ -96,7 +96,8 @@ export async function findInput(
     for (const each of input) {
       const { storedAt, ...file } = { ...each, splitBytes: splitBytes ?? each.splitBytes, pattern: filePattern };
       if (storedAt === undefined) files.push(file);
-      else if (asTable && !isObjectPath(file.path)) files.push(readAs({ ...file, path: storedAt }, file.path));
+      // With its scheme, a tried object would be read from its bucket.
+      else if (asTable) files.push(readAs({ ...file, path: storedAt }, file.path.replace(/^oss:\/\//, '')));
       else files.push({ ...file, path: storedAt, publishedPath: file.path });
     }
     Object.assign(files.at(-1)!, notices);
