@@ -117,7 +117,7 @@ export async function whyRuns(
   const nearest = nearestRunOf(changes);
   if (nearest >= 0)
     changes[nearest] = await withFileNames(changes[nearest]!, keptRuns[nearest]!.key.versions, examined.programs, uploadsIn(pangu));
-  const reason = whyRunsAgain(keptRuns, changes, hasShuffle(task));
+  const reason = whyRunsAgain(keptRuns, changes, nearest, hasShuffle(task));
   return reason && `runs again: ${reason}`;
 }
 

@@ -70,12 +70,16 @@ export const skipsByInstance = (task: Task): boolean =>
   task.instances === 'auto' &&
   (task.cache === true || (task.program.kind === 'sql' && Boolean(task.forEach)));
 
-/** @param earlier the kept runs of the task, the closest one first, none of which could be reused @param changes those since each */
-export function whyRunsAgain(earlier: readonly KeptTask[], changes: readonly Change[][], hasShuffle: boolean): string | undefined {
+/** @param earlier the kept runs of the task, the closest one first, none of which could be reused @param changes those since each @param nearest from `nearestRunOf` */
+export function whyRunsAgain(
+  earlier: readonly KeptTask[],
+  changes: readonly Change[][],
+  nearest: number,
+  hasShuffle: boolean,
+): string | undefined {
   const unchanged = earlier.find((_, i) => changes[i]!.length === 0);
   if (unchanged && hasShuffle) return 'it is skipped only with the tasks that shuffles connect it with, before anything has run';
   if (unchanged) return unchanged.failed ? 'some of its work has failed' : 'its earlier output is gone or was changed';
-  const nearest = nearestRunOf(changes);
   if (nearest < 0) return undefined;
   const { madeBy } = earlier[nearest]!;
   // A run for another date or hour may have followed the change already.
