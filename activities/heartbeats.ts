@@ -3,6 +3,11 @@ import { CancelledFailure, Context } from '@temporalio/activity';
 /** Interval between heartbeats, well below the heartbeat timeouts of the activities that use `withHeartbeats`. */
 const HEARTBEAT_MS = 2_000;
 
+/** Sends a heartbeat of the current activity. A local activity has none, and Temporal's worker would log a warning for each. */
+export function heartbeat(details?: unknown, context = Context.current()): void {
+  if (!context.info.isLocal) context.heartbeat(details);
+}
+
 export interface Heartbeater {
   /** Sends a heartbeat with these details, and keeps them for the following heartbeats. */
   report(details: unknown): void;
@@ -15,7 +20,7 @@ export interface Heartbeater {
 export async function withHeartbeats<T>(work: (beat: Heartbeater) => Promise<T>): Promise<T> {
   const context = Context.current();
   let details: unknown = {};
-  const timer = setInterval(() => context.heartbeat(details), HEARTBEAT_MS);
+  const timer = setInterval(() => heartbeat(details, context), HEARTBEAT_MS);
   const check = (): void => {
     const { aborted, reason } = context.cancellationSignal;
     if (aborted) throw reason instanceof CancelledFailure ? reason : new CancelledFailure('cancelled');
@@ -24,7 +29,7 @@ export async function withHeartbeats<T>(work: (beat: Heartbeater) => Promise<T>)
     return await work({
       report(newDetails) {
         details = newDetails;
-        context.heartbeat(details);
+        heartbeat(details, context);
       },
       check,
       sleep: (ms) => context.sleep(ms),

@@ -1,4 +1,4 @@
-import { activityInfo, heartbeat } from '@temporalio/activity';
+import { activityInfo } from '@temporalio/activity';
 import { dataFileOf } from '../../../services/base/deletion-vectors.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
@@ -20,7 +20,7 @@ import type { FileSource } from '../../../services/fuxi/core/document/job.ts';
 import type { InputFile } from '../../../services/fuxi/core/plan/splits.ts';
 import { objectContentVersion } from '../../../services/oss/files-contract.ts';
 import { CHUNK_BYTES_DEFAULT, type FileStat, type PanguClient } from '../../../services/pangu/contract.ts';
-import { withHeartbeats } from '../../heartbeats.ts';
+import { heartbeat, withHeartbeats } from '../../heartbeats.ts';
 import { refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 

@@ -1,6 +1,5 @@
 /** Finds the files and the columns of the tables that tasks read: files, SQL tables, and the tables of earlier tasks. */
 
-import { heartbeat } from '@temporalio/activity';
 import { hasCode, ignoreCodes } from '../../../services/base/errors.ts';
 import { joinNotes, type Notes, notesAbout } from '../../../services/base/notes.ts';
 import type { TableFormat, TableOptions, TableReading } from '../../../services/datasets/contract.ts';
@@ -18,6 +17,7 @@ import type { TableInput } from '../../../services/fuxi/sql-contract.ts';
 import { replacesAll, type StoredRows, type TableRows } from '../../../services/fuxi/tables-contract.ts';
 import { unfilledReading } from '../../../services/odps/core/provisional-columns.ts';
 import { CHUNK_BYTES_DEFAULT } from '../../../services/pangu/contract.ts';
+import { heartbeat } from '../../heartbeats.ts';
 import { asReadFailure, refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import { findInput, type InputServices, locateFiles, type PlannedFile, plannedFileOf, versionsOf } from './find-input.ts';

@@ -1,6 +1,5 @@
 /** What the planners of all steps of a task with `cache.by` share (core/plan/key-stages.ts). */
 
-import { heartbeat } from '@temporalio/activity';
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import type { TableReading } from '../../../services/datasets/contract.ts';
@@ -25,6 +24,7 @@ import type { KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.t
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { heartbeat } from '../../heartbeats.ts';
 import { asReadFailure, refuse } from '../failures.ts';
 import { type ListedFile, LOCATE_CONCURRENCY, locateFiles, plannedFileOf } from '../inputs/find-input.ts';
 import { type FoundTable, findTaskTable, tableInputOf } from '../inputs/find-tables.ts';

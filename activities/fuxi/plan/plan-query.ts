@@ -1,10 +1,11 @@
 /** Part of planning a job: determines the schema of a task's main input, and how many instances may run its query. */
-import { heartbeat } from '@temporalio/activity';
+
 import { asWarnings, joinNotes, type Notes } from '../../../services/base/notes.ts';
 import type { InputFormat, TableReading } from '../../../services/datasets/contract.ts';
 import { describeReading } from '../../../services/datasets/core/describe-reading.ts';
 import type { TableOptions } from '../../../services/fuxi/contract.ts';
 import { publishedOutput, type Task, tablePositionOf } from '../../../services/fuxi/core/document/job.ts';
+import { heartbeat } from '../../heartbeats.ts';
 import { asReadFailure } from '../failures.ts';
 import type { PlannedFile } from '../inputs/find-input.ts';
 import { type FoundTable, optionsOf, tableInputOf } from '../inputs/find-tables.ts';

@@ -1,4 +1,3 @@
-import { heartbeat } from '@temporalio/activity';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { isObjectPath } from '../../../services/datasets/core/object-path.ts';
 import { isSharedDirectoryPath } from '../../../services/datasets/core/shared-path.ts';
@@ -11,6 +10,7 @@ import { rangesOfPart, stageProblem, tablesOfStage } from '../../../services/fux
 import { isSizedLate } from '../../../services/fuxi/core/plan/stage-shares.ts';
 import type { QueryPlan, QueryTablePlan } from '../../../services/fuxi/query-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { heartbeat } from '../../heartbeats.ts';
 import { refuse } from '../failures.ts';
 import { LOCATE_CONCURRENCY, locateChunks } from '../inputs/find-input.ts';
 

@@ -1,6 +1,5 @@
 /** Part of planning a task: decides which rows of its tables, and which values of `forEach`, each instance gets. */
 
-import { heartbeat } from '@temporalio/activity';
 import { parseType } from '../../../services/base/column-type.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
@@ -18,6 +17,7 @@ import { divideRows } from '../../../services/fuxi/core/plan/row-ranges.ts';
 import { instanceInputsOf, planSplits } from '../../../services/fuxi/core/plan/splits.ts';
 import { skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { CHUNK_BYTES_DEFAULT } from '../../../services/pangu/contract.ts';
+import { heartbeat } from '../../heartbeats.ts';
 import { asReadFailure, refuse } from '../failures.ts';
 import { type PlannedFile, versionsOf } from '../inputs/find-input.ts';
 import { type FoundTable, tableInputOf } from '../inputs/find-tables.ts';

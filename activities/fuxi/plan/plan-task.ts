@@ -4,7 +4,6 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { heartbeat } from '@temporalio/activity';
 import { asWarnings, joinNotes, type Notes, notesAbout } from '../../../services/base/notes.ts';
 import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
 import { isPackedName } from '../../../services/datasets/core/compression.ts';
@@ -25,7 +24,7 @@ import { CONTAINERS_MAX } from '../../../services/fuxi/core/task-master/containe
 import { ARCHIVES_NODE_LABEL } from '../../../services/fuxi/labels-contract.ts';
 import { STAGES_NODE_LABEL } from '../../../services/fuxi/query-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
-import { withHeartbeats } from '../../heartbeats.ts';
+import { heartbeat, withHeartbeats } from '../../heartbeats.ts';
 import { checkAdmitted } from '../admit/check-submitter.ts';
 import { giveCursor } from '../cursors/give-cursor.ts';
 import { refuse } from '../failures.ts';

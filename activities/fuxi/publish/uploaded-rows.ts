@@ -1,8 +1,8 @@
 /** What a load does in addition if its task has passed on an uploaded table (services/fuxi/core/document/uploaded-table.ts). */
 
-import { heartbeat } from '@temporalio/activity';
 import type { TableDestination, TableRows } from '../../../services/fuxi/tables-contract.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
+import { heartbeat } from '../../heartbeats.ts';
 import { refuse } from '../failures.ts';
 import { findInput } from '../inputs/find-input.ts';
 import { tableInputOf } from '../inputs/find-tables.ts';

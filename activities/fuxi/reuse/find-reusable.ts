@@ -1,6 +1,5 @@
 /** Finds out how much of a task's kept output can be used: all of it, that of some instances, or none. */
 
-import { heartbeat } from '@temporalio/activity';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import { rangesOf } from '../../../services/fuxi/core/plan/instance-ranges.ts';
@@ -15,6 +14,7 @@ import {
 } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { TreeEntry } from '../../../services/fuxi/files-contract.ts';
 import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
+import { heartbeat } from '../../heartbeats.ts';
 import { LOCATE_CONCURRENCY } from '../inputs/find-input.ts';
 import { hasReplicas } from '../inputs/has-replicas.ts';
 import { findKeptFiles } from '../inputs/output-files.ts';

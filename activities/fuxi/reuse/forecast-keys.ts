@@ -1,6 +1,5 @@
 /** Tells how many keys a function with `cache.by` would get in a run now. It changes nothing. */
 
-import { heartbeat } from '@temporalio/activity';
 import { vectorAt } from '../../../services/base/deletion-vectors.ts';
 import { tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
@@ -10,7 +9,7 @@ import { findKeyColumns } from '../../../services/fuxi/core/plan/key-stages.ts';
 import { type KeptScope, type KeptTask, recordsOfVersion } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { bytesOfFiles } from '../../../services/fuxi/files-contract.ts';
 import type { KeyForecast } from '../../../services/fuxi/forecast-contract.ts';
-import { withHeartbeats } from '../../heartbeats.ts';
+import { heartbeat, withHeartbeats } from '../../heartbeats.ts';
 import { plannedFileOf } from '../inputs/find-input.ts';
 import { type FoundTable, findRejectedTable, findTaskTable, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
 import { digestTable } from '../plan/key-step.ts';

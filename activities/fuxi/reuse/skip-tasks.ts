@@ -3,7 +3,6 @@
  * run. A task whose predecessor runs is looked at again when that is done (plan-or-skip.ts), since the predecessor may give the same bytes.
  */
 
-import { heartbeat } from '@temporalio/activity';
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import { levelsOf } from '../../../services/fuxi/core/document/dag.ts';
 import { type Job, type Task, tablePositionOf } from '../../../services/fuxi/core/document/job.ts';
@@ -12,6 +11,7 @@ import type { FinishedTasks, PlannedTask, TaskTable } from '../../../services/fu
 import { type KeptIndex, type KeptTask, lastRunOf, winnersOfReuse } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isFresh, shuffleGroupOf, whyNeverSkipped } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { asksForOrder } from '../../../services/fuxi/differences-contract.ts';
+import { heartbeat } from '../../heartbeats.ts';
 import { isRepeatableQuery, tryResolveTask } from '../inputs/resolve-task.ts';
 import type { TaskPrograms } from '../record/observe-program.ts';
 import type { ExaminedTask, Predecessors } from '../record/observe-task.ts';

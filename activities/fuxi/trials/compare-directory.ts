@@ -1,7 +1,6 @@
 /** Compares the files that a trial would publish with those of a directory or prefix. If they are tables, it prepares the comparison of their rows. */
 
 import { posix } from 'node:path';
-import { heartbeat } from '@temporalio/activity';
 import { hasCode } from '../../../services/base/errors.ts';
 import { findObjects, hiddenFileTest } from '../../../services/datasets/client.ts';
 import type { TableFormat } from '../../../services/datasets/contract.ts';
@@ -16,6 +15,7 @@ import { publishedEtag } from '../../../services/oss/client.ts';
 import { objectContentVersion } from '../../../services/oss/files-contract.ts';
 import { escapeGlob, patternBelow, patternsOfNames } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { heartbeat } from '../../heartbeats.ts';
 import { findInput } from '../inputs/find-input.ts';
 import { tableInputOf } from '../inputs/find-tables.ts';
 import { outputFiles } from '../inputs/output-files.ts';
