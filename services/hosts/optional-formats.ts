@@ -1,6 +1,6 @@
 /** Decides when a new format of data may be written. */
 
-import { isKeeperRole } from '../keepers/contract.ts';
+import { outlivesUpgrade } from '../keepers/contract.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../nuwa/contract.ts';
 import { METRICS_SERVICE } from '../shennong/contract.ts';
 import { compareVersions } from './core/compatibility.ts';
@@ -24,7 +24,7 @@ async function allowsFormat(nuwa: Reader, record: UpgradeRecord, wanted: Optiona
   // A host that is down may return with any version.
   if (record.running !== undefined || members.some(({ name }) => !alive.has(name))) return false;
   const registered = await childrenOf(nuwa, `${SERVICES_PATH}/${METRICS_SERVICE}`);
-  const processes = registered.map(({ value }) => parseServiceInfo(value).attributes).filter(({ role }) => !isKeeperRole(role));
+  const processes = registered.map(({ value }) => parseServiceInfo(value).attributes).filter(({ role }) => !outlivesUpgrade(role));
   const versions = [record.current ?? wanted.since, ...processes.map(({ version }) => String(version ?? 0))];
   return versions.every((version) => compareVersions(version, wanted.since) >= 0);
 }

@@ -8,8 +8,11 @@ export const resourceName = () =>
 /** The name under which a keeper is registered. */
 export const keeperName = (id: string, node: string): string => `${id}.${node}`;
 
-/** The roles of the processes that Dayu runs as users' services. An upgrade does not replace them, and they open no SQL table. */
-export const isKeeperRole = (role: unknown): boolean => role === 'rds-keeper' || role === 'ecs-keeper' || role === 'pipeline';
+/**
+ * Whether a registered process is one that Dayu runs as a user's service. An upgrade does not replace those, and they open no SQL table. The names
+ * are those that earlier releases register too.
+ */
+export const outlivesUpgrade = (role: unknown): boolean => role === 'rds-keeper' || role === 'ecs-keeper' || role === 'pipeline';
 
 /** A change to a resource's record. Null removes a field. */
 export type RecordChange<Fields> = { [Field in keyof Fields]?: Fields[Field] | null };

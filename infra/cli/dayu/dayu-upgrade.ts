@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { whileUpgrading } from '../../../services/dayu/client.ts';
-import { isKeeperRole } from '../../../services/keepers/contract.ts';
+import { outlivesUpgrade } from '../../../services/keepers/contract.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 import { isAdministrator } from '../../../workflows/rights/needs.ts';
 import { attachCluster, type ClusterStatus, upgradeCluster } from '../../cluster/launch.ts';
@@ -93,7 +93,7 @@ async function upgrade({ dir, json, check, waitForJobs }: UpgradeOptions, signal
 }
 
 async function describeOlderKeepers(nuwa: NuwaClient, oldVersion: string): Promise<string[]> {
-  const hasKeepers = (await registeredProcesses(nuwa)).some(({ roles }) => roles.some(isKeeperRole));
+  const hasKeepers = (await registeredProcesses(nuwa)).some(({ roles }) => roles.some(outlivesUpgrade));
   const advice = `keep the installation of ${oldVersion} until they have restarted`;
   return hasKeepers ? [`databases, guests and the workers of pipelines keep their processes; ${advice}`] : [];
 }
