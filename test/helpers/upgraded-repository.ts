@@ -15,8 +15,8 @@ export interface UpgradedCluster {
   /** Runs the command of the version that the cluster has. @returns its output. Rejects if it fails. */
   feitian(...args: string[]): Promise<string>;
   upgrade(): Promise<void>;
-  /** The names of the alerts of Prometheus that are pending or firing. */
-  activeAlerts(): Promise<string[]>;
+  /** The body of Prometheus's answer to a request for this path. */
+  askPrometheus(path: string): Promise<string>;
   /** Where the cluster reaches the test. */
   address: string;
   /** For the team's files. */
@@ -44,6 +44,12 @@ async function startServer(address: string) {
   };
 }
 
+/** The names of the alerts that are pending or firing. */
+async function activeAlerts(askPrometheus: UpgradedCluster['askPrometheus']): Promise<string[]> {
+  const { data } = JSON.parse(await askPrometheus('/api/v1/alerts'));
+  return data.alerts.map(({ labels }: { labels: { alertname: string } }) => labels.alertname);
+}
+
 /** Its first task has an effect outside, and its second one waits at the gate. */
 function openJob(url: string) {
   const call = (path: string) => `await new Promise((done) => get('${url}${path}', done))`;
@@ -58,7 +64,7 @@ function openJob(url: string) {
   return { 'open.json': JSON.stringify({ name: 'open', files: { 'open.mjs': code }, tasks }) };
 }
 
-export async function upgradeUnderRepository({ feitian, upgrade, activeAlerts, address, directory }: UpgradedCluster): Promise<void> {
+export async function upgradeUnderRepository({ feitian, upgrade, askPrometheus, address, directory }: UpgradedCluster): Promise<void> {
   const server = await startServer(address);
   const repository = join(directory, 'repository');
   const answer = async (...args: string[]) => JSON.parse(await feitian(...args, '--json'));
@@ -118,7 +124,7 @@ export async function upgradeUnderRepository({ feitian, upgrade, activeAlerts, a
   await feitian('sql', '-e', 'create table exact as select sum(amount) as total from sales');
   expect(await rowsOf('select typeof(total) from exact')).toEqual(['HUGEINT']);
 
-  await expect.poll(activeAlerts, PATIENT).toEqual([]);
+  await expect.poll(() => activeAlerts(askPrometheus), PATIENT).toEqual([]);
   expect(await feitian('health')).toContain('all is well');
   expect(server.bodiesOf('/alerts').slice(testMessages.alerts)).toEqual([]);
   // A true message shows that the team still gets them, and comes after all that the upgrade has caused.

@@ -26,10 +26,7 @@ testOnHosts('three hosts of the last release are upgraded under a repository and
     expect(await status()).not.toContain('an upgrade');
   }
   /** Only hosts reach Prometheus. */
-  async function activeAlerts(): Promise<string[]> {
-    const { data } = JSON.parse(await first.shell(`curl -s --noproxy '*' ${monitoringUrl(first, 'prometheus')}/api/v1/alerts`));
-    return data.alerts.map(({ labels }: { labels: { alertname: string } }) => labels.alertname);
-  }
+  const askPrometheus = (path: string) => first.shell(`curl -s --noproxy '*' ${monitoringUrl(first, 'prometheus')}${path}`);
   const feitian = (...args: string[]) => first.feitian(...args);
-  await upgradeUnderRepository({ feitian, upgrade, activeAlerts, address: hosts.address, directory: join(hosts.dir, 'team') });
+  await upgradeUnderRepository({ feitian, upgrade, askPrometheus, address: hosts.address, directory: join(hosts.dir, 'team') });
 });

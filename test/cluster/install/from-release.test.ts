@@ -30,12 +30,11 @@ test.skipIf(lacks('prometheus') || lacks('psql'))(
       await Promise.all([upgrading, expect.poll(status, { timeout: 600_000 }).toContain('an upgrade is running')]);
       expect(await status()).not.toContain('an upgrade is running');
     }
-    async function activeAlerts(): Promise<string[]> {
+    async function askPrometheus(path: string): Promise<string> {
       const { prometheus } = await readClusterInfo(dir);
-      const { data } = JSON.parse(await (await fetch(`${prometheus}/api/v1/alerts`)).text());
-      return data.alerts.map(({ labels }: { labels: { alertname: string } }) => labels.alertname);
+      return (await fetch(`${prometheus}${path}`)).text();
     }
-    await upgradeUnderRepository({ feitian, upgrade, activeAlerts, address: '127.0.0.1', directory });
+    await upgradeUnderRepository({ feitian, upgrade, askPrometheus, address: '127.0.0.1', directory });
   },
 );
 
