@@ -296,6 +296,13 @@ describe('a job', () => {
     `);
   });
 
+  test('shows checks that have failed as failed, although their query is done', () => {
+    const tasks = { orders: task({ instances: 1, done: 1 }), 'orders.checks': task({ instances: 1, done: 1 }) };
+    const failed: JobProgress = { ...progress, phase: 'failed', failedTask: 'orders.checks', tasks };
+    expect(progressLine(failed)).toBe('failed:  orders 1/1  orders.checks failed');
+    expect(describeStatus({ id: 'wc-1', runId: 'r', status: 'FAILED', startedAtMs: 0, progress: failed }, 0)).toMatch(/checks +failed /);
+  });
+
   test('says when nobody knows of its tasks', () => {
     expect(describeStatus({ id: 'wc-1', runId: 'r', status: 'RUNNING', startedAtMs: 0 }, 1_000)).toContain('the workflow does not answer');
   });

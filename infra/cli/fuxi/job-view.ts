@@ -10,6 +10,7 @@ import { plainNotes } from '../../../services/fuxi/core/job-master/warnings.ts';
 import type { BuiltTable, JobProgress, JobResult } from '../../../services/fuxi/progress-contract.ts';
 import type { Revision } from '../../../services/fuxi/repository-contract.ts';
 import { describeRevision } from '../../../services/fuxi/repository-contract.ts';
+import { hasFailedChecks } from '../../operations/failed-checks.ts';
 import type { ListedJob } from '../../operations/job-list.ts';
 import { timeOfTask } from '../../operations/task-time.ts';
 import { describeFailure, type JobFailure } from '../../temporal/failure.ts';
@@ -142,10 +143,16 @@ const COLUMNS = [
   right('time'),
 ] as const;
 
+/** How many of a task's instances are done. */
+export function doneOf(progress: JobProgress, name: string): string {
+  const { done, instances } = progress.tasks[name]!;
+  return hasFailedChecks(progress, name) ? 'failed' : `${done}/${instances}`;
+}
+
 export function taskTable(progress: JobProgress, nowMs: number): string {
   const rows = Object.entries(progress.tasks).map(([name, task]) => [
     name,
-    `${task.done}/${task.instances}`,
+    doneOf(progress, name),
     String(task.running),
     String(task.failedAttempts),
     String(task.backups),
@@ -170,7 +177,7 @@ export function progressLine(progress: JobProgress): string {
       ...(task.failedAttempts > 0 ? [`${task.failedAttempts} failed`] : []),
       ...(task.backups > 0 ? [quantity(task.backups, 'backup')] : []),
     ];
-    return `${name} ${task.done}/${task.instances}${notes.length > 0 ? ` (${notes.join(', ')})` : ''}`;
+    return `${name} ${doneOf(progress, name)}${notes.length > 0 ? ` (${notes.join(', ')})` : ''}`;
   });
   return [`${progress.phase}${progress.paused ? ', paused' : ''}:`, ...tasks].join('  ');
 }

@@ -8,7 +8,7 @@ import { finalProgress } from '../../temporal/stored-overview.ts';
 import { type Bar, createDisplay, type ProgressDisplay } from '../../terminal/progress-display.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { formatBytes, formatMs, quantity } from '../../terminal/units.ts';
-import { progressLine, warningLine, withWarnings } from './job-view.ts';
+import { doneOf, progressLine, warningLine, withWarnings } from './job-view.ts';
 import { type OutputSource, watchOutput } from './watch-output.ts';
 
 export type JobDisplay = ProgressDisplay<JobProgress>;
@@ -87,23 +87,24 @@ export const QUIET_WAIT: WatchOptions = { intervalMs: 3_000, pollsAtEnd: false, 
 /** Draws a bar for each task on a terminal. Elsewhere prints one line per change. */
 export const createJobDisplay = (stream: NodeJS.WriteStream): JobDisplay => createDisplay(stream, progressLine, taskBars);
 
-function taskBars({ tasks }: JobProgress): Record<string, Bar> {
+function taskBars(progress: JobProgress): Record<string, Bar> {
+  const { tasks } = progress;
   const width = Math.max(...Object.keys(tasks).map((name) => name.length));
   const bars = Object.entries(tasks).map(([name, task]): [string, Bar] => {
     const share = task.instances === 0 ? 0 : task.done / task.instances;
-    return [name, { label: name.padEnd(width), share, figures: taskFigures(task) }];
+    return [name, { label: name.padEnd(width), share, figures: [doneOf(progress, name), ...taskFigures(task)].join(', ') }];
   });
   return Object.fromEntries(bars);
 }
 
 /** `backups` counts speculative second attempts of slow instances, and `rerun` the instances whose output was lost. */
-function taskFigures(task: TaskProgress): string {
-  const parts = [`${task.done}/${task.instances}`];
+function taskFigures(task: TaskProgress): string[] {
+  const parts: string[] = [];
   if (task.running > 0) parts.push(`${task.running} running`);
   if (task.bytesIn > 0) parts.push(formatBytes(task.bytesIn));
   if (task.failedAttempts > 0) parts.push(`${task.failedAttempts} failed`);
   if (task.backups > 0) parts.push(quantity(task.backups, 'backup'));
   if (task.rerun > 0) parts.push(`${task.rerun} made again`);
   if (task.startedAtMs !== undefined) parts.push(formatMs((task.finishedAtMs ?? Date.now()) - task.startedAtMs));
-  return parts.join(', ');
+  return parts;
 }

@@ -3,13 +3,13 @@
 import { append } from '../../../services/base/append.ts';
 import type { Decision, JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { describeWaitCause } from '../../../services/fuxi/wait-contract.ts';
+import { hasFailedChecks } from '../../operations/failed-checks.ts';
 import { type TracedAttempt, traceJob } from '../../operations/job-trace.ts';
 import { formatCount, formatMs, quantity } from '../../terminal/units.ts';
 import type { Query, Viewer } from '../contract.ts';
 import { type Content, type Html, html } from '../html.ts';
 import { badge, command, heading, hint, inRow, link, prose, SYMBOLS, shorten, table } from '../widgets.ts';
 import type { Run } from './run.ts';
-import { checkedBy } from './shown-tasks.ts';
 
 /** More bars than this would be thinner than a pixel, and their histories take seconds to read. */
 const INSTANCES_MAX = 5_000;
@@ -40,12 +40,9 @@ export async function renderAttempts({ client }: Viewer, run: Run, { task }: Que
   ];
 }
 
-/** The query of checks succeeds also if it finds problems. */
-function withFailedChecks(attempt: TracedAttempt, { failedTask, tasks }: JobProgress): TracedAttempt {
-  const { task, outcome } = attempt;
-  if (outcome !== 'done' || task !== failedTask || checkedBy(task) === undefined) return attempt;
-  const hasFoundProblems = tasks[task]?.done === tasks[task]?.instances;
-  return hasFoundProblems ? { ...attempt, outcome: 'failed', message: 'the checks have failed' } : attempt;
+function withFailedChecks(attempt: TracedAttempt, progress: JobProgress): TracedAttempt {
+  if (attempt.outcome !== 'done' || !hasFailedChecks(progress, attempt.task)) return attempt;
+  return { ...attempt, outcome: 'failed', message: 'the checks have failed' };
 }
 
 /** A reason quotes the end of the log, which has a section of its own. */

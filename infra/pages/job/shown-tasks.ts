@@ -1,5 +1,5 @@
 /** The tasks of a job as its page shows them: checks are a mark on the task that they check. */
-import { checksNameOf } from '../../../services/fuxi/core/document/checks.ts';
+import { checkedBy, checksNameOf } from '../../../services/fuxi/core/document/checks.ts';
 import { stageNameOf } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { JobPlan, JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import type { State } from '../widgets.ts';
@@ -13,9 +13,6 @@ export interface ShownTask {
   /** The task whose logs are of interest. */
   logs: string;
 }
-
-/** The checks of a large table have stages, such as `totals.checks.s1`. */
-export const checkedBy = (name: string): string | undefined => /^([^.]+)\.checks(\.|$)/.exec(name)?.[1];
 
 const CHECKS: Partial<Record<State, string>> = {
   done: 'checks passed',

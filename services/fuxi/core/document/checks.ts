@@ -19,6 +19,9 @@ type AcceptedValue = NonNullable<CheckList['acceptedValues']>[string][number];
 
 export const checksNameOf = (task: string): string => `${task}.checks`;
 
+/** The task that this one checks, if any. The checks of a large table have stages, such as `totals.checks.s1`. */
+export const checkedBy = (name: string): string | undefined => /^([^.]+)\.checks(\.|$)/.exec(name)?.[1];
+
 export function checksOfSpec({ checks, output }: Pick<TaskSpec, 'checks' | 'output'>): Checks | undefined {
   const key = outputFieldsOf({ output }).find((each) => each.key)?.key;
   return key ? { ...checks, key } : checks;
