@@ -1,6 +1,6 @@
 import { pageUrl } from '../../../services/base/page-links.ts';
 import { plainNotes } from '../../../services/fuxi/core/job-master/warnings.ts';
-import type { TaskProgress } from '../../../services/fuxi/progress-contract.ts';
+import type { JobPlan, JobProgress, TaskProgress } from '../../../services/fuxi/progress-contract.ts';
 import { listJobs } from '../../operations/job-list.ts';
 import { timeOfTask } from '../../operations/task-time.ts';
 import { formatBytes, formatCount, formatMs, formatTime, quantity } from '../../terminal/units.ts';
@@ -16,8 +16,13 @@ const STEPS_MAX = 500;
 /** The rows of a Parquet input are not counted. */
 const inputOf = ({ recordsIn, bytesIn }: TaskProgress): string =>
   [recordsIn > 0 && quantity(recordsIn, 'row'), bytesIn > 0 && formatBytes(bytesIn)].filter(Boolean).join(', ');
-const outputOf = ({ recordsOut, bytesOut }: TaskProgress): string =>
-  recordsOut + bytesOut === 0 ? '' : `${quantity(recordsOut, 'row')}, ${formatBytes(bytesOut)}`;
+
+function outputOf({ outputs }: JobPlan, { tasks }: JobProgress, name: string): string {
+  const { recordsOut, bytesOut } = tasks[name]!;
+  if (recordsOut + bytesOut === 0) return '';
+  const writesFiles = outputs.some(({ task, isTree }) => task === name && isTree);
+  return `${quantity(recordsOut, writesFiles ? 'file' : 'row')}, ${formatBytes(bytesOut)}`;
+}
 
 export async function renderGraph(viewer: Viewer, run: Run, query: Query): Promise<Content> {
   // An invalid document gives the job no name, and no queries.
@@ -28,7 +33,7 @@ export async function renderGraph(viewer: Viewer, run: Run, query: Query): Promi
   if (plan.order.length === 0) return await renderSteps(viewer, run);
   const nodes = shownTasks(plan, progress, run.isOpen).map(({ name, after, state: own, checks, logs }): GraphNode => {
     const [state, text] = checks?.[0] === 'failed' || checks?.[0] === 'running' ? checks : own;
-    const lines = [checks?.[0] === 'done' || checks?.[0] === 'stale' ? `${text} · ${checks[1]}` : text, outputOf(progress.tasks[name]!)];
+    const lines = [checks?.[0] === 'done' || checks?.[0] === 'stale' ? `${text} · ${checks[1]}` : text, outputOf(plan, progress, name)];
     return { name, after, state, lines, url: run.url({ task: logs }, 'logs'), isCurrent: logs === query.task };
   });
   return [heading('Tasks'), drawGraph('Graph of the tasks', nodes)];
@@ -45,7 +50,7 @@ export async function renderTasks(_: Viewer, { isOpen, url, described, overview 
       html`<code title="${shorten(program, 1_000)}">${shorten(program, 36)}</code>`,
       formatCount(task.instances),
       inputOf(task),
-      outputOf(task),
+      outputOf(plan!, progress, name),
       task.startedAtMs !== undefined && timeOfTask(task, progress, described.closeTime?.getTime() ?? Date.now()),
     ];
   });

@@ -41,6 +41,17 @@ export const pagesSuite = (cluster: () => TestCluster) =>
       await shows('attempts', /orders\.checks #0: failed.*the checks have failed.*1 done.*1 failed/s);
     });
 
+    it("a task's files are counted as files, and its rows as rows", async () => {
+      const tasks = {
+        write: { ...shell('seq 5 > "$FEITIAN_OUT/a"; seq 5 > "$FEITIAN_OUT/b"'), output: { files: '/page-files' } },
+        count: { run: { sql: 'from range(3)' }, output: '/page-rows' },
+      };
+      await (await test.submit({ name: 'counted', tasks }, 'page-counted')).result();
+      await page.goto(urlOf('job', { id: 'page-counted' }));
+      await shows('tasks', /2 files, /);
+      await shows('tasks', /3 rows, /);
+    });
+
     it('a failure leads to its traceback, from the overview and from the status', async () => {
       const tasks = {
         pull: { run: { command: ['python3', '-c', '{}["city"]'] }, retry: { maxAttempts: 2 } },
