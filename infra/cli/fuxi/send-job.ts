@@ -69,8 +69,13 @@ export function printPackingNotes(packed: PackedPrograms): void {
 
 /** Uploads the packed programs, and warns of files that are left out. @returns the document to submit */
 export async function uploadPrograms(packed: PackedPrograms, dir: string): Promise<JsonObject> {
-  const { document, archives, images, project } = packed;
   printPackingNotes(packed);
+  await sendPrograms(packed, dir);
+  return packed.document as JsonObject;
+}
+
+/** Uploads the packed programs. The caller tells of files that are left out. */
+export async function sendPrograms({ archives, images, project }: PackedPrograms, dir: string): Promise<void> {
   const names = [...archives.flatMap(({ names }) => names), ...images.map(({ file }) => basename(file))];
   if (names.length > 0) process.stderr.write(`feitian: sending ${listNames([...new Set(names)])} with the job\n`);
   const announce = (files: ProjectFile[]): void => {
@@ -80,5 +85,4 @@ export async function uploadPrograms(packed: PackedPrograms, dir: string): Promi
     );
   };
   if (names.length > 0 || project) await withPangu(dir, (pangu) => sendArchives(pangu, archives, images, project, announce));
-  return document as JsonObject;
 }

@@ -19,7 +19,7 @@ import { shownNotes } from '../fuxi/backfill-plan.ts';
 import { warnIfNoRecipients } from '../fuxi/job-apply.ts';
 import { progressLine } from '../fuxi/job-backfill.ts';
 import { assertSchedulesAllowed } from '../fuxi/runnable-schedule.ts';
-import { uploadPrograms } from '../fuxi/send-job.ts';
+import { sendPrograms } from '../fuxi/send-job.ts';
 import { uploadPipeline } from '../pipelines/deploy-pipeline.ts';
 import { verb } from '../shared/verb.ts';
 import { planRepository } from './plan.ts';
@@ -72,7 +72,7 @@ async function apply(temporal: Temporal, repository: Repository, options: ApplyO
     const changed = jobs.filter(({ document }) => plan.jobs.some((each) => each.job === document.name && hasOtherWork(each)));
     for (const job of changed) {
       if (job.pipeline) job.release = await uploadPipeline(temporal, dir, job.pipeline, job.document);
-      else await uploadPrograms(job.programs, dir);
+      else await sendPrograms(job.programs, dir);
     }
     const result = await runApply(temporal, { repository: revision, jobs, force, repair }, plan);
     if (result && changed[0]) await warnIfNoRecipients(dir, changed[0].document);

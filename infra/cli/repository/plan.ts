@@ -72,6 +72,7 @@ export async function planRepository(
     const messages = [
       ...(document.schedule || pipeline ? [] : ['it has no "schedule", so it is only checked']),
       ...(pipeline ? [] : programs.missing.map((name) => `${name} is not beside the document`)),
+      ...programs.tooLarge.map((name) => `${name} is not sent, because programs have at most 16 MiB`),
       ...programs.warnings,
       ...(programs.notes ?? []),
     ];

@@ -9,7 +9,7 @@ import { lastProgress } from '../../temporal/follow-workflow.ts';
 import { shortId, startWorkflow } from '../../temporal/start-workflow.ts';
 import { workflowSummary } from '../../temporal/workflow-summary.ts';
 import { say } from '../../terminal/action.ts';
-import { uploadPrograms } from '../fuxi/send-job.ts';
+import { sendPrograms } from '../fuxi/send-job.ts';
 import type { Repository } from './read-repository.ts';
 import { type LocatedPlan, planRequestOf } from './requests.ts';
 
@@ -23,7 +23,7 @@ export async function tryChanges(
 ): Promise<TryResult> {
   const tried = new Set([...affected, ...unchangedMirrors.filter(({ isOutdated }) => isOutdated)].map(({ job }) => job));
   if (tried.size === 0) return { trials: [], diff: { outputs: [], notes: [] } };
-  for (const { document, programs, pipeline } of jobs) if (tried.has(document.name) && !pipeline) await uploadPrograms(programs, dir);
+  for (const { document, programs, pipeline } of jobs) if (tried.has(document.name) && !pipeline) await sendPrograms(programs, dir);
   const input = { ...(await planRequestOf(cluster, { repository, jobs })), date };
   const id = shortId('trials', repository.name);
   const handle = await startWorkflow(client, FUXI_TRY, id, input, { staticSummary: workflowSummary(FUXI_TRY, repository.name) });

@@ -112,12 +112,14 @@ it('a clone without its submodules is refused, and removes no job', async () => 
   expect((await repository.answer('apply', await repository.clone('--recurse-submodules'), '--yes')).code).toBe(0);
 });
 
-it('a plan warns of a file that would be sent as a pointer of Git LFS', async () => {
+it('a plan warns of a file that would be sent as a pointer of Git LFS, and an apply does so once', async () => {
   const repository = await repositoryOf({
     ...job('weights', { t: { run: { command: ['cat', 'model.bin'] } } }, { project: '..' }),
     'model.bin': `version https://git-lfs.github.com/spec/v1\noid sha256:${'0'.repeat(64)}\nsize 12345\n`,
   });
   expect(await repository.problems('warning')).toEqual(matching(/pointer of Git LFS.*model.bin/));
+  const applied = await repository.apply();
+  expect(JSON.stringify(applied).match(/pointer of Git LFS/g)).toHaveLength(1);
 });
 
 it('a new file of the project changes no job of queries, and only --repair lists its stale days', async () => {
