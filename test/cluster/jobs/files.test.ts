@@ -209,6 +209,17 @@ describe('a query on the files of an earlier task', () => {
     const { values } = await run({ totals }, { name: 'tried-reader', trial: true, readsTrials: [(await first.describe()).runId] });
     expect(values!.totals).toEqual(totalsOf(4));
   });
+
+  it('in a trial, gets the partitions of the objects of another trial', async () => {
+    await pipelines(() => test).succeed('oss', 'mb', 'tried');
+    const write = (n: number) => query(`select ${n} as n`, { output: { path: 'oss://tried/sales/city=Ulm', format: 'parquet' } });
+    await run({ write: write(1) });
+    const first = await start({ write: write(2) }, { trial: true });
+    await resultOf(first);
+    const read = query('select city, n from input', { input: 'oss://tried/sales/', result: true });
+    const { values } = await run({ read }, { trial: true, readsTrials: [(await first.describe()).runId] });
+    expect(values!.read).toEqual([{ city: 'Ulm', n: 2 }]);
+  });
 });
 
 it('a node fetches a named input once, and again after a program has changed it', async () => {
