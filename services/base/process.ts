@@ -8,6 +8,8 @@ import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { readBootId } from './boot-id.ts';
+import { tryOr } from './errors.ts';
 
 const run = promisify(execFile);
 
@@ -17,16 +19,8 @@ export interface ProcessIdentity {
   startTime: string;
 }
 
-let bootId: Promise<string> | undefined;
-
 /** Start times in /proc count from the host's boot, so the boot id is part of the identity. */
-function readBootId(): Promise<string> {
-  bootId ??= readFile('/proc/sys/kernel/random/boot_id', 'utf8').then(
-    (text) => text.slice(0, 8),
-    () => 'boot',
-  );
-  return bootId;
-}
+const BOOT = tryOr(() => readBootId().slice(0, 8), 'boot');
 
 /** The start time of process `pid`, as an opaque string for comparisons. Undefined if there is no such process, or if it is a zombie. */
 export async function processStartTime(pid: number): Promise<string | undefined> {
@@ -41,7 +35,7 @@ async function startTimeFromProc(pid: number): Promise<string | undefined> {
   // The main thread becomes a zombie while other threads (field 20 counts all) may still hold the files and ports.
   if ((fields[0] === 'Z' && Number(fields[17]) <= 1) || fields[0] === 'X') return undefined;
   const startTicks = fields[19]; // field 22
-  return startTicks === undefined ? undefined : `${await readBootId()}-${startTicks}`;
+  return startTicks === undefined ? undefined : `${BOOT}-${startTicks}`;
 }
 
 /** The fields of `/proc/<pid>/stat` from the third on: state, parent, group, … The second, the program's name, may contain spaces and brackets. */

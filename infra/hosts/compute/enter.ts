@@ -2,10 +2,11 @@
  * A compute host joins anew after each boot, with the token that it keeps. So a disk image with its directory can start any number of hosts, at any
  * address.
  */
-import { readFileSync } from 'node:fs';
+
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { readBootId } from '../../../services/base/boot-id.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import { acquireLock } from '../../../services/base/file-lock.ts';
 import { newId } from '../../../services/base/ids.ts';
@@ -24,11 +25,9 @@ import { addressToward, ownAddresses } from '../preflight.ts';
 const RETRY = { firstMs: 500, maxMs: 30_000 };
 const LOCK_POLL_MS = 100;
 
-const bootId = (): string => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-
 /** Whether the host's admission is its own, and still counts. */
 const isAdmitted = ({ isRemoved, rejoin, member }: Host): boolean =>
-  !isRemoved && rejoin?.bootId === bootId() && ownAddresses().includes(member.address);
+  !isRemoved && rejoin?.bootId === readBootId() && ownAddresses().includes(member.address);
 
 export const isOfSameCluster = (token: string, other: string): boolean =>
   parseInvitation(token, 'compute').pin === parseInvitation(other, 'compute').pin;
@@ -59,7 +58,15 @@ export async function enterAsCompute(host: Unadmitted, server: string, address: 
   const keptNode = before?.rejoin && isOfSameCluster(before.rejoin.token, rejoin.token) ? admission.member.name : undefined;
   const nodes = await readdir(join(layout.dir, 'nodes')).catch(() => []);
   for (const node of nodes) if (node !== keptNode) await removeTree(layout.nodeDirectory(node));
-  const entered = { layout, program, variables, monitoring, ...admission, joinedThrough: server, rejoin: { ...rejoin, bootId: bootId() } };
+  const entered = {
+    layout,
+    program,
+    variables,
+    monitoring,
+    ...admission,
+    joinedThrough: server,
+    rejoin: { ...rejoin, bootId: readBootId() },
+  };
   await writeHost(entered);
   return entered;
 }

@@ -1,5 +1,6 @@
 /** Service discovery for bridges, which link each host to the guests' network. Bridges find each other, and a keeper finds its host's bridge. */
-import { readFile, readlink } from 'node:fs/promises';
+import { readlink } from 'node:fs/promises';
+import { readBootId } from '../../base/boot-id.ts';
 import type { Logger } from '../../base/log.ts';
 import { followService } from '../../nuwa/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
@@ -17,7 +18,7 @@ export interface BridgeEntry {
 /** A string that is equal for processes that share a kernel, a network namespace and a pid namespace. */
 export async function hostIdentity(): Promise<string> {
   const namespaces = ['net', 'pid'].map((space) => readlink(`/proc/self/ns/${space}`));
-  return (await Promise.all([readFile('/proc/sys/kernel/random/boot_id', 'utf8'), ...namespaces])).map((each) => each.trim()).join(' ');
+  return [readBootId(), ...(await Promise.all(namespaces))].join(' ');
 }
 
 /** Calls `take` with all running bridges whenever the list changes. */

@@ -3,6 +3,7 @@
  * upper level, and the emptiest receive as many bytes, until they reach a common lower level. Nodes between the two levels are left alone. The band
  * between the levels narrows as more bytes move, so a bisection finds the amount at which it is as wide as the threshold.
  */
+import { sum } from '../../base/sum.ts';
 import { capacityOf, fillOf, type SpreadNode } from './spread.ts';
 
 /** A balance moves this much more than it must, so that it ends inside the threshold, and the next write does not start another one. */
@@ -42,9 +43,7 @@ export function targetsWithinRacks(nodes: readonly SpreadNode[], threshold: numb
   return new Map(racks.flatMap((rack) => [...targetsWithin(nodesOf(rack), threshold)]));
 }
 
-function sumOf(nodes: readonly SpreadNode[], measure: (node: SpreadNode) => number): number {
-  return nodes.reduce((sum, node) => sum + measure(node), 0);
-}
+const sumOf = (nodes: readonly SpreadNode[], measure: (node: SpreadNode) => number): number => sum(nodes.map(measure));
 
 /** The smallest value from `min` to `max` that is enough; `max` if none is. */
 function bisect(min: number, max: number, isEnough: (value: number) => boolean): number {

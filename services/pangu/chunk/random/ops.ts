@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readBootId } from '../../../base/boot-id.ts';
 import { tryOr } from '../../../base/errors.ts';
 import { newId } from '../../../base/ids.ts';
 import type { CallContext, ServiceHandlers } from '../../../kuafu/contract.ts';
@@ -13,8 +13,11 @@ import { pull } from './pull.ts';
 
 type Handlers = Pick<ServiceHandlers<ChunkServerContract>, keyof typeof randomChunkMethods>;
 
-/** The host's boot id, sent with replies so that writers detect a reboot: unsynced data survives the end of this process, but not a reboot. */
-const BOOT = readBootId();
+/**
+ * The host's boot id, sent with replies so that writers detect a reboot: unsynced data survives the end of this process, but not a reboot. Without
+ * one, an id of this process serves, which changes more often than necessary.
+ */
+const BOOT = tryOr(readBootId, newId());
 /** Clones share chunks until a write copies one. A write waits this long for that copy: far less than its writer waits for this server. */
 const COPY_WAIT_MS = 1_000;
 
@@ -81,9 +84,4 @@ export function randomHandlers(context: ChunkServerContext): Handlers {
       return pull(context, request);
     },
   };
-}
-
-/** The host's boot id. Falls back to an id of this process, which changes more often than necessary. */
-function readBootId(): string {
-  return tryOr(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim(), newId());
 }
