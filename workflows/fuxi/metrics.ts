@@ -16,6 +16,7 @@ export function countMetric(name: Name, by = 1, tags: { outcome?: Outcome; way?:
 export function beginCountingJob(): void {
   for (const outcome of ['done', 'failed', 'cancelled'] as const) countMetric('jobs', 0, { outcome });
   for (const outcome of ['done', 'skipped', 'failed'] as const) countMetric('followers', 0, { outcome });
+  for (const outcome of ['called', 'skipped'] as const) countMetric('keys', 0, { outcome });
   for (const way of REPLACEMENT_WAYS) countMetric('replacedTables', 0, { way });
   for (const way of QUERY_WAYS) countMetric('keyedQueries', 0, { way });
 }

@@ -22,6 +22,9 @@ const TABLE_PANELS = [
   'Lag of mirrors',
   'Largest lags of mirrors',
 ];
+const SHARED_DISK = 'the nodes share a disk; test/cluster/storage/auto-balance.test.ts has some with their own';
+const NO_DEMAND = 'nothing waits for more hosts; test/cluster/scale/autoscaling.test.ts has tasks that do';
+const DEMAND_PANELS = ['CPUs that wait for hosts', 'Memory that waits for hosts', 'GPUs that wait for hosts'];
 const NO_GUEST = 'the cluster has no virtual machine or system container';
 const GUEST_PANELS = [
   'Running',
@@ -43,6 +46,11 @@ export const QUIET_QUERIES: readonly Quiet[] = [
   { dashboard: 'Nodes', panel: 'Sick nodes and processes that hang', with: 'hangs', reason: NO_FAILURE },
   { dashboard: 'Pangu', panel: 'Refused and failed operations', reason: NO_FAILURE },
   { dashboard: 'Pangu', panel: 'Failed operations of chunk servers', reason: NO_FAILURE },
+  { dashboard: 'Pangu', panel: 'Fill of nodes', reason: SHARED_DISK },
+  { dashboard: 'Pangu', panel: 'Difference in fill', with: 'fill_ratio', reason: SHARED_DISK },
+  { dashboard: 'Fuxi jobs', panel: 'Waiting for hosts', reason: NO_DEMAND },
+  ...DEMAND_PANELS.map((panel) => ({ dashboard: 'Fuxi jobs', panel, with: 'label_demand', reason: NO_DEMAND })),
+  { dashboard: 'Fuxi jobs', panel: 'Idle nodes', reason: 'each node runs a service; test/cluster/scale/autoscaling.test.ts has idle ones' },
   { dashboard: 'Kuafu', panel: 'Calls that failed', reason: NO_FAILURE },
   { dashboard: 'Kuafu', panel: 'Calls that were refused', reason: NO_FAILURE },
   { dashboard: 'Kuafu', panel: 'Messages of streams', reason: NO_STREAMS },

@@ -130,6 +130,10 @@ describe.skipIf(lacksMounts())('a fourth node joins three full ones', { timeout:
     console.log(`moved ${(movedBytes / leastBytes).toFixed(3)} times the least, ${leastBytes} bytes`);
     expect(movedBytes).toBeLessThanOrEqual(1.1 * leastBytes);
     expect(await workerMetrics()).toContain('feitian_pangu_balance_pending_bytes 0');
+    const fills = [...(await workerMetrics()).matchAll(/^feitian_pangu_node_fill_ratio\{.*\} (\S+)$/gm)].map(([, fill]) => Number(fill));
+    expect(fills).toHaveLength(4);
+    expect(Math.min(...fills)).toBeGreaterThan(0);
+    expect(Math.max(...fills) - Math.min(...fills)).toBeLessThanOrEqual(THRESHOLD);
     expect((await test.pangu.readFile('/data')).equals(content)).toBe(true);
     expect((await fsck(test.kuafu, test.cluster.info.name, { verify: true })).problems).toEqual([]);
   });
