@@ -7,7 +7,7 @@ import { applyPoolEvent, type FullExchange } from './events.ts';
 import { constraintsOf, missingContainersOf, waitingRequesters } from './queues.ts';
 import { fits } from './resources.ts';
 import { schedule } from './schedule.ts';
-import { nodeAllows } from './shapes.ts';
+import { isSchedulable, nodeAllows } from './shapes.ts';
 import { awaitedConnections, parseConnection, waitsForSlots } from './slots.ts';
 import { changeGroups, createPool, type Pool, putNode, type Requester, requesterKey, restoreRequester } from './state.ts';
 import { awaitsPreemption, GRACE_MS } from './take-back.ts';
@@ -70,8 +70,8 @@ function holdersOf(pool: Pool, requester: Requester): Map<Requester, number> {
   const counts = new Map<Requester, number>();
   for (const { requester: key, node } of pool.containers.values()) {
     const nodeState = pool.nodes.get(node)!;
-    if (key === requester.key || !fits(requester.resources, nodeState.capacity) || !nodeAllows(nodeState, constraintsOf(requester)))
-      continue;
+    if (key === requester.key || !isSchedulable(nodeState)) continue;
+    if (!fits(requester.resources, nodeState.capacity) || !nodeAllows(nodeState, constraintsOf(requester))) continue;
     const holder = pool.requesters.get(key)!;
     counts.set(holder, (counts.get(holder) ?? 0) + 1);
   }

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { containerId, containerOrigin } from '../../../../services/fuxi/core/pool/container-id.ts';
 import { applyPoolEvent, type PoolEffect } from '../../../../services/fuxi/core/pool/events.ts';
+import { explainJob } from '../../../../services/fuxi/core/pool/explain.ts';
 import { PASSED_OVER_MAX } from '../../../../services/fuxi/core/pool/queues.ts';
 import { LOCALITY_WAIT_MS, schedule } from '../../../../services/fuxi/core/pool/schedule.ts';
 import { createPool } from '../../../../services/fuxi/core/pool/state.ts';
@@ -431,6 +432,16 @@ describe('why a request waits', () => {
     applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-2', 8, { leaving: true }) });
     ask(pool, 'a', { resources: { cpu: 4, memoryMiB: 1, virtual: {} } });
     expect(why(pool)).toEqual(['needs cpu 4, 1 MiB; the nodes that could run it are leaving or take no new work, so it waits for another']);
+  });
+
+  test('blames no holder of a leaving node, since its containers would not be granted again', () => {
+    const pool = poolOf({ 'node-1': 1 });
+    ask(pool, 'a');
+    scheduled(pool);
+    ask(pool, 'b');
+    expect(explainJob(pool, 'b')).toMatchObject([{ holders: [{ taskWorkflowId: 'a', containers: 1 }] }]);
+    applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-1', 1, { leaving: true }) });
+    expect(explainJob(pool, 'b')).toMatchObject([{ holders: [], containers: 0 }]);
   });
 
   test('names the nodes that come closest, not all of a large cluster', () => {
