@@ -44,7 +44,11 @@ export function clusterReport(seen: Observations): ClusterReport {
   };
   const unreplicated = chunks
     .filter(({ isUnreplicated }) => isUnreplicated)
-    .map(({ nodes, chunks }) => ({ what: `${quantity(chunks, 'chunk')} of files with one replica`, hosts: nodes, needed: 1 }));
+    .map(({ nodes, chunks }) => ({
+      what: `${quantity(chunks, 'chunk')} of files with one replica, such as the shuffle output of running jobs`,
+      hosts: nodes,
+      needed: 1,
+    }));
   const down = hosts.filter(({ status }) => !status).length;
   const verdict = !isAvailable
     ? 'the cluster is not available'
