@@ -11,8 +11,8 @@ import { mountSmallDisk, unmountDisk } from '../../helpers/small-disks.ts';
 import { feitian } from '../../infra/feitian.ts';
 
 const MIB = 2 ** 20;
-/** About 10 MiB. */
-const rowsOf = (v: number): string => `select ${v} as v, hash(range + ${v}) as n from range(1300000)`;
+/** About 10 MiB, in a SQL table as in a file. A UBIGINT would be larger in the table. */
+const rowsOf = (v: number): string => `select ${v} as v, (hash(range + ${v}) >> 1)::bigint as n from range(1300000)`;
 
 it.skipIf(lacksMounts())('kept data gives way to a write, except what a running job reads', { timeout: 900_000 }, async () => {
   const dir = await mkdtemp(join(tmpdir(), 'feitian-test-'));
