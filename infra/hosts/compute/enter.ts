@@ -2,7 +2,6 @@
  * A compute host joins anew after each boot, with the token that it keeps. So a disk image with its directory can start any number of hosts, at any
  * address.
  */
-
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
