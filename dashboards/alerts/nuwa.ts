@@ -6,8 +6,8 @@ import type { AlertGroup } from './alert.ts';
 /** A healthy follower is only a few entries behind. One that is this far behind after a busy minute can't keep up. */
 const LAG_ENTRIES_MAX = 10_000;
 
-/** The Prometheus of a starting host has no targets until the host's Shennong runs. */
-const HOST_IS_STARTING = `absent(${series(NUWA_METRICS.leader)}) and on () time() - ${series(PROMETHEUS_METRICS.startSeconds, { job: 'host-prometheus' })} < 600`;
+/** The Prometheus of a starting host or local cluster has no targets until Shennong runs. */
+const IS_STARTING = `absent(${series(NUWA_METRICS.leader)}) and on () time() - ${series(PROMETHEUS_METRICS.startSeconds, { job: 'host-prometheus' })} < 600`;
 
 export const nuwaAlerts: AlertGroup = {
   name: 'feitian-nuwa',
@@ -15,7 +15,7 @@ export const nuwaAlerts: AlertGroup = {
     {
       name: 'NuwaWithoutLeader',
       // If no Nuwa server answers, the query has no result. `orZero` makes that a 0, which fires too.
-      expression: `(${orZero(sum(series(NUWA_METRICS.leader)))}) == 0 unless (${HOST_IS_STARTING})`,
+      expression: `(${orZero(sum(series(NUWA_METRICS.leader)))}) == 0 unless (${IS_STARTING})`,
       for: '30s',
       severity: 'critical',
       summary: 'Nuwa has no leader',

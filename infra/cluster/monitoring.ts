@@ -96,6 +96,7 @@ async function startPrometheus(
     shennong,
     rules,
     httpTokenFile: context.layout.httpTokenFile,
+    prometheus: new URL(url).host,
     ...(alertmanager ? { alertmanager: new URL(alertmanager).host } : {}),
   };
   await writeFile(config, await localPrometheusConfig(endpoints));

@@ -82,13 +82,13 @@ async function prometheusProcess({ layout, member, control }: Host, command: str
   };
   const { writeRules } = await import('../../dashboards/rules.ts');
   const rules = await writeRules(join(directory, 'rules.yaml'), { pages: `${gateUrl(member)}${PAGES_ROUTE}` });
-  const endpoints = { shennong: SHENNONG, rules, httpTokenFile: layout.httpTokenFile };
+  const endpoints = { shennong: SHENNONG, rules, httpTokenFile: layout.httpTokenFile, prometheus: `${member.address}:${PORTS.prometheus}` };
   const targets = {
     alertmanager: writeTargets('alertmanager', PORTS.alertmanager),
     temporal: writeTargets('temporal', PORTS.temporalMetrics),
   };
   const config = join(directory, 'prometheus.yml');
-  writePrivateFile(config, await hostPrometheusConfig(endpoints, targets, `${member.address}:${PORTS.prometheus}`));
+  writePrivateFile(config, await hostPrometheusConfig(endpoints, targets));
   const args = [
     `--config.file=${config}`,
     `--storage.tsdb.path=${prometheusDataOf(layout)}`,

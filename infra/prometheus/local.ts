@@ -10,6 +10,8 @@ export interface LocalEndpoints {
   /** File with the token for requests to Shennong and to all scraped processes. */
   httpTokenFile: string;
   alertmanager?: string;
+  /** Prometheus's own address. */
+  prometheus: string;
 }
 
 /** Refers to the token's file, which is read for each request, so the configuration contains no secret. */
@@ -36,7 +38,19 @@ interface StaticConfig {
   targets: string[];
 }
 
-export async function localPrometheusConfig({ shennong, rules, httpTokenFile, alertmanager }: LocalEndpoints): Promise<string> {
+/** Prometheus scrapes itself only for its start time, which the alert NuwaWithoutLeader needs. */
+const ownScrapeOf = (address: string) => ({
+  job_name: 'host-prometheus',
+  static_configs: [{ targets: [address] }],
+  metric_relabel_configs: [{ source_labels: ['__name__'], regex: 'process_start_time_seconds', action: 'keep' }],
+});
+
+export async function localPrometheusConfig(endpoints: LocalEndpoints): Promise<string> {
+  const config = await adaptedPrometheusConfig(endpoints);
+  return stringify({ ...config, scrape_configs: [...config.scrape_configs, ownScrapeOf(endpoints.prometheus)] });
+}
+
+async function adaptedPrometheusConfig({ shennong, rules, httpTokenFile, alertmanager }: LocalEndpoints): Promise<PrometheusConfig> {
   const config = (await read('prometheus.yml')) as PrometheusConfig;
   config.rule_files = [rules];
   if (alertmanager) config.alerting = { alertmanagers: [{ static_configs: [{ targets: [alertmanager] }] }] };
@@ -49,28 +63,22 @@ export async function localPrometheusConfig({ shennong, rules, httpTokenFile, al
     for (const found of scrape.http_sd_configs)
       Object.assign(found, { url: `http://${shennong}${new URL(found.url).pathname}`, authorization: bearerOf(httpTokenFile) });
   }
-  return stringify(config);
+  return config;
 }
 
 /** For a control host. Alertmanagers and Temporal servers are listed in files, which Prometheus reads again when they change. */
 export async function hostPrometheusConfig(
   endpoints: Omit<LocalEndpoints, 'alertmanager'>,
   targetFiles: Record<'alertmanager' | 'temporal', string>,
-  ownAddress: string,
 ): Promise<string> {
-  const config = parse(await localPrometheusConfig(endpoints)) as PrometheusConfig;
+  const config = await adaptedPrometheusConfig(endpoints);
   const from = (file: string) => ({ file_sd_configs: [{ files: [file], refresh_interval: '30s' }] });
   return stringify({
     ...config,
     alerting: { alertmanagers: [{ ...from(targetFiles.alertmanager), timeout: '3s' }] },
     scrape_configs: [
       ...config.scrape_configs.map((scrape) => ({ ...scrape, ...from(targetFiles.temporal) })),
-      // Only for its start time, which the alert NuwaWithoutLeader needs.
-      {
-        job_name: 'host-prometheus',
-        static_configs: [{ targets: [ownAddress] }],
-        metric_relabel_configs: [{ source_labels: ['__name__'], regex: 'process_start_time_seconds', action: 'keep' }],
-      },
+      ownScrapeOf(endpoints.prometheus),
       { job_name: 'alertmanager', ...from(targetFiles.alertmanager) },
     ],
   });

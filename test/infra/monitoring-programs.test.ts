@@ -85,7 +85,12 @@ describe('a program that watches', () => {
 });
 
 describe('the configuration of a local cluster', () => {
-  const places = { shennong: '127.0.0.1:21000', rules: '/cluster/rules.yaml', httpTokenFile: '/cluster/keys/http-token' };
+  const places = {
+    shennong: '127.0.0.1:21000',
+    rules: '/cluster/rules.yaml',
+    httpTokenFile: '/cluster/keys/http-token',
+    prometheus: '127.0.0.1:23000',
+  };
 
   it('names the addresses of that cluster and nothing of the compose file', async () => {
     const config = await localPrometheusConfig({ ...places, alertmanager: '127.0.0.1:22000' });
@@ -106,6 +111,7 @@ describe('the configuration of a local cluster', () => {
           ],
         },
         { job_name: 'alertmanager', static_configs: [{ targets: ['127.0.0.1:22000'] }] },
+        { job_name: 'host-prometheus', static_configs: [{ targets: ['127.0.0.1:23000'] }] },
       ],
     });
     expect(parse(await localAlertmanagerConfig(places))).toMatchObject({
@@ -135,7 +141,7 @@ describe('the configuration of a local cluster', () => {
   it('does without Alertmanager', async () => {
     const config = parse(await localPrometheusConfig(places));
     expect(config).not.toHaveProperty('alerting');
-    expect(config.scrape_configs).toHaveLength(1);
+    expect(config.scrape_configs.map(({ job_name }: { job_name: string }) => job_name)).toEqual(['feitian', 'host-prometheus']);
   });
 
   it.skipIf(lacks('promtool'))('is one that Prometheus takes', async () => {

@@ -132,7 +132,7 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
       const others = ['postgres', 'prometheus', 'grafana'];
       const wanted = processes.filter(({ role }) => !others.includes(role)).map(({ role, node }) => `${role} ${node ?? ''}`);
       wanted.push(`rds-keeper ${JSON.parse((await feitian(['rds', 'status', 'shop', '--json', '--dir', dir])).stdout).primary}`);
-      const up = async () => (await ask(prometheus, 'up == 1')).map(({ metric }) => `${metric.role} ${metric.node ?? ''}`).sort();
+      const up = async () => (await ask(prometheus, 'up{role!=""} == 1')).map(({ metric }) => `${metric.role} ${metric.node ?? ''}`).sort();
       await expect.poll(up, { interval: 500 }).toEqual(wanted.sort());
     });
 
