@@ -6,4 +6,4 @@ export { Routes } from './master/routes.ts';
 export { makeArchive } from './package/make-archive.ts';
 export { packDescriptor, packDirectory } from './package/pack.ts';
 export { uploadPackage } from './package/upload.ts';
-export { isUpgrading, whileUpgrading } from './upgrade-mark.ts';
+export { isPreparingUpgrade, isUpgrading, markUpgradePreparation, whileUpgrading } from './upgrade-mark.ts';

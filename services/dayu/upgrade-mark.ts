@@ -9,6 +9,20 @@ const UPGRADE_PATH = '/dayu/upgrade';
 /** The marker has a TTL instead of a session, which could expire while Nuwa restarts. It outlives a killed upgrade by this long. */
 const TTL_MS = 120_000;
 
+/** Marks the time before the first restart. Only `status` reads it, so lost nodes are still replaced meanwhile. */
+const PREPARATION_PATH = '/dayu/upgrade-preparation';
+
+export async function isPreparingUpgrade(nuwa: Pick<NuwaClient, 'get'>): Promise<boolean> {
+  return (await nuwa.get(PREPARATION_PATH).catch(ignoreCodes('NoNode'))) !== undefined;
+}
+
+/** The marker ends with the client's session. A caller who may not set it is refused later, with a better message. */
+export async function markUpgradePreparation(nuwa: Pick<NuwaClient, 'create'>): Promise<void> {
+  await nuwa
+    .create(PREPARATION_PATH, new Uint8Array(), { parents: true, ephemeral: true })
+    .catch(ignoreCodes('NodeExists', 'PermissionDenied'));
+}
+
 export async function isUpgrading(nuwa: Pick<NuwaClient, 'get'>): Promise<boolean> {
   return (await nuwa.get(UPGRADE_PATH).catch(ignoreCodes('NoNode'))) !== undefined;
 }

@@ -1,4 +1,4 @@
-import { isUpgrading } from '../../../services/dayu/client.ts';
+import { isPreparingUpgrade, isUpgrading } from '../../../services/dayu/client.ts';
 import { readUpgradeRecord } from '../../../services/hosts/client.ts';
 import { UPGRADE_ID } from '../../../services/hosts/upgrade-contract.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
@@ -8,5 +8,8 @@ export async function describeRunningUpgrade(nuwa: Pick<NuwaClient, 'get'>): Pro
   const { running } = await readUpgradeRecord(nuwa);
   if (running !== undefined)
     return [`an upgrade or its rollback is running, and restarts one host at a time; follow it with: feitian work watch ${UPGRADE_ID}`];
-  return (await isUpgrading(nuwa)) ? ['an upgrade is running, and restarts one process at a time'] : [];
+  if (await isUpgrading(nuwa)) return ['an upgrade is running, and restarts one process at a time'];
+  return (await isPreparingUpgrade(nuwa))
+    ? ['an upgrade is running, but restarts nothing yet: it waits for attempts and checks workflows']
+    : [];
 }

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
-import { whileUpgrading } from '../../../services/dayu/client.ts';
+import { markUpgradePreparation, whileUpgrading } from '../../../services/dayu/client.ts';
 import { outlivesUpgrade } from '../../../services/keepers/contract.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 import { isAdministrator } from '../../../workflows/rights/needs.ts';
@@ -62,8 +62,11 @@ async function upgrade({ dir, json, check, waitForJobs }: UpgradeOptions, signal
       return;
     }
     const oldVersion = running && upgradableVersion(running);
-    await withClusterConnection(dir, (connection) => awaitAttempts(connection, { waitForJobs, check }, say, signal));
-    const workflows = await replayWorkflows(dir, say, signal);
+    const workflows = await withClusterConnection(dir, async (connection) => {
+      if (!check) await markUpgradePreparation(connection.nuwa);
+      await awaitAttempts(connection, { waitForJobs, check }, say, signal);
+      return await replayWorkflows(dir, say, signal);
+    });
     if (oldVersion !== undefined) {
       say('upgrading the cluster, one process after the other:');
       const unrecovered = await withClusterConnection(dir, async (connection) => {

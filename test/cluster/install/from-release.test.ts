@@ -25,9 +25,13 @@ test.skipIf(lacks('prometheus') || lacks('psql'))(
 
     async function upgrade() {
       program = COMMAND;
-      const upgrading = feitian('upgrade', '--wait-for-jobs', '1s');
+      const upgrading = feitian('upgrade', '--wait-for-jobs', '30s');
       const status = () => feitian('status').catch(String);
-      await Promise.all([upgrading, expect.poll(status, { timeout: 600_000 }).toContain('an upgrade is running')]);
+      const showsPhases = async () => {
+        for (const phase of ['but restarts nothing yet', 'and restarts one process at a time'])
+          await expect.poll(status, { timeout: 600_000 }).toContain(`an upgrade is running, ${phase}`);
+      };
+      await Promise.all([upgrading, showsPhases()]);
       expect(await status()).not.toContain('an upgrade is running');
     }
     async function askPrometheus(path: string): Promise<string> {
