@@ -75,11 +75,13 @@ export interface NamedTables {
   sql?: string;
   /** The query may read files that were sent with its job. */
   mayOpenFiles?: true;
+  /** Those that it names as tables, or in a call such as `read_csv`. */
+  sentPaths?: string[];
 }
 
 export type NameTables = (connection: DuckDBConnection, sql: string) => Promise<NamedTables>;
 
-export type LinkedJob = { ok: true; job: Job; links: JobLinks } | { ok: false; problems: Problem[] };
+export type LinkedJob = { ok: true; job: Job; links: JobLinks; warnings?: string[] } | { ok: false; problems: Problem[] };
 
 /** Has neither field if the columns can't be known before the query runs. */
 export interface QueryDescription {

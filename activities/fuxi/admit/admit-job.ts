@@ -28,6 +28,8 @@ export interface AdmittedJob {
   declared: Job;
   /** The job with all that its tasks would read now, directly or through views. */
   resolved: Job;
+  /** About the names in its queries. */
+  warnings: string[];
 }
 
 /**
@@ -39,7 +41,7 @@ export interface AdmittedJob {
 export async function admitJob(services: FuxiServices, signed: Job, wanted: Job, signedId?: string): Promise<AdmittedJob> {
   const { submitters, sql } = services;
   const hasQuery = Object.values(wanted.tasks).some(({ program }) => program.kind === 'sql');
-  const linked = hasQuery ? await sql.link(wanted) : { ...linkTables(wanted), links: {} };
+  const linked = hasQuery ? await sql.link(wanted) : { ...linkTables(wanted), links: {}, warnings: [] };
   const resolved = linked.ok ? await markNewSchema(services, await resolveJob(services, linked.job)) : wanted;
   if (submitters) await checkSubmitter(submitters, signed, signedId ?? activityInfo().workflowExecution!.workflowId, Date.now(), resolved);
   checkCaller(resolved);
@@ -58,7 +60,7 @@ export async function admitJob(services: FuxiServices, signed: Job, wanted: Job,
   for (const [name, limits] of await findSlots(services, resolved)) links[name] = { tables: {}, ...links[name], ...limits };
   const complete = linkTables(wanted, links);
   if (!complete.ok) throw invalidJob(complete.problems);
-  return { job: complete.job, links, declared: linked.job, resolved };
+  return { job: complete.job, links, declared: linked.job, resolved, warnings: linked.warnings ?? [] };
 }
 
 /** Validates SQL up front. Otherwise an error in the query of a downstream task would appear only after the upstream tasks have run. */

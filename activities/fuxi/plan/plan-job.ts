@@ -167,6 +167,7 @@ async function planJob(
       ? asWarnings(warnings)
       : joinNotes(
           trialNotes(resolved),
+          asWarnings(admitted.warnings),
           asWarnings(await services.otherRuns?.replacedOutputNotes(job)),
           asWarnings(await abandonedInputWarnings(services, resolved)),
           asWarnings(await numbersAsTextWarnings(services, resolved)),

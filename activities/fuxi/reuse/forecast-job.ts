@@ -51,7 +51,8 @@ export function createForecastJob(services: FuxiServices) {
       const replaced = (await services.otherRuns?.replacedOutputNotes(job)) ?? [];
       const abandoned = await abandonedInputWarnings(services, resolved);
       const uninstalled = await uninstalledLibraryWarnings(pangu, job);
-      const ofJob = [...replaced, ...abandoned, ...uninstalled, ...(await numbersAsTextWarnings(services, resolved, { isForecast: true }))];
+      const numbersAsText = await numbersAsTextWarnings(services, resolved, { isForecast: true });
+      const ofJob = [...admitted.warnings, ...replaced, ...abandoned, ...uninstalled, ...numbersAsText];
       for (const [name, verdict] of await skipTasks(services, request)) {
         const ofTask = await forecastTaskWarnings(services, { runId, job, resolved }, name, verdict);
         const task = job.tasks[name]!;

@@ -13,6 +13,7 @@ import { sqlSource, tablesOf } from '../core/document/inputs.ts';
 import type { Job, TableSource, Task } from '../core/document/job.ts';
 import { mayReject, rejectedNameOf } from '../core/document/job.ts';
 import { type JobLinks, linkTables, type QueryLinks, queryPathOf, tasksNamed } from '../core/document/link-tables.ts';
+import { shadowedFileWarnings } from '../core/document/shadowed-files.ts';
 import { encodeSource } from '../core/document/source-encoding.ts';
 import type { LinkedJob, NamedTable, NameTables } from '../sql-contract.ts';
 
@@ -22,11 +23,18 @@ export async function linkQueries(job: Job, nameTables: NameTables, connect = co
   const database = queries.length > 0 ? await connect().catch(ignoreCodes('ProgramNotFound')) : undefined;
   const links: JobLinks = {};
   const problems: Problem[] = [];
+  const warnings: string[] = [];
   for (const task of database ? queries : []) {
     // With cached syntax trees, this loop would not yield.
     await nextTurn();
     try {
-      const { tables: named, sql, mayOpenFiles } = await nameTables(database!.connection, (task.program as { sql: string }).sql);
+      const {
+        tables: named,
+        sql,
+        mayOpenFiles,
+        sentPaths = [],
+      } = await nameTables(database!.connection, (task.program as { sql: string }).sql);
+      warnings.push(...shadowedFileWarnings(job, task, sentPaths));
       const tables: QueryLinks['tables'] = {};
       for (const [name, table] of Object.entries(named)) {
         const source = await sourceOf(job, task, table, database!.connection);
@@ -41,7 +49,7 @@ export async function linkQueries(job: Job, nameTables: NameTables, connect = co
   }
   database?.close();
   const linked = problems.length > 0 ? ({ ok: false, problems } as const) : linkTables(job, links);
-  return linked.ok ? { ...linked, links } : linked;
+  return linked.ok ? { ...linked, links, ...(warnings.length > 0 && { warnings }) } : linked;
 }
 
 const connectAlone = (): Promise<{ connection: DuckDBConnection; close(): void }> =>

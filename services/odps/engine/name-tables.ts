@@ -35,8 +35,8 @@ export interface NamedTables {
   /** The identifiers of all of these, in the order of the syntax tree. */
   identifiers: Set<string>;
   edits: Edit[];
-  /** In a job: the query names a file that was sent with it. */
-  namesSentFile?: true;
+  /** In a job: the paths of the files that were sent with it. */
+  sentPaths: string[];
 }
 
 export interface NamingOptions {
@@ -69,7 +69,7 @@ export function nameTables(
   const isInCluster = (path: string): boolean => CLUSTER_PATH.test(path) || (isJob && path.startsWith('/'));
   const isSent = (path: string): boolean =>
     isJob && !isInCluster(path) && !WEB_PATH.test(path) && !(SENT_ARCHIVE.test(path) && path.includes('://'));
-  const found: NamedTables = { files: [], names: [], otsNames: [], states: [], identifiers: new Set(), edits: [] };
+  const found: NamedTables = { files: [], names: [], otsNames: [], states: [], identifiers: new Set(), edits: [], sentPaths: [] };
   const bytes = Buffer.from(sql);
   let lexed: Token[] | undefined;
   // Tokenise lazily: most statements need no edit, and a long one has many tokens.
@@ -89,7 +89,7 @@ export function nameTables(
     if (isFileReaderCall(node)) {
       const given = tokens()[firstToken() + 2]?.value ?? '';
       if (isSent(given)) {
-        found.namesSentFile = true;
+        found.sentPaths.push(given);
         continue;
       }
       const call = tokens().slice(firstToken(), closingParenthesis(tokens(), firstToken() + 1) + 1);
@@ -114,7 +114,7 @@ export function nameTables(
     const path = written.join('.');
     const looksSent = SENT_FILE.test(path) || (written.length === 1 && SENT_ARCHIVE.test(path));
     if (looksSent && isSent(path)) {
-      found.namesSentFile = true;
+      found.sentPaths.push(path);
       continue;
     }
     // DuckDB treats any name with a slash as a file.

@@ -25,7 +25,7 @@ export async function parseJobQuery(connection: DuckDBConnection, sql: string): 
 /** Errors: InvalidSql. */
 export async function nameJobTables(connection: DuckDBConnection, sql: string): Promise<NamedTables> {
   const { nodes, isPartial } = await parseJobQuery(connection, sql);
-  const { files, names, states, edits, identifiers, namesSentFile } = nameTables(sql, nodes, { isJob: true });
+  const { files, names, states, edits, identifiers, sentPaths } = nameTables(sql, nodes, { isJob: true });
   // A pivot's blanked parts may have further references.
   const conditions = tableConditions(isPartial ? [] : nodes);
   const references = tableReferences(nodes);
@@ -43,7 +43,8 @@ export async function nameJobTables(connection: DuckDBConnection, sql: string): 
   return {
     tables: ordered,
     ...(edits.length > 0 ? { sql: new EditedSql(sql, 0, sql.length, edits).sql } : {}),
-    ...((isPartial || namesSentFile || nodes.some(isOtherTableFunction)) && { mayOpenFiles: true }),
+    ...((isPartial || sentPaths.length > 0 || nodes.some(isOtherTableFunction)) && { mayOpenFiles: true }),
+    ...(sentPaths.length > 0 && { sentPaths }),
   };
 }
 

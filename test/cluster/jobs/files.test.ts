@@ -2,7 +2,7 @@
 
 import { rm } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { leftovers, openCluster, outputLines, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { failureOf, leftovers, openCluster, outputLines, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { clearTestDirectories, newTestDirectory } from '../../helpers/cluster-directories.ts';
 import { fileJobs, SHOUT_FILES, SHOUTERS, shouted } from '../../helpers/file-jobs.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
@@ -179,6 +179,15 @@ describe('a query on the files of an earlier task', () => {
     expect((await fail({ extract: writes('true', '/written-advice'), sum })).message).toContain(advice);
     const old = query("from '/written-advice'", { result: true });
     expect(await notes({ extract, old }, { files })).toContain('for the new files, read { "files": "extract" }');
+  });
+
+  it.each(["'extract/a.csv'", "read_csv('extract/a.csv')"])('is advised to a query from %s, which names a sent file', async (table) => {
+    const tasks = { extract: writes('echo 2 > a.csv', '/written-sent'), rows: query(`from ${table}`, { result: true }) };
+    const advice = 'To read the files that it has written, add "input": { "files": "extract/a.csv" }';
+    expect(await notes(tasks, { files: { 'extract/a.csv': 'n\n1\n' } })).toContain(advice);
+    const failing = await start(tasks);
+    await failureOf(failing);
+    expect((await progressOf(failing)).warnings).toEqual([expect.stringContaining(advice)]);
   });
 
   it('divides large files among instances and stages', async () => {
