@@ -14,6 +14,7 @@ from patroni.__main__ import main
 from patroni.api import RestApiHandler
 from patroni.dcs import Leader, Member, zookeeper
 from patroni.ha import Ha
+from patroni.postgresql.config import ConfigHandler
 from patroni.postgresql.misc import PostgresqlState
 from patroni.request import PatroniRequest
 from urllib3.util import ssl_
@@ -80,6 +81,17 @@ def recover(self: Ha, original: Method) -> object:
     """
     if self.state_handler.state == PostgresqlState.CRASHED and not self.is_quorum_commit_mode():
         self.state_handler.set_state(PostgresqlState.STOPPED)
+    return original(self)
+
+
+@wraps_method(ConfigHandler, "_read_recovery_params")
+def read_recovery_params(self: ConfigHandler, original: Method) -> object:
+    """Reads in each cycle which primary a standby follows.
+
+    Patroni would keep the answer until a file changes. Just after a reload, Postgres can still give the old one. A standby that was detached for an
+    election would then never follow its former primary again.
+    """
+    self._postmaster_ctime = None
     return original(self)
 
 

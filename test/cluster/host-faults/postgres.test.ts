@@ -202,6 +202,19 @@ describeGroup('a standby', 3, true, () => {
     await expect(group.query(standby, 'select 1')).rejects.toMatchObject({ code: '57P03' });
   });
 
+  it('streams again if Patroni has missed that it was detached', async () => {
+    const [primary, standby] = await group.settled();
+    const senders = () => group.query(primary, 'select pid from pg_stat_replication order by pid');
+    const before = await senders();
+    // Patroni sees the same as if it had read the settings just before a slow reload: a file that has not changed since.
+    await standby.shell(`cd ${standby.dir}/postgres/18
+      cp -p postgresql.conf ../attached.conf; grep -v '^primary_conninfo' ../attached.conf > postgresql.conf
+      touch -r ../attached.conf postgresql.conf; kill -HUP $(head -1 postmaster.pid)`);
+    await eventually(async () => expect(await senders()).not.toEqual(before));
+    await eventually(async () => expect(await senders()).toHaveLength(2), 30_000);
+    await group.settled();
+  });
+
   it('is cloned again after an interrupted clone', async () => {
     const [, standby] = await group.settled();
     await group.signal(standby, 'KILL');
