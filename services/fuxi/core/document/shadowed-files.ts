@@ -10,6 +10,6 @@ export function shadowedFileWarnings({ tasks }: Job, { name }: Task, sentPaths: 
     const writer = Object.values(tasks).find((task) => path.startsWith(`${task.name}/`) && publishedOutput(task)?.isTree);
     if (!writer) return [];
     const advice = `To read the files that it has written, add "input": { "files": ${JSON.stringify(path)} } and select from input`;
-    return `${name}: ${path} means a file that is sent with the job, and none of the task ${writer.name}. ${advice}`;
+    return `${name}: ${path} means a file that is sent with the job, not one that ${writer.name} writes. ${advice}`;
   });
 }
