@@ -3,7 +3,9 @@ import { expect, test } from 'vitest';
 import type { Random } from '../../../../services/base/random.ts';
 import { demandOf } from '../../../../services/fuxi/core/pool/demand.ts';
 import { applyPoolEvent } from '../../../../services/fuxi/core/pool/events.ts';
+import { blockingReservationOf, waitingRequesters } from '../../../../services/fuxi/core/pool/queues.ts';
 import { schedule } from '../../../../services/fuxi/core/pool/schedule.ts';
+import { freeSlotsFor } from '../../../../services/fuxi/core/pool/slots.ts';
 import type { Pool, PoolNode } from '../../../../services/fuxi/core/pool/state.ts';
 import type { Demand } from '../../../../services/fuxi/demand-contract.ts';
 import type { GroupSettings } from '../../../../services/fuxi/groups-contract.ts';
@@ -60,10 +62,17 @@ function settle(pool: Pool): Demand {
   return demandOf(pool, 0)!;
 }
 
-/** @returns how many containers are granted when each kind of host joins without a limit */
-function grantsWithUnlimitedHosts(pool: Pool): number {
+/**
+ * How many containers are granted when each kind of host joins without a limit. Undefined if they change what reservations of quota or slots hold
+ * back, which the demand does not foresee: they can reorder the groups' dominant shares, and give effect to the reservation of a gang.
+ */
+function grantsWithUnlimitedHosts(pool: Pool): number | undefined {
   const before = pool.containers.size;
+  const waiting = waitingRequesters(pool);
+  const heldBack = () => waiting.map((each) => `${freeSlotsFor(pool, each)} ${blockingReservationOf(each)?.key}`).join();
+  const heldBackBefore = heldBack();
   for (const labels of LABELS) addNode(pool, { cpu: 1e4, memoryMiB: 1e7, virtual: { gpu: 1e4 } }, labels);
+  if (heldBack() !== heldBackBefore) return undefined;
   settle(pool);
   return pool.containers.size - before;
 }
@@ -77,14 +86,18 @@ test.each([
   { quotas: false, slots: true, sizes: false },
 ])('the demand is exactly what unlimited hosts get, with %o', (features) => {
   forEachPool(features, (pool, message) => {
-    expect(settle(pool).total.containers, message).toBe(grantsWithUnlimitedHosts(pool));
+    const { total } = settle(pool);
+    const grants = grantsWithUnlimitedHosts(pool);
+    if (grants !== undefined) expect(total.containers, message).toBe(grants);
   });
 });
 
 test('there is demand exactly if unlimited hosts get any work', () => {
   forEachPool({ quotas: true, slots: true, sizes: true }, (pool, message) => {
     const { total, byLabel } = settle(pool);
-    const hasWork = grantsWithUnlimitedHosts(pool) > 0;
+    const grants = grantsWithUnlimitedHosts(pool);
+    if (grants === undefined) return;
+    const hasWork = grants > 0;
     expect([total.containers > 0, byLabel.length > 0], message).toEqual([hasWork, hasWork]);
   });
 });
@@ -96,15 +109,18 @@ test('a scaler that starts hosts of the largest size brings the demand to 0, and
       for (const { containers, largest, labels } of settle(pool).byLabel)
         for (let i = 0; i < containers; i++) addNode(pool, largest, labels);
     expect(settle(pool), message).toMatchObject({ total: { containers: 0, cpu: 0, memoryMiB: 0 }, byLabel: [] });
-    expect(grantsWithUnlimitedHosts(pool), message).toBe(0);
+    expect(grantsWithUnlimitedHosts(pool) ?? 0, message).toBe(0);
   });
 });
 
 test('stopping all idle nodes loses no container and adds no demand', () => {
   forEachPool({ quotas: true, slots: true, sizes: true }, (pool, message) => {
     const { total, idle } = settle(pool);
+    const order = waitingRequesters(pool);
     const effects = idle.flatMap(({ node }) => applyPoolEvent(pool, { kind: 'nodeDown', node, reason: 'stopped' }));
     expect(effects, message).toEqual([]);
+    // The groups' dominant shares change too, and in another order more containers may fit a limit.
+    if (waitingRequesters(pool).some((requester, i) => requester !== order[i])) return;
     expect(demandOf(pool, 0)!.total.containers, message).toBeLessThanOrEqual(total.containers);
   });
 });
