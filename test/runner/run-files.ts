@@ -86,10 +86,11 @@ function missingOf({ moduleId }: TestModule, missingFile: string): string[] {
   return [...new Set(reported.filter(([path]) => path === moduleId).map(([, requirement]) => requirement))];
 }
 
-/** Prints failures with their console output, and a few lines of progress. */
+/** Prints a few lines of progress. Prints a file's failures and console output when the file ends, so that a killed run has shown them. */
 class FailuresReporter extends MinimalReporter {
   readonly #total: number;
   readonly #label: string;
+  readonly #reported = new Set<string>();
   #done = 0;
 
   constructor(total: number, label: string) {
@@ -108,6 +109,7 @@ class FailuresReporter extends MinimalReporter {
 
   override onTestModuleEnd(module: TestModule): void {
     super.onTestModuleEnd(module);
+    if (module.state() === 'failed') this.reportSummary(this.ctx.state.getFiles([module.moduleId]), []);
     const step = Math.ceil(this.#total / PROGRESS_LINES);
     if (++this.#done % step === 0 && this.#done < this.#total) console.log(`  ${this.#done} of ${this.#total} ${this.#label}`);
   }
@@ -115,6 +117,12 @@ class FailuresReporter extends MinimalReporter {
   /** The base class would write a failed test's console output to the streams that `onInit` has redirected. */
   override onUserConsoleLog(...args: Parameters<MinimalReporter['onUserConsoleLog']>): void {
     if (this.shouldLog(...args)) console.log(args[0].content.trimEnd());
+  }
+
+  override reportSummary(...[files, errors]: Parameters<MinimalReporter['reportSummary']>): void {
+    const unreported = files.filter(({ filepath }) => !this.#reported.has(filepath));
+    for (const { filepath } of unreported) this.#reported.add(filepath);
+    super.reportSummary(unreported, errors);
   }
 
   override reportTestSummary(): void {}

@@ -73,6 +73,21 @@ test('a file that does not load, dies, or leaves an unhandled rejection fails th
   expect(status).toBe(1);
 });
 
+test('the errors of a file are printed once, while other files still run', async () => {
+  const { root, write } = newTree();
+  write('test/fails.test.ts', `${IMPORTS} test('a', () => { throw new Error('on ' + 'purpose'); });`);
+  write('test/waits.test.ts', `${IMPORTS} test('a', () => expect.poll(() => existsSync('seen')).toBe(true));`);
+  const child = spawn(process.execPath, ['--import', 'tsx', 'test/runner/main.ts', 'all'], { cwd: root, env: { PATH: process.env.PATH } });
+  const closed = once(child, 'close');
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => (output += bytes));
+  await expect.poll(() => output).toContain('on purpose');
+  write('seen');
+  await closed;
+  expect(output.match(/on purpose/g)).toHaveLength(1);
+  expect(output).toContain('1 passed, 1 failed');
+});
+
 test('a missing program is named, and fails the run only in CI', () => {
   const tests = {
     program: `test.skipIf(lacks('no-such-program'))('a', () => {});`,
