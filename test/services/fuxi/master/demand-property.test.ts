@@ -16,6 +16,8 @@ import { ask, nodeOf, poolOf } from './pool-builders.ts';
 
 const LABELS: Record<string, string>[] = [{}, {}, { disk: 'ssd' }, { zone: 'b' }, { team: 'c' }];
 const GROUPS = ['a', 'a/x', 'a/y', 'b', 'c', 'default'];
+/** A property skips up to 2.5 % of the pools. The rest of this limit allows for chance in a hundred rounds. */
+const SKIPPED_SHARE_MAX = 0.15;
 
 interface Features {
   quotas: boolean;
@@ -63,22 +65,27 @@ function settle(pool: Pool): Demand {
 }
 
 /**
- * How many containers are granted when each kind of host joins without a limit. Undefined if they change what reservations of quota or slots hold
- * back, which the demand does not foresee: they can reorder the groups' dominant shares, and give effect to the reservation of a gang.
+ * Lets each kind of host join without a limit. The demand does not foresee that they can change what reservations of quota or slots hold back: they
+ * can reorder the groups' dominant shares, and give effect to the reservation of a gang.
  */
-function grantsWithUnlimitedHosts(pool: Pool): number | undefined {
+function joinUnlimitedHosts(pool: Pool): { grants: number; isForeseeable: boolean } {
   const before = pool.containers.size;
   const waiting = waitingRequesters(pool);
   const heldBack = () => waiting.map((each) => `${freeSlotsFor(pool, each)} ${blockingReservationOf(each)?.key}`).join();
   const heldBackBefore = heldBack();
   for (const labels of LABELS) addNode(pool, { cpu: 1e4, memoryMiB: 1e7, virtual: { gpu: 1e4 } }, labels);
-  if (heldBack() !== heldBackBefore) return undefined;
+  const isForeseeable = heldBack() === heldBackBefore;
   settle(pool);
-  return pool.containers.size - before;
+  return { grants: pool.containers.size - before, isForeseeable };
 }
 
-function forEachPool(features: Features, check: (pool: Pool, message: string) => void): void {
-  for (let round = 0; round < seeds(800); round++) check(poolFrom(seededRandom(RUN_SEED + round), features), `seed ${RUN_SEED + round}`);
+/** @param check returns `skipped` for a pool to which its property does not apply */
+function forEachPool(features: Features, check: (pool: Pool, message: string) => 'skipped' | 'checked'): void {
+  const rounds = seeds(800);
+  let skipped = 0;
+  for (let seed = RUN_SEED; seed < RUN_SEED + rounds; seed++)
+    if (check(poolFrom(seededRandom(seed), features), `seed ${seed}`) === 'skipped') skipped++;
+  expect(skipped / rounds).toBeLessThan(SKIPPED_SHARE_MAX);
 }
 
 test.each([
@@ -87,18 +94,19 @@ test.each([
 ])('the demand is exactly what unlimited hosts get, with %o', (features) => {
   forEachPool(features, (pool, message) => {
     const { total } = settle(pool);
-    const grants = grantsWithUnlimitedHosts(pool);
-    if (grants !== undefined) expect(total.containers, message).toBe(grants);
+    expect(total.containers, message).toBe(joinUnlimitedHosts(pool).grants);
+    return 'checked';
   });
 });
 
 test('there is demand exactly if unlimited hosts get any work', () => {
   forEachPool({ quotas: true, slots: true, sizes: true }, (pool, message) => {
     const { total, byLabel } = settle(pool);
-    const grants = grantsWithUnlimitedHosts(pool);
-    if (grants === undefined) return;
+    const { grants, isForeseeable } = joinUnlimitedHosts(pool);
+    if (!isForeseeable) return 'skipped';
     const hasWork = grants > 0;
     expect([total.containers > 0, byLabel.length > 0], message).toEqual([hasWork, hasWork]);
+    return 'checked';
   });
 });
 
@@ -109,7 +117,10 @@ test('a scaler that starts hosts of the largest size brings the demand to 0, and
       for (const { containers, largest, labels } of settle(pool).byLabel)
         for (let i = 0; i < containers; i++) addNode(pool, largest, labels);
     expect(settle(pool), message).toMatchObject({ total: { containers: 0, cpu: 0, memoryMiB: 0 }, byLabel: [] });
-    expect(grantsWithUnlimitedHosts(pool) ?? 0, message).toBe(0);
+    const { grants, isForeseeable } = joinUnlimitedHosts(pool);
+    if (!isForeseeable) return 'skipped';
+    expect(grants, message).toBe(0);
+    return 'checked';
   });
 });
 
@@ -120,7 +131,8 @@ test('stopping all idle nodes loses no container and adds no demand', () => {
     const effects = idle.flatMap(({ node }) => applyPoolEvent(pool, { kind: 'nodeDown', node, reason: 'stopped' }));
     expect(effects, message).toEqual([]);
     // The groups' dominant shares change too, and in another order more containers may fit a limit.
-    if (waitingRequesters(pool).some((requester, i) => requester !== order[i])) return;
+    if (waitingRequesters(pool).some((requester, i) => requester !== order[i])) return 'skipped';
     expect(demandOf(pool, 0)!.total.containers, message).toBeLessThanOrEqual(total.containers);
+    return 'checked';
   });
 });
