@@ -156,23 +156,25 @@ describe.skipIf(lacksHosts())('compute hosts', { timeout: 600_000 }, () => {
     expect(await pool.states()).toEqual({});
   });
 
-  it('cost a job at most 1.3 times what the capacity implies, when half of them vanish', async () => {
+  it('finish a job in at most 1.3 times what their capacity implies, after half of them have vanished', async () => {
     await Promise.all([a.wipe(), b.wipe()]);
     await Promise.all(pool.spots.map((host) => pool.join(host)));
-    // Four new hosts take seconds to start their first runners on the cores that they share here. That is no cost of the loss.
-    await pool.run('first', shell('first', 'sleep 5', { instances: 8 }));
     const [instances, instanceMs] = [64, 5_000];
     const startMs = performance.now();
     const running = pool.run('half', shell('half', `sleep ${instanceMs / 1_000}; echo $FEITIAN_INSTANCE`, { instances, output: '/half' }));
-    await pool.until('half', ({ tasks }) => (tasks.work?.done ?? 0) >= instances / 2);
+    const atLoss = await pool.until('half', ({ tasks }) => (tasks.work?.done ?? 0) >= instances / 2);
     const lostAtMs = performance.now() - startMs;
     await Promise.all(pool.spots.slice(2).map((host) => host.kill()));
     expect((await running).tasks.work).toMatchObject({ done: instances, failedAttempts: 0 });
+    const tookMs = performance.now() - startMs;
 
-    // Eight containers work until the loss, and four afterwards.
-    const impliedMs = lostAtMs + (instances * instanceMs - 8 * lostAtMs) / 4;
-    const ratio = (performance.now() - startMs) / impliedMs;
-    console.log(`the job took ${ratio.toFixed(2)} times ${Math.round(impliedMs)} ms`);
+    // Eight containers work until the loss, and four afterwards. The ratio of the whole job has no limit: it counts each delay before the loss twice,
+    // such as the start of eight runners on the cores that the hosts share here.
+    const wholeMs = lostAtMs + (instances * instanceMs - 8 * lostAtMs) / 4;
+    console.log(`the whole job took ${(tookMs / wholeMs).toFixed(2)} times ${Math.round(wholeMs)} ms`);
+    const restMs = Math.ceil((instances - atLoss.tasks.work!.done) / 4) * instanceMs;
+    const ratio = (tookMs - lostAtMs) / restMs;
+    console.log(`after the loss, it took ${ratio.toFixed(2)} times ${restMs} ms`);
     expect(ratio).toBeLessThan(1.3);
   });
 
