@@ -29,6 +29,8 @@ function newTree() {
       mkdirSync(dirname(join(root, path)), { recursive: true });
       writeFileSync(join(root, path), text);
     },
+    startAll: () =>
+      spawn(process.execPath, ['--import', 'tsx', 'test/runner/main.ts', 'all'], { cwd: root, env: { PATH: process.env.PATH } }),
     runner(args: string[], env: Record<string, string> = {}) {
       const options = { cwd: root, env: { PATH: process.env.PATH, NO_COLOR: '1', ...env }, encoding: 'utf8' } as const;
       const { status, stdout, stderr } = spawnSync(process.execPath, ['--import', 'tsx', 'test/runner/main.ts', ...args], options);
@@ -74,10 +76,10 @@ test('a file that does not load, dies, or leaves an unhandled rejection fails th
 });
 
 test('the errors of a file are printed once, while other files still run', async () => {
-  const { root, write } = newTree();
+  const { write, startAll } = newTree();
   write('test/fails.test.ts', `${IMPORTS} test('a', () => { throw new Error('on ' + 'purpose'); });`);
   write('test/waits.test.ts', `${IMPORTS} test('a', () => expect.poll(() => existsSync('seen')).toBe(true));`);
-  const child = spawn(process.execPath, ['--import', 'tsx', 'test/runner/main.ts', 'all'], { cwd: root, env: { PATH: process.env.PATH } });
+  const child = startAll();
   const closed = once(child, 'close');
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => (output += bytes));
@@ -112,7 +114,7 @@ test('named suites run, and the summary names the others', () => {
 });
 
 test('an interrupt ends detached processes and their children, and the run can be continued', async () => {
-  const { root, write, runner } = newTree();
+  const { root, write, runner, startAll } = newTree();
   const orphan = 'env -i sleep 999 & echo $$ $! > pids; wait';
   write(
     'test/a.test.ts',
@@ -124,7 +126,7 @@ test('an interrupt ends detached processes and their children, and the run can b
     `import { execSync } from 'node:child_process'; import { existsSync } from 'node:fs'; import { test } from 'vitest';
     test('c', () => existsSync('pids') || new Promise(() => execSync(${JSON.stringify(`sh -c '${orphan}' &`)}, { stdio: 'ignore' })));`,
   );
-  const child = spawn(process.execPath, ['--import', 'tsx', 'test/runner/main.ts', 'all'], { cwd: root, env: { PATH: process.env.PATH } });
+  const child = startAll();
   const pids = () => readFileSync(join(root, 'pids'), 'utf8').trim().split(' ').map(Number);
   await expect.poll(pids).toHaveLength(2);
   child.kill('SIGINT');
