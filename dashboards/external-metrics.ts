@@ -23,6 +23,9 @@ export const PROCESS_METRICS = {
   eventLoopLagSeconds: { kind: 'gauge', name: 'nodejs_eventloop_lag_p99_seconds' },
 } as const satisfies ExternalMetrics;
 
+/** As in infra/prometheus/prometheus.yml. */
+export const TEMPORAL_SCRAPE_INTERVAL = '10s';
+
 /** Metrics of the Temporal server, from its own endpoint. */
 export const TEMPORAL_SERVER_METRICS = {
   requests: { kind: 'counter', name: 'service_requests', labels: ['operation', 'service_name', 'namespace'] },

@@ -3,7 +3,7 @@ import { BALANCER_METRICS as BALANCER } from '../services/balancer/metrics.ts';
 import { COMPUTE_METRICS as COMPUTE, HOSTS_METRICS as HOSTS } from '../services/hosts/metrics.ts';
 import { POSTGRES_METRICS as POSTGRES } from '../services/postgres/metrics.ts';
 import { createDashboard, type DashboardSettings } from './board.ts';
-import { TEMPORAL_SERVER_METRICS as TEMPORAL } from './external-metrics.ts';
+import { TEMPORAL_SERVER_METRICS as TEMPORAL, TEMPORAL_SCRAPE_INTERVAL } from './external-metrics.ts';
 import { graph, stat } from './panels.ts';
 import { type Metric, max, quantile, rate, series, sum } from './promql.ts';
 
@@ -108,12 +108,14 @@ export function hostsDashboard(settings: DashboardSettings): Dashboard {
         title: 'Requests by server',
         description: 'Calls per second to the history service. The servers share the shards, so their load should be similar.',
         unit: 'reqps',
+        minStep: TEMPORAL_SCRAPE_INTERVAL,
         queries: [{ expression: sum(rate(TEMPORAL.requests, { service_name: 'history' }), 'node'), legend: '{{node}}' }],
       }),
       graph({
         title: 'Database latency by server, 99th percentile',
         description: 'If all servers are slow, Postgres is. If one is, check its host and its network.',
         unit: 's',
+        minStep: TEMPORAL_SCRAPE_INTERVAL,
         queries: [{ expression: quantile(0.99, TEMPORAL.databaseLatencySeconds, ['node']), legend: '{{node}}' }],
       }),
       graph({

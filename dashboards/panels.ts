@@ -49,17 +49,22 @@ export interface Link {
 
 export interface Graph extends PanelOptions {
   queries: { expression: string; legend: string }[];
+  /** For metrics that are scraped less often than the others: their scrape interval. Grafana computes the window of rates from it. */
+  minStep?: string;
 }
 
 /** A graph in the common style: the y-axis starts at zero, and each series is a line. */
-export function graph({ title, description, unit, limits, link, queries }: Graph): GraphBuilder {
+export function graph({ title, description, unit, limits, link, queries, minStep }: Graph): GraphBuilder {
   const panel = new GraphBuilder().title(title).description(description).unit(unit).min(0).span(12).height(8).datasource(DATASOURCE);
   // The SDK's defaults are not those of a new panel in Grafana: they hide the legend and sort the tooltip.
   panel.legend(new VizLegendOptionsBuilder().showLegend(true)).tooltip(new VizTooltipOptionsBuilder().sort(SortOrder.None));
   panel.fillOpacity(8).thresholds(thresholds(limits));
   if (limits) panel.thresholdsStyle(new GraphThresholdsStyleConfigBuilder().mode(GraphThresholdsStyleMode.Dashed));
   if (link) panel.dataLinks([dataLink(link)]);
-  for (const [i, { expression, legend }] of queries.entries()) panel.withTarget(query(i, expression).range().legendFormat(legend));
+  for (const [i, { expression, legend }] of queries.entries()) {
+    const target = query(i, expression).range().legendFormat(legend);
+    panel.withTarget(minStep ? target.interval(minStep) : target);
+  }
   return panel;
 }
 

@@ -1,7 +1,7 @@
 import { type Dashboard, RowBuilder } from '@grafana/grafana-foundation-sdk/dashboard';
 import { SHENNONG_METRICS } from '../services/shennong/metrics.ts';
 import { createDashboard, type DashboardSettings, workflowList } from './board.ts';
-import { TEMPORAL_SDK_METRICS as SDK, TEMPORAL_SERVER_METRICS as SERVER } from './external-metrics.ts';
+import { TEMPORAL_SDK_METRICS as SDK, TEMPORAL_SERVER_METRICS as SERVER, TEMPORAL_SCRAPE_INTERVAL } from './external-metrics.ts';
 import { graph } from './panels.ts';
 import { max, not, quantile, rate, series, sum, top, unlike } from './promql.ts';
 
@@ -99,6 +99,7 @@ export function temporalDashboard(settings: DashboardSettings): Dashboard {
         description:
           'Calls per second that the server answers, by operation. Jobs cause RespondActivityTaskCompleted and RespondWorkflowTaskCompleted.',
         unit: 'reqps',
+        minStep: TEMPORAL_SCRAPE_INTERVAL,
         queries: [{ expression: top(10, sum(rate(SERVER.requests, { service_name: 'frontend' }), 'operation')), legend: '{{operation}}' }],
       }),
       graph({
@@ -106,6 +107,7 @@ export function temporalDashboard(settings: DashboardSettings): Dashboard {
         description: 'Response time without long polls. Above 0.5 s jobs are noticeably slower. The usual cause is the database.',
         unit: 's',
         limits: { orange: 0.5, red: 2 },
+        minStep: TEMPORAL_SCRAPE_INTERVAL,
         queries: [
           {
             expression: quantile(0.99, SERVER.latencySeconds, ['operation'], { service_name: 'frontend', operation: NO_POLLS }),
@@ -117,6 +119,7 @@ export function temporalDashboard(settings: DashboardSettings): Dashboard {
         title: 'Database latency, 99th percentile',
         description: 'Duration of the database requests of the server, by operation.',
         unit: 's',
+        minStep: TEMPORAL_SCRAPE_INTERVAL,
         queries: [{ expression: quantile(0.99, SERVER.databaseLatencySeconds, ['operation']), legend: '{{operation}}' }],
       }),
       graph({
@@ -124,18 +127,21 @@ export function temporalDashboard(settings: DashboardSettings): Dashboard {
         description: 'Time that tasks wait inside the server, by kind. Above 0.1 s every step of a workflow is delayed.',
         unit: 's',
         limits: { orange: 0.1, red: 1 },
+        minStep: TEMPORAL_SCRAPE_INTERVAL,
         queries: [{ expression: quantile(0.99, SERVER.queueLatencySeconds, ['operation']), legend: '{{operation}}' }],
       }),
       graph({
         title: 'Errors',
         description: 'Calls that ended with an error, by kind. NotFound after a restart of a worker is normal.',
         unit: 'reqps',
+        minStep: TEMPORAL_SCRAPE_INTERVAL,
         queries: [{ expression: sum(rate(SERVER.errors), 'error_type'), legend: '{{error_type}}' }],
       }),
       graph({
         title: 'Database requests',
         description: 'Database requests of the server per second, by service.',
         unit: 'reqps',
+        minStep: TEMPORAL_SCRAPE_INTERVAL,
         queries: [{ expression: sum(rate(SERVER.databaseRequests), 'service_name'), legend: '{{service_name}}' }],
       }),
     ],

@@ -2,7 +2,9 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { DEFAULT_DASHBOARD_SETTINGS } from '../../dashboards/board.ts';
+import { TEMPORAL_SERVER_METRICS } from '../../dashboards/external-metrics.ts';
 import { DASHBOARDS } from '../../dashboards/index.ts';
 import { DATASOURCE } from '../../dashboards/panels.ts';
 import { writeDashboards } from '../../dashboards/write.ts';
@@ -21,7 +23,7 @@ interface Drawn {
     description?: string;
     datasource: object;
     options: object;
-    targets: { expr: string; legendFormat?: string }[];
+    targets: { expr: string; legendFormat?: string; interval?: string }[];
     fieldConfig: { defaults: { unit?: string; custom?: object; mappings?: object[]; links?: { title: string; url: string }[] } };
     gridPos: { x: number; y: number; w: number; h: number };
   }[];
@@ -89,6 +91,15 @@ describe('dashboards', () => {
       }
       expect(new Set(titles).size, dashboard.title).toBe(titles.length);
     }
+  });
+
+  it("compute rates of Temporal's server from its own scrape interval", async () => {
+    const config = parse(await readFile(new URL('../../infra/prometheus/prometheus.yml', import.meta.url), 'utf8'));
+    const rules: Record<string, string>[] = config.scrape_configs[0].relabel_configs;
+    const scrapeInterval = rules.find((rule) => rule.target_label === '__scrape_interval__')!.replacement;
+    const targets = [...drawn.values()].flatMap(panelsOf).flatMap((panel) => panel.targets);
+    const rates = targets.filter(({ expr }) => Object.values(TEMPORAL_SERVER_METRICS).some(({ name }) => expr.includes(`rate(${name}`)));
+    expect(new Set(rates.map(({ interval }) => interval))).toEqual(new Set([scrapeInterval]));
   });
 
   // From the panel editors and schemas of Grafana: `options/builder/legend.tsx`, `options/builder/tooltip.tsx` and each panel's `panelcfg.cue`.

@@ -1,0 +1,49 @@
+/** A real Prometheus with the configuration of a cluster, and targets that answer slowly. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { localPrometheusConfig } from '../../infra/prometheus/local.ts';
+import { findMonitoring } from '../../infra/setup/monitoring.ts';
+import { freePort } from '../../infra/setup/ports.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
+import { ask } from '../helpers/prometheus.ts';
+import { lacks } from '../helpers/requirements.ts';
+
+afterAll(clearTestDirectories);
+
+/** Answers as Shennong does, and as each of its two targets after 6 s. @returns its address */
+async function startSlowTargets(): Promise<string> {
+  const server = createServer(({ url, headers }, response) => {
+    const groups = ['temporal', 'worker'].map((role) => ({ targets: [headers.host], labels: { role } }));
+    if (url === '/sd') response.setHeader('content-type', 'application/json').end(JSON.stringify(groups));
+    else setTimeout(() => response.setHeader('content-type', 'text/plain').end('numshards_gauge 512\n'), 6_000).unref();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test.skipIf(lacks('promtool'))("only Temporal's server may take 6 s to export its metrics", { timeout: 120_000 }, async () => {
+  const directory = await newTestDirectory();
+  const [config, rules, httpTokenFile] = [join(directory, 'prometheus.yml'), join(directory, 'rules.yaml'), join(directory, 'token')];
+  const address = `127.0.0.1:${await freePort()}`;
+  await writeFile(rules, 'groups: []');
+  await writeFile(httpTokenFile, 'secret');
+  await writeFile(config, await localPrometheusConfig({ shennong: await startSlowTargets(), rules, httpTokenFile, prometheus: address }));
+  const args = [`--config.file=${config}`, `--storage.tsdb.path=${join(directory, 'data')}`, `--web.listen-address=${address}`];
+  const prometheus = spawn(`${(await findMonitoring('prometheus'))?.path}`, args, { stdio: 'ignore' });
+  const closed = once(prometheus, 'close');
+  onTestFinished(async () => {
+    prometheus.kill('SIGKILL');
+    await closed;
+  });
+
+  const byRole = async (query: string) =>
+    Object.fromEntries((await ask(`http://${address}`, query)).map(({ metric, value }) => [metric.role, value[1]]));
+  await expect.poll(() => byRole('up{job="feitian"}'), { timeout: 90_000, interval: 500 }).toEqual({ temporal: '1', worker: '0' });
+  expect(await byRole('numshards_gauge')).toEqual({ temporal: '512' });
+});
