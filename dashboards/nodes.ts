@@ -2,7 +2,7 @@ import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { TUBO_METRICS } from '../services/fuxi/metrics.ts';
 import { NODE_METRICS, SHENNONG_METRICS } from '../services/shennong/metrics.ts';
 import { createDashboard, type DashboardSettings, labelVariable } from './board.ts';
-import { PROCESS_METRICS } from './external-metrics.ts';
+import { PROCESS_METRICS, TEMPORAL_SCRAPE_INTERVAL } from './external-metrics.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, not, rate, series, shareOf, sum } from './promql.ts';
 
@@ -72,6 +72,7 @@ export function nodesDashboard(settings: DashboardSettings): Dashboard {
         description: 'CPU cores that each process uses. A Node process that stays at 1 is at its limit.',
         unit: 'short',
         limits: { red: 1 },
+        minStep: TEMPORAL_SCRAPE_INTERVAL,
         queries: [{ expression: sum(rate(PROCESS_METRICS.cpuSeconds, { ...SELECTED, role: not('') }), 'role', 'node'), legend: PROCESS }],
       }),
       graph({

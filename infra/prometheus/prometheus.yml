@@ -19,9 +19,10 @@ scrape_configs:
       - url: http://shennong:9412/sd
         refresh_interval: 5s
     # Temporal's server exports seven times as many samples as any other process. On a busy host, it needs more than 4 s for them.
+    # The process of Feitian that runs it has the same role, but also a rack.
     relabel_configs:
-      - { source_labels: [role], regex: temporal, target_label: __scrape_interval__, replacement: 10s }
-      - { source_labels: [role], regex: temporal, target_label: __scrape_timeout__, replacement: 10s }
+      - { source_labels: [role, rack], regex: temporal;, target_label: __scrape_interval__, replacement: 10s }
+      - { source_labels: [role, rack], regex: temporal;, target_label: __scrape_timeout__, replacement: 10s }
     # Of the metrics of Temporal's server and SDK, keeps those that the dashboards use. Remove these rules to keep all.
     metric_relabel_configs:
       - source_labels: [__name__]

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { DEFAULT_DASHBOARD_SETTINGS } from '../../dashboards/board.ts';
-import { TEMPORAL_SERVER_METRICS } from '../../dashboards/external-metrics.ts';
+import { PROCESS_METRICS, TEMPORAL_SERVER_METRICS } from '../../dashboards/external-metrics.ts';
 import { DASHBOARDS } from '../../dashboards/index.ts';
 import { DATASOURCE } from '../../dashboards/panels.ts';
 import { writeDashboards } from '../../dashboards/write.ts';
@@ -98,7 +98,8 @@ describe('dashboards', () => {
     const rules: Record<string, string>[] = config.scrape_configs[0].relabel_configs;
     const scrapeInterval = rules.find((rule) => rule.target_label === '__scrape_interval__')!.replacement;
     const targets = [...drawn.values()].flatMap(panelsOf).flatMap((panel) => panel.targets);
-    const rates = targets.filter(({ expr }) => Object.values(TEMPORAL_SERVER_METRICS).some(({ name }) => expr.includes(`rate(${name}`)));
+    const ofServer = Object.values({ ...TEMPORAL_SERVER_METRICS, ...PROCESS_METRICS });
+    const rates = targets.filter(({ expr }) => ofServer.some(({ name }) => expr.includes(`rate(${name}`)));
     expect(new Set(rates.map(({ interval }) => interval))).toEqual(new Set([scrapeInterval]));
   });
 

@@ -15,10 +15,16 @@ import { lacks } from '../helpers/requirements.ts';
 
 afterAll(clearTestDirectories);
 
-/** Answers as Shennong does, and as each of its two targets after 6 s. @returns its address */
+const TARGETS = [
+  { role: 'temporal', instance: 'server' },
+  { role: 'temporal', instance: 'its-role', rack: 'r1' },
+  { role: 'worker', instance: 'worker' },
+];
+
+/** Answers as Shennong does, and as each of its targets after 6 s. @returns its address */
 async function startSlowTargets(): Promise<string> {
   const server = createServer(({ url, headers }, response) => {
-    const groups = ['temporal', 'worker'].map((role) => ({ targets: [headers.host], labels: { role } }));
+    const groups = TARGETS.map((labels) => ({ targets: [headers.host], labels }));
     if (url === '/sd') response.setHeader('content-type', 'application/json').end(JSON.stringify(groups));
     else setTimeout(() => response.setHeader('content-type', 'text/plain').end('numshards_gauge 512\n'), 6_000).unref();
   });
@@ -42,8 +48,10 @@ test.skipIf(lacks('promtool'))("only Temporal's server may take 6 s to export it
     await closed;
   });
 
-  const byRole = async (query: string) =>
-    Object.fromEntries((await ask(`http://${address}`, query)).map(({ metric, value }) => [metric.role, value[1]]));
-  await expect.poll(() => byRole('up{job="feitian"}'), { timeout: 90_000, interval: 500 }).toEqual({ temporal: '1', worker: '0' });
-  expect(await byRole('numshards_gauge')).toEqual({ temporal: '512' });
+  const byInstance = async (query: string) =>
+    Object.fromEntries((await ask(`http://${address}`, query)).map(({ metric, value }) => [metric.instance, value[1]]));
+  await expect
+    .poll(() => byInstance('up{job="feitian"}'), { timeout: 90_000, interval: 500 })
+    .toEqual({ server: '1', 'its-role': '0', worker: '0' });
+  expect(await byInstance('numshards_gauge')).toEqual({ server: '512' });
 });
