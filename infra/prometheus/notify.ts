@@ -44,8 +44,13 @@ const MAIL = [
   `{{ else }}<pre>${summaries()}</pre>{{ with ${RUNBOOK} }}<a href="{{ . }}">Runbook</a>{{ end }}{{ end }}`,
 ].join('');
 
+interface Route {
+  receiver?: string;
+  routes?: Route[];
+}
+
 export interface AlertmanagerConfig {
-  route: { receiver: string; routes?: object[] };
+  route: { receiver: string; routes?: Route[] };
   receivers: { name: string; [configs: string]: unknown }[];
 }
 
@@ -60,10 +65,12 @@ export function withRecipients(
   { route, receivers, ...others }: AlertmanagerConfig,
   notify: AlertRecipients | undefined,
 ): AlertmanagerConfig {
-  const { routes: _, ...top } = route;
+  const { routes: given, ...top } = route;
   const own = receivers.filter(({ name }) => name !== RECEIVER_NAME);
-  if (!notify || notify.to.length === 0) return { ...others, route: top, receivers: own };
-  const routes = [{ receiver: top.receiver, continue: true }, DATA_ROUTE, ROUTE];
+  // In a configuration with recipients, Shennong's routes are below the first route.
+  const ownRoutes = (own.length < receivers.length ? given?.[0]?.routes : given) ?? [];
+  if (!notify || notify.to.length === 0) return { ...others, route: { ...top, routes: ownRoutes }, receivers: own };
+  const routes = [{ receiver: top.receiver, continue: true, routes: ownRoutes }, DATA_ROUTE, ROUTE];
   return { ...others, route: { ...top, routes }, receivers: [...own, { name: RECEIVER_NAME, ...receiverConfigsOf(notify) }] };
 }
 

@@ -18,7 +18,7 @@ scrape_configs:
     http_sd_configs:
       - url: http://shennong:9412/sd
         refresh_interval: 5s
-    # Temporal's server exports seven times as many samples as any other process. On a busy host, it needs more than 4 s for them.
+    # Temporal's server exports some 15,000 samples, even in a small cluster. On a busy host, it needs more than 4 s for them.
     # The process of Feitian that runs it has the same role, but also a rack.
     relabel_configs:
       - { source_labels: [role, rack], regex: temporal;, target_label: __scrape_interval__, replacement: 10s }

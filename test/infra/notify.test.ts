@@ -8,7 +8,7 @@ import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { parseNotify } from '../../infra/cli/shennong/notify.ts';
 import { localAlertmanagerConfig } from '../../infra/prometheus/local.ts';
-import type { AlertRecipients } from '../../infra/prometheus/notify.ts';
+import { type AlertRecipients, withRecipients } from '../../infra/prometheus/notify.ts';
 import { copySmtpPassword, withPasswordCopy } from '../../infra/prometheus/smtp-password.ts';
 import { sendTestMessages, type TestMessage } from '../../infra/prometheus/test-message.ts';
 import { findMonitoring } from '../../infra/setup/monitoring.ts';
@@ -46,6 +46,16 @@ test.each([
   [['mailto:a@b.example'], 'smtps://me@mail.example.org:587', 'only on port 465'],
 ])('%j with %s is refused: it %s', (targets, smtp, problem) => {
   expect(() => parseNotify(targets, { smtp })).toThrow(problem);
+});
+
+test("a change of the recipients keeps Shennong's own routes", async () => {
+  const notify = { to: ['https://example.org/hook'] };
+  const without = parse(await localAlertmanagerConfig(places));
+  const withPeople = withRecipients(without, notify);
+  expect(without.route.routes).toMatchObject([{ group_interval: '30s' }]);
+  expect(withPeople.route.routes?.[0]?.routes).toEqual(without.route.routes);
+  expect(withRecipients(withPeople, notify)).toEqual(withPeople);
+  expect(withRecipients(withPeople, undefined)).toEqual(without);
 });
 
 test.skipIf(lacks('amtool'))('Alertmanager takes the configuration', async () => {
