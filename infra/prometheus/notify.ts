@@ -67,8 +67,9 @@ export function withRecipients(
 ): AlertmanagerConfig {
   const { routes: given, ...top } = route;
   const own = receivers.filter(({ name }) => name !== RECEIVER_NAME);
+  const hasRecipients = own.length < receivers.length;
   // In a configuration with recipients, Shennong's routes are below the first route.
-  const ownRoutes = (own.length < receivers.length ? given?.[0]?.routes : given) ?? [];
+  const ownRoutes = (hasRecipients ? given?.[0]?.routes : given) ?? [];
   if (!notify || notify.to.length === 0) return { ...others, route: { ...top, routes: ownRoutes }, receivers: own };
   const routes = [{ receiver: top.receiver, continue: true, routes: ownRoutes }, DATA_ROUTE, ROUTE];
   return { ...others, route: { ...top, routes }, receivers: [...own, { name: RECEIVER_NAME, ...receiverConfigsOf(notify) }] };

@@ -1,17 +1,15 @@
 /** A real Alertmanager with the configuration of `feitian events --notify`, and bursts of alerts. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { hostAlertmanagerConfig } from '../../infra/prometheus/local.ts';
-import { findMonitoring } from '../../infra/setup/monitoring.ts';
 import { freePort } from '../../infra/setup/ports.ts';
 import { startAlertReceiver } from '../helpers/alert-receiver.ts';
 import { certificateFor } from '../helpers/certificate.ts';
 import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { startMailServer } from '../helpers/mail-server.ts';
+import { startMonitoringProgram } from '../helpers/monitoring-program.ts';
 import { lacks } from '../helpers/requirements.ts';
 
 afterAll(clearTestDirectories);
@@ -40,13 +38,7 @@ test.skipIf(lacks('amtool'))('60 jobs and 1,000 tables of three teams make one s
   await writeFile(config, await hostAlertmanagerConfig({ to, smtp }));
   const address = `127.0.0.1:${await freePort()}`;
   const args = [`--config.file=${config}`, `--storage.path=${directory}`, `--web.listen-address=${address}`, '--cluster.listen-address='];
-  const program = await findMonitoring('alertmanager');
-  const alertmanager = spawn(`${program?.path}`, args, { env: { SSL_CERT_FILE: trusted }, stdio: 'ignore' });
-  const closed = once(alertmanager, 'close');
-  onTestFinished(async () => {
-    alertmanager.kill('SIGKILL');
-    await closed;
-  });
+  await startMonitoringProgram('alertmanager', args, { SSL_CERT_FILE: trusted });
   const headers = { 'content-type': 'application/json' };
   const post = async (alerts: object[]): Promise<number> =>
     (await fetch(`http://${address}/api/v2/alerts`, { method: 'POST', headers, body: JSON.stringify(alerts) })).status;

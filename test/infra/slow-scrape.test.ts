@@ -1,5 +1,4 @@
 /** A real Prometheus with the configuration of a cluster, and targets that answer slowly. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
@@ -7,9 +6,9 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { localPrometheusConfig } from '../../infra/prometheus/local.ts';
-import { findMonitoring } from '../../infra/setup/monitoring.ts';
 import { freePort } from '../../infra/setup/ports.ts';
 import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
+import { startMonitoringProgram } from '../helpers/monitoring-program.ts';
 import { ask } from '../helpers/prometheus.ts';
 import { lacks } from '../helpers/requirements.ts';
 
@@ -35,18 +34,15 @@ async function startSlowTargets(): Promise<string> {
 
 test.skipIf(lacks('promtool'))("only Temporal's server may take 6 s to export its metrics", { timeout: 120_000 }, async () => {
   const directory = await newTestDirectory();
-  const [config, rules, httpTokenFile] = [join(directory, 'prometheus.yml'), join(directory, 'rules.yaml'), join(directory, 'token')];
+  const config = join(directory, 'prometheus.yml');
+  const rules = join(directory, 'rules.yaml');
+  const httpTokenFile = join(directory, 'token');
   const address = `127.0.0.1:${await freePort()}`;
   await writeFile(rules, 'groups: []');
   await writeFile(httpTokenFile, 'secret');
   await writeFile(config, await localPrometheusConfig({ shennong: await startSlowTargets(), rules, httpTokenFile, prometheus: address }));
   const args = [`--config.file=${config}`, `--storage.tsdb.path=${join(directory, 'data')}`, `--web.listen-address=${address}`];
-  const prometheus = spawn(`${(await findMonitoring('prometheus'))?.path}`, args, { stdio: 'ignore' });
-  const closed = once(prometheus, 'close');
-  onTestFinished(async () => {
-    prometheus.kill('SIGKILL');
-    await closed;
-  });
+  await startMonitoringProgram('prometheus', args);
 
   const byInstance = async (query: string) =>
     Object.fromEntries((await ask(`http://${address}`, query)).map(({ metric, value }) => [metric.instance, value[1]]));
