@@ -1,6 +1,9 @@
 /** The label of nodes of version 0.4 or later. A task selects it if an earlier node would ignore one of its fields. */
 export const NODE_LABEL_0_4 = { 'feitian.0-4': 'on' } as const;
 
+/** The label of nodes of version 0.6 or later. A task selects it if an earlier node would misread its plan. */
+export const NODE_LABEL_0_6 = { 'feitian.0-6': 'on' } as const;
+
 /** The label of nodes that read sheets as typed CSV. An earlier node would misread a plan with workbooks or zip files. */
 export const ARCHIVES_NODE_LABEL = { 'feitian.archives': 'on' } as const;
 
@@ -35,6 +38,7 @@ export const withoutInternalLabels = (labels: Readonly<Record<string, string>>):
 /** Each node has these. */
 export const VERSION_NODE_LABELS = {
   ...NODE_LABEL_0_4,
+  ...NODE_LABEL_0_6,
   ...ARCHIVES_NODE_LABEL,
   ...COPY_TYPES_NODE_LABEL,
   ...DUCKDB_NODE_LABEL,
