@@ -16,6 +16,15 @@ export interface LibraryRequest {
   needsArrow?: true;
   /** Python finds the node's own packages after the libraries, because the document has not asked for an install. */
   keepsNodePackages?: true;
+  /** The Pythons that the requirements work with. */
+  pythons?: PythonRange | undefined;
+}
+
+export interface PythonRange {
+  /** Such as `>=3.10,<3.15`. */
+  range: string;
+  /** Who asks for it, for messages. */
+  source: string;
 }
 
 export const requirementsSchema = z

@@ -4,9 +4,11 @@ import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
 import { type Libraries, openProject, planInstalls } from '../../libraries/client.ts';
-import type { Installer, ProvidedLibraries } from '../../libraries/contract.ts';
+import type { Installer, LibraryRequest, ProvidedLibraries } from '../../libraries/contract.ts';
 import type { BatchRequest } from '../batch-contract.ts';
 import { FuxiError } from '../contract.ts';
+import { librariesOnNode } from '../core/duckdb/default-libraries.ts';
+import { hasPrivateDatabase } from '../core/kinds/duckdb.ts';
 import { storageFailure } from '../runner/failures.ts';
 
 interface Options {
@@ -19,6 +21,9 @@ interface Options {
   signal: AbortSignal;
 }
 
+const librariesOf = ({ program, libraries = {} }: BatchRequest): LibraryRequest =>
+  hasPrivateDatabase(program) ? librariesOnNode(libraries) : libraries;
+
 /** Undefined if the task has nothing to install. Errors: InstallFailed, StorageFailed. */
 export async function provideLibraries(request: BatchRequest, options: Options): Promise<ProvidedLibraries | undefined> {
   const { directory, libraries, installer, signal } = options;
@@ -29,7 +34,7 @@ export async function provideLibraries(request: BatchRequest, options: Options):
     const hasNodeModules = existsSync(join(project, 'node_modules'));
     const plans = planInstalls(
       openProject(project, { isConfined: true }),
-      { ...request.libraries, member: options.member },
+      { ...librariesOf(request), member: options.member },
       { hasNodeModules },
     );
     if (plans.length === 0) return undefined;

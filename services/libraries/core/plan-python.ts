@@ -19,7 +19,8 @@ export function planPython(project: ProjectReader, request: LibraryRequest): Pyt
   // A faulty pyproject.toml is an error only if the dependencies are to come from it.
   const document = request.files && !inFile ? readPyproject(project) : usesProject ? tryOr(() => readPyproject(project), {}) : {};
   const found = inFile ?? (request.files && declaredDependencies(project, document, request.member));
-  const wanted = usesProject ? wantedPython(project, document, found?.tool === 'uv' ? uvMembers(project, document) : []) : undefined;
+  const members = found?.tool === 'uv' ? uvMembers(project, document) : [];
+  const wanted = usesProject ? wantedPython(project, document, members, request.pythons) : undefined;
   const itself = found?.packages.find(({ path }) => path === '.');
   const isEditable = itself ? itself.skeleton !== undefined : isPackage(project, document);
   const hasDependencies = found !== undefined || listed.length > 0;

@@ -1,5 +1,5 @@
 /** The Python that a project asks for in `.python-version` and `pyproject.toml`, and whether an interpreter fits. */
-import { LibraryError } from '../contract.ts';
+import { LibraryError, type PythonRange } from '../contract.ts';
 import type { ProjectReader } from './project.ts';
 import { readPyproject, type Table, tableAt } from './pyproject.ts';
 
@@ -34,7 +34,12 @@ const CLAUSE = /(===?|[!~<>]=|[<>=^~])?\s*v?(\d+(?:\.\d+){0,2})(\.[*x])?(?:\.?(?
 const PATCHES = Array.from({ length: 50 }, (_, patch) => patch);
 
 /** Undefined if any Python will do. As uv does, it ignores a `.python-version` that names no version, such as an environment of pyenv. */
-export function wantedPython(project: ProjectReader, pyproject: Table, members: readonly string[] = []): WantedPython | undefined {
+export function wantedPython(
+  project: ProjectReader,
+  pyproject: Table,
+  members: readonly string[] = [],
+  ofLibraries?: PythonRange,
+): WantedPython | undefined {
   const lines = project.kindOf(VERSION_FILE) === 'file' ? project.read(VERSION_FILE).split('\n') : [];
   const written = lines.map((line) => line.replace(/#.*/, '').trim()).find(Boolean) ?? '';
   const pin = parsePin(written);
@@ -46,6 +51,7 @@ export function wantedPython(project: ProjectReader, pyproject: Table, members: 
       tableAt(readPyproject(project, `${member}/pyproject.toml`), 'project')['requires-python'],
       `requires-python of ${member}`,
     ]),
+    [ofLibraries?.range, ofLibraries?.source],
   ].filter((each): each is [string, string] => typeof each[0] === 'string' && /\d/.test(each[0]));
   if (!pin && declared.length === 0) return undefined;
 

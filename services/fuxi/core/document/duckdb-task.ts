@@ -5,6 +5,7 @@ import { withoutUndefined } from '../../../base/without-undefined.ts';
 import type { LibraryRequest, Program } from '../../contract.ts';
 import type { DbtProject, DuckDbProgram } from '../../duckdb-contract.ts';
 import { DUCKDB_NODE_LABEL } from '../../labels-contract.ts';
+import { DBT_REQUIREMENTS, DUCKDB_REQUIREMENT } from '../duckdb/default-libraries.ts';
 import { schemaProblem } from '../duckdb/names.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
 import type { Task } from './job.ts';
@@ -13,10 +14,6 @@ import type { DbtSpec } from './task-fields.ts';
 
 /** dbt takes 350 MiB for a large project before DuckDB has read a row. */
 const MEMORY_MIB_DEFAULT = 1_024;
-/** The engine of the cluster's own SQL, which must open the file again. */
-const DUCKDB_REQUIREMENT = 'duckdb>=1.5,<1.6';
-/** dbt-core 1.12 downloads a binary while it is installed, which fails behind a package mirror. */
-const DBT_REQUIREMENTS = ['dbt-core<1.12', 'dbt-duckdb', DUCKDB_REQUIREMENT];
 
 /** @returns undefined if the task has no private database */
 export function parseDuckDb(document: UsableDocument, spec: TaskSpec, at: string, refuse: ReportProblem): Program | undefined {
