@@ -64,6 +64,8 @@ export const CORE_FILES: readonly string[] = [
   'test/cluster/install/released-5c4ebee8.test.ts',
   'test/cluster/install/released-450234e2.test.ts',
   'test/cluster/install/released-6560bebd.test.ts',
+  'test/cluster/install/released-58dec837.test.ts',
+  'test/cluster/install/released-hosts.test.ts',
   'test/cluster/connections/month.test.ts',
   'test/cluster/jobs/kill.test.ts',
   'test/cluster/sql/all-types.test.ts',
