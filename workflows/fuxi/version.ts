@@ -54,6 +54,7 @@ const PATCHES = {
   'output-warnings': 'one-plan',
   'paced-reports': 'one-plan',
   'query-batches': undefined,
+  'reruns-claim': undefined,
   'resync-is-answered': undefined,
   'resync-while-cancelled': undefined,
   'retries-claim': undefined,
