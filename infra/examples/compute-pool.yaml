@@ -19,7 +19,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: host
-          image: registry.example.com/feitian:0.5.0
+          image: registry.example.com/feitian:0.6.0
           # Replace 10.0.0.1 with the addresses of your control hosts, separated by commas.
           args: [join, 10.0.0.1, --compute, --foreground, --dir, /compute, --label, pool=kubernetes]
           # The sandbox and the firewall need both.

@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { ROOT } from '../runner/paths.ts';
 
-const LAST_RELEASE = '6560bebd';
+/** The release from which upgrades are tested. */
+export const LAST_RELEASE = { version: '0.5.0', commit: '58dec837' };
 
 /** Installs a commit of this repository in a new directory. @returns its command */
-export async function installCommit(directory: string, commit = LAST_RELEASE): Promise<string> {
+export async function installCommit(directory: string, commit = LAST_RELEASE.commit): Promise<string> {
   const script = `umask 022; mkdir "$1"; git archive ${commit} | tar -xC "$1"; cd "$1"; npm ci --omit=dev --ignore-scripts`;
   await promisify(execFile)('sh', ['-ec', script, 'sh', directory], { cwd: ROOT });
   return join(directory, 'infra/bin/feitian.mjs');

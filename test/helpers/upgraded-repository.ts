@@ -120,10 +120,6 @@ export async function upgradeUnderRepository({ feitian, upgrade, askPrometheus, 
   const newCalls = await rowsOf('select call from labels order by id');
   expect(newCalls.map((call, i) => call === calls[i])).toEqual([true, false, true, true]);
 
-  // The keeper of the database is still that of the last release.
-  await feitian('sql', '-e', 'create table exact as select sum(amount) as total from sales');
-  expect(await rowsOf('select typeof(total) from exact')).toEqual(['HUGEINT']);
-
   await expect.poll(() => activeAlerts(askPrometheus), PATIENT).toEqual([]);
   expect(await feitian('health')).toContain('all is well');
   expect(server.bodiesOf('/alerts').slice(testMessages.alerts)).toEqual([]);

@@ -188,7 +188,7 @@ def probe():
     const example = await readFile(join(ROOT, 'infra/examples/compute-pool.yaml'), 'utf8');
     const deployment = example
       .replace('replicas: 3', 'replicas: 1')
-      .replace('registry.example.com/feitian:0.5.0', IMAGE)
+      .replace('registry.example.com/feitian:0.6.0', IMAGE)
       .replace('join, 10.0.0.1', `join, ${control.address}`);
     await podman.addSecret('feitian-compute', { token: btoa(token) });
     await podman.play(deployment, namespace);

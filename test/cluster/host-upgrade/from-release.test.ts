@@ -4,10 +4,10 @@ import { versionsOf } from '../../../infra/hosts/programs.ts';
 import { VERSION } from '../../../infra/version.ts';
 import { UPGRADE_ID } from '../../../services/hosts/upgrade-contract.ts';
 import { eventually } from '../../helpers/eventually.ts';
+import { LAST_RELEASE } from '../../helpers/release.ts';
 import { COMMAND } from '../../infra/feitian.ts';
 import { assertAllRun, assertEnded, installRelease, shown, testOnHosts, underWorkload, versionOf } from './upgrades.ts';
 
-const RELEASED = '0.4.0';
 const STEP_MS_MAX = 900_000;
 const POLL_MS = 10_000;
 
@@ -26,7 +26,7 @@ testOnHosts('three hosts of the last release are upgraded while one dies, are ta
       const watch = async () => assertEnded(await shown(last, COMMAND, 'work', 'watch', UPGRADE_ID), 0, /all hosts run/);
       await eventually(watch, STEP_MS_MAX, POLL_MS);
       assertAllRun(hosts.all, VERSION);
-      for (const host of hosts.all) assert.deepEqual((await readdir(versionsOf(host))).map(versionOf), [RELEASED, VERSION]);
+      for (const host of hosts.all) assert.deepEqual((await readdir(versionsOf(host))).map(versionOf), [LAST_RELEASE.version, VERSION]);
     },
 
     async 'the rollback begins once the jobs of the new version have ended'() {
@@ -34,7 +34,7 @@ testOnHosts('three hosts of the last release are upgraded while one dies, are ta
       while (ended.stderr.concat(ended.stdout).includes('cannot continue these workflows'))
         ended = await shown(last, COMMAND, 'upgrade', '--rollback');
       assertEnded(ended, 0, /all hosts run/);
-      assertAllRun(hosts.all, RELEASED);
+      assertAllRun(hosts.all, LAST_RELEASE.version);
     },
   });
 });

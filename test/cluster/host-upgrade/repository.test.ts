@@ -1,33 +1,17 @@
-import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { parse, stringify } from 'yaml';
 import { monitoringUrl } from '../../../infra/hosts/monitoring.ts';
 import { VERSION } from '../../../infra/version.ts';
 import { HOST_FLAGS, untilWhole } from '../../helpers/host-faults.ts';
-import type { TestHost } from '../../helpers/test-host.ts';
 import { upgradeUnderRepository } from '../../helpers/upgraded-repository.ts';
 import { COMMAND } from '../../infra/feitian.ts';
 import { assertAllRun, assertEnded, installRelease, shown, testOnHosts } from './upgrades.ts';
 
 const MONITORED = HOST_FLAGS.filter((flag) => flag !== '--no-monitoring');
 
-/**
- * Three monitored hosts fill two slow CPUs. Version 0.4.0 gives Temporal's server 4 s for a scrape, so it then sends ProcessDown without any upgrade.
- * With the scrape timeout of this version, the cluster is quiet before the upgrade, and every alert counts.
- */
-async function copyScrapeTimeout({ program }: TestHost): Promise<void> {
-  const fileOf = (command: string) => join(command, '../../prometheus/prometheus.yml');
-  const current = parse(await readFile(fileOf(COMMAND), 'utf8'));
-  const released = parse(await readFile(fileOf(program), 'utf8'));
-  released.scrape_configs[0].relabel_configs = current.scrape_configs[0].relabel_configs;
-  await writeFile(fileOf(program), stringify(released));
-}
-
 testOnHosts('three hosts of the last release are upgraded under a repository and an open job, and repeat nothing', 3, async (hosts) => {
   const first = hosts.all[0]!;
   await installRelease(hosts);
-  await copyScrapeTimeout(first);
   await hosts.form({ init: MONITORED, join: MONITORED });
   await untilWhole(first);
 
