@@ -2,7 +2,7 @@ import type { Rights } from '../../services/roles/contract.ts';
 import { type Capability, OPERATIONS } from '../../services/zhongkui/contract.ts';
 import { ROLES, type RoleName, roleOf } from './all.ts';
 
-/** Rights of every role: it needs a Nuwa session and a registration, and reads the revocations. Nuwa's tree is open to every authenticated caller. */
+/** Rights of every role: it needs a Nuwa session and a registration, and reads the revocations. */
 const commonRights: Rights = (uriOf) => [
   { resource: uriOf('nuwa'), operations: ['read', 'write'] },
   { resource: uriOf('zhongkui', 'revoked'), operations: ['read'] },

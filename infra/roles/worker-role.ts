@@ -8,7 +8,7 @@ export const workerRole = {
   needs: { nuwa: true, temporal: true },
   shutdownTier: 'work',
   rights: (uriOf) => [
-    // To take Nuwa snapshots for backups.
+    // To take Nuwa snapshots for backups, and to revoke the tokens of attempts, which a node has signed.
     { resource: uriOf('nuwa'), operations: ['admin'] },
     { resource: uriOf('pangu'), operations: ['read', 'write', 'admin'] },
     { resource: uriOf('fuxi'), operations: ['read', 'write', 'run', 'admin'] },

@@ -84,7 +84,8 @@ export async function startNuwa(
   const initialConfig = snapshot.index === 0 ? snapshot.config : { members: [] };
   const founder = new GroupBootstrapper({ cluster, id, initialConfig, birth: storage.birth, clock, identity, log });
   let zookeeperListener: RetryingListener | undefined;
-  const nuwa: NuwaContext = { group, watchers, clock, founder, answers: new AnswerThrottle(), zookeeper: () => zookeeperListener };
+  const answers = new AnswerThrottle();
+  const nuwa: NuwaContext = { cluster, group, watchers, clock, founder, answers, zookeeper: () => zookeeperListener };
   if (nuwaServer?.announcesMembers) nuwa.announcedServers = () => group.config.members.map(({ address }) => address);
   const receiver: PeerReceiver = {
     cluster,

@@ -59,6 +59,7 @@ export { readPrivateFile, writePrivateFile } from './keys/private-file.ts';
 export { readTrustFile, type TrustedKey, trustOf, writeTrustFile } from './keys/trust-file.ts';
 export { OwnerCache } from './owners.ts';
 export { reportCertificate, reportToken } from './report-metrics.ts';
+export { revokeDelegated } from './revocations/revoke.ts';
 export { NO_REVOCATIONS } from './revocations/view.ts';
 export { rotateKeyFile } from './rotate.ts';
 export type { IssuedRecord } from './store.ts';
@@ -95,7 +96,7 @@ export interface RevokeOptions {
 
 /** Revokes a token or a key. It takes effect everywhere within REVOCATION_FRESH_MS. */
 export function revoke(
-  nuwa: Pick<NuwaClient, 'create' | 'transact'>,
+  nuwa: Pick<NuwaClient, 'transact'>,
   { of, ...revocation }: RevokeOptions,
   clock: Pick<Clock, 'nowMs'> = systemClock,
 ): Promise<void> {

@@ -90,7 +90,7 @@ export interface Grant {
   readonly notBeforeMs: number;
   /** The earliest expiry of all links. */
   readonly expiresAtMs: number;
-  /** Ids of all links and fingerprints of all keys in the chain. If any of them is revoked, the token is no longer valid. */
+  /** Ids of all links and delegations, and fingerprints of all keys in the chain. If any of them is revoked, the token is no longer valid. */
   readonly revocableBy: readonly string[];
 }
 
@@ -104,6 +104,12 @@ export const TOKEN_BYTES_MAX = 16 * 1024;
 
 /** Revocations in Nuwa. Each is a child named by the revoked id or fingerprint, with the value `{ expiresAtMs, reason }` as JSON. */
 export const REVOCATIONS_PATH = '/zhongkui/revoked';
+
+/**
+ * The name under which a key revokes a link that it has signed. The link's id would not do: its signer chooses it, and could choose that of any other
+ * token. No id and no fingerprint has a dot.
+ */
+export const delegationId = (signer: string, linkId: string): string => `${signer}.${linkId}`;
 
 /** The identity of a process, which can also delegate its capabilities. */
 export interface ProcessIdentity extends Identity {

@@ -2,7 +2,7 @@
  * Issues each attempt a token, which Tubo delegates from its own. It allows the attempt to read its input, to write its private output and to find
  * Pangu by name, and nothing else. It is valid for 15 minutes and renewed while the attempt runs. The attempts of a job share a key pair on each
  * node, because making one takes longer than a short attempt. The token must not outlive the attempt: Tubo revokes it when it kills the attempt, and
- * the workflow when it gives up the whole node. Both can compute its id (`tokenIdOf`).
+ * the workflow when it gives up the whole node. For that, the workflow can compute its id (`tokenIdOf`).
  */
 
 import { messageOf } from '../../base/errors.ts';
@@ -16,7 +16,7 @@ import type { NuwaClient } from '../../nuwa/contract.ts';
 import { storedResource } from '../../oss/files-contract.ts';
 import { pathResource } from '../../pangu/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { createKeyPair, formatPrivateKey, type KeyPair, revoke, tokenIdOf } from '../../zhongkui/client.ts';
+import { createKeyPair, formatPrivateKey, type KeyPair, revokeDelegated, tokenIdOf } from '../../zhongkui/client.ts';
 import type { Capability, ProcessIdentity } from '../../zhongkui/contract.ts';
 import { type AttemptId, attemptTokenParts } from '../attempt-contract.ts';
 import { type BatchRequest, followersDirectory } from '../batch-contract.ts';
@@ -72,10 +72,8 @@ export class AttemptIdentities {
     const id = tokenIdOf(...attemptTokenParts(attempt));
     const capabilities = await this.#capabilities(request, attempt);
     const name = ['attempt', attempt.runId, attempt.task, String(attempt.instance), String(attempt.attempt)].join('/');
-    let expiresAtMs = 0;
     const issue = async (): Promise<AttemptIdentity> => {
       const issued = await own.delegate({ id, holder: keyPair, name, capabilities, ttlMs: TOKEN_MS });
-      expiresAtMs = issued.expiresAtMs;
       return { key, token: issued.token };
     };
     let identity = await issue();
@@ -96,7 +94,7 @@ export class AttemptIdentities {
       end(killed) {
         clearInterval(timer);
         if (!killed) return;
-        revoke(nuwa, { of: id, reason: 'the attempt was killed', expiresAtMs }).catch((error) =>
+        revokeDelegated(nuwa, identity.token, 'the attempt was killed').catch((error) =>
           log.warn({ ...attempt, error: messageOf(error) }, 'attempt.token_not_revoked'),
         );
       },

@@ -11,6 +11,7 @@ import type { Group } from '../group/group.ts';
 import type { Watchers } from '../watchers.ts';
 import type { RetryingListener } from '../zookeeper/retrying-listener.ts';
 import type { AnswerThrottle } from './answer-throttle.ts';
+import { assertMayChangeRevocations } from './protect-revocations.ts';
 
 /**
  * The state of a Nuwa server that its RPC handlers share. The functions below are their common steps: submitting changes and reading the tree.
@@ -19,6 +20,7 @@ import type { AnswerThrottle } from './answer-throttle.ts';
 export interface NuwaContext {
   /** The addresses that clients should use from now on, if the server announces any. */
   announcedServers?(): string[];
+  readonly cluster: string;
   readonly group: Group;
   readonly watchers: Watchers;
   readonly clock: Clock;
@@ -31,8 +33,10 @@ export interface NuwaContext {
 
 /** Submits a change in a session of the caller. This also renews the session. */
 export async function submitWrite(nuwa: NuwaContext, write: Write, caller: Caller): Promise<Done> {
-  if (write.kind === 'create') assertNoSystemNode(write);
-  else if (write.kind === 'transaction') for (const each of write.operations) if (each.kind === 'create') assertNoSystemNode(each);
+  for (const operation of write.kind === 'transaction' ? write.operations : [write]) {
+    if (operation.kind === 'create') assertNoSystemNode(operation);
+    assertMayChangeRevocations(operation, caller, nuwa.cluster);
+  }
   const pendingCheck = assertOwnSession(nuwa, write.session, caller);
   if (pendingCheck) await pendingCheck;
   nuwa.group.touch(write.session);

@@ -14,6 +14,7 @@ import {
   submitWrite,
 } from './context.ts';
 import { pollHandler } from './poll.ts';
+import { readableBelow } from './readable-below.ts';
 import { statusHandler } from './status.ts';
 
 /** Size of one page of a listing: half of Kuafu's limit for a body, because the caller decodes it on its event loop. */
@@ -68,11 +69,11 @@ export function createNuwaHandlers(nuwa: NuwaContext): ServiceHandlers<typeof nu
       return { revision, results: (results ?? []).map(({ path, version }) => ({ path, version })) };
     },
     get: ({ path, stale }) => readTree(nuwa, stale, (state) => ({ node: viewNode(path, findNode(state, path)), revision: state.revision })),
-    list: ({ path, after, limit, stale }) =>
-      readTree(nuwa, stale, (state) => ({
-        ...viewChildren(path, findNode(state, path), after, PAGE_BYTES_MAX, limit),
-        revision: state.revision,
-      })),
+    list: ({ path, after, limit, stale }, { caller }) =>
+      readTree(nuwa, stale, (state) => {
+        const page = viewChildren(path, findNode(state, path), after, PAGE_BYTES_MAX, limit);
+        return { ...page, children: readableBelow(path, page.children, caller, nuwa.cluster), revision: state.revision };
+      }),
     poll: pollHandler(nuwa),
     status: statusHandler(nuwa),
     changeMembers: changeMembers(nuwa),

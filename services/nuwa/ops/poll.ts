@@ -1,7 +1,9 @@
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { NuwaError, type nuwaService } from '../contract.ts';
+import type { EventBatch } from '../core/tree/event-ring.ts';
 import { parsePath } from '../core/tree/path.ts';
 import { groupUnreachableError, type NuwaContext, readTree } from './context.ts';
+import { readableBelow } from './readable-below.ts';
 
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 /** The reply must be sent before the caller's deadline. */
@@ -15,6 +17,7 @@ const MARGIN_MS = 200;
 export function pollHandler(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['poll'] {
   const { group, watchers } = nuwa;
   return async ({ path, recursive, afterRevision, waitMs }, context) => {
+    const { caller } = context;
     const { problem } = parsePath(path);
     if (problem) throw new NuwaError('BadPath', `${path}: ${problem}`);
     if (afterRevision === undefined) return { events: [], revision: group.events.revision };
@@ -24,8 +27,13 @@ export function pollHandler(nuwa: NuwaContext): ServiceHandlers<typeof nuwaServi
       });
     }
     if (afterRevision > group.events.revision) await readTree(nuwa, false, ({ revision }) => assertReached(revision, afterRevision));
+    const readable = ({ events, revision }: EventBatch): EventBatch => {
+      // The token may have ended during the wait. The next poll is then refused, or gets these events with a new token.
+      if (caller.ended() !== undefined) return { events: [], revision: afterRevision };
+      return { events: readableBelow(path, events, caller, nuwa.cluster), revision };
+    };
     const immediate = group.events.after(afterRevision, path, recursive, BATCH_BYTES_MAX);
-    if (immediate.events.length > 0) return immediate;
+    if (immediate.events.length > 0) return readable(immediate);
     if (group.isCutOff) throw groupUnreachableError(group);
     const waitedMs = Math.max(0, Math.min(waitMs, context.remainingMs() - MARGIN_MS));
     const unchangedTo = await watchers.wait(path, recursive, waitedMs, context.signal);
@@ -34,7 +42,7 @@ export function pollHandler(nuwa: NuwaContext): ServiceHandlers<typeof nuwaServi
     // If more changes arrived at once than that buffer can keep, the caller learns that with its next poll.
     const afterWait = group.events.reaches(fromRevision) ? group.events.after(fromRevision, path, recursive, BATCH_BYTES_MAX) : immediate;
     if (afterWait.events.length === 0 && group.isCutOff) throw groupUnreachableError(group);
-    return afterWait;
+    return readable(afterWait);
   };
 }
 

@@ -1,5 +1,5 @@
 /** Validates a token's chain of links (the issuer's, then one per delegation) and derives its grant: what it allows, for whom, until when. */
-import { CHAIN_LINKS_MAX, CLOCK_SKEW_MS_MAX, type Grant, type ZhongkuiCode, ZhongkuiError } from '../contract.ts';
+import { CHAIN_LINKS_MAX, CLOCK_SKEW_MS_MAX, delegationId, type Grant, type ZhongkuiCode, ZhongkuiError } from '../contract.ts';
 import { assertNarrower } from './capability.ts';
 import type { Link } from './link.ts';
 import { isDelegatedName } from './names.ts';
@@ -25,6 +25,7 @@ export function grantOf(links: readonly ChainLink[]): Grant {
   if (first.previous !== undefined) throw new ZhongkuiError('TokenForged', 'the first link of the token refers to a previous one');
   for (let i = 1; i < links.length; i++) checkDelegation(links[i - 1]!, links[i]!);
   const last = links.at(-1)!;
+  const delegations = links.slice(1).map(({ signer, id }) => delegationId(signer, id));
   return {
     id: last.id,
     name: last.name,
@@ -35,7 +36,7 @@ export function grantOf(links: readonly ChainLink[]): Grant {
       .map(({ digest, capabilities }) => ({ digest, capabilities })),
     notBeforeMs: Math.max(...links.map(({ notBeforeSeconds }) => notBeforeSeconds)) * 1000,
     expiresAtMs: Math.min(...links.map(({ expiresAtSeconds }) => expiresAtSeconds)) * 1000,
-    revocableBy: [...new Set([first.signer, ...links.flatMap(({ id, holder }) => [id, holder])])],
+    revocableBy: [...new Set([first.signer, ...links.flatMap(({ id, holder }) => [id, holder]), ...delegations])],
   };
 }
 

@@ -311,11 +311,11 @@ export const securitySuite = (cluster: () => TestCluster) =>
         await handle.cancel();
         await handle.result().catch(() => {});
         const runId = (await handle.describe()).runId;
-        const entries = [0, 1, 2].map(
-          (attempt) => `${REVOCATIONS_PATH}/${tokenIdOf(...attemptTokenParts({ runId, task: 'map', instance: 0, attempt }))}`,
-        );
-        const found = async (): Promise<number> =>
-          (await Promise.all(entries.map((path) => outcome(tubo.nuwa.get(path))))).filter((code) => code === 'OK').length;
+        const ids = [0, 1, 2].map((attempt) => tokenIdOf(...attemptTokenParts({ runId, task: 'map', instance: 0, attempt })));
+        const found = async (): Promise<number> => {
+          const { children } = await tubo.nuwa.list(REVOCATIONS_PATH);
+          return ids.filter((id) => children.some(({ path }) => path.endsWith(id))).length;
+        };
         await expect.poll(found).toBe(1);
       });
     });

@@ -8,8 +8,8 @@ export const ZHONGKUI_PATH = '/zhongkui';
 /**
  * The resource that a request accesses, for authorization: `nuwa://<cluster>/<path>`. Errors: BadPath, as in the operations.
  *
- * Data of Zhongkui below `/zhongkui` is `zhongkui://<cluster>/<path>` instead, so that a client with write access to the whole tree cannot remove
- * revocations. A client that may read the whole tree sees these nodes when it watches the root, but they contain no secrets.
+ * Data of Zhongkui below `/zhongkui` is `zhongkui://<cluster>/<path>` instead, so that a right on the whole tree covers neither the revocations
+ * nor the keys there.
  */
 export function pathResource({ path }: { path: string }, cluster: string): string {
   return resourceCache.of(path, cluster) ?? formatResource(escapeValidPath(path), cluster);

@@ -118,7 +118,7 @@ describe('a key that was revoked', () => {
     await key('revoke', old);
 
     await key('create', 'boss');
-    await key('grant', 'boss', 'nuwa://test/:read,write', 'zhongkui://test/:write');
+    await key('grant', 'boss', 'nuwa://test/:read,write', 'zhongkui://test/:write,admin');
     vi.stubEnv('FEITIAN_IDENTITY', keyFile('users/boss'));
     expect((await ran('key', 'revoke', 'boss')).stderr).toMatch(/runs as user\/boss[\s\S]*feitian key create boss, feitian key grant boss/);
     vi.unstubAllEnvs();

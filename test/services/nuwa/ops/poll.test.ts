@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { CallContext } from '../../../../services/kuafu/contract.ts';
+import { NOBODY } from '../../../../services/kuafu/guard-contract.ts';
 import { EventRing } from '../../../../services/nuwa/core/tree/event-ring.ts';
 import type { NuwaContext } from '../../../../services/nuwa/ops/context.ts';
 import { pollHandler } from '../../../../services/nuwa/ops/poll.ts';
@@ -11,7 +12,7 @@ function stage() {
   const events = new EventRing({ eventsMax: EVENTS_MAX, bytesMax: 1_000_000 });
   const watchers = new Watchers();
   const ask = pollHandler({ group: { events, isCutOff: false }, watchers } as unknown as NuwaContext);
-  const context = { signal: new AbortController().signal, remainingMs: () => 60_000 } as CallContext;
+  const context = { caller: NOBODY, signal: new AbortController().signal, remainingMs: () => 60_000 } as CallContext;
   return {
     wait: (path: string, waitMs: number) => ask({ path, recursive: false, afterRevision: events.revision, waitMs }, context),
     change(path: string) {

@@ -43,7 +43,8 @@ describe('a token', () => {
     const { grant } = await verify(long.token);
     expect(grant).toMatchObject({ name: 'user/alice/laptop', holder: long.keyPair.fingerprint, expiresAtMs: NOW_MS + HOUR_MS });
     const ids = [alice, laptop, long].flatMap(({ id, keyPair }) => [id, keyPair.fingerprint]);
-    expect(grant.revocableBy).toEqual([stage.issuerKey.fingerprint, ...ids]);
+    const delegations = [`${alice.keyPair.fingerprint}.${laptop.id}`, `${laptop.keyPair.fingerprint}.${long.id}`];
+    expect(grant.revocableBy).toEqual([stage.issuerKey.fingerprint, ...ids, ...delegations]);
   });
 
   test('has the form that docs/design/zhongkui.md describes', () => {
