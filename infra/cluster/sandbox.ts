@@ -20,7 +20,7 @@ import {
 import { NO_FIREWALL } from '../../services/sandbox/contract.ts';
 import { bypassProxyFor } from '../directory/foreign-settings.ts';
 import type { ClusterLayout } from '../directory/layout.ts';
-import { serversIn } from '../roles/closed-addresses.ts';
+import { METADATA_IS_OPEN, serversIn } from '../roles/closed-addresses.ts';
 import { removeFirewallTables } from '../supervisor/end-processes.ts';
 import type { Isolation } from './options.ts';
 import { readPorts } from './stable-port.ts';
@@ -45,8 +45,15 @@ export function describeIsolation({ noSandbox, noNamespaces, noFirewall }: Isola
   return [
     noSandbox && `the sandbox is off, because ${noSandbox}: the programs of every team can read all keys and data`,
     noNamespaces && `the sandbox has no namespaces, because ${noNamespaces}: programs share /tmp, and it may not hold a hostile one`,
-    noFirewall && `the firewall is off, because ${noFirewall}: every program and account on this host can use Temporal around the gate`,
+    noFirewall &&
+      `the firewall is off, because ${noFirewall}: every program and account on this host can use Temporal around the gate, and ${METADATA_IS_OPEN}`,
   ].filter((line): line is string => Boolean(line));
+}
+
+/** What `--sandbox` could not turn on in a cluster that is not secure. */
+export async function describePlainSandbox(): Promise<string[]> {
+  const problem = await firewallProblem();
+  return problem === undefined ? [] : [`the sandbox has no firewall, because ${problem}: ${METADATA_IS_OPEN}`];
 }
 
 export const hasFirewall = ({ isolation }: { isolation?: Isolation }): boolean => isolation !== undefined && !isolation.noFirewall;

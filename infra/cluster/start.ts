@@ -75,7 +75,7 @@ import {
 } from './nuwa-servers.ts';
 import type { ClusterShape } from './options.ts';
 import { endpointPortKey, GATE_UI_PORT_KEY, nuwaSpec, type PlanInput, type PlannedProcess, plannedSpec, planProcesses } from './plan.ts';
-import { closedAddresses, hasFirewall, hiddenTemporal, hideTemporal } from './sandbox.ts';
+import { closedAddresses, describePlainSandbox, hasFirewall, hiddenTemporal, hideTemporal } from './sandbox.ts';
 import { stablePort } from './stable-port.ts';
 import type { StartContext } from './start-context.ts';
 import { listUnprotected } from './unprotected.ts';
@@ -215,6 +215,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     admin: { keyFile: layout.adminKey },
     ...(tls ? { tls } : {}),
     ...(shape.secure ? { secure: true, unprotected } : {}),
+    ...(shape.fence && !shape.secure ? { unprotected: await describePlainSandbox() } : {}),
     ...(shape.requireSubmitter ? { requireSubmitter: true } : {}),
     ...(shape.fence ? { fence: true } : {}),
     ...(shape.ecsBridge ? { ecsBridge: true } : {}),

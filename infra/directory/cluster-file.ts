@@ -55,7 +55,7 @@ const knownSchema = z.object({
   tls: z.object({ certificateFile: z.string(), keyFile: z.string() }).optional(),
   /** Whether `temporal` is the gate, and all ports have TLS. */
   secure: z.boolean().optional(),
-  /** What a secure local cluster could not turn on, as sentences. */
+  /** What `--secure` or `--sandbox` could not turn on in a local cluster, as sentences. */
   unprotected: z.array(z.string()).optional(),
   /** Whether jobs must name their submitter; `feitian job submit` does so automatically. */
   requireSubmitter: z.boolean().optional(),

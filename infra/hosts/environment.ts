@@ -27,7 +27,10 @@ export const HOST_VARIABLES: readonly HostVariables[] = [
     names: ['FEITIAN_OSS_REGION', 'FEITIAN_OSS_DOMAINS', 'FEITIAN_ODPS_MEMORY', 'FEITIAN_ODPS_INPUT'],
     about: '[settings](#settings-of-a-role) of S3 and SQL; give the same to all hosts',
   },
-  { names: ['FEITIAN_CLOSED_ADDRESSES', 'FEITIAN_ROUTER_BYPASS'], about: '[settings](#settings-of-a-role) of the sandbox and the router' },
+  {
+    names: ['FEITIAN_CLOSED_ADDRESSES', 'FEITIAN_OPEN_ADDRESSES', 'FEITIAN_ROUTER_BYPASS'],
+    about: '[settings](#settings-of-a-role) of the sandbox and the router',
+  },
   { names: ['FEITIAN_LOG_LEVEL', 'GF_PATHS_HOME'], about: '[as for a local cluster](#variables-of-all-commands)' },
 ];
 

@@ -1,15 +1,23 @@
 import { z } from 'zod';
 import { type Role, type SettingsOf, setting } from '../../services/roles/contract.ts';
 
+const addresses = z
+  .string()
+  .default('')
+  .transform((text) => text.split(/[ ,]+/).filter(Boolean));
+
 const settings = {
   closedAddresses: setting(
     '--closed-addresses <host:port,…>',
     'FEITIAN_CLOSED_ADDRESSES',
     'for a secure Tubo: what sandboxed programs must not reach, besides Temporal; "none" turns the firewall off',
-    z
-      .string()
-      .default('')
-      .transform((text) => text.split(/[ ,]+/).filter(Boolean)),
+    addresses,
+  ),
+  openAddresses: setting(
+    '--open-addresses <address:port,…>',
+    'FEITIAN_OPEN_ADDRESSES',
+    'for a Tubo with a sandbox: the link-local and metadata addresses that sandboxed programs may reach',
+    addresses,
   ),
   gateAddress: setting(
     '--gate-address <host:port>',

@@ -24,7 +24,7 @@ import { runUntilStopped } from '../temporal/run-worker.ts';
 import { prepareRuntime } from '../temporal/runtime.ts';
 import { traceActivities } from '../temporal/trace.ts';
 import { createWorkflowPort } from '../temporal/workflow-port.ts';
-import { closedAddressesOf } from './closed-addresses.ts';
+import { firewallRulesOf } from './closed-addresses.ts';
 import type { TuboSettings } from './tubo-role.ts';
 
 /** Limit of concurrent activities, each a batch of attempts. Set above any node's number of containers, since FuxiMaster limits what runs here. */
@@ -38,8 +38,9 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const { temporal, node, caFile } = config;
   if (!temporal || !node) throw new Error('role tubo needs a node and the address of Temporal');
   const log = createLogger({ role: 'tubo', node: node.id });
-  const { closedAddresses = [], gateAddress } = (config.settings ?? {}) as Partial<TuboSettings>;
-  const closed = closedAddressesOf(config, closedAddresses, gateAddress);
+  const settings = (config.settings ?? {}) as Partial<TuboSettings>;
+  const { gateAddress } = settings;
+  const firewall = await firewallRulesOf(config, settings, log);
   const gate = gateAddress ? { address: gateAddress, namespace: temporal.namespace, tls: caFile ? { caFile } : true } : undefined;
   await prepareRuntime(log);
   const [connection, workflows] = await Promise.all([connectWorker(temporal), createWorkflowPort(temporal)]);
@@ -51,8 +52,8 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     used = use;
     tubo?.leaveToServices(use);
   };
-  const agent = config.isCompute ? undefined : await startDayuAgent(config, { onUse, closed, gate });
-  tubo = await startTubo(config, { workflows, closed, onCancel: (cancelled) => batches?.expectCancellation(cancelled) });
+  const agent = config.isCompute ? undefined : await startDayuAgent(config, { onUse, firewall, gate });
+  tubo = await startTubo(config, { workflows, firewall, onCancel: (cancelled) => batches?.expectCancellation(cancelled) });
   if (used) tubo.leaveToServices(used);
   batches = new KeptBatches(tubo, workflows.isRunning);
   const activities: Partial<NodeActivities> = {

@@ -1,5 +1,5 @@
 export { writeAccounts } from './accounts.ts';
-export { type ClosedAddress, parseClosedAddress, rangeText, THIS_HOST, temporalChains } from './core/firewall-rules.ts';
+export { type ClosedAddress, type FirewallRules, parseClosedAddress, rangeText, THIS_HOST, temporalChains } from './core/firewall-rules.ts';
 export { allowsMounts, firewallProblem, inaccessibleAncestor, installationPaths, sandboxProblem } from './host-support.ts';
 export { checkChains, hasTable, REFRESH_MS, removeTable, removeTables, removeTablesWith, writeTable } from './nftables.ts';
 export { withOwnMounts } from './own-mounts.ts';

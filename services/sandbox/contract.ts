@@ -51,6 +51,25 @@ export const SERVICE_PORTS: IdRange = { first: 20_000, count: PATRONI_PORTS.firs
 /** The value of `--closed-addresses` that turns the firewall off. */
 export const NO_FIREWALL = 'none';
 
+/**
+ * The link-local networks, and the addresses outside them at which clouds have their metadata services. Such a service gives any program on a host
+ * that host's start script and cloud credentials.
+ */
+export const METADATA_NETWORKS: readonly string[] = [
+  '169.254.0.0/16',
+  'fe80::/10',
+  '100.100.100.200', // Alibaba Cloud
+  'fd00:100::100:200', // Alibaba Cloud
+  'fd00:ec2::254', // AWS
+  'fd00:ec2::23', // AWS, for EKS
+  '168.63.129.16', // Azure
+  'fd20:ce::254', // Google Cloud
+  'fd00:a9fe:a9fe::1', // Linode
+  '192.0.0.192', // Oracle Cloud
+  'fd00:c1::a9fe:a9fe', // Oracle Cloud
+  'fd00:42::42', // Scaleway
+];
+
 /** The packet mark of connections that the kernel forwards for a router. It avoids the bits of Kubernetes, its network plugins and Tailscale. */
 export const BYPASS_MARK = 0x66;
 

@@ -38,7 +38,10 @@ export const allowsMounts = async (): Promise<boolean> =>
 
 export async function firewallProblem(): Promise<string | undefined> {
   if (rootProblem()) return rootProblem();
-  const chains = [temporalChains('127.0.0.2', SERVICE_USERS.first), userChains(SERVICE_USERS, [{ host: THIS_HOST, ports: '1' }])];
+  const chains = [
+    temporalChains('127.0.0.2', SERVICE_USERS.first),
+    userChains(SERVICE_USERS, { closed: [{ host: THIS_HOST, ports: '1' }] }),
+  ];
   return await Promise.all(chains.map(checkChains)).then(() => undefined, messageOf);
 }
 

@@ -6,7 +6,7 @@ import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import { type IdRange, NO_FIREWALL } from './contract.ts';
-import { type ClosedAddress, THIS_HOST, userChains } from './core/firewall-rules.ts';
+import { type FirewallRules, THIS_HOST, userChains } from './core/firewall-rules.ts';
 import { REFRESH_MS, removeTables, writeTable } from './nftables.ts';
 
 export interface UserFirewall {
@@ -15,19 +15,19 @@ export interface UserFirewall {
   remove(): Promise<void>;
 }
 
-export interface UserFirewallOptions {
+export interface UserFirewallOptions extends FirewallRules {
   /** Tubo's data directory. */
   directory: string;
   /** Ids that the caller has claimed. */
   users: IdRange;
-  closed: readonly ClosedAddress[];
   log: Logger;
 }
 
 /** Resolves when the rules are in force. @returns undefined if nothing is to be closed */
-export async function openUserFirewall({ directory, users, closed, log }: UserFirewallOptions): Promise<UserFirewall | undefined> {
+export async function openUserFirewall({ directory, users, log, ...rules }: UserFirewallOptions): Promise<UserFirewall | undefined> {
   const key = `${users.first}`;
-  if (closed.length === 0) return void (await removeTables({ key }));
+  const { closed, closedNetworks = [] } = rules;
+  if (closed.length === 0 && closedNetworks.length === 0) return void (await removeTables({ key }));
   // A name may resolve to only some of its addresses at a time, so those seen earlier stay closed.
   const known = new Map<string, Set<string>>();
   const write = async (): Promise<void> => {
@@ -36,7 +36,7 @@ export async function openUserFirewall({ directory, users, closed, log }: UserFi
       known.set(host, new Set([...(known.get(host) ?? []), ...found]));
     }
     const resolved = closed.flatMap(({ host, ports }) => [...known.get(host)!].map((address) => ({ host: address, ports })));
-    await writeTable(directory, key, userChains(users, resolved));
+    await writeTable(directory, key, userChains(users, { ...rules, closed: resolved }));
   };
   await write().catch((cause) => {
     const advice = `To run without it, use --closed-addresses ${NO_FIREWALL}`;

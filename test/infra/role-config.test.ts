@@ -45,7 +45,7 @@ describe('the config of a role', () => {
         databaseUrl: 'postgres://u@h/d',
         temporal: { address: 'there:7233', namespace: 'default' },
         resources: { cpu: 2.5, memoryMiB: 512 },
-        settings: { closedAddresses: [] },
+        settings: { closedAddresses: [], openAddresses: [] },
       },
     ]);
   });

@@ -164,7 +164,7 @@ function unitFor(command: Command, flags: Flags): Unit {
   const unitInputs = collectUnitInputs(
     flags,
     [dir, ...(Array.isArray(flags.disks) ? flags.disks : [])],
-    ['FEITIAN_DATABASE_URL', 'FEITIAN_TEMPORAL_UI', 'FEITIAN_ROUTER_BYPASS', ...OIDC_VARIABLES],
+    ['FEITIAN_DATABASE_URL', 'FEITIAN_TEMPORAL_UI', 'FEITIAN_OPEN_ADDRESSES', 'FEITIAN_ROUTER_BYPASS', ...OIDC_VARIABLES],
   );
   checkUserAndPaths(unitInputs.user, [dir], []);
   return localClusterUnit(flags.name ?? 'local', dir, [...options, '--dir', dir], unitInputs);

@@ -10,7 +10,7 @@ import { hostNameSchema } from '../../../services/hosts/contract.ts';
 import { NO_FIREWALL } from '../../../services/sandbox/contract.ts';
 import { HOST_DIR_DEFAULT } from '../../directory/host-file.ts';
 import { hostVariablesIn } from '../../hosts/environment.ts';
-import { closedAddressOf } from '../../roles/closed-addresses.ts';
+import { closedAddressOf, openAddressOf } from '../../roles/closed-addresses.ts';
 import { ALL_SETTINGS, COMMON_SETTINGS } from '../../roles/settings.ts';
 import { readOwnCertificate } from '../../security/own-certificate.ts';
 import { BUILDS_VARIABLE } from '../../setup/postgres-builds.ts';
@@ -92,6 +92,7 @@ function checkVariables(variables: Readonly<Record<string, string>>): void {
     FEITIAN_LOG_LEVEL: levelOf,
     FEITIAN_OIDC_CLIENT_SECRET_FILE: (file) => readFileSync(resolve('/', file)),
     FEITIAN_CLOSED_ADDRESSES: (list) => list.match(/[^ ,]+/g)?.map((each) => each === NO_FIREWALL || closedAddressOf(each)),
+    FEITIAN_OPEN_ADDRESSES: (list) => list.match(/[^ ,]+/g)?.map(openAddressOf),
   };
   for (const [name, check] of Object.entries(checks))
     try {

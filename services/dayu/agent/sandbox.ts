@@ -9,7 +9,7 @@ import { runProgram } from '../../base/run-program.ts';
 import { HOUR_MS } from '../../base/units.ts';
 import {
   allowsMounts,
-  type ClosedAddress,
+  type FirewallRules,
   installationPaths,
   killUser,
   openServiceUsers,
@@ -32,7 +32,7 @@ export interface ServiceSandbox {
   kill(application: string): Promise<void>;
 }
 
-export async function openServiceSandbox(dataDir: string, closed: readonly ClosedAddress[], log: Logger): Promise<ServiceSandbox> {
+export async function openServiceSandbox(dataDir: string, rules: FirewallRules, log: Logger): Promise<ServiceSandbox> {
   const directory = servicesDirectory(dataDir);
   const keys = dirname(applicationPaths(directory, '').secretKeyFile);
   await mkdir(keys, { recursive: true });
@@ -49,7 +49,7 @@ export async function openServiceSandbox(dataDir: string, closed: readonly Close
     ...(hasMounts ? { mounts: { accountsDirectory: join(directory, application), hasOwnTmp } } : {}),
   });
   return {
-    firewall: await openUserFirewall({ directory: resolve(dataDir), users: users.range, closed, log }),
+    firewall: await openUserFirewall({ directory: resolve(dataDir), users: users.range, ...rules, log }),
     firewallGroup: users.range.first,
     userOf,
     async prepare(application, files) {

@@ -13,7 +13,7 @@ import { currentServers } from '../../nuwa/client.ts';
 import { SERVICES_PATH } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig, TemporalConfig } from '../../roles/config-contract.ts';
-import type { ClosedAddress } from '../../sandbox/client.ts';
+import type { FirewallRules } from '../../sandbox/client.ts';
 import { type DayuAgent, dayuAgentService } from '../agent-contract.ts';
 import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE } from '../contract.ts';
 import { dayuMasterService } from '../master-contract.ts';
@@ -39,8 +39,8 @@ export interface RunningAgent extends DayuAgent {
 
 export interface AgentStartOptions extends Pick<AgentOptions, 'onUse'> {
   log?: Logger;
-  /** The addresses that sandboxed services must not reach. */
-  closed?: readonly ClosedAddress[];
+  /** What sandboxed services must not reach. */
+  firewall?: FirewallRules;
   /** How the workers of pipelines reach Temporal in a secure cluster. */
   gate?: TemporalConfig | undefined;
 }
@@ -75,7 +75,9 @@ export async function startDayuAgent(config: RoleConfig, options: AgentStartOpti
       const tuboEntry = `${SERVICES_PATH}/${TUBO_SERVICE}/${node.id}`;
       await reclaimEntry(nuwa, tuboEntry);
       const sandbox =
-        config.isSecure && config.useSandbox ? await openServiceSandbox(config.dataDir, options.closed ?? [], log) : undefined;
+        config.isSecure && config.useSandbox
+          ? await openServiceSandbox(config.dataDir, options.firewall ?? { closed: [] }, log)
+          : undefined;
       const agent = new Agent({ directory, sandbox, nodeInfo, nuwa, pangu: await openPangu(), ...(onUse ? { onUse } : {}), log });
       await agent.start();
       let end = (): Promise<unknown> => agent.stop().then(() => sandbox?.firewall?.remove());

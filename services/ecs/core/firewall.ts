@@ -8,14 +8,16 @@ import type { Guest } from '../contract.ts';
 import { BRIDGE_NETWORK, GUEST_NETWORK, SLIRP, startsInLoopback } from './addresses.ts';
 import { bridgedPorts } from './rules.ts';
 
-/** Private, shared, link-local (with the metadata services of clouds), multicast and reserved addresses. */
+/** Private, shared, link-local, multicast and reserved addresses, and the two metadata services of clouds that are outside these. */
 const BLOCKED_NETWORKS = [
   '0.0.0.0/8',
   '10.0.0.0/8',
   '100.64.0.0/10',
   '127.0.0.0/8',
+  '168.63.129.16',
   '169.254.0.0/16',
   '172.16.0.0/12',
+  '192.0.0.192',
   '192.168.0.0/16',
   '224.0.0.0/3',
 ];

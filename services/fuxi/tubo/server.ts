@@ -19,7 +19,7 @@ import { currentServers } from '../../nuwa/client.ts';
 import type { Registration } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig } from '../../roles/config-contract.ts';
-import { type ClosedAddress, openUserFirewall, UserDialer } from '../../sandbox/client.ts';
+import { type FirewallRules, openUserFirewall, UserDialer } from '../../sandbox/client.ts';
 import { connectSecrets } from '../../secrets/client.ts';
 import type { BatchSelector } from '../attempt-contract.ts';
 import type { BatchRequest, BatchResult } from '../batch-contract.ts';
@@ -103,12 +103,12 @@ export interface LeaveControl {
 /** The default program directory, used if `FEITIAN_PROGRAMS` is not set. */
 const EXAMPLES = fileURLToPath(new URL('../../../infra/examples', import.meta.url));
 
-/** `closed`: the addresses that sandboxed programs must not reach. */
+/** `firewall`: what sandboxed programs must not reach. */
 export async function startTubo(
   config: RoleConfig,
   ports: {
     workflows: Pick<WorkflowPort, 'signal'>;
-    closed?: readonly ClosedAddress[];
+    firewall?: FirewallRules;
     log?: Logger;
     onCancel?: (batches: BatchSelector) => void;
   },
@@ -215,7 +215,8 @@ export async function startTubo(
           : undefined;
         const background = sandbox && new BackgroundInstaller(sandbox.backgroundUid);
         const libraries = new Libraries({ directory: librariesDirectory, pangu, nuwa, log, env: process.env, background });
-        const firewall = sandbox && (await openUserFirewall({ directory: dataDir, users: sandbox.users, closed: ports.closed ?? [], log }));
+        const rules = ports.firewall ?? { closed: [] };
+        const firewall = sandbox && (await openUserFirewall({ directory: dataDir, users: sandbox.users, ...rules, log }));
         dialer = sandbox && new UserDialer(sandbox.users.first);
         const groups = sandbox && (await openControlGroups());
         if (sandbox) {

@@ -8,6 +8,14 @@ export interface ClosedAddress {
   ports: string;
 }
 
+export interface FirewallRules {
+  closed: readonly ClosedAddress[];
+  /** Networks that are closed for all ports and protocols, except for DNS. */
+  closedNetworks?: readonly string[];
+  /** Exceptions from `closedNetworks`, for TCP. Each host is an IP address or a network. */
+  open?: readonly ClosedAddress[];
+}
+
 export const THIS_HOST = 'localhost';
 
 export const rangeText = ({ first, count }: IdRange): string => `${first}-${first + count - 1}`;
@@ -20,17 +28,28 @@ export function parseClosedAddress(text: string): ClosedAddress | undefined {
   return { host: name ?? ipv6!, ports: from === to ? `${from}` : `${from}-${to}` };
 }
 
+const sentTo = (host: string): string => `${host.includes(':') ? 'ip6' : 'ip'} daddr ${host}`;
+
 /** @param closed with names resolved. The users can't answer at a closed port either, where they could pose as a server that is restarting. */
-export function userChains(users: IdRange, closed: readonly ClosedAddress[]): string {
+export function userChains(users: IdRange, { closed, closedNetworks = [], open = [] }: FirewallRules): string {
   const rules = closed.flatMap(({ host, ports }) =>
     host === THIS_HOST
       ? [`tcp dport ${ports} fib daddr type local reject with tcp reset`, `tcp sport ${ports} tcp flags & ack == ack drop`]
-      : [`${host.includes(':') ? 'ip6' : 'ip'} daddr ${host} tcp dport ${ports} reject with tcp reset`],
+      : [`${sentTo(host)} tcp dport ${ports} reject with tcp reset`],
   );
   const toClosed = ['skuid', 'skgid'].map((owner) => `meta ${owner} ${rangeText(users)} goto closed`).join('\n');
+  // Clouds have their resolvers in the closed networks. Their load balancers check services from there, so only the start of a connection is refused.
   // Addresses are checked before and after DNAT. A connection that bypasses a router counts as one to that router.
-  return `chain closed {
+  return `chain closed_network {
+    meta l4proto { tcp, udp } th dport 53 accept
+    ${open.map(({ host, ports }) => `${sentTo(host)} tcp dport ${ports} accept`).join('\n')}
+    tcp flags & (syn | ack) != syn accept
+    meta l4proto tcp reject with tcp reset
+    reject
+  }
+  chain closed {
     ${[...new Set(rules)].join('\n')}
+    ${closedNetworks.map((network) => `${sentTo(network)} goto closed_network`).join('\n')}
   }
   chain before_nat {
     type filter hook output priority -160;

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { runProgram } from '../../../services/base/run-program.ts';
 import { runningProcesses } from '../../../services/base/running-processes.ts';
 import { probeAccessTimes } from '../../../services/fuxi/tubo/file-reads.ts';
 import { installationPaths, sandboxProblem } from '../../../services/sandbox/client.ts';
+import { METADATA_NETWORKS } from '../../../services/sandbox/contract.ts';
 import { resultOf } from '../../helpers/cluster.ts';
 import { lacks } from '../../helpers/requirements.ts';
 import type { SecureCluster } from '../../helpers/secure-cluster.ts';
@@ -78,6 +80,17 @@ export const secureSandboxSuite = (secure: () => SecureCluster) =>
       expect(await asAnn('dayu', 'exec', 'boxed', '--', ...command)).toBe(`${open.join('\n')}\n`);
       await job.result();
       expect(String(await secure().pangu.readFile('/reach/part-00000'))).toBe(`${open.join('\n')}\n`);
+    });
+
+    test.skipIf(lacksSandbox())('the rules of jobs and of services close the metadata services', async () => {
+      const nft = async (command: string): Promise<string> => (await runProgram('nft', [command], { timeoutMs: 30_000 })).stdout;
+      const owner = createHash('sha256').update(join(secure().dir, 'nodes/node-1/tubo')).digest('hex').slice(0, 16);
+      const tables = (await nft('list tables')).split('\n').filter((line) => line.includes(owner));
+      expect(tables).toHaveLength(2);
+      for (const table of tables) {
+        const closed = (await nft(`list ${table}`)).match(/(?<=daddr )\S+(?= goto closed_network)/g);
+        expect(closed).toEqual(METADATA_NETWORKS);
+      }
     });
 
     test("a member's pipeline runs in a process without keys, which is replaced when it dies", async () => {

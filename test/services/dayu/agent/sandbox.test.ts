@@ -46,7 +46,7 @@ describe.skipIf(lacksMounts() || lacksFirewall())('a service on a secure node', 
   const inVolume = (name: string): string => join(paths().volumes('web'), '1', 'data', name);
   const reachable = () => reachableAs({ uid, gid: uid }, [`127.0.0.1:${closed}`]);
   const startSecure = async (): Promise<void> => {
-    const options = { log: silentLogger, closed: [{ host: 'localhost', ports: `${closed}` }] };
+    const options = { log: silentLogger, firewall: { closed: [{ host: 'localhost', ports: `${closed}` }] } };
     node.agent = await startDayuAgent({ ...node.config, isSecure: true, useSandbox: true }, options);
   };
 

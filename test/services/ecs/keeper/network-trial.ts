@@ -16,7 +16,6 @@ const OWN = {
   public: '203.0.113.5',
   cluster: '203.0.113.6',
   private: '192.168.7.1',
-  linkLocal: '169.254.7.7',
   shared: '100.64.7.1',
   machine: '10.99.0.6',
 };

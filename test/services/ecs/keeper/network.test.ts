@@ -17,7 +17,7 @@ test.skipIf(noContainers)('a guest reaches public addresses, and others only at 
     withoutRules: ['public'],
     withRules: ['public', 'private', 'machine', 'node'],
     otherPort: ['public'],
-    withAll: ['public', 'cluster', 'private', 'linkLocal', 'shared'],
+    withAll: ['public', 'cluster', 'private', 'shared'],
     closedByNode: ['public', 'private'],
   });
 });
