@@ -1,5 +1,8 @@
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { secretOf } from '../../services/access-keys/secret.ts';
+import { ignoreErrno } from '../../services/base/errno.ts';
 import { tryOr } from '../../services/base/errors.ts';
 import { ODPS_SERVICE } from '../../services/odps/contract.ts';
 import { type KeyPair, keyPairSchema, OSS_SERVICE } from '../../services/oss/contract.ts';
@@ -43,7 +46,7 @@ export async function ensureAccessKeys(
         return existing;
       }
       const created = await oss.createKey({ name: 'admin', capabilities });
-      writePrivateFile(file, `${JSON.stringify(created, undefined, 2)}\n`);
+      writePair(file, created);
       return created;
     };
     await ensure(s3KeyFile, { [OSS_SERVICE]: ['read', 'write', 'admin'] }, ['read', 'write', 'admin']);
@@ -62,6 +65,24 @@ export async function ensureAccessKeys(
     await leave();
   }
 }
+
+/** Writes the secrets of a new cluster key into the files of the administrator's access keys, and into those that members get at a login. */
+export async function rewriteStoredSecrets(
+  { keys, s3KeyFile, sqlKeyFile, sqlPasswordFile }: ClusterLayout,
+  clusterKey: Buffer,
+): Promise<void> {
+  const members = join(keys, 'access-keys');
+  const memberFiles = (await readdir(members).catch(ignoreErrno('ENOENT'))) ?? [];
+  for (const file of [s3KeyFile, sqlKeyFile, ...memberFiles.map((name) => join(members, name))]) {
+    const stored = await readPair(file);
+    if (!stored) continue;
+    const secretAccessKey = secretOf(stored.accessKeyId, clusterKey);
+    writePair(file, { ...stored, secretAccessKey });
+    if (file === sqlKeyFile) writePrivateFile(sqlPasswordFile, secretAccessKey);
+  }
+}
+
+const writePair = (file: string, pair: KeyPair): void => writePrivateFile(file, `${JSON.stringify(pair, undefined, 2)}\n`);
 
 async function readPair(file: string): Promise<KeyPair | undefined> {
   const text = await readFile(file, 'utf8').catch(() => '');

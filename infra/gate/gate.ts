@@ -44,7 +44,7 @@ export function createGate(parts: GateParts): Gate {
   async function guardAndSend(caller: GateCaller, method: GrpcMethod, request: Request, { metadata = {} }: CallOptions): Promise<object> {
     const report = reportTo(audit, caller, method);
     const accessOf: GateCall['accessOf'] = (author) => new WorkflowAccess(runs, author, report);
-    const call: GateCall = { caller, access: accessOf(caller), accessOf, callers, runs, keys: parts, secret, namespace };
+    const call: GateCall = { caller, access: accessOf(caller), accessOf, callers, runs, keys: parts, secret: secret(), namespace };
     if (request.namespace && request.namespace !== namespace)
       call.access.refuse(`use the namespace ${request.namespace}`, `that of this cluster is ${namespace}`);
     if ('identity' in method.request.fields) request.identity = identityOf(caller, request.identity);

@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
 import type { RequestListener } from 'node:http';
-import { countRevokedKeys, createFindKey, ensureClusterKey, findRights, keyOfOwner } from '../../services/access-keys/client.ts';
+import { countRevokedKeys, createFindKey, findRights, followClusterKey, keyOfOwner } from '../../services/access-keys/client.ts';
 import { systemClock } from '../../services/base/clock.ts';
 import { createLogger } from '../../services/base/log.ts';
 import { type Endpoint, serveEndpoint } from '../../services/base/serve-endpoint.ts';
@@ -29,7 +29,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const log = createLogger({ role: 'gate' });
   return await runRole(config, { service: 'gate', log }, async ({ nuwa, kuafu, openDatabase, addCleanup }) => {
     const db = await openDatabase({ connectionsMax: 2 });
-    const clusterKey = await ensureClusterKey(nuwa);
+    const clusterKey = await followClusterKey(nuwa, addCleanup, log);
     const upstream = await lazyClient(config.temporal!);
     addCleanup(() => upstream.connection.close());
     const { owners } = guard;
@@ -49,7 +49,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
       upstream,
       stopping: stopping.signal,
       findKey: createFindKey(db, clusterKey, systemClock, revocations),
-      secret: createHmac('sha256', clusterKey).update('the gate').digest(),
+      secret: () => createHmac('sha256', clusterKey()).update('the gate').digest(),
     });
     const serveWeb = createWebHandler(gate, {
       ui: settings.temporalUi,

@@ -47,6 +47,6 @@ export interface Gate {
   keyOfUser(name: string): Promise<string | undefined>;
   /** Checks a call such as `ListWorkflowExecutions`, and passes it on. Request and response are messages of @temporalio/proto. */
   call(caller: GateCaller, method: string, request: object, signal: AbortSignal, options?: CallOptions): Promise<object>;
-  /** A key for signatures, the same at all gates of a cluster. */
-  secret: Buffer;
+  /** The current key for signatures, the same at all gates of a cluster. */
+  secret(): Buffer;
 }

@@ -3,6 +3,7 @@ import { type Clock, systemClock } from '../base/clock.ts';
 import type { Queryable } from '../base/database.ts';
 import type { Capability } from '../zhongkui/contract.ts';
 import type { RevocationList } from '../zhongkui/revocations-contract.ts';
+import type { ClusterKey } from './cluster-key.ts';
 import { secretOf } from './secret.ts';
 import { accessKeys } from './tables.ts';
 import { parentOf, temporaryHolder } from './temporary-key.ts';
@@ -25,32 +26,34 @@ export const KEY_CACHE_TTL_MS = 3_000;
 const CACHE_ENTRIES_MAX = 10_000;
 
 interface CacheEntry {
-  readonly found: Promise<Found>;
+  readonly found: Promise<KeyHolder | undefined>;
   readonly untilMs: number;
 }
 
 /** Creates the lookup of access keys by id, with a short-lived cache in front of the database. */
 export function createFindKey(
   db: Queryable,
-  clusterKey: Buffer,
+  clusterKey: ClusterKey,
   clock: Pick<Clock, 'monotonicMs' | 'nowMs'> = systemClock,
   revocations?: RevocationList,
 ): FindKey {
   const cache = new Map<string, CacheEntry>();
-  const findStored: FindKey = (accessKeyId) => {
+  const findStored: FindRights = (accessKeyId) => {
     const nowMs = clock.monotonicMs();
     const cached = cache.get(accessKeyId);
     if (cached && nowMs < cached.untilMs) return cached.found;
     if (cache.size >= CACHE_ENTRIES_MAX) cache.clear();
-    const found = findRights(db, accessKeyId, revocations).then((key) => key && { ...key, secret: secretOf(accessKeyId, clusterKey) });
+    const found = findRights(db, accessKeyId, revocations);
     cache.set(accessKeyId, { found, untilMs: nowMs + KEY_CACHE_TTL_MS });
     found.catch(() => cache.delete(accessKeyId));
     return found;
   };
   return async (id) => {
     const parentId = parentOf(id);
-    const found = await findStored(parentId ?? id);
-    return found && parentId !== undefined ? temporaryHolder(id, found, clock.nowMs()) : found;
+    const stored = await findStored(parentId ?? id);
+    if (!stored) return undefined;
+    const found = { ...stored, secret: secretOf(stored.accessKeyId, clusterKey()) };
+    return parentId === undefined ? found : temporaryHolder(id, found, clock.nowMs());
   };
 }
 

@@ -7,7 +7,8 @@ const CHECK_INTERVAL_MS = 1_000;
 /** How long a use may go on while its key can't be looked up. The margin covers the key cache and the interval. */
 const UNCONFIRMED_MS_MAX = REVOCATION_FRESH_MS - 5_000;
 
-type Rights = Pick<KeyHolder, 'capabilities'>;
+/** A use that has no `secret`, such as one request, goes on when the secret is replaced. */
+type Rights = Pick<KeyHolder, 'capabilities'> & { readonly secret?: string | undefined };
 
 interface Use extends Rights {
   readonly accessKeyId: string;
@@ -16,7 +17,7 @@ interface Use extends Rights {
   isChecking: boolean;
 }
 
-/** Ends long uses of access keys, such as SQL sessions and downloads, when the key is revoked or loses a right. Its one timer runs only while needed. */
+/** Ends long uses of access keys, such as SQL sessions and downloads, when the key is revoked, loses a right or gets a new secret. Its timer runs only while needed. */
 export class KeyWatch {
   readonly #findKey: (accessKeyId: string) => Promise<Rights | undefined>;
   readonly #clock: Clock;
@@ -29,8 +30,8 @@ export class KeyWatch {
   }
 
   /** Calls `end` at most once. @returns a function that stops watching */
-  add(accessKeyId: string, { capabilities }: Rights, end: Use['end']): () => void {
-    const use = { accessKeyId, capabilities, end, confirmedAtMs: this.#clock.monotonicMs(), isChecking: false };
+  add(accessKeyId: string, { capabilities, secret }: Rights, end: Use['end']): () => void {
+    const use = { accessKeyId, capabilities, secret, end, confirmedAtMs: this.#clock.monotonicMs(), isChecking: false };
     this.#uses.add(use);
     if (!this.#isRunning) void this.#run();
     return () => void this.#uses.delete(use);
@@ -56,6 +57,7 @@ export class KeyWatch {
     use.isChecking = false;
     if (found === 'unknown') return;
     if (!found) this.#end(use, 'the access key was revoked or has expired');
+    else if (use.secret !== undefined && use.secret !== found.secret) this.#end(use, 'the access key has a new secret');
     else if (use.capabilities.every((each) => isNarrower(each, found.capabilities))) use.confirmedAtMs = nowMs;
     else this.#end(use, 'the access key has lost rights');
   }

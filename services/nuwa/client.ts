@@ -62,7 +62,7 @@ export { createGuestSubtree } from './client/guests.ts';
 export { keepFollowing } from './client/keep-following.ts';
 export { nuwaResolver } from './client/resolver.ts';
 export { currentServers } from './client/server-list.ts';
-export { ensureSharedKey, readSharedKey } from './client/shared-key.ts';
+export { ensureSharedKey, readSharedKey, replaceSharedKey } from './client/shared-key.ts';
 
 export interface ConnectOptions {
   /** Kuafu addresses of the Nuwa servers: `tcp://host:port`, which may be shortened to `host:port`, or `tls://host:port`. */

@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os';
-import { createFindKey, ensureClusterKey } from '../access-keys/client.ts';
+import { createFindKey, followClusterKey } from '../access-keys/client.ts';
 import { systemClock } from '../base/clock.ts';
 import { isDatabaseUnavailable } from '../base/database.ts';
 import { newId } from '../base/ids.ts';
@@ -118,7 +118,7 @@ export function startOdps(
       round: () => reportReaders(db, holder, engine.busyMs()),
     });
     addCleanup(() => reporting.stop());
-    const findUser = createFindKey(db, await ensureClusterKey(nuwa), systemClock, config.revocations);
+    const findUser = createFindKey(db, await followClusterKey(nuwa, addCleanup, log), systemClock, config.revocations);
     const postgres = await servePostgres({ ...config.endpoint, onPortTaken: config.onPortTaken, engine, findUser, measure, audit, log });
     addCleanup(() => postgres.stop());
     addCleanup(reportUse(metrics, { postgres, engine, memoryMiB, spillMiB }));

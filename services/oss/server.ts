@@ -1,4 +1,4 @@
-import { createFindKey, ensureClusterKey, keepStoringRevocations } from '../access-keys/client.ts';
+import { createFindKey, followClusterKey, keepStoringRevocations } from '../access-keys/client.ts';
 import { systemClock } from '../base/clock.ts';
 import { createLogger } from '../base/log.ts';
 import { measureRequests } from '../base/measure-requests.ts';
@@ -30,7 +30,7 @@ export function startOss(config: RoleConfig, iceberg: IcebergHandler): Promise<R
     const pangu = await openPangu();
     const store = openStore({ db, pangu, log });
     addCleanup(() => store.close());
-    const clusterKey = await ensureClusterKey(nuwa);
+    const clusterKey = await followClusterKey(nuwa, addCleanup, log);
     if (revocations) addCleanup(keepStoringRevocations(db, revocations, log).stop);
     addCleanup(reportBuckets({ db, log }));
     const s3 = await serveS3({

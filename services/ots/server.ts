@@ -1,4 +1,4 @@
-import { createFindKey, ensureClusterKey } from '../access-keys/client.ts';
+import { createFindKey, followClusterKey } from '../access-keys/client.ts';
 import { systemClock } from '../base/clock.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { type Loop, startLoop } from '../base/loop.ts';
@@ -38,7 +38,8 @@ export function startOts(
 ): Promise<RunningRole & { ots: string }> {
   const { cluster, dataDir, endpoint, onPortTaken, audit } = config;
   return runRole(config, { service: OTS_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, addCleanup }) => {
-    const findKey = createFindKey(await openDatabase({ connectionsMax: 2 }), await ensureClusterKey(nuwa), systemClock, config.revocations);
+    const clusterKey = await followClusterKey(nuwa, addCleanup, log);
+    const findKey = createFindKey(await openDatabase({ connectionsMax: 2 }), clusterKey, systemClock, config.revocations);
     const database = await openItemsDatabase(config.databaseUrl!);
     addCleanup(database.close);
     const pangu = onDemand(openPangu).get;

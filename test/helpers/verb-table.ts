@@ -224,6 +224,7 @@ const cluster: Row[] = [
   ...anyKey(['status', /^Web UI/], 'nuwa status', 'nuwa members', 'rpc ls nuwa://local/pangu-master/'),
   ...team(`rpc call nuwa://local/pangu-master/ pangu-master.stat '{"path":"${D}"}'`, 'audit --user ann'),
   ...admin('key s3 create tulip oss://local/sales:read', 'key sql create tulip odps://local/schemas/sales:read', 'key admin'),
+  ...admin('key secret $ACCESS_KEY'),
   ...anyKey('key s3 list', 'key sql list'),
   ...admin(
     'key s3 narrow $ACCESS_KEY oss://local/sales:read',

@@ -48,6 +48,7 @@ import { FORCE_OPTION, isStdout, writeKeyOutput } from './key-out.ts';
 import { registerReissue } from './key-reissue.ts';
 import { registerRoles } from './key-roles.ts';
 import { registerS3 } from './key-s3.ts';
+import { ACCESS_KEYS, registerSecret, rotateAccessKeys } from './key-secret.ts';
 import { registerSql } from './key-sql.ts';
 import { createMember, teamName } from './key-team.ts';
 import { describeKey, describeToken, keyTable, keyViewOf, keyViews, publicViewOf, recordTable, tokenViewOf } from './key-view.ts';
@@ -68,6 +69,7 @@ export function register(program: Command): void {
   registerAdmin(key);
   registerExport(key);
   registerReissue(key);
+  registerSecret(key);
   registerInvite(key);
 
   verb(
@@ -126,9 +128,10 @@ export function register(program: Command): void {
   nuwaVerb(
     key,
     'rotate <who>',
-    'replace a key by a new one with the same rights. Running processes load it without a restart. The old key is revoked after --overlap. On hosts, `authority` is the root of the certificates',
+    'replace a key by a new one with the same rights. Running processes load it without a restart. The old key is revoked after --overlap. On hosts, `authority` is the root of the certificates. `access-keys` gives all access keys new secrets, at once',
     'feitian key rotate service/backup --overlap 10m',
     'feitian key rotate issuer --overlap 30d',
+    'feitian key rotate access-keys',
   )
     .addOption(durationOption('--overlap <time>', 'how long the old key stays valid (issuer: 30d, others: 1h)'))
     .answer(rotate, textOf);
@@ -267,6 +270,7 @@ async function installToken(who: string, source: string, options: VerbOptions) {
 async function rotate(who: string, options: NuwaOptions & { overlap?: number }): Promise<ResultWithText> {
   const keys = keysOf(options);
   const nowMs = Date.now();
+  if (who === ACCESS_KEYS) return await rotateAccessKeys(options);
   if (who === 'authority' && areKeysShared(keys.path)) return await rotateAuthority(readHost(options.dir)!, options.overlap);
   if (who === 'issuer') {
     const untilMs = nowMs + (options.overlap ?? 30 * DAY_MS);

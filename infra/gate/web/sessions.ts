@@ -24,7 +24,7 @@ export interface Sessions {
 
 const hashOf = (text: string): string => createHash('sha256').update(text).digest('base64url');
 
-export function createSessions(secret: Buffer, now: () => number): Sessions {
+export function createSessions(secret: () => Buffer, now: () => number): Sessions {
   const cookie = createSealedCookie<{ accessKeyId: string; authorizationHash: string }>(secret, 'session', SESSION_TTL_MS, now);
   return {
     start(accessKeyId) {

@@ -47,7 +47,7 @@ export async function createKey(
   };
   await context.db.insert(accessKeys).values({ id, name, capabilities, ...origin });
   context.log.info({ accessKeyId: id, name, by: caller.name }, 'access_key.created');
-  return { accessKeyId: id, secretAccessKey: secretOf(id, context.clusterKey) };
+  return { accessKeyId: id, secretAccessKey: secretOf(id, context.clusterKey()) };
 }
 
 /**
@@ -93,7 +93,7 @@ export async function checkKey(
   { accessKeyId, secretAccessKey }: KeyPair,
 ): Promise<{ works: boolean }> {
   const given = Buffer.from(secretAccessKey);
-  const expected = Buffer.from(secretOf(accessKeyId, clusterKey));
+  const expected = Buffer.from(secretOf(accessKeyId, clusterKey()));
   if (given.length !== expected.length || !timingSafeEqual(given, expected)) return { works: false };
   return { works: (await lockKey(db, accessKeyId).then(() => true, ignoreCodes('UnknownAccessKey'))) ?? false };
 }

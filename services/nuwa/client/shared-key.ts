@@ -23,3 +23,11 @@ export async function ensureSharedKey(nuwa: Pick<NuwaClient, 'get' | 'create'>, 
     throw error;
   }
 }
+
+/** Replaces the shared key at `path` with a new one, and returns that. */
+export async function replaceSharedKey(nuwa: Pick<NuwaClient, 'get' | 'create' | 'set'>, path: string): Promise<Buffer> {
+  await ensureSharedKey(nuwa, path);
+  const key = randomBytes(KEY_BYTES);
+  await nuwa.set(path, Buffer.from(key.toString('base64url')));
+  return key;
+}

@@ -79,7 +79,7 @@ function ensureKey({ cluster, db, store, log }: SecretsContext, request: AccessK
   const idName = bindingReference({ bucket, table, isReadOnly }, KEY_ID_VARIABLE);
   const secretName = bindingReference({ bucket, table, isReadOnly }, SECRET_KEY_VARIABLE);
   return inTransaction(db, async (tx) => {
-    const keys = { cluster, db: tx, clusterKey, log };
+    const keys = { cluster, db: tx, clusterKey: () => clusterKey, log };
     await store.lock(tx, owner);
     const values = await store.read(tx, owner, [idName, secretName]);
     const stored = { accessKeyId: values.get(idName) ?? '', secretAccessKey: values.get(secretName) ?? '' };

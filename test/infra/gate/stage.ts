@@ -28,6 +28,7 @@ export async function openGateStage() {
   const keys = new Map<string, { accessKeyId: string; name: string; capabilities: Capability[]; secret: string }>();
   const findKey = async (id: string) => keys.get(id);
   const [owners, stopping] = [new OwnerCache(), new AbortController()];
+  const secret = randomBytes(32);
   const gate = createGate({
     cluster: 'local',
     upstream: direct,
@@ -36,7 +37,7 @@ export async function openGateStage() {
     owners,
     guard: createGuard({ cluster: 'local', trust: trustOf([]), revocations: NO_REVOCATIONS }),
     keyOfUser: async () => undefined,
-    secret: randomBytes(32),
+    secret: () => secret,
     stopping: stopping.signal,
   });
   const tls = await certificateFiles();

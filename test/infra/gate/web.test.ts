@@ -36,8 +36,9 @@ let records: (Actor & Access)[];
 let signals: AbortSignal[];
 let isRevoked: boolean;
 
+const gateSecret = randomBytes(32);
 const gate: Gate = {
-  secret: randomBytes(32),
+  secret: () => gateSecret,
   logIn: (apiKey, address) => gate.callerOfKey(apiKey === 'ID:a+b/c' ? 'ID' : '', address),
   async callerOfKey(accessKeyId, address) {
     if (accessKeyId !== 'ID' || isRevoked) throw new GateError(STATUS.Unauthenticated, 'The key is wrong.');
@@ -54,10 +55,10 @@ const gate: Gate = {
 };
 
 /** Puts a new gate at the same address. */
-function restart(options: Partial<WebOptions> = {}, secret = gate.secret): void {
+function restart(options: Partial<WebOptions> = {}, secret = gateSecret): void {
   const audit: AuditLog = { record: (_, actor, access) => records.push({ ...actor, ...access }) };
   handler = createWebHandler(
-    { ...gate, secret },
+    { ...gate, secret: () => secret },
     { ui, cluster: 'local', settings: provider.settings, audit, log: silentLogger, ...options },
   );
 }

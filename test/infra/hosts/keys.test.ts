@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { rewriteStoredSecrets } from '../../../infra/connect/access-keys.ts';
 import { findAnyCluster } from '../../../infra/directory/find-cluster.ts';
 import { type Host, writeHost } from '../../../infra/directory/host-file.ts';
 import { revokeHost, securityOf } from '../../../infra/hosts/keys/host-keys.ts';
@@ -18,8 +19,10 @@ import { readFiles } from '../../../infra/security/hosts/files.ts';
 import { removeJoinTokens } from '../../../infra/security/hosts/invitation.ts';
 import { logIn, refreshLogin, tryRefreshLogin } from '../../../infra/security/hosts/login.ts';
 import { readEnrolment } from '../../../infra/security/hosts/own-keys.ts';
+import { readRecord, writeRecord } from '../../../infra/security/hosts/records.ts';
 import { changeKeys, pullKeys } from '../../../infra/security/hosts/shared-keys.ts';
 import { memberRights } from '../../../infra/security/teams.ts';
+import { newAccessKeyId, secretOf } from '../../../services/access-keys/secret.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { DAY_MS } from '../../../services/base/units.ts';
 import { PORTS } from '../../../services/hosts/contract.ts';
@@ -238,6 +241,18 @@ describe.skipIf(lacksLinux() || lacks('openssl'))('the keys of hosts', () => {
       await pullKeys(layout, hosts.nuwa);
       expect(await readFiles(layout.dir, ['keys/users'])).toEqual(Object.fromEntries([...model].map(([key, value]) => [key, btoa(value)])));
     }
+  });
+
+  it("have the new secret of a member's access key at every control host, after a rotation on one", async () => {
+    const clusterKey = randomBytes(32);
+    const accessKeyId = newAccessKeyId();
+    await hosts.change(a, () => writeRecord(a.layout, 'access-keys', 'user/ann', { accessKeyId, secretAccessKey: 'old' }));
+    await hosts.change(b, () => rewriteStoredSecrets(b.layout, clusterKey));
+    await pullKeys(a.layout, hosts.nuwa);
+    expect(await readRecord(a.layout, 'access-keys', 'user/ann')).toEqual({
+      accessKeyId,
+      secretAccessKey: secretOf(accessKeyId, clusterKey),
+    });
   });
 
   it('reach one computer of a user, outlast the inviting host and a year, and end with the key', async () => {

@@ -22,7 +22,7 @@ test('access keys work until their maker is revoked, through rotations, and afte
   await migrateDatabase(postgres.url);
   const { db, close } = openDatabase(postgres.url, { connectionsMax: 2 });
   onTestFinished(() => close().then(postgres.stop));
-  const context = { cluster: 'local', db, clusterKey: Buffer.alloc(32), log: silentLogger };
+  const context = { cluster: 'local', db, clusterKey: () => Buffer.alloc(32), log: silentLogger };
   const entries = new Map<string, Revocation>();
   const list = { version: 0, check: (ids: readonly string[]) => checkDependencies(ids, entries) };
   const random = seededRandom(RUN_SEED);
@@ -56,17 +56,20 @@ test("the overlap of a rotated key ends when its successor is revoked, but not w
   expect(earliestRevocation(['a'], entries.set('c', REVOCATION))?.fromMs).toBe(Number.NEGATIVE_INFINITY);
 });
 
+const secret = 'old';
+
 test.each([
-  ['is unchanged', async () => ({ capabilities }), []],
-  ['gains rights', async () => ({ capabilities: [{ ...capabilities[0]!, resource: 'oss://local/' }] }), []],
-  ['loses rights', async () => ({ capabilities: [] }), [1_000]],
+  ['is unchanged', async () => ({ capabilities, secret }), []],
+  ['gains rights', async () => ({ capabilities: [{ ...capabilities[0]!, resource: 'oss://local/' }], secret }), []],
+  ['loses rights', async () => ({ capabilities: [], secret }), [1_000]],
+  ['gets a new secret', async () => ({ capabilities, secret: 'new' }), [1_000]],
   ['is revoked', async () => undefined, [1_000]],
   ['is in a database that is down', () => Promise.reject(new Error('down')), [25_000]],
   ['is in a database that hangs', () => new Promise<undefined>(() => {}), [25_000]],
 ])('a long use of a key that %s ends in time, or goes on', async (_, find, expected) => {
   const clock = new ManualClock();
   const endedAtMs: number[] = [];
-  const stop = new KeyWatch(find, clock).add('key', { capabilities }, () => endedAtMs.push(clock.nowMs()));
+  const stop = new KeyWatch(find, clock).add('key', { capabilities, secret }, () => endedAtMs.push(clock.nowMs()));
   for (let second = 0; second <= 60; second++) {
     if (second === 60) stop();
     clock.advance(1_000);

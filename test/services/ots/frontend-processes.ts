@@ -18,7 +18,8 @@ export async function withFrontendProcesses({ durable = false } = {}) {
   const [nuwa] = await Promise.all([startRoleProcess('nuwa', { ...common, nuwa: [] }), migrateDatabase(postgres.url)]);
   const member = await joinCluster({ cluster: 'local', nuwa: [nuwa.address], creator: 'test', log });
   const { db, close } = openDatabase(postgres.url);
-  const context = { db, cluster: 'local', clusterKey: await ensureClusterKey(member.nuwa), log };
+  const clusterKey = await ensureClusterKey(member.nuwa);
+  const context = { db, cluster: 'local', clusterKey: () => clusterKey, log };
   const key = await createKey(
     context,
     { name: 'test', capabilities: [{ resource: 'ots://local/', operations: ['read', 'write', 'admin'] }] },

@@ -29,7 +29,7 @@ export async function openCatalogue(): Promise<CatalogueUnderTest> {
   }
   const store = openStore({ db, pangu });
   const server = await serveS3({
-    ...{ store, tables: { iceberg: icebergHandler, db, pangu }, findKey: createFindKey(db, CLUSTER_KEY) },
+    ...{ store, tables: { iceberg: icebergHandler, db, pangu }, findKey: createFindKey(db, () => CLUSTER_KEY) },
     ...{ domains: [], region: 'local', cluster: 'test', log: silentLogger },
   });
   return {

@@ -15,7 +15,7 @@ import { type TestPostgres, withPostgres } from '../../../helpers/postgres.ts';
 import { TestGuard, TestIdentity } from '../../kuafu/guard-under-test.ts';
 
 const ADDRESS = 'mem://oss-admin';
-const clusterKey = Buffer.alloc(32, 7);
+const clusterKey = () => Buffer.alloc(32, 7);
 const clock = new ManualClock();
 const clients: KuafuClient[] = [];
 let postgres: TestPostgres;

@@ -9,7 +9,7 @@ import { type OssWorkDocument, type OssWorkKind, ossWorkSchema } from '../../../
 import { S3Server } from '../../../helpers/s3-server.ts';
 import { type StoreUnderTest, withStore } from '../store/store-under-test.ts';
 
-const CLUSTER_KEY = Buffer.alloc(32, 7);
+const CLUSTER_KEY = () => Buffer.alloc(32, 7);
 const DAY_MS = 86_400_000;
 let under: StoreUnderTest;
 let nowMs = Date.now();
