@@ -89,6 +89,6 @@ test('whatever rights a key has, polls and listings show only nodes that it can 
       for (const path of paths) if (await rpc.get({ path }).catch(denied)) readable.push(path);
       expect([...shown].sort()).toEqual(readable);
     }),
-    { numRuns: seeds(80).length, examples: [[[['nuwa://local/', 'read']]]] },
+    { numRuns: seeds(80), examples: [[[['nuwa://local/', 'read']]]] },
   );
 });
