@@ -46,7 +46,7 @@ const LABELS: Record<DependencyKind, string | undefined> = {
   rejected: 'its rejected rows',
   lastRun: 'a new run of a task in `needs`',
   engine: "a correction of Feitian's SQL engine",
-  reader: 'a correction of its reader of workbooks and zip files',
+  reader: 'a correction of its reader of text, workbooks and zip files',
   format: 'a new format in which it passes values to programs',
   task: 'a task as the document writes it',
   field: "the document's other fields",

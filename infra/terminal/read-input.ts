@@ -14,7 +14,7 @@ export async function readInput(source: string): Promise<Buffer> {
   });
 }
 
-/** Reads text in any encoding that `decodeText` detects. */
+/** Reads UTF-8, or UTF-16 with its byte-order mark. */
 export async function readTextInput(source: string): Promise<string> {
   const bytes = await readInput(source);
   try {

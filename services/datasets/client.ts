@@ -43,6 +43,7 @@ export { readSplits } from './files/read-splits.ts';
 export { refuseLakeTables } from './files/refuse-lake-tables.ts';
 export { SharedFiles } from './files/shared-files.ts';
 export { asTableFiles } from './files/table-files.ts';
+export { loadEncoding, Transcoder } from './files/transcoder.ts';
 export { readDeletedPositions, readVector } from './files/with-vector.ts';
 export { convertedQuery, exactInParquet, INTERVAL_LIMITS, isLostInParquet } from './parquet/exact-parquet.ts';
 export { inferParquetSchema, readFooterBytes } from './parquet/infer-parquet-schema.ts';

@@ -71,8 +71,6 @@ export interface CsvForm {
   header: boolean;
   /** For each cell of a row, its index in the table's `columns`. */
   columns: number[];
-  /** The encoding guessed for this file. @default `TableReading.encoding` */
-  encoding?: string;
 }
 
 export interface TableReading extends Notes {
@@ -98,8 +96,8 @@ export interface TableReading extends Notes {
   originals?: OriginalTypes;
 }
 
-/** What is read of each workbook and zip file. */
-export type ArchiveChoice = Pick<TableOptions, 'sheet' | 'member' | 'range' | 'table'>;
+/** What is read of each workbook and zip file. `encoding` is also that of the names which are not UTF-8. */
+export type ArchiveChoice = Pick<TableOptions, 'sheet' | 'member' | 'range' | 'table' | 'encoding'>;
 
 export interface PlannedArchives extends ArchiveChoice {
   /** Sheets are read as typed CSV. Absent in a plan of release 0.4, whose offsets and paths hold only for the text and the names of that release. */
@@ -140,9 +138,9 @@ export const tableOptionsSchema = z
     titleRows: z.int().min(0).max(100).optional().describe('How many rows of `csv` stand above the header, not counting blank ones.'),
     encoding: z
       .string()
-      .refine(isEncoding, 'must be an encoding such as "windows-1252" or "gb18030"')
+      .refine(isEncoding, 'must be an encoding such as "windows-1252", "gb18030" or "utf-16le"')
       .optional()
-      .describe('Such as `windows-1252`. Default: UTF-8'),
+      .describe('Of files without a byte-order mark, also of `lines`, such as `windows-1252`. Default: UTF-8'),
     /** By column: a DuckDB type, or `mixed` (see `TableColumn.isMixed`). */
     types: z
       .record(
@@ -183,8 +181,9 @@ export const tableOptionsSchema = z
   });
 export type TableOptions = z.output<typeof tableOptionsSchema>;
 
+/** A plain `utf-16` does not say which byte comes first. */
 function isEncoding(name: string): boolean {
-  return /^[a-z0-9_:.-]+$/i.test(name) && !/^utf-?16/i.test(name);
+  return /^[a-z0-9_:.-]+$/i.test(name) && !/^utf-?16$/i.test(name);
 }
 
 export type RecordFormat = { kind: 'lines' } | { kind: 'fixed'; bytes: number };
@@ -211,6 +210,8 @@ export interface SplitsFile {
   names?: string[];
   /** Tells runners of earlier versions to decompress. Current runners detect compression from each file's first bytes. */
   decompress?: boolean;
+  /** The declared encoding of lines. */
+  encoding?: string | undefined;
   /** How the files are read as a table. Absent in plans of older versions, and for other formats. */
   table?: TableReading;
   instances: [number, number, number][][];

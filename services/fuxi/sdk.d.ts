@@ -77,6 +77,7 @@ export interface InputRecord {
   readonly start: number;
   readonly end: number;
   bytes(): Buffer;
+  /** Fails the attempt if the record is not UTF-8. Lines in another encoding need the input's option `encoding`. */
   toString(): string;
 }
 

@@ -7,7 +7,7 @@ import type { InputServices, PlannedFile } from './find-input.ts';
 import { tableInputOf } from './find-tables.ts';
 import type { TaskInputs } from './find-task-inputs.ts';
 
-type FoundFiles = Pick<TaskInputs, 'files' | 'sideInputs' | 'tables'>;
+export type FoundFiles = Pick<TaskInputs, 'files' | 'sideInputs' | 'tables'>;
 
 /** Skipping should read no input. So only files whose names don't tell their format are opened, and the first of each table stand for all. */
 const FILES_OPENED = 8;
@@ -26,7 +26,7 @@ export async function readsArchives({ sql }: InputServices, task: Task, found: F
 }
 
 /** The files of each table that may be CSV or JSON. */
-function textTablesOf(task: Task, { files, sideInputs, tables }: FoundFiles): PlannedFile[][] {
+export function textTablesOf(task: Task, { files, sideInputs, tables }: FoundFiles): PlannedFile[][] {
   const isText = (format: string): boolean => format === 'csv' || format === 'json';
   const { input } = task.inputs;
   return [

@@ -17,6 +17,7 @@ import { InputObserver } from '../record/observe-inputs.ts';
 import { readsArchives } from './find-archives.ts';
 import { findInput, type InputServices, type PlannedFile } from './find-input.ts';
 import { findTableFiles, type TableFiles } from './find-tables.ts';
+import { textReaderVersions } from './reads-text.ts';
 import { needsViewTask, type ResolvedTask, resolveTask } from './resolve-task.ts';
 
 export interface TaskInputs extends ResolvedTask {
@@ -80,6 +81,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
   // The files of an earlier task are not listed yet, and may be archives.
   const readsTree = Object.values(tablesOf(task)).some(({ kind }) => kind === 'tree-table');
   Object.assign(observed.versions, engineVersions(task), (hasArchives || readsTree) && READER_VERSIONS);
+  Object.assign(observed.versions, textReaderVersions(task, { files, sideInputs, tables }));
   return { ...resolved, files, sideInputs, fileInputs, tables, observed, cursor, readsArchives: hasArchives };
 }
 

@@ -8,12 +8,13 @@ import { asWarnings, joinNotes, type Notes, notesAbout } from '../../../services
 import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
 import { isPackedName } from '../../../services/datasets/core/compression.ts';
 import { formatTraits } from '../../../services/datasets/core/formats.ts';
+import { needsTextNode } from '../../../services/datasets/core/needs-text-node.ts';
 import { outputDirectory, outputsOf, type SideInputs, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { refusedColumn } from '../../../services/fuxi/core/columns/column-support.ts';
 import { encodeProgram, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { isFromTask } from '../../../services/fuxi/core/document/for-each.ts';
 import { hasInput, sideInputsOf, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
-import type { OneDestination, TableSource, Task } from '../../../services/fuxi/core/document/job.ts';
+import type { FilesInput, OneDestination, TableSource, Task } from '../../../services/fuxi/core/document/job.ts';
 import { allowsParts } from '../../../services/fuxi/core/document/job.ts';
 import type { InstanceInputs, PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX, INSTANCES_MAX } from '../../../services/fuxi/core/plan/shards.ts';
@@ -21,7 +22,7 @@ import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts'
 import { estimateSplitCounts, planSplits, RANGES_MAX } from '../../../services/fuxi/core/plan/splits.ts';
 import { hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { CONTAINERS_MAX } from '../../../services/fuxi/core/task-master/container-wants.ts';
-import { ARCHIVES_NODE_LABEL } from '../../../services/fuxi/labels-contract.ts';
+import { ARCHIVES_NODE_LABEL, NODE_LABEL_0_6 } from '../../../services/fuxi/labels-contract.ts';
 import { STAGES_NODE_LABEL } from '../../../services/fuxi/query-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { heartbeat, withHeartbeats } from '../../heartbeats.ts';
@@ -46,7 +47,7 @@ import { planFiles } from './plan-files.ts';
 import { mirrorStages } from './plan-mirror.ts';
 import { inferTableSchema, planQuery } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
-import { planRowRanges, planValues, planValueTypes, wholeSideInput, wholeSplits } from './plan-tables.ts';
+import { planRowRanges, planValues, planValueTypes, wholeSplits } from './plan-tables.ts';
 import { storeIfLarge, storeInputsIfLarge } from './store-plan.ts';
 
 export interface TaskToPlan {
@@ -90,7 +91,11 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   const task = checks ? await withoutPassedChecks(services, opened.task, checks, Object.values(opened.tables)) : opened.task;
   if (!task) return passed;
   await makeDirectories(pangu, runId, request.task);
-  const { sideInputs, ...sideNotes } = await planSideInputs(services, directory, task, found.sideInputs, tables);
+  const {
+    sideInputs,
+    needsTextNode: sideNeedsTextNode,
+    ...sideNotes
+  } = await planSideInputs(services, directory, task, found.sideInputs, tables);
   const source = isFromTask(forEach) ? await findTaskTable(services, runId, earlier!.tables[forEach.task]!) : undefined;
   const values = forEach && (await planValues(services, task, source && { table: source, secrets: earlier!.secrets }));
   const planned: PlannedTask = {
@@ -125,7 +130,11 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   if (reading) tasks[reading[0]!.name] = { ...NO_INPUT, instances: 1 };
   // Workflows of earlier releases honour the labels of stages too.
   const readsArchives = found.readsArchives || Object.values(opened.tables).some((table) => table.reading.archive);
-  const needed = { ...(planned.dividesCsv && STAGES_NODE_LABEL), ...(readsArchives && ARCHIVES_NODE_LABEL) };
+  const needed = {
+    ...(planned.dividesCsv && STAGES_NODE_LABEL),
+    ...(readsArchives && ARCHIVES_NODE_LABEL),
+    ...((planned.needsTextNode || sideNeedsTextNode) && NODE_LABEL_0_6),
+  };
   const labelled = Object.keys(needed).length > 0 ? [{ ...request.task, labels: { ...task.labels, ...needed } }] : undefined;
   const stages = reading ?? cut.stages ?? labelled;
   const notes = joinNotes(cursor, planned, sideNotes, cutNotes, hiddenFileNotes(found));
@@ -192,20 +201,26 @@ async function planInput(
       ? await planRowRanges(services, task, table!)
       : await splitFiles(services, request, files, format, query);
   if (splits.instances.length > INSTANCES_MAX) throw limitExceeded(task, `${splits.instances.length} instances`, INSTANCES_MAX);
+  const { input } = task.inputs;
+  const encoding = input?.kind === 'files' ? encodingOfLines(input) : undefined;
   const directory = taskDirectory(runId, task.name);
   const isRepeated = isWhole && instances > 1 && !task.gang;
   const notes = joinNotes(query, asWarnings(isRepeated ? ['each instance gets the whole input; to divide it, set "batches"'] : []));
   return {
     ...(await storeInputsIfLarge(services.pangu, directory, inputs)),
     instances: isWhole ? instances : splits.instances.length,
-    splits: await storeIfLarge(services.pangu, `${directory}/splits`, splits),
+    splits: await storeIfLarge(services.pangu, `${directory}/splits`, { ...splits, encoding }),
     ...(table || isWhole ? { table: { format, ...(isWhole ? { isWhole } : {}), ...(countsRows ? { countsRows } : {}) } } : {}),
     inputBytes: files.reduce((sum, file) => sum + file.size, 0),
     inputFiles: files.length,
     ...(format.kind === 'csv' && splits.instances.flat().some(([, offset]) => offset > 0) && { dividesCsv: true }),
+    ...((encoding || needsTextNode(query.table)) && { needsTextNode: true }),
     ...notes,
   };
 }
+
+/** That of a table is a part of its reading. */
+const encodingOfLines = ({ format, table }: FilesInput): string | undefined => (format.kind === 'lines' ? table?.encoding : undefined);
 
 async function splitFiles(
   services: FuxiServices,
@@ -249,20 +264,23 @@ async function planSideInputs(
   task: Task,
   piped: TaskInputs['sideInputs'],
   tables: Record<string, FoundTable>,
-): Promise<{ sideInputs?: SideInputs } & Notes> {
+): Promise<{ sideInputs?: SideInputs; needsTextNode: boolean } & Notes> {
   const planned: SideInputs = {};
   const notes = Object.values<Notes>(tables);
-  const add = async (name: string, files: PlannedFile[], format: InputFormat, reading: TableReading | undefined): Promise<void> => {
-    const input = wholeSideInput(files, reading, format);
-    planned[name] = { ...input, splits: await storeIfLarge(services.pangu, `${directory}/splits`, input.splits) };
+  let needsNode = false;
+  const add = async (name: string, files: PlannedFile[], format: InputFormat, reading?: TableReading, encoding?: string): Promise<void> => {
+    const splits = { ...wholeSplits(files, reading, format), encoding };
+    planned[name] = { kind: 'files', format, splits: await storeIfLarge(services.pangu, `${directory}/splits`, splits) };
+    needsNode ||= encoding !== undefined || needsTextNode(reading);
   };
-  for (const [name, { format, table: options }] of sideInputsOf(task)) {
+  for (const [name, input] of sideInputsOf(task)) {
+    const { format, table: options } = input;
     const reading = await inferTableSchema(services, task, piped[name]!, format, optionsOf(task, name, options));
-    await add(name, piped[name]!, format, reading);
+    await add(name, piped[name]!, format, reading, encodingOfLines(input));
     notes.push(notesAbout(name, reading));
   }
   for (const [name, { files, format, reading }] of Object.entries(tables)) await add(name, files, { kind: format }, reading);
-  return { ...(Object.keys(planned).length > 0 && { sideInputs: planned }), ...joinNotes(...notes) };
+  return { ...(Object.keys(planned).length > 0 && { sideInputs: planned }), needsTextNode: needsNode, ...joinNotes(...notes) };
 }
 
 function limitExceeded(task: Task, what: string, max: number): Error {

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { decodeText } from '../../../services/base/decode-text.ts';
 import { publicKey } from '../../../services/ecs/work-contract.ts';
 import { UsageError } from '../../terminal/action.ts';
 
@@ -6,11 +7,11 @@ import { UsageError } from '../../terminal/action.ts';
 export async function readPublicKeys(files: readonly string[]): Promise<string[]> {
   const keys: string[] = [];
   for (const file of files) {
-    const bytes = await readFile(file).catch((error: Error) => {
-      throw new UsageError(`--key ${file} cannot be read: ${error.message}`);
-    });
-    // PowerShell writes UTF-16.
-    const text = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8');
+    const text = await readFile(file)
+      .then(decodeText)
+      .catch((error: Error) => {
+        throw new UsageError(`--key ${file} cannot be read: ${error.message}`);
+      });
     if (/PRIVATE KEY|PuTTY-User-Key/.test(text))
       throw new UsageError(`--key ${file} is a private key; give the public one, such as ${file}.pub`);
     const lines = text.split('\n').map((line) => line.trim().replace(/\s+/g, ' '));

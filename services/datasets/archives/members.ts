@@ -4,6 +4,7 @@ import { DatasetError, type PlannedArchives, type TextFormat } from '../contract
 import { isZipName } from '../core/compression.ts';
 import type { Finding } from '../core/findings.ts';
 import { READING_HINTS } from '../core/reading-hints.ts';
+import { loadEncoding } from '../files/transcoder.ts';
 import { chooseMembers, formatOf, namesOf } from './choose-members.ts';
 import { readSheet, type SheetFacts } from './read-sheet.ts';
 import { isOfficeFile } from './workbook.ts';
@@ -36,7 +37,7 @@ const WORKBOOK = /\.xls[xm]$/i;
 /** Errors: InputCorrupt. */
 export async function findMembers(source: ZipSource, choice: PlannedArchives): Promise<Members> {
   const { path, size } = source;
-  const entries = await readZip(source);
+  const entries = await readZip(source, choice.encoding === undefined ? undefined : await loadEncoding(choice.encoding));
   if (isOfficeFile(entries)) return { members: [workbookMember(path, size, async () => entries, choice)], findings: [] };
   if (entries[0]?.name === 'mimetype')
     throw new DatasetError('InputCorrupt', `${path} is an OpenDocument file; save it as .xlsx or as CSV`);

@@ -1,6 +1,6 @@
 import { Parser } from 'htmlparser2';
+import { byteOrderMarkOf, type Decoder } from '../../base/decode-text.ts';
 import { DatasetError } from '../contract.ts';
-import { fromUtf16 } from '../files/from-utf16.ts';
 import { CompatibilityFilter, localName } from './compatibility.ts';
 import type { ZipEntry } from './zip.ts';
 
@@ -28,9 +28,12 @@ export async function* parseBlocks(entry: ZipEntry, { open, text, close }: XmlHa
 
 /** The parts of a workbook may be in UTF-8 or UTF-16. Errors: InputCorrupt. */
 async function* textOf({ path, name, read }: ZipEntry): AsyncGenerator<string> {
-  const decoder = new TextDecoder('utf-8', { fatal: true });
+  let decoder: Decoder | undefined;
   try {
-    for await (const bytes of fromUtf16(read())) yield decoder.decode(bytes, { stream: true });
+    for await (const bytes of read()) {
+      decoder ??= new TextDecoder(byteOrderMarkOf(bytes)?.encoding ?? 'utf-8', { fatal: true });
+      yield decoder.decode(bytes, { stream: true });
+    }
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ERR_ENCODING_INVALID_ENCODED_DATA') throw error;
     throw new DatasetError('InputCorrupt', `${path} is damaged: its part ${name} is neither UTF-8 nor UTF-16`, { cause: error });

@@ -1,4 +1,5 @@
 /** Lists and unpacks the entries of a zip file that is read by position. Nothing stays open between two reads. */
+import { isUtf8 } from 'node:buffer';
 import { constants } from 'node:fs';
 import { Readable } from 'node:stream';
 import { crc32 } from 'node:zlib';
@@ -6,7 +7,7 @@ import { type Entry, fromRandomAccessReaderPromise, getFileNameLowLevel, RandomA
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import { formatBytes } from '../../base/units.ts';
 import { DatasetError } from '../contract.ts';
-import { decodeNames } from '../core/member-names.ts';
+import type { Encoding } from '../files/transcoder.ts';
 
 export interface ZipSource {
   path: string;
@@ -18,7 +19,7 @@ export interface ZipEntry {
   /** The zip file's path, for messages. */
   path: string;
   name: string;
-  /** The name without a guess at its encoding, which is what documents and plans of release 0.4 have. */
+  /** The name as the format of zip files defines it, which is what documents and plans of release 0.4 have. */
   literalName: string;
   /** A symbolic link, whose content is the path of its target. */
   isLink: boolean;
@@ -60,8 +61,8 @@ class BlockReader extends RandomAccessReader {
 const asDamage = (path: string, error: unknown): unknown =>
   error instanceof FeitianError ? error : new DatasetError('InputCorrupt', `${path} is damaged: ${messageOf(error)}`, { cause: error });
 
-/** Leaves out directories. Errors: InputCorrupt. */
-export async function readZip(source: ZipSource): Promise<ZipEntry[]> {
+/** Leaves out directories. `encoding` is that of names which are not UTF-8. Errors: InputCorrupt. */
+export async function readZip(source: ZipSource, encoding?: Encoding): Promise<ZipEntry[]> {
   const { path, size } = source;
   try {
     // The library would refuse names such as `/`, which do no harm since nothing is written to them.
@@ -73,20 +74,17 @@ export async function readZip(source: ZipSource): Promise<ZipEntry[]> {
     // Some writers count the entries in 16 bits, whatever their number.
     if (ENTRY_SIGNATURE.equals(await source.read(Number(zip.readEntryCursor), ENTRY_SIGNATURE.length)))
       throw new DatasetError('InputCorrupt', `${path} has more files than the ${zip.entryCount} that it declares; unpack it first`);
-    const guessedNames = decodeNames(entries.map(({ fileNameRaw }) => fileNameRaw));
-    return entries
-      .map((entry, i) => entryOf(path, zip, entry, guessedNames[i]))
-      .filter(({ name, bytes }) => bytes > 0 || !name.endsWith('/'));
+    return entries.map((entry) => entryOf(path, zip, entry, encoding)).filter(({ name, bytes }) => bytes > 0 || !name.endsWith('/'));
   } catch (error) {
     throw asDamage(path, error);
   }
 }
 
-function entryOf(path: string, zip: ZipFile, entry: Entry, guessedName: string | undefined): ZipEntry {
+function entryOf(path: string, zip: ZipFile, entry: Entry, encoding: Encoding | undefined): ZipEntry {
   const { generalPurposeBitFlag, fileNameRaw, extraFields, versionMadeBy, externalFileAttributes } = entry;
   const literalName = getFileNameLowLevel(generalPurposeBitFlag, fileNameRaw, extraFields, false);
   const isDeclared = extraFields.some(({ id }) => id === UNICODE_PATH_FIELD);
-  const name = isDeclared || guessedName === undefined ? literalName : guessedName.replaceAll('\\', '/');
+  const name = isDeclared ? literalName : nameOf(entry, encoding);
   const mode = versionMadeBy >>> 8 === UNIX ? externalFileAttributes >>> 16 : 0;
   return {
     path,
@@ -97,6 +95,14 @@ function entryOf(path: string, zip: ZipFile, entry: Entry, guessedName: string |
     bytes: entry.uncompressedSize,
     read: () => unpack(path, name, zip, entry),
   };
+}
+
+/** The format prescribes code page 437 for a name that is not flagged as UTF-8, but macOS and Linux write UTF-8 without the flag. */
+function nameOf({ fileNameRaw }: Entry, encoding: Encoding | undefined): string {
+  if (isUtf8(fileNameRaw)) return fileNameRaw.toString().replaceAll('\\', '/');
+  if (encoding) return encoding.createDecoder().decode(fileNameRaw).replaceAll('\\', '/');
+  // Backslashes stay, because in Shift JIS and GBK that byte can be half of a character.
+  return getFileNameLowLevel(0, fileNameRaw, [], true);
 }
 
 async function* unpack(path: string, name: string, zip: ZipFile, entry: Entry): AsyncGenerator<Buffer> {

@@ -2,8 +2,8 @@
  * Detects how a file is compressed. The planner uses the file extension to tell which files can't be split, without reading them. Readers use the
  * magic bytes, because extensions can be wrong.
  */
+import { byteOrderMarkOf } from '../../base/decode-text.ts';
 import { READING_HINTS } from './reading-hints.ts';
-import { textStart } from './text-start.ts';
 
 export type Compression = 'gzip' | 'zstd' | 'bzip2';
 
@@ -71,7 +71,7 @@ export function detectCompression(path: string, start: Uint8Array): DetectedComp
   if (!hasControls(bytes)) return undefined;
   const [, printable] = PRINTABLE_MAGIC.find(([magic]) => magic.test(hex)) ?? [];
   if (printable) return printable;
-  return COMPRESSED_NAME.test(path) && textStart(bytes).kind === 'text' ? unreadable('damaged, or packed in an unknown format') : undefined;
+  return COMPRESSED_NAME.test(path) && !byteOrderMarkOf(bytes) ? unreadable('damaged, or packed in an unknown format') : undefined;
 }
 
 function unreadable(what: string, advice = UNPACK): DetectedCompression {

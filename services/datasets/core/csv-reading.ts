@@ -31,8 +31,6 @@ export interface CsvInspection {
   /** Some lines have only separators. */
   hasEmptyRows: boolean;
   hasOneRow: boolean;
-  /** The guessed encoding, if the file is not UTF-8. */
-  encoding?: string;
 }
 
 export type CsvResult = { ok: true; reading: TableReading } | { ok: false; problem: string };
@@ -97,8 +95,7 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
     const columns = names.map((name, cell) =>
       table.add(name, hasOwnHeader ? [inspection.kinds[cell]] : [inspection.kinds[cell], inspection.firstKinds[cell]]),
     );
-    const { encoding } = inspection;
-    const form = JSON.stringify({ ...syntax, skip, header: hasOwnHeader, columns, ...(encoding ? { encoding } : {}) } satisfies CsvForm);
+    const form = JSON.stringify({ ...syntax, skip, header: hasOwnHeader, columns } satisfies CsvForm);
     formOf[inspection.file] = forms.get(form) ?? forms.size;
     forms.set(form, formOf[inspection.file]!);
   }
@@ -107,7 +104,6 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
   const { columns, ...columnNotes } = csvColumns(table.list(), delimiters, options, locations);
   const withEmptyRows = inspections.filter(({ hasEmptyRows }) => hasEmptyRows).map(({ path }) => path);
   const preambleLines = inspections.reduce((most, { start }) => Math.max(most, start.titles), 0);
-  const notUtf8 = inspections.filter(({ encoding }) => encoding).map(({ path }) => path);
   // Unless its cells name the table's columns, a row that was taken for a header may be data.
   const leftOut = (hasHeader ? [] : inspections)
     .filter((each) => !deciding.has(each) && !namesIn(each.start.rows[0]!, each.start.width).every((name) => table.has(name)))
@@ -119,11 +115,6 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
         ]
       : [];
   const notes = joinNotes(
-    asWarnings(
-      notUtf8.length > 0
-        ? [`${listOf(notUtf8)}: not UTF-8, so read as Windows-1252 (Latin-1); if characters look wrong, ${READING_HINTS.encoding.job}`]
-        : [],
-    ),
     notesOfFindings(oddRows),
     // A single line is a title, but several may be rows.
     preambleLines > 1 ? asWarnings(preamble) : preamble,

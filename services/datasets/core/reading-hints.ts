@@ -16,8 +16,10 @@ export const READING_HINTS = {
   thousandsInSheet: { job: `set "thousands" to "." in ${OPTIONS}`, sql: "write read_xlsx('…', thousands = '.')" },
   separators: { job: `set "decimal" and "thousands" in ${OPTIONS}`, sql: "write read_xlsx('…', decimal_separator = '…', thousands = '…')" },
   dateFormat: { job: `set "dateFormat" in ${OPTIONS}`, sql: "write read_xlsx('…', dateformat = '…')" },
-  encoding: { job: `set "encoding" in ${OPTIONS}`, sql: "write read_csv('…', encoding = '…')" },
-  encodingExample: { job: `"encoding": "windows-1252" in ${OPTIONS}`, sql: "read_csv('…', encoding = 'windows-1252')" },
+  encoding: {
+    job: `set "encoding" in ${OPTIONS}, or for a path in a query write read_csv('…', encoding = '…') or read_json`,
+    sql: "write read_csv('…', encoding = '…') or read_json",
+  },
   sheet: { job: `name one as "sheet" in ${OPTIONS}`, sql: "write read_xlsx('…', sheet = '…')" },
   range: { job: `set "range" in ${OPTIONS}`, sql: "write read_xlsx('…', range = '…')" },
   table: { job: `name one as "table" in ${OPTIONS}`, sql: "write read_xlsx('…', table = '…')" },

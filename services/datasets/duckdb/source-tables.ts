@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { type CsvForm, DatasetError, type SplitsFile, type TableColumn } from '../contract.ts';
-import type { InputSlice } from '../files/input-files.ts';
 import type { InputCounts, OpenInput } from '../files/open-input.ts';
+import { inUtf8 } from '../files/text-pieces.ts';
 import { openParquet } from '../parquet/parquet-table.ts';
 import type { QueryAnalysis } from './analyze-query.ts';
 import { fillFromJson } from './json-table.ts';
@@ -51,7 +51,7 @@ export async function openTable(
       name,
       columns: [textColumn('line')],
       fill: async (counts) => {
-        await storeLines(pieces, path, counts);
+        await storeLines(inUtf8(pieces), path, counts);
         await createView(`select unnest(string_split(lines, chr(10))) as line from read_parquet(${quoted(path)})`);
       },
     };
@@ -70,13 +70,12 @@ export async function openTable(
   const formOf = (file: string): CsvForm | undefined =>
     reading.forms?.[(fileIndexes.has(file) ? reading.formOf?.[fileIndexes.get(file)!] : reading.formOfMember?.[file]) ?? 0];
   const fill = async (counts: InputCounts): Promise<void> => {
-    const decoded = inUtf8(rows, (file) => formOf(file)?.encoding ?? reading.encoding);
     if (format === 'csv') {
-      await storeCsv(decoded, reading.columns, formOf, path, counts, name);
+      await storeCsv(rows, reading.columns, formOf, path, counts, name);
       const hasSheets = reading.forms?.some(({ typed }) => typed) === true;
       const columns = reading.columns.map((column, i) => `${storedValue(column, i, hasSheets)} as ${quotedName(column.name)}`);
       await createView(`select ${columns.join(', ')} from read_parquet(${quoted(path)})`);
-    } else await fillFromJson(connection, name, reading, await storeFiles(decoded, format, directory, counts), analysis.isStar);
+    } else await fillFromJson(connection, name, reading, await storeFiles(rows, format, directory, counts), analysis.isStar);
   };
   return { name, columns: reading.columns, fill };
 }
@@ -91,16 +90,4 @@ function storedValue(column: TableColumn, index: number, hasSheets: boolean): st
   return hasSheets
     ? `case when starts_with(${text}, chr(${VALUE_CELL_TAG})) then ${plain(`substr(${text}, 2)`)} else ${parsed} end`
     : parsed;
-}
-
-async function* inUtf8(pieces: AsyncIterable<InputSlice>, encodingOf: (path: string) => string | undefined): AsyncGenerator<InputSlice> {
-  let decoder: InstanceType<typeof TextDecoder> | undefined;
-  for await (const piece of pieces) {
-    if (piece.first) {
-      const encoding = encodingOf(piece.path);
-      decoder = encoding === undefined ? undefined : new TextDecoder(encoding);
-    }
-    const block = decoder && Buffer.from(decoder.decode(piece.block.subarray(piece.start, piece.end), { stream: true }));
-    yield block ? { ...piece, block, start: 0, end: block.length } : piece;
-  }
 }

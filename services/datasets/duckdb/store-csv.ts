@@ -9,7 +9,6 @@ import { typeMismatch } from '../core/type-mismatch.ts';
 import { kindsOf } from '../core/value-kinds.ts';
 import type { InputSlice } from '../files/input-files.ts';
 import type { InputCounts } from '../files/open-input.ts';
-import { notUtf8 } from '../schema/encodings.ts';
 import { TextTable } from './text-table.ts';
 
 /** Numeric types, which can be widened to double if a number does not fit. */
@@ -119,7 +118,7 @@ class CsvFile {
         if (isValue && columns[columnIndex]!.written) {
           const tagged = Buffer.concat([Uint8Array.of(VALUE_CELL_TAG), from.subarray(start, end)]);
           table.add(columnIndex, tagged, 0, tagged.length);
-        } else if (!table.add(columnIndex, from, start, end)) throw notUtf8(`${this.#locate(row)},`);
+        } else table.add(columnIndex, from, start, end);
       }
       for (const [columnIndex, value] of this.#missing) table.add(columnIndex, value, 0, value.length);
       table.endRow();

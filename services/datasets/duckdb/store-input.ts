@@ -6,12 +6,12 @@ import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { DatasetError } from '../contract.ts';
 import { countNewlines } from '../core/bytes.ts';
 import type { Cursor } from '../core/cursor.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import type { InputSlice } from '../files/input-files.ts';
 import type { InputCounts } from '../files/open-input.ts';
-import { textOfBytes } from '../schema/encodings.ts';
 import { TextTable } from './text-table.ts';
 
 /** Yield to the event loop this often, so that progress gets reported. */
@@ -19,11 +19,12 @@ const ROWS_PER_TURN = 1 << 16;
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const LINES_BYTES = 1 << 16;
+const EXAMPLE_BYTES = 60;
 
 type Pieces = AsyncIterable<InputSlice>;
 
 /**
- * Stores text as a table with one column, `lines`. Each value holds many lines, since DuckDB splits them five times as fast as JavaScript. As for
+ * Stores UTF-8 as a table with one column, `lines`. Each value holds many lines, since DuckDB splits them five times as fast as JavaScript. As for
  * other programs, a line ends with `\n` or `\r\n`, which is optional at the end of a file.
  */
 export async function storeLines(pieces: Pieces, path: string, counts: InputCounts): Promise<void> {
@@ -31,9 +32,8 @@ export async function storeLines(pieces: Pieces, path: string, counts: InputCoun
   /** The beginning of a line that continues in the next block. */
   let rest: Uint8Array[] = [];
   const add = (end: Uint8Array): void => {
-    const joined = rest.length === 0 ? end : Buffer.concat([...rest, end]);
+    const text = rest.length === 0 ? end : Buffer.concat([...rest, end]);
     rest = [];
-    const text = isUtf8(joined) ? joined : Buffer.from(textOfBytes(joined));
     const lines = text.includes(CARRIAGE_RETURN) ? withoutReturns(text) : text;
     counts.recordsIn += countNewlines(lines, 0, lines.length) + 1;
     table.add(0, lines, 0, lines.length);
@@ -68,15 +68,32 @@ const withoutReturns = (lines: Uint8Array): Uint8Array =>
 /** Stores shuffle records as a table with the columns `key` and `value`. */
 export async function storePairs(cursor: Cursor, path: string, counts: InputCounts): Promise<void> {
   const table = new TextTable(path, ['key', 'value']);
+  const add = (column: number, bytes: Uint8Array, start: number, end: number): void => {
+    if (!isText(bytes, start, end)) throw notText(bytes.subarray(start, end));
+    table.add(column, bytes, start, end);
+  };
   while (cursor.next()) {
-    table.add(0, cursor.key, cursor.keyStart, cursor.keyEnd);
-    table.add(1, cursor.value, cursor.valueStart, cursor.valueEnd);
+    add(0, cursor.key, cursor.keyStart, cursor.keyEnd);
+    add(1, cursor.value, cursor.valueStart, cursor.valueEnd);
     table.endRow();
     if (counts.recordsIn++ % ROWS_PER_TURN === 0) await nextTurn();
     counts.bytesIn += cursor.keyEnd - cursor.keyStart + cursor.valueEnd - cursor.valueStart;
   }
   table.close();
 }
+
+/** Most keys and values are short and ASCII, for which a loop is faster than a call. */
+function isText(bytes: Uint8Array, start: number, end: number): boolean {
+  let at = start;
+  while (at < end && bytes[at]! < 0x80) at++;
+  return at === end || isUtf8(bytes.subarray(at, end));
+}
+
+const notText = (bytes: Uint8Array): DatasetError =>
+  new DatasetError(
+    'InputCorrupt',
+    `a key or value of the shuffle, ${JSON.stringify(Buffer.from(bytes).toString('utf8', 0, EXAMPLE_BYTES))}, is not UTF-8 text. The task before must write UTF-8; if it passes on lines, set "encoding" in the "options" of its input (in a pipe, "table")`,
+  );
 
 export interface StoredFile {
   path: string;

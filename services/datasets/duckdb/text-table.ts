@@ -1,10 +1,8 @@
-/** Writes a local Parquet file of text columns (see services/datasets/core/parquet.ts). DuckDB accepts only UTF-8, so other bytes are decoded as Windows-1252. */
-import { isUtf8 } from 'node:buffer';
+/** Writes a local Parquet file of text columns (see services/datasets/core/parquet.ts). The values must be UTF-8. */
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { copyBytes } from '../core/bytes.ts';
 import { allocate, grown } from '../core/memory.ts';
 import { BYTE_ARRAY, PARQUET_MAGIC, pageHeader, parquetFooter, type RowGroup } from '../core/parquet.ts';
-import { textOfBytes } from '../schema/encodings.ts';
 
 /** Row group size. Each DuckDB thread reads one group: larger ones need more memory, smaller ones more time. */
 const GROUP_BYTES = 4 << 20;
@@ -28,9 +26,9 @@ export class TextTable {
     this.#write(PARQUET_MAGIC);
   }
 
-  /** Adds the next value of a column. Call `endRow` when all columns have one. @returns whether the value is UTF-8 */
-  add(column: number, bytes: Uint8Array, start: number, end: number): boolean {
-    return this.#columns[column]!.add(bytes, start, end);
+  /** Adds the next value of a column. Call `endRow` when all columns have one. */
+  add(column: number, bytes: Uint8Array, start: number, end: number): void {
+    this.#columns[column]!.add(bytes, start, end);
   }
 
   endRow(): void {
@@ -74,29 +72,18 @@ class TextColumn {
   bytes = allocate(1 << 12);
   used = 0;
 
-  add(from: Uint8Array, start: number, end: number): boolean {
+  add(from: Uint8Array, start: number, end: number): void {
     const needed = this.used + 4 + end - start;
     if (needed > this.bytes.length) this.bytes = grown(this.bytes, needed, 2 * GROUP_BYTES);
     const { bytes } = this;
     const at = this.used + 4;
-    let bitsSeen = 0;
-    if (end - start > LOOP_BYTES_MAX) {
-      copyBytes(from, start, end, bytes, at);
-      bitsSeen = 0x80;
-    } else {
-      for (let i = start, o = at; i < end; i++, o++) bitsSeen |= bytes[o] = from[i]!;
-    }
-    if (bitsSeen >= 0x80 && !isUtf8(bytes.subarray(at, needed))) {
-      const repaired = Buffer.from(textOfBytes(from.subarray(start, end)));
-      this.add(repaired, 0, repaired.length);
-      return false;
-    }
+    if (end - start > LOOP_BYTES_MAX) copyBytes(from, start, end, bytes, at);
+    else for (let i = start, o = at; i < end; i++, o++) bytes[o] = from[i]!;
     const length = end - start;
     bytes[this.used] = length;
     bytes[this.used + 1] = length >>> 8;
     bytes[this.used + 2] = length >>> 16;
     bytes[this.used + 3] = length >>> 24;
     this.used = needed;
-    return true;
   }
 }

@@ -10,20 +10,18 @@ import { FeitianError, messageOf } from '../../base/errors.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Members } from '../archives/members.ts';
 import { DatasetError, type InputFormat, type PlannedArchives, type Splits } from '../contract.ts';
-import { COMPRESSION_HEADER_BYTES, type Compression, type DetectedCompression, detectCompression, isZip } from '../core/compression.ts';
+import { COMPRESSION_HEADER_BYTES, type Compression, detectCompression, isZip } from '../core/compression.ts';
 import { formatTraits } from '../core/formats.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import { isObjectPath } from '../core/object-path.ts';
 import { type RangeTrimmer, trimFixed, trimLines } from '../core/records.ts';
 import { isSharedDirectoryPath } from '../core/shared-path.ts';
-import { textStart } from '../core/text-start.ts';
 import { parseUnpublishedVersion } from '../files-contract.ts';
-import { fromUtf16 } from './from-utf16.ts';
 import { inputFailure } from './input-failure.ts';
 import type { ObjectFiles } from './object-files.ts';
 import { type PlannedFiles, readSplits } from './read-splits.ts';
 import { SharedFiles } from './shared-files.ts';
-import { checkedText, memberText, refuseCompressed } from './text-pieces.ts';
+import { checkedText, encodingOf, inUtf8, memberText, refuseCompressed } from './text-pieces.ts';
 import { type OpenFile, openWithVector } from './with-vector.ts';
 
 /** Large enough that the cost per request does not matter, small enough for a container's memory. */
@@ -45,6 +43,8 @@ export interface InputSlice {
   first: boolean;
   /** Where the range of a text file begins, if not at the file's start. */
   offset?: number;
+  /** The range has been checked to be UTF-8. */
+  isText?: true;
 }
 
 interface OpenRange {
@@ -56,12 +56,15 @@ interface OpenRange {
   position: number;
   /** How much to request when only the end of the last line is missing. */
   beyondBytes: number;
-  /** The detected compression, for a file that is read as text. */
-  compression: Promise<TextCompression | undefined>;
+  /** The first bytes of a file that is read as text. They show its compression and its byte-order mark. */
+  header: Promise<Uint8Array>;
 }
 
-/** A table in UTF-16 is treated like a compressed one: it is read from its beginning, and converted. */
-type TextCompression = DetectedCompression | { kind: 'utf-16' };
+/** For the reads of schema inference, whose ranges are cut to whole lines. */
+interface Sampling {
+  /** Called before a zip file or a workbook is read. */
+  onArchive(): void;
+}
 
 /** Clients for the storage that every node reaches through the cluster: Pangu and OSS. */
 export interface Storage {
@@ -95,8 +98,8 @@ export class FileInput {
   #splits: { path: string; file: PlannedFiles } | undefined;
   /** Files with fixed-length records whose size was already checked. */
   readonly #checked = new Set<string>();
-  /** Detected compression of files in which an instance's range does not start at offset 0. */
-  readonly #compressions = new Map<string, Promise<TextCompression | undefined>>();
+  /** The headers of files in which an instance's range does not start at offset 0. */
+  readonly #headers = new Map<string, Promise<Uint8Array>>();
 
   constructor({ pangu, objects, cached, openStored, open }: Storage, sharedDirectories: readonly string[], format: InputFormat) {
     this.#pangu = pangu;
@@ -108,10 +111,12 @@ export class FileInput {
     this.#format = format;
   }
 
-  /** `onArchive` is called before a zip file or a workbook is read. */
-  async *pieces(splits: Splits, instance: number, onArchive = (): void => {}): AsyncGenerator<InputSlice> {
+  async *pieces(splits: Splits, instance: number, sampling?: Sampling): AsyncGenerator<InputSlice> {
     const planned: PlannedFiles = typeof splits === 'string' ? await this.#readSplits(splits) : splits;
     const { files, versions, instances, leftOut = [] } = planned;
+    const encoding = planned.encoding ?? planned.table?.encoding;
+    const { text, cut } = formatTraits(this.#format);
+    const cutsLines = cut === 'lines' || (text && sampling !== undefined);
     const ranges = instances[instance];
     if (!ranges) throw new DatasetError('InputNotFound', `the list of splits has no instance ${instance}`);
     // `leftOut` has notes about hidden files that were skipped. Only instance 0 logs them.
@@ -123,7 +128,7 @@ export class FileInput {
       while (next < ranges.length && opening.length < RANGES_AHEAD && (opening.length === 0 || bytesAhead < RANGES_AHEAD_BYTES)) {
         const [file, offset, length] = ranges[next++]!;
         bytesAhead += Math.min(length, BLOCK_BYTES);
-        const open = this.#open(files[file]!, versions?.[file], offset, length);
+        const open = this.#open(files[file]!, versions?.[file] ?? '', offset, length, cutsLines);
         open.catch(() => {});
         opening.push(open);
       }
@@ -139,10 +144,10 @@ export class FileInput {
           if (length === 0 && this.#format.kind === 'file') yield { block: NO_BYTES, start: 0, end: 0, path: range.path, first: true };
           const whole = { path: range.path, version: versions?.[file], size: planned.sizes?.[file] ?? length };
           const readArchive = (): AsyncGenerator<InputSlice> => {
-            onArchive();
-            return this.#readMembers(whole, planned.table?.archive ?? {});
+            sampling?.onArchive();
+            return this.#readMembers(whole, planned.table?.archive ?? {}, encoding);
           };
-          yield* formatTraits(this.#format).text ? this.#readText(range, offset, readArchive) : this.#read(range);
+          yield* text ? this.#readText(range, offset, encoding, readArchive) : this.#read(range);
         } finally {
           await close(range);
         }
@@ -173,10 +178,10 @@ export class FileInput {
     return this.#splits.file;
   }
 
-  async #open(path: string, version = '', offset: number, length: number): Promise<OpenRange> {
+  async #open(path: string, version: string, offset: number, length: number, cutsLines: boolean): Promise<OpenRange> {
     try {
       const recordBytes = this.#format.kind === 'fixed' ? this.#format.bytes : 1;
-      const trimmer = formatTraits(this.#format).cut === 'lines' ? trimLines(offset, length) : trimFixed(offset, length, recordBytes);
+      const trimmer = cutsLines ? trimLines(offset, length) : trimFixed(offset, length, recordBytes);
       if (recordBytes > 1 && isInPangu(path) && !this.#openAny) await this.#checkLength(path, recordBytes);
       const range: OpenRange = {
         path,
@@ -185,11 +190,11 @@ export class FileInput {
         reads: [],
         position: trimmer.position,
         beyondBytes: BEYOND_BYTES,
-        compression: Promise.resolve(undefined),
+        header: Promise.resolve(NO_BYTES),
       };
       if (!trimmer.done) requestNextBlock(range);
-      if (formatTraits(this.#format).text) range.compression = this.#detectCompression(range, offset);
-      range.compression.catch(() => {});
+      if (formatTraits(this.#format).text) range.header = this.#readHeader(range, offset);
+      range.header.catch(() => {});
       return range;
     } catch (error) {
       throw inputFailure(error, path);
@@ -216,49 +221,53 @@ export class FileInput {
     this.#checked.add(path);
   }
 
-  /** Detects compression from the file's first bytes. A range at offset 0 has already requested them; others need an extra read. */
-  #detectCompression({ path, file, reads }: OpenRange, offset: number): Promise<TextCompression | undefined> {
-    const detect = async (reading: Promise<Uint8Array>): Promise<TextCompression | undefined> => {
-      const start = await reading;
-      return detectCompression(path, start) ?? (this.#isTable && textStart(start).kind === 'utf-16' ? { kind: 'utf-16' } : undefined);
-    };
-    if (offset === 0) return detect(reads[0]?.bytes ?? Promise.resolve(NO_BYTES));
-    const compression = this.#compressions.get(path) ?? detect(file.read(0, COMPRESSION_HEADER_BYTES));
-    this.#compressions.set(path, compression);
-    return compression;
+  /** A range at offset 0 has already requested the file's first bytes. Others need an extra read. */
+  #readHeader({ path, file, reads }: OpenRange, offset: number): Promise<Uint8Array> {
+    if (offset === 0) return reads[0]?.bytes ?? Promise.resolve(NO_BYTES);
+    const header = this.#headers.get(path) ?? file.read(0, COMPRESSION_HEADER_BYTES);
+    this.#headers.set(path, header);
+    return header;
   }
 
-  async *#readMembers(file: WholeFile, choice: PlannedArchives): AsyncGenerator<InputSlice> {
-    for (const member of (await this.members(file, choice))!.members) yield* memberText(member);
+  async *#readMembers(file: WholeFile, choice: PlannedArchives, encoding: string | undefined): AsyncGenerator<InputSlice> {
+    for (const member of (await this.members(file, choice))!.members) yield* memberText(member, encoding);
   }
 
-  async *#readText(range: OpenRange, offset: number, readArchive: () => AsyncGenerator<InputSlice>): AsyncGenerator<InputSlice> {
+  async *#readText(
+    range: OpenRange,
+    offset: number,
+    encoding: string | undefined,
+    readArchive: () => AsyncGenerator<InputSlice>,
+  ): AsyncGenerator<InputSlice> {
     const { path } = range;
-    const compression = await range.compression.catch((error) => {
+    const header = await range.header.catch((error) => {
       throw inputFailure(error, path);
     });
+    const compression = detectCompression(path, header);
     if (this.#isTable && isZip(compression)) {
       if (offset === 0) yield* readArchive();
       return;
     }
     if (compression?.kind === 'other') refuseCompressed(path, compression);
-    if (offset === 0)
-      yield* checkedText(compression ? this.#decompress(range, compression.kind) : this.#read(range), this.#format.kind === 'lines');
-    // A compressed file can only be read from its beginning, so the instance with offset 0 reads all of it.
-    else if (!compression) for await (const piece of this.#read(range)) yield { ...piece, offset };
+    const options = { isLines: this.#format.kind === 'lines', encoding };
+    const known = await encodingOf(header, options);
+    // A compressed file can only be read from its beginning, and so can UTF-16, in which any character may have the byte of a line break.
+    if (compression || known?.encoding.name.startsWith('utf-16')) {
+      if (offset === 0) yield* checkedText(this.#readWhole(range, compression?.kind), options);
+    } else if (offset === 0) yield* checkedText(this.#read(range), options);
+    else yield* known ? inUtf8(this.#read(range, { offset }), known) : this.#read(range, { offset });
   }
 
   get #isTable(): boolean {
     return this.#format.kind === 'csv' || this.#format.kind === 'json';
   }
 
-  async *#decompress(range: OpenRange, compression: Compression | 'utf-16'): AsyncGenerator<InputSlice> {
+  async *#readWhole(range: OpenRange, compression: Compression | undefined): AsyncGenerator<InputSlice> {
     const { decompress } = await import('./decompress.ts');
     const { path } = range;
     let first = true;
     try {
-      const decompressed = compression === 'utf-16' ? this.#blocks(range) : decompress(this.#blocks(range), compression);
-      for await (const bytes of this.#isTable ? fromUtf16(decompressed) : decompressed) {
+      for await (const bytes of compression ? decompress(this.#blocks(range), compression) : this.#blocks(range)) {
         if (bytes.length === 0) continue;
         const block = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length); // a Buffer, because V8 is slower if byte arrays have mixed classes
         yield { block, start: 0, end: block.length, path, first };
@@ -266,19 +275,19 @@ export class FileInput {
       }
     } catch (error) {
       if (error instanceof FeitianError) throw inputFailure(error, path);
-      const why = `it begins as a file that is ${compression === 'utf-16' ? 'in UTF-16' : `packed with ${compression}`}, but then: ${messageOf(error)}`;
+      const why = `it begins as a file that is packed with ${compression}, but then: ${messageOf(error)}`;
       throw new DatasetError('InputCorrupt', `${path} is damaged: ${why}`, { cause: error });
     }
   }
 
-  async *#read(range: OpenRange): AsyncGenerator<InputSlice> {
+  async *#read(range: OpenRange, origin?: { offset: number }): AsyncGenerator<InputSlice> {
     const { trimmer, path } = range;
     if (trimmer.done) return;
     let first = true;
     for await (const block of this.#blocks(range)) {
       const { start, end } = trimmer.feed(block);
       if (start < end) {
-        yield { block, start, end, path, first };
+        yield { block, start, end, path, first, ...origin };
         first = false;
       }
       if (trimmer.done) return;

@@ -12,11 +12,11 @@ export function asTableFiles(
 ): TableFile[] {
   return files.map((path, i) => {
     const size = sizes[i]!;
-    async function* read(start: number, length: number): AsyncGenerator<Uint8Array> {
+    async function* read(start: number, length: number, encoding?: string): AsyncGenerator<Uint8Array> {
       onFile();
-      const oneFile = { files: [path], sizes: [size], ...(versions ? { versions: [versions[i]!] } : {}), decompress: start === 0 };
+      const oneFile = { files: [path], sizes: [size], ...(versions ? { versions: [versions[i]!] } : {}), encoding };
       const range: [number, number, number] = [0, start, Math.min(length, size - start)];
-      for await (const { block, start: from, end } of input.pieces({ ...oneFile, instances: [[range]] }, 0, refuseArchive))
+      for await (const { block, start: from, end } of input.pieces({ ...oneFile, instances: [[range]] }, 0, { onArchive: refuseArchive }))
         yield block.subarray(from, end);
     }
     const open: TableFile['open'] = async (choice) => {
@@ -25,8 +25,8 @@ export function asTableFiles(
         ...member,
         size: packedBytes,
         isCompressed: true,
-        async *read(): AsyncGenerator<Uint8Array> {
-          for await (const { block, start, end } of memberText(found.members[i]!)) yield block.subarray(start, end);
+        async *read(_start: number, _length: number, encoding?: string): AsyncGenerator<Uint8Array> {
+          for await (const { block, start, end } of memberText(found.members[i]!, encoding)) yield block.subarray(start, end);
         },
       }));
       return files && { files, findings: found!.findings };

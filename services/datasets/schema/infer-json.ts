@@ -8,7 +8,6 @@ import { JsonShape, parseKeepingDigits } from '../core/json-shape.ts';
 import { JsonValues } from '../core/json-values.ts';
 import { haveUnrelatedColumns, partialColumnNotes } from '../core/partial-columns.ts';
 import { renamedNotes } from '../core/unique-names.ts';
-import { isUtf8Fragment, notUtf8, toUtf8 } from './encodings.ts';
 import { type Sample, samplesOf, type TableFile } from './samples.ts';
 
 const FILES_AT_ONCE = 8;
@@ -68,8 +67,7 @@ async function inspectJson(file: TableFile, sample: Sample, shape: JsonShape, { 
     }
   });
   let bytes = 0;
-  for await (const part of toUtf8(file.read(0, sample.bytes), encoding)) {
-    if (!isUtf8Fragment(part)) throw notUtf8(file.path);
+  for await (const part of file.read(0, sample.bytes, encoding)) {
     if (!values.push(part, ROW_BYTES_MAX))
       throw new DatasetError('InputCorrupt', `${file.path}, object ${count + 1} is longer than 64 MiB, or never ends`);
     bytes += part.length;
@@ -79,13 +77,19 @@ async function inspectJson(file: TableFile, sample: Sample, shape: JsonShape, { 
   if (count === 0 && !values.isBlank && !values.isList)
     throw new DatasetError('InputCorrupt', `${file.path} has no objects, such as {"id": 1}, which would be rows`);
   // Sampling the middle of a file relies on each object starting a line.
-  if (values.areLines) for (const position of sample.parts) await samplePart(file, position, sample.partBytes, shape);
+  if (values.areLines) for (const position of sample.parts) await samplePart(file, position, sample.partBytes, encoding, shape);
   return values.areLines;
 }
 
-async function samplePart(file: TableFile, position: number, length: number, shape: JsonShape): Promise<void> {
+async function samplePart(
+  file: TableFile,
+  position: number,
+  length: number,
+  encoding: string | undefined,
+  shape: JsonShape,
+): Promise<void> {
   const parts: Uint8Array[] = [];
-  for await (const part of file.read(position, length)) parts.push(part);
+  for await (const part of file.read(position, length, encoding)) parts.push(part);
   const lines = Buffer.concat(parts).toString().split('\n').slice(1, -1);
   for (const line of lines) if (line.trim() !== '') shape.add(parseKeepingDigits(line));
 }

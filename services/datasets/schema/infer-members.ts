@@ -55,8 +55,7 @@ async function inferOpened(files: readonly TableFile[], options: TableOptions, i
 
 function assertOptionsFit(members: readonly TableFile[], options: TableOptions): void {
   const hasWorkbook = members.some(({ sheet }) => sheet);
-  const unfit = hasWorkbook ? ['delimiter', 'encoding'].find((name) => name in options) : undefined;
-  if (unfit) throw new DatasetError('InputCorrupt', `a workbook has no "${unfit}"`);
+  if (hasWorkbook && options.delimiter !== undefined) throw new DatasetError('InputCorrupt', 'a workbook has no "delimiter"');
   if (options.sheet !== undefined && members.length > 0 && !hasWorkbook)
     throw new DatasetError('InvalidJob', '"sheet" is for files that are named .xlsx');
   const area = (['range', 'table'] as const).find((name) => options[name] !== undefined);
@@ -74,4 +73,8 @@ function assertOneFormat(members: readonly TableFile[]): void {
 
 const choiceOf = ({ sheet, member, range, table }: ArchiveChoice): ArchiveChoice => withoutUndefined({ sheet, member, range, table });
 
-export const archivesFor = (options: ArchiveChoice = {}): PlannedArchives => ({ ...choiceOf(options), isTyped: true });
+export const archivesFor = ({ encoding, ...options }: ArchiveChoice = {}): PlannedArchives => ({
+  ...choiceOf(options),
+  isTyped: true,
+  ...(encoding && { encoding }),
+});

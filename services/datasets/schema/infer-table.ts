@@ -16,13 +16,11 @@ export async function inferTable(
   files: readonly TableFile[],
   format: TextFormat,
   named: ReadonlySet<string> = new Set(),
-  { encoding, ...others }: TableOptions = {},
+  options: TableOptions = {},
   sampledBytes?: number,
 ): Promise<TableReading> {
-  const unfit = format === 'json' && (['titleRows', 'headerRows'] as const).find((name) => others[name] !== undefined);
+  const unfit = format === 'json' && (['titleRows', 'headerRows'] as const).find((name) => options[name] !== undefined);
   if (unfit) throw new DatasetError('InvalidJob', `"${unfit}" is for CSV and workbooks, but this input is JSON`);
-  // Drop an explicit UTF-8, because a decoder would silently replace invalid bytes.
-  const options: TableOptions = encoding === undefined || /^utf-?8$/i.test(encoding) ? others : { ...others, encoding };
   const infer = (all: readonly TableFile[]): Promise<TableReading> =>
     format === 'csv' ? inferCsv(all, named, options, sampledBytes) : inferJson(all, options, sampledBytes);
   const reading = withPathColumns(await inferWithMembers(files, options, infer), files);

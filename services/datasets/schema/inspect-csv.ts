@@ -1,4 +1,3 @@
-import { isAscii } from 'node:buffer';
 import { buffer } from 'node:stream/consumers';
 import { quantity } from '../../base/units.ts';
 import { DatasetError, type TableOptions } from '../contract.ts';
@@ -12,7 +11,6 @@ import { READING_HINTS } from '../core/reading-hints.ts';
 import { isSecondHeader } from '../core/second-header.ts';
 import { TotalRows } from '../core/total-rows.ts';
 import { integerKinds, kindsOf } from '../core/value-kinds.ts';
-import { isUtf8Fragment, looksWestern, notUtf8, toUtf8, WESTERN } from './encodings.ts';
 import type { Sample, TableFile } from './samples.ts';
 
 const EXAMPLE_LENGTH_MAX = 40;
@@ -35,7 +33,6 @@ export async function inspectCsv(
   let wanted = CSV_START_BYTES;
   let scan: CsvScan | undefined;
   let bytes = 0;
-  let isAsciiSoFar = true;
   let end: Uint8Array = head;
   const sniff = (isWhole: boolean): CsvStart => {
     if (!file.sheet) return sniffCsv(head, isWhole, queriedColumns, options);
@@ -47,13 +44,7 @@ export async function inspectCsv(
     begun.push(head.subarray(start.skip));
     return begun;
   };
-  for await (const part of toUtf8(file.read(0, sample.bytes), options.encoding)) {
-    if (!isUtf8Fragment(part)) {
-      if (!isAsciiSoFar || !looksWestern(part)) throw notUtf8(file.path);
-      const inspection = await inspectCsv(file, fileIndex, sample, queriedColumns, { ...options, encoding: WESTERN });
-      return inspection && { ...inspection, encoding: WESTERN };
-    }
-    isAsciiSoFar &&= isAscii(part);
+  for await (const part of file.read(0, sample.bytes, options.encoding)) {
     bytes += part.length;
     end = Buffer.concat([end, part.subarray(-END_BYTES)]).subarray(-END_BYTES);
     if (scan) scan.push(part);
@@ -67,7 +58,8 @@ export async function inspectCsv(
     }
     if (bytes >= sample.bytes) break;
   }
-  const isWhole = bytes < sample.bytes;
+  // A part of a file can have less text than bytes.
+  const isWhole = bytes < sample.bytes && (sample.isWhole || file.isCompressed);
   if (!scan) {
     const start = sniff(isWhole);
     if (start.rows.length === 0 && head.length > 0) assertNoHeaderWanted(file.path, options);
@@ -79,7 +71,7 @@ export async function inspectCsv(
   for (const position of sample.parts) await samplePart(file, position, sample.partBytes, options.encoding, start, kinds);
   if (isWhole && totals.isFull) checkLastRows(end, start, totals);
   if (!isWhole && !file.isCompressed)
-    checkLastRows(await buffer(toUtf8(file.read(Math.max(1, file.size - END_BYTES), END_BYTES), options.encoding)), start, totals);
+    checkLastRows(await buffer(file.read(Math.max(1, file.size - END_BYTES), END_BYTES, options.encoding)), start, totals);
   const total = totals.found(isWhole);
   return {
     path: file.path,
@@ -185,6 +177,6 @@ async function samplePart(
     if (rowProblem(rows.cells, width)) mismatches++;
     else addKinds(rows, bytes, found, `${file.path}, about ${position} bytes from its beginning`);
   });
-  for await (const part of toUtf8(file.read(position, length), encoding)) rows.push(part);
+  for await (const part of file.read(position, length, encoding)) rows.push(part);
   if (mismatches === 0) for (const [i, column] of found.entries()) kinds[i]!.merge(column);
 }

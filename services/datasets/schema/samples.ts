@@ -9,8 +9,8 @@ export interface TableFile {
   size: number;
   /** A compressed file can be read only from its beginning. */
   isCompressed: boolean;
-  /** Streams the text, without a byte-order mark. The caller may stop early. Errors: UnopenedArchive. */
-  read(start: number, length: number): AsyncIterable<Uint8Array>;
+  /** Streams the text as UTF-8, without a byte-order mark. The caller may stop early. Errors: UnopenedArchive, InputCorrupt. */
+  read(start: number, length: number, encoding?: string): AsyncIterable<Uint8Array>;
   /** Finds the tables in a zip file or a workbook. Undefined if the file is neither. */
   open?(choice: PlannedArchives): Promise<{ files: TableFile[]; findings: Finding[] } | undefined>;
   /** Set for what `open` returns. */

@@ -135,11 +135,13 @@ function alternativeType({ type, also, alsoWritten }: TableColumn): { also?: str
   return /^(BIGINT|HUGEINT|DOUBLE|DATE)$/.test(type) ? { also: type } : {};
 }
 
-/** Names a file for messages, and drops its byte-order mark. */
+/** Names a file for messages, checks its text, and drops its byte-order mark. */
 function asText(file: TableFile, path: string): TableFile {
   async function* read(start: number, length: number): AsyncGenerator<Uint8Array> {
-    const slices = slicesOf([{ ...file, path, read: () => file.read(start, length) }]);
-    for await (const { block, start: from, end } of start === 0 ? checkedText(slices, false) : slices) yield block.subarray(from, end);
+    if (start > 0) return yield* file.read(start, length);
+    // The caller stops when it has enough. A range could end inside a character.
+    for await (const { block, start: from, end } of checkedText(slicesOf([{ ...file, path }]), { isPrinted: true }))
+      yield block.subarray(from, end);
   }
   return { ...file, path, read };
 }

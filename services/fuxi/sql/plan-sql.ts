@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { hasCode, ignoreCodes, tryOr } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import { GenerationCache } from '../../base/generation-cache.ts';
 import { jsonHash } from '../../base/json-hash.ts';
 import { analyzeWithViews, isRowByRow } from '../../datasets/duckdb/analyze-query.ts';
@@ -17,7 +17,6 @@ import { detectFormat } from '../../datasets/schema/detect-format.ts';
 import { divideCsvFiles } from '../../datasets/schema/divide-csv.ts';
 import { hasArchive } from '../../datasets/schema/has-archive.ts';
 import { inferTable } from '../../datasets/schema/infer-table.ts';
-import { FuxiError } from '../contract.ts';
 import type { FindSentArchives } from '../engine-contract.ts';
 import { readTableSchema } from '../functions/read-schema.ts';
 import type { NameTables, QueryDescription, SqlPlanner } from '../sql-contract.ts';
@@ -99,11 +98,6 @@ export function createSqlPlanner(
     },
     problems: (job) => sqlProblems(job, findSentArchives, { isResolved: true }),
     async read({ format, options, ...input }, named, onFile) {
-      if (options?.encoding !== undefined && !isEncoding(options.encoding))
-        throw new FuxiError(
-          'InvalidJob',
-          `there is no encoding "${options.encoding}"; another name of it may be known, such as "windows-1252"`,
-        );
       const files = asTableFiles(new FileInput(storage, sharedDirectories, { kind: format }), input, onFile);
       try {
         if (format === 'parquet') {
@@ -118,8 +112,4 @@ export function createSqlPlanner(
       }
     },
   };
-}
-
-function isEncoding(name: string): boolean {
-  return tryOr(() => Boolean(new TextDecoder(name)), false);
 }

@@ -104,10 +104,10 @@ function readHeaderRows(reader: TokenReader): FileOptions {
   return { headerRows: Number(reader.take().value) };
 }
 
-/** UTF-16 is detected per file, so that option is dropped. */
+/** A plain `utf-16` leaves the byte order to each file's mark, which needs no option. */
 function readEncoding(reader: TokenReader): FileOptions {
   const encoding = readText(reader).toLowerCase().replace('latin-1', 'latin1');
-  return encoding.startsWith('utf-16') ? {} : { encoding };
+  return encoding === 'utf-16' ? {} : { encoding };
 }
 
 function alwaysOn(reader: TokenReader): FileOptions {

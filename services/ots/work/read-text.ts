@@ -1,4 +1,5 @@
 /** Streams the text of a file that OTS imports, as UTF-8, whatever its compression. Only a few blocks are in memory. */
+import { byteOrderMarkOf } from '../../base/decode-text.ts';
 import { messageOf } from '../../base/errors.ts';
 
 export type Blocks = AsyncIterable<Uint8Array>;
@@ -10,7 +11,6 @@ export class UnreadableFile extends Error {
 
 /** Input bytes per decompression call. Zstd can expand one byte to 32,000, and returns all the output of a slice at once. */
 const COMPRESSED_SLICE_BYTES = { gzip: 64 * 1024, bzip2: 64 * 1024, zstd: 1_024 } as const;
-const UTF_16: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 
 /** @returns `start`, with at least `bytes` unless the input is shorter, and `all`, the whole stream from its beginning */
 export async function peek(blocks: Blocks, bytes: number): Promise<{ start: Buffer; all: Blocks }> {
@@ -46,13 +46,10 @@ export async function* readText(name: string, stored: Blocks): Blocks {
   }
   try {
     const { start, all } = await peek(await decompressed(name, watched()), 3);
-    const encoding = UTF_16[start.toString('hex', 0, 2)];
-    if (encoding) return yield* decoded(all, encoding);
-    let skipped = start.toString('hex', 0, 3) === 'efbbbf' ? 3 : 0;
-    for await (const block of all) {
-      yield block.subarray(skipped);
-      skipped = 0;
-    }
+    const mark = byteOrderMarkOf(start);
+    const text = withoutStart(all, mark?.bytes ?? 0);
+    // UTF-8 is checked record by record, so that an invalid one does not end the file.
+    yield* mark && mark.encoding !== 'utf-8' ? decoded(text, mark.encoding) : text;
   } catch (cause) {
     // A failure of object storage must not be reported as a damaged file.
     if (failure || cause instanceof UnreadableFile) throw failure ?? cause;
@@ -70,8 +67,19 @@ async function decompressed(name: string, stored: Blocks): Promise<Blocks> {
   return compression ? decompress(sliced(all, COMPRESSED_SLICE_BYTES[compression.kind]), compression.kind) : all;
 }
 
+/** @param bytes at most those of the first block */
+async function* withoutStart(blocks: Blocks, bytes: number): Blocks {
+  let skipped = bytes;
+  for await (const block of blocks) {
+    yield block.subarray(skipped);
+    skipped = 0;
+  }
+}
+
 async function* decoded(blocks: Blocks, encoding: string): Blocks {
-  const decoder = new TextDecoder(encoding, { fatal: true });
-  for await (const block of blocks) yield Buffer.from(decoder.decode(block, { stream: true }));
-  yield Buffer.from(decoder.decode());
+  const { loadEncoding, Transcoder } = await import('../../datasets/client.ts');
+  const invalid = (line: number): Error => new UnreadableFile(`it is damaged or cut off (line ${line} is not UTF-16 text)`);
+  const transcoder = new Transcoder(await loadEncoding(encoding), invalid);
+  for await (const block of blocks) yield transcoder.push(block);
+  transcoder.end();
 }

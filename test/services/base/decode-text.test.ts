@@ -9,15 +9,22 @@ describe('the text of a document', () => {
     ['UTF-8', Buffer.from(TEXT)],
     ['UTF-8 with a byte-order mark', Buffer.from(`\uFEFF${TEXT}`)],
     ['UTF-16 with a byte-order mark, as Notepad saves "Unicode"', Buffer.from(`\uFEFF${TEXT}`, 'utf16le')],
-    ['UTF-16 without one', Buffer.from(TEXT, 'utf16le')],
     ['big-endian UTF-16 with a byte-order mark', utf16be(`\uFEFF${TEXT}`)],
-    ['big-endian UTF-16 without one', utf16be(TEXT)],
   ])('is read from %s', (_, bytes) => {
     expect(decodeText(bytes)).toBe(TEXT);
   });
 
   test('may be empty', () => {
     expect(decodeText(Buffer.alloc(0))).toBe('');
+  });
+
+  test.each([
+    [Buffer.from(TEXT, 'utf16le'), 'line 1 has a zero byte'],
+    [utf16be(TEXT), 'line 1 has a zero byte'],
+    [Buffer.from(`\uFEFF${TEXT}\ud800${TEXT}`, 'utf16le'), 'line 2 is not UTF-16LE text'],
+    [utf16be(`\uFEFF${TEXT}${TEXT}x`).subarray(0, -1), 'line 3 is not UTF-16BE text'],
+  ])('in UTF-16 is refused without its mark, or if it is damaged: %#', (bytes, message) => {
+    expect(() => decodeText(bytes)).toThrow(message);
   });
 
   test('in another encoding is refused, with the line', () => {

@@ -187,12 +187,6 @@ describe('the table', () => {
     ['two tables', 'id,v\n1,5\n\nid,v,w\n2,6,7\n3,7,8\n4,7,8\n', /row 1: it has 2 cells, most rows have 3/],
     ['text after a quote', 'id,city\n1,"Ulm" West\n2,Bonn\n', /row 2: text follows the closing quote, in column 2/],
     ['a quote that is never closed', 'id,city\n1,Ulm\n2,Rome\n3,"Bonn\n4,Bern\n', /row 4: a quote is opened and never closed/],
-    [
-      'Chinese letters in another encoding',
-      Buffer.from('id,city\n1,\xb1\xb1\xbe\xa9\n', 'latin1') as unknown as string,
-      /\/in\/0 is not UTF-8 text.*windows-1252/,
-    ],
-    ['UTF-8 with a wrong byte', Buffer.from('id,city\n1,K\xc3\xb6ln\n2,K\xf6ln\n', 'latin1') as unknown as string, /is not UTF-8 text/],
   ])('with %s is refused, with its position', async (_, text, message) => {
     await expect(readingOf([text])).rejects.toThrow(message);
   });

@@ -7,7 +7,8 @@ export function tableProblem(
   table: TableOptions | undefined,
   others: TableOptions | undefined | 'none',
 ): string | undefined {
-  if (table && kind !== 'csv' && kind !== 'json') return 'says how "csv" or "json" is read; add such a "format"';
+  const isLineEncoding = kind === 'lines' && Object.keys(table ?? {}).every((key) => key === 'encoding');
+  if (table && kind !== 'csv' && kind !== 'json' && !isLineEncoding) return 'says how "csv" or "json" is read; add such a "format"';
   if (table && kind === 'json' && Object.keys(table).some((key) => key !== 'types' && key !== 'encoding'))
     return 'can have "types" and "encoding" for "json"';
   if (others === 'none' || JSON.stringify(others) === JSON.stringify(table)) return undefined;

@@ -1,6 +1,7 @@
 /** Derives the input of each instance of a stage (one task of a distributed SQL query) from the query plan. */
 
-import { ARCHIVES_NODE_LABEL } from '../../labels-contract.ts';
+import { needsTextNode } from '../../../datasets/core/needs-text-node.ts';
+import { ARCHIVES_NODE_LABEL, NODE_LABEL_0_6 } from '../../labels-contract.ts';
 import type { QueryPlan, QueryStage, QueryTablePlan } from '../../query-contract.ts';
 import { STAGES_NODE_LABEL, type StageShare } from '../../query-contract.ts';
 import { inputFilesOf } from '../node/attempt-inputs.ts';
@@ -18,6 +19,7 @@ export function labelsOfPlan(
   const needed = {
     ...((partitions > 1 || stages[0]?.writes) && STAGES_NODE_LABEL),
     ...(Object.values(tables).some(({ table }) => table?.archive) && ARCHIVES_NODE_LABEL),
+    ...(Object.values(tables).some(({ table }) => needsTextNode(table)) && NODE_LABEL_0_6),
   };
   return Object.keys(needed).length > 0 ? { labels: { ...labels, ...needed } } : labels && { labels };
 }

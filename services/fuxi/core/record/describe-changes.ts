@@ -41,7 +41,7 @@ const OTHER_NAMES: Record<Exclude<DependencyKind, ProgramKind>, (change: Change)
   rejected: ({ id }) => rejectedNameOf(id),
   lastRun: ({ id }) => `the last run of ${id}`,
   engine: () => "Feitian's SQL engine",
-  reader: () => "Feitian's reader of workbooks and zip files",
+  reader: ({ id }) => `Feitian's reader of ${id || 'workbooks and zip files'}`,
   format: ({ id }) => `Feitian's format of ${id === 'python' ? 'Python tables' : id}`,
   task: ({ id }) => `task ${id}`,
   field: ({ id }) => id,

@@ -1,11 +1,12 @@
 /** Calls a user's module for each record or key of an attempt. Only returned promises are awaited, so a synchronous program costs one call each. */
 
+import { isUtf8 } from 'node:buffer';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { RecordFormat } from '../../../datasets/contract.ts';
 import type { Cursor } from '../../../datasets/core/cursor.ts';
+import { invalidText, type TextRange, zeroByte } from '../../../datasets/core/invalid-text.ts';
 import type { InputSlice } from '../../../datasets/files/input-files.ts';
 import type { InputCounts } from '../../../datasets/files/open-input.ts';
-import { textOfBytes } from '../../../datasets/schema/encodings.ts';
 import { FuxiError } from '../../contract.ts';
 import { KeyGroups } from '../../core/records/key-groups.ts';
 import { createCutter } from '../../core/records/record-cutter.ts';
@@ -30,12 +31,14 @@ export async function runMap(
 ): Promise<void> {
   const emit = emitTo(output);
   let cutter = createCutter(format);
+  let origin: RecordOrigin;
+  let line = 0;
   await program.setup?.(context);
 
   const mapRecords = async (): Promise<void> => {
     while (cutter.next()) {
       counts.recordsIn++;
-      const pending = program.map(new CutRecord(cutter.buffer, cutter.start, cutter.end), emit, context);
+      const pending = program.map(new CutRecord(cutter.buffer, cutter.start, cutter.end, origin, ++line), emit, context);
       if (pending !== undefined) await pending;
       if (output.full) await output.drain();
     }
@@ -47,7 +50,11 @@ export async function runMap(
     cutter = createCutter(format);
   };
   for await (const piece of pieces) {
-    if (piece.first) await endRange();
+    if (piece.first) {
+      await endRange();
+      origin = { path: piece.path, offset: piece.offset, isLines: format.kind === 'lines', isText: piece.isText === true };
+      line = 0;
+    }
     counts.bytesIn += piece.end - piece.start;
     cutter.feed(piece.block, piece.start, piece.end);
     await mapRecords();
@@ -69,7 +76,7 @@ export async function runMapOfFiles(
   await program.setup?.(context);
   for await (const file of wholeFiles(pieces)) {
     const bytes = await readWhole(file, fileMiBMax);
-    const record = new CutRecord(bytes, 0, bytes.length);
+    const record = new CutRecord(bytes, 0, bytes.length, { path: file.path, isLines: false, isText: false }, 1);
     counts.recordsIn++;
     counts.bytesIn += record.end;
     const pending = program.map(record, emit, { ...context, input: file.path });
@@ -130,16 +137,27 @@ export async function runSource(program: SourceProgram, output: AttemptOutput, c
   await program.finish?.(emit, context);
 }
 
+interface RecordOrigin extends TextRange {
+  isLines: boolean;
+  /** The range has been checked to be UTF-8. */
+  isText: boolean;
+}
+
 /** Each record is a separate object, because a program may use it after an `await`. */
 export class CutRecord implements InputRecord {
   readonly buffer: Uint8Array;
   readonly start: number;
   readonly end: number;
+  readonly #origin: RecordOrigin;
+  /** Its position in the range, from 1. */
+  readonly #line: number;
 
-  constructor(buffer: Uint8Array, start: number, end: number) {
+  constructor(buffer: Uint8Array, start: number, end: number, origin: RecordOrigin, line: number) {
     this.buffer = buffer;
     this.start = start;
     this.end = end;
+    this.#origin = origin;
+    this.#line = line;
   }
 
   bytes(): Buffer {
@@ -148,7 +166,12 @@ export class CutRecord implements InputRecord {
 
   toString(): string {
     const text = this.bytes().toString('utf8');
-    // Escape invalid UTF-8, because different bytes would otherwise decode to the same text.
-    return text.includes('\uFFFD') ? textOfBytes(this.bytes()) : text;
+    const { path, offset, isLines, isText } = this.#origin;
+    if (isText) return text;
+    if (isLines && this.#line === 1 && !offset && text.includes('\0')) throw zeroByte(path);
+    // Only text with a replacement character needs the slower check.
+    if (!text.includes('\uFFFD') || isUtf8(this.bytes())) return text;
+    if (isLines) throw invalidText(this.#origin, this.#line, 'utf-8', 'default');
+    throw new FuxiError('InputCorrupt', `a record of ${path} is not UTF-8 text, so it has no string; decode its bytes() in the module`);
   }
 }

@@ -45,14 +45,10 @@ describe('a command', () => {
     const job = await node.job();
     const input = await textInput(job, '\uFEFFname,n\r\nx,1\r\n', '\uFEFF', '\uFEFFlast,2');
     expect(await outputOf(job, 'cat -A', input)).toBe('name,n$\nx,1$\nlast,2$\n');
-    const program = sh('cat');
     const utf16 = await textInput(job, '');
     await node.pangu.writeFile(`/text-${job.runId}-0`, Buffer.from('\uFEFFa\tb\r\n', 'utf16le'));
     const splits = await job.splits({ files: [`/text-${job.runId}-0`], instances: [[[0, 0, 12]]] });
-    expect(failureOf(await job.run({ task: 't', program, input: { ...utf16, splits } as TaskInput }))).toMatchObject({
-      code: 'InputCorrupt',
-      message: expect.stringContaining('is UTF-16 text'),
-    });
+    expect(await outputOf(job, 'cat -A', { ...utf16, splits } as TaskInput)).toBe('a^Ib$\n');
   });
 
   test('gets what a compressed file holds; a damaged one is named', async () => {

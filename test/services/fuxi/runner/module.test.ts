@@ -60,6 +60,22 @@ describe('a module', () => {
     expect(results).toMatchObject([{ recordsIn: 2, bytesIn: 6 }, { recordsIn: 1 }, { recordsIn: 1 }]);
   });
 
+  test('gets no string of a line that is not UTF-8, until the input names its encoding', async () => {
+    const module = await program('text.ts', 'export const map = { map(record, emit) { emit(String(record)); } };');
+    await node.pangu.writeFile('/polish', Buffer.from('Nowak\nKowalski\nWa\xb3\xeacka\n', 'latin1'));
+    const job = await node.job();
+    const output = { kind: 'files', directory: await job.directory('t') } as const;
+    const run = async (encoding: string | undefined, attempt: number) => {
+      const splits = await job.splits({ files: ['/polish'], encoding, instances: [[[0, 0, 23]]] });
+      const input = { kind: 'files', splits, format: { kind: 'lines' } } as const;
+      return job.run({ task: 't', program: { module: `${module}#map` }, input, output, instances: [{ instance: 0, attempt }] });
+    };
+    const message = expect.stringMatching(/^\/polish, line 3 is not UTF-8 text.*"encoding"/);
+    expect(failureOf(await run(undefined, 1))).toMatchObject({ code: 'InputCorrupt', message });
+    okay(await run('windows-1250', 2));
+    expect(String(await node.pangu.readFile(attemptPath(output.directory, 0, 2)))).toBe('Nowak\nKowalski\nWałęcka\n');
+  });
+
   test('is told that a file of fixed-length records has a wrong length', async () => {
     await node.pangu.writeFile('/odd', 'aaabb');
     const module = await program('never.ts', 'export const map = { map() {} };');

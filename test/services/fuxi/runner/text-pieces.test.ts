@@ -11,7 +11,7 @@ async function read(file: Buffer, pieceBytes: number): Promise<string> {
       yield { block: file, start, end: Math.min(start + pieceBytes, file.length), path: '/in/table.csv', first: start === 0 };
   }
   let text = '';
-  for await (const { block, start, end } of checkedText(pieces(), true)) text += Buffer.from(block.subarray(start, end));
+  for await (const { block, start, end } of checkedText(pieces(), { isLines: true })) text += Buffer.from(block.subarray(start, end));
   return text;
 }
 
@@ -22,13 +22,9 @@ test.each([1, 5, 1_000])('a byte-order mark is no part of the text, in pieces of
   expect(await read(Buffer.from(TABLE), pieceBytes)).toBe(TABLE);
 });
 
-test.each([
-  ['with a byte-order mark', `\ufeff${TABLE}`],
-  ['without one', TABLE],
-])('UTF-16 %s is refused, in either order', async (_, text) => {
-  const little = Buffer.from(text, 'utf16le');
-  for (const file of [little, Buffer.from(little).swap16()])
-    for (const pieceBytes of [1, 1_000]) await expect(read(file, pieceBytes)).rejects.toThrow('InputCorrupt: /in/table.csv is UTF-16 text');
+test.each([1, 1_000])('UTF-16 with its mark becomes UTF-8, in either order, in pieces of %d bytes', async (pieceBytes) => {
+  const little = Buffer.from(`\ufeff${TABLE}`, 'utf16le');
+  for (const file of [little, Buffer.from(little).swap16()]) expect(await read(file, pieceBytes)).toBe(TABLE);
 });
 
 test('lines that end at a lone \\r, as on old Macs, are one record, and the log says so', async () => {

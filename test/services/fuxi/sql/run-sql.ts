@@ -94,7 +94,7 @@ export function namedFiles(
   async function* pieces(): AsyncGenerator<InputSlice> {
     for (const [path, content] of contents) {
       const found = piecesOf(content, path);
-      yield* formatTraits(format).text ? checkedText(found, kind === 'lines') : found;
+      yield* formatTraits(format).text ? checkedText(found, { isLines: kind === 'lines' }) : found;
     }
   }
   return { kind: 'files', format, pieces: pieces() };

@@ -18,12 +18,12 @@ const rowsOf = async (input: SqlOptions['input']): Promise<unknown[]> =>
     .map((row) => JSON.parse(row));
 
 describe('the input', () => {
-  test('lines are as they stand in the file, and what is no UTF-8 is read as Windows-1252', async () => {
+  test('lines are as they stand in the file', async () => {
     const input = files(
       'lines',
       '\uFEFFone\n\n"two, \ttabs\r\n',
       'a\rb\n\0',
-      Buffer.from('M\xfcller\nK\xf6ln', 'latin1'),
+      Buffer.from('\uFEFFMüller\nKöln', 'utf16le'),
       `${'ü'.repeat(300)}`,
     );
     const rows = ['one', '', '"two, \ttabs', 'a\rb', '\0', 'Müller', 'Köln', 'ü'.repeat(300)];
@@ -36,7 +36,9 @@ describe('the input', () => {
     const parts = ['a', ' ', '\n', '\r\n', '\r', 'ü', '\0'];
     const contents = Array.from({ length: 20 }, () =>
       Buffer.concat(
-        Array.from({ length: 40 }, () => {
+        Array.from({ length: 40 }, (_, i) => {
+          // A zero byte in the first line is refused.
+          if (i === 0) return Buffer.from('\n');
           const part = Buffer.from(parts[random.int(parts.length)]!);
           return random.next() < 0.02 ? Buffer.alloc(100_000, part) : part;
         }),
@@ -115,16 +117,15 @@ describe('the input', () => {
     expect(await rowsOf(files('parquet', ...parquet))).toEqual(rows);
   });
 
-  test('in lines keeps the euro sign of Windows-1252', async () => {
-    expect(String((await runSql('from input', { input: files('lines', Buffer.from('5 \x80\n', 'latin1')) })).bytes)).toBe('5 €\n');
-  });
-
   test('that is damaged or not in UTF-8 is named', async () => {
     const refused = (input: SqlOptions['input']) => runSql('from input', { input }).then(() => undefined, String);
     expect(await refused(files('csv', Buffer.from('name;ort\n\xcd\xf5;\xb1\xb1\xbe\xa9\n', 'latin1')))).toMatch(
-      /InputCorrupt: \/in\/0\.csv is not UTF-8 text.*"encoding"/,
+      /InputCorrupt: \/in\/0\.csv, line 2 is not UTF-8 text.*"encoding"/,
     );
-    expect(await refused(files('lines', Buffer.from('a;b\n1;2\n', 'utf16le')))).toMatch(/InputCorrupt: \/in\/0\.lines is UTF-16/);
+    expect(await refused(files('lines', 'a\n', Buffer.from('a\nb\n5 \x80\n', 'latin1')))).toMatch(/\/in\/1\.lines, line 3 is not UTF-8/);
+    expect(await refused(files('lines', Buffer.from('a;b\n1;2\n', 'utf16le')))).toMatch(
+      /InputCorrupt: \/in\/0\.lines, line 1 has a zero byte/,
+    );
     expect(await refused(files('json', '{"a":1}\n', '{"a":\n'))).toMatch(/InputCorrupt: \/in\/1\.json, object 1: it has no end/);
     expect(await refused(files('parquet', 'no parquet'))).toMatch(/InputCorrupt: \/in\/0\.parquet/);
   });

@@ -34,7 +34,6 @@ const western = Buffer.from(CITIES.replace('€', '\x80'), 'latin1');
 
 test.each([
   ['UTF-16', utf16],
-  ['UTF-16 without a byte-order mark', utf16.subarray(2)],
   ['big-endian UTF-16', Buffer.from(utf16).swap16()],
   ['packed UTF-16', gzipSync(utf16)],
 ])('%s is read', async (_, content) => {
@@ -42,13 +41,34 @@ test.each([
 });
 
 test('UTF-16 that was cut off is refused', async () => {
-  await expect(ask(`from ${await saved(utf16.subarray(0, -1))}`)).rejects.toThrow(/is damaged/);
+  await expect(ask(`from ${await saved(utf16.subarray(0, -1))}`)).rejects.toThrow(/line 2 is not UTF-16LE text.*is damaged/);
 });
 
-test('Latin-1 is guessed for each file, and the guess is said', async () => {
-  const { rows, notes } = await ask(`from ${await saved(CITIES, western)}`);
-  expect(rows).toEqual(['Köln|5 €', 'Köln|5 €']);
-  expect(notes).toMatch(/1\.csv: not UTF-8, so read as Windows-1252.*read_csv\('…', encoding/);
+test('UTF-16 without its mark needs its name', async () => {
+  const path = await saved(utf16.subarray(2));
+  await expect(ask(`from ${path}`)).rejects.toThrow(/line 1 has a zero byte.*utf-16le.*read_csv/);
+  expect((await ask(`from read_csv(${path}, encoding = 'utf-16le')`)).rows).toEqual(['Köln|5 €']);
+});
+
+test('no encoding is guessed, and a byte-order mark counts before the option', async () => {
+  const path = await saved(`\ufeff${CITIES}`, western, utf16);
+  await expect(ask(`from ${path}`)).rejects.toThrow(/1\.csv, line 2 is not UTF-8 text.*, write read_csv\('…', encoding/);
+  expect(await ask(`from read_csv(${path}, encoding = 'windows-1252')`)).toEqual({ rows: Array(3).fill('Köln|5 €'), notes: '' });
+});
+
+test.each([
+  ['utf-8', 'a\n\xf6\n', 'line 2 is not UTF-8 text'],
+  ['gbk', 'id,name\n1,\xc0\xee\n2,\xd5\xc5\xc8\n', 'line 3 is not GBK text'],
+  ['gbk', 'id,name\n1,\xd5\xc5\xc8', 'line 2 is not GBK text'],
+  ['klingon', 'a\n1\n', 'there is no encoding "klingon"'],
+])('text that is not %s is refused', async (encoding, bytes, message) => {
+  await expect(ask(`from read_csv(${await saved(Buffer.from(bytes, 'latin1'))}, encoding = '${encoding}')`)).rejects.toThrow(message);
+});
+
+test('JSON has the same rules', async () => {
+  const path = await saved(Buffer.from('{"name": "Nowak"}\n{"name": "Wa\xb3\xeacka"}\n', 'latin1'));
+  await expect(ask(`from read_json(${path})`)).rejects.toThrow(/line 2 is not UTF-8 text.*read_json/);
+  expect((await ask(`from read_json(${path}, encoding = 'windows-1250')`)).rows).toEqual(['Nowak', 'Wałęcka']);
 });
 
 test('another encoding must be named', async () => {
@@ -98,10 +118,6 @@ test('points are no decimals where the decimal separator is a comma', async () =
   await expect(ask(`select sum(b) from read_csv(${await saved('a;b\n1,5;1.000\n')}, decimal_separator = ',')`)).rejects.toThrow(
     'sum(VARCHAR)',
   );
-});
-
-test('a file that is wrongly said to be UTF-8 loses no characters', async () => {
-  expect((await ask(`from read_csv(${await saved(western)}, encoding = 'utf-8')`)).rows).toEqual(['Köln|5 €']);
 });
 
 test('copy keeps long numbers with separators exact', async () => {
