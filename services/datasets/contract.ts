@@ -71,6 +71,10 @@ export interface CsvForm {
   header: boolean;
   /** For each cell of a row, its index in the table's `columns`. */
   columns: number[];
+  /** The row that is left out as a total. The header is row 1. */
+  totalRow?: number | undefined;
+  /** No sample had the end of the file, so its reader checks that for a total. */
+  isEndUnseen?: true;
 }
 
 export interface TableReading extends Notes {
@@ -166,6 +170,7 @@ export const tableOptionsSchema = z
       .describe('The cells to read of a sheet, with the header, such as `B3:F20` or `B3:F`.'),
     table: z.string().min(1).optional().describe('The name of a table in a workbook.'),
     headerRows: z.int().min(1).max(10).optional().describe('How many rows of `csv` are the header. Their cells are joined into names.'),
+    keepTotals: z.boolean().optional().describe('Whether rows of `csv` that are totals of other rows are read as data. Default: false'),
   })
   .refine(({ decimal, thousands }) => decimal === undefined || decimal !== thousands, {
     path: ['thousands'],

@@ -334,7 +334,7 @@ export interface JobTableOptions {
   header?: boolean;
   /** How many rows of `csv` stand above the header, not counting blank ones. */
   titleRows?: number;
-  /** Such as `windows-1252`. @default UTF-8 */
+  /** Of files without a byte-order mark, also of `lines`, such as `windows-1252`. @default UTF-8 */
   encoding?: string;
   /** DuckDB types by column, such as `text` or `decimal(18,2)`. */
   types?: Record<string, string>;
@@ -353,6 +353,8 @@ export interface JobTableOptions {
   table?: string;
   /** How many rows of `csv` are the header. Their cells are joined into names. */
   headerRows?: number;
+  /** Whether rows of `csv` that are totals of other rows are read as data. @default false */
+  keepTotals?: boolean;
 }
 
 export interface JobFileDestination {

@@ -11,7 +11,7 @@ import { isHeaderWithoutRows } from './header.ts';
 import { partialColumnNotes } from './partial-columns.ts';
 import { possibleHeader } from './preamble.ts';
 import { READING_HINTS } from './reading-hints.ts';
-import { type RowFinding, rowFindings } from './row-findings.ts';
+import { type RowFinding, rowFindings, totalProblem } from './row-findings.ts';
 import type { TotalRow } from './total-rows.ts';
 import { renamedNotes, uniqueNames } from './unique-names.ts';
 import { mayBeValueHeader } from './value-header.ts';
@@ -27,7 +27,10 @@ export interface CsvInspection {
   firstKinds: ColumnKinds[];
   /** The first row that looks like the header of another table. */
   secondHeader: number | undefined;
+  /** A certain one is no part of `kinds`. */
   total: TotalRow | undefined;
+  /** A total at the end of the file would have been missed. */
+  isEndUnseen: boolean;
   /** Some lines have only separators. */
   hasEmptyRows: boolean;
   hasOneRow: boolean;
@@ -64,6 +67,8 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
 
   for (const inspection of inspections) {
     const { syntax, skip, rows, width } = inspection.start;
+    const { path, total, isEndUnseen } = inspection;
+    if (total?.label !== undefined && !total.isCertain) return { ok: false, problem: totalProblem(path, total) };
     const hasOwnHeader = headed.has(inspection);
     if (!hasOwnHeader && header) {
       if (!isOneHeader || header.start.width !== width) {
@@ -71,31 +76,32 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
         const other = inspection.hasOneRow ? 'a header' : 'one';
         return {
           ok: false,
-          problem: `${inspection.path} ${found}, and ${header.path} has ${other} with other columns. ${READING_HINTS.separateInputs.job}`,
+          problem: `${path} ${found}, and ${header.path} has ${other} with other columns. ${READING_HINTS.separateInputs.job}`,
         };
       }
-      headerless.push(inspection.path);
+      headerless.push(path);
     }
     const mayHaveTitle = hasHeader !== false && options.titleRows === undefined && options.headerRows === undefined;
     const headerAt = mayHaveTitle ? possibleHeader(rows, inspection.start.header) : undefined;
     // The warning of a title covers a header of several rows.
     oddRows.push(...rowFindings(inspection, hasHeader !== false && headerAt === undefined && options.headerRows === undefined));
-    if (headerAt !== undefined) maybeTitled ??= { path: inspection.path, rows: headerAt };
+    if (headerAt !== undefined) maybeTitled ??= { path, rows: headerAt };
     else if (
       !hasOwnHeader &&
       !header &&
       hasHeader === undefined &&
       (inspection.firstKinds.every(({ isText, values }) => isText || values === 0) || mayBeValueHeader(rows))
     )
-      maybeHeaded.push(inspection.path);
+      maybeHeaded.push(path);
     const namesInFile = deciding.has(inspection) ? namesIn(hasOwnHeader ? rows[0]! : (header?.start.rows[0] ?? []), width) : [];
     const names = uniqueNames(namesInFile);
-    if (names.length > 0) namesByFile.push({ path: inspection.path, names });
+    if (names.length > 0) namesByFile.push({ path, names });
     for (const note of renamedNotes(namesInFile, names)) renamed.add(note);
     const columns = names.map((name, cell) =>
       table.add(name, hasOwnHeader ? [inspection.kinds[cell]] : [inspection.kinds[cell], inspection.firstKinds[cell]]),
     );
-    const form = JSON.stringify({ ...syntax, skip, header: hasOwnHeader, columns } satisfies CsvForm);
+    const totals = { ...(total?.isCertain && { totalRow: total.row }), ...(isEndUnseen && { isEndUnseen }) };
+    const form = JSON.stringify({ ...syntax, skip, header: hasOwnHeader, columns, ...totals } satisfies CsvForm);
     formOf[inspection.file] = forms.get(form) ?? forms.size;
     forms.set(form, formOf[inspection.file]!);
   }

@@ -8,6 +8,10 @@ export const READING_HINTS = {
   noHeader: { job: `set "header": false in ${OPTIONS}`, sql: "write read_csv('…', header = false)" },
   titleRows: { job: `add "titleRows" to ${OPTIONS}`, sql: "write read_csv('…', title_rows = …)" },
   headerRows: { job: `add "headerRows" to ${OPTIONS}`, sql: "write read_csv('…', header_rows = …)" },
+  keepTotals: {
+    job: `set "keepTotals": true in ${OPTIONS}, or for a path in a query write read_csv('…', keep_totals = true)`,
+    sql: "write read_csv('…', keep_totals = true)",
+  },
   separateInputs: {
     job: `Read them as inputs of their own, or set "header" in ${OPTIONS}`,
     sql: "Read them as tables of their own, or write read_csv('…', header = …)",

@@ -1,8 +1,9 @@
-/** Warns of the rows of a CSV file or a sheet that are read as data, but look like totals, units or another header. */
+/** Tells of the rows of a CSV file or a sheet that look like totals, units or another header. */
 import type { CsvInspection } from './csv-reading.ts';
 import type { Finding } from './findings.ts';
 import { continuesHeader } from './header-rows.ts';
 import { READING_HINTS } from './reading-hints.ts';
+import type { TotalRow } from './total-rows.ts';
 
 export interface RowFinding extends Finding {
   /** The row, as `TableColumn.because` names it. */
@@ -13,7 +14,7 @@ export interface RowFinding extends Finding {
 export function rowFindings({ path, start, secondHeader, total }: CsvInspection, mayHaveUnits: boolean): RowFinding[] {
   const findings: RowFinding[] = [];
   const add = (cause: string, row: number | undefined, looks: string, advice: string): void => {
-    const text = `${row === undefined ? 'one of the last rows' : `row ${row}`} of ${path} looks like ${looks}, and is read as data`;
+    const text = `${rowOf(path, row)} looks like ${looks}, and is read as data`;
     findings.push({ cause, path, text, advice, isWarning: true, ...(row !== undefined && { location: `${path}, row ${row}` }) });
   };
   const isSheet = start.syntax.typed === true;
@@ -27,10 +28,21 @@ export function rowFindings({ path, start, secondHeader, total }: CsvInspection,
       'a second header',
       isSheet ? `for one table, ${READING_HINTS.range.job}` : 'two tables need a file each',
     );
-  if (total) {
-    const label = total.label === undefined ? '' : ` (${JSON.stringify(total.label)})`;
+  if (total?.isCertain) {
+    const text = `${rowOf(path, total.row)} (${JSON.stringify(total.label)}) is the total of the other rows, and is left out`;
+    findings.push({ cause: 'total left out', path, text, advice: `to keep it, ${READING_HINTS.keepTotals.job}`, isWarning: false });
+  } else if (total && total.label === undefined) {
     const advice = `sums then count its values twice, so filter it out${isSheet ? `, or ${READING_HINTS.range.job}` : ''}`;
-    add('total', total.row, `a total of other rows${label}`, advice);
+    add('total', total.row, 'a total of other rows', advice);
   }
   return findings;
 }
+
+const rowOf = (path: string, row: number | undefined): string => `${row === undefined ? 'one of the last rows' : `row ${row}`} of ${path}`;
+
+export const describeTotal = (path: string, { row, label }: TotalRow): string =>
+  `${rowOf(path, row)} (${JSON.stringify(label)}) looks like a total of other rows, which sums would count twice`;
+
+/** Refuses a labelled total that can't be left out safely, such as that of a group. */
+export const totalProblem = (path: string, total: TotalRow): string =>
+  `${describeTotal(path, total)}. To read all rows as data, and filter out the totals yourself, ${READING_HINTS.keepTotals.job}`;

@@ -2,12 +2,20 @@
  * Detects a row that is the total of other rows, and so doubles every sum. A word is no proof, since Total is also a company, and nor is one equal
  * sum, since 10 and 20 are often followed by 30. So a row needs a label and a sum, or else exact sums of many values at an end of the table.
  */
-import type { CsvCells } from './csv-cells.ts';
+import type { CsvCells, CsvSyntax } from './csv-cells.ts';
+import { rowProblem } from './csv-row-problem.ts';
+import { CsvRows } from './csv-rows.ts';
+import { NO_BYTES } from './memory.ts';
 
 const WORDS =
   '(sub-?)?totals?|totale|totaal|totalt|sum|summe|zwischensumme|gesamt(summe|ergebnis)?|insgesamt|zusammen|ergebnis|ensemble|suma|razem|итого|всего';
-const LABEL = new RegExp(`(^|\\P{L})(${WORDS})($|\\P{L})|^\\s*all\\s*$|[合总總小]\\s*[计計]|^計$|[总總]数|합계|소계`, 'iu');
+const ASIAN_WORDS = '[合总總小]\\s*[计計]|^計$|[总總]数|합계|소계';
+const LABEL = new RegExp(`(^|\\P{L})(${WORDS})($|\\P{L})|^\\s*all\\s*$|${ASIAN_WORDS}`, 'iu');
+/** A label without other words. `Total Wine` may be a shop. */
+const PLAIN_LABEL = new RegExp(`^\\P{L}*(grand )?(${WORDS}|all|${ASIAN_WORDS})( g[eé]n[eé]rale?)?\\P{L}*$`, 'iu');
 
+/** Enough for a totals row and the footnotes below it. */
+export const END_BYTES = 8 << 10;
 /** Reports are short. Of a longer table only the end is checked, so that summing does not slow inference. */
 const ROWS_SUMMED = 10_000;
 /** Published figures are rounded one by one, so their total is a little off. */
@@ -17,6 +25,7 @@ const EXACT = 1e-12;
 const COLUMN_ADDENDS_MIN = 3;
 const ADDENDS_MIN = 6;
 
+const NEWLINE = 0x0a;
 const POINT = 0x2e;
 const COMMA = 0x2c;
 const MINUS = 0x2d;
@@ -28,6 +37,8 @@ export interface TotalRow {
   /** Absent for a row at the end of a long table. */
   row?: number;
   label: string | undefined;
+  /** It is the first or last row with numbers, is plainly called a total, and has the sums of all other rows. */
+  isCertain?: boolean;
 }
 
 /** The sum of a column's numbers, under one reading of their separators. */
@@ -52,16 +63,26 @@ class Sum {
 type Numbers = Float64Array;
 
 export class TotalRows {
+  /** A labelled sum of the rows above it. */
   #labelled: TotalRow | undefined;
+  /** Rows with numbers follow `#labelled`, so nothing more can be learned. */
+  #isLabelledInside = false;
   /** The last row so far, if it has the exact sums of those above. */
   #last: number | undefined;
   #first: (TotalRow & { numbers: Numbers }) | undefined;
+  /** The first row has a label, and the sums of some rows below it. */
+  #isFirstASum = false;
   #rows = 0;
+  #end: Uint8Array = NO_BYTES;
+  readonly #syntax: CsvSyntax;
+  readonly #rowsMax: number;
   readonly #numbers: Numbers;
   readonly #sums: Sum[];
   readonly #sumsBelowFirst: Sum[];
 
-  constructor(width: number) {
+  constructor(syntax: CsvSyntax, width: number, { sumsAll = false } = {}) {
+    this.#syntax = syntax;
+    this.#rowsMax = sumsAll ? Number.POSITIVE_INFINITY : ROWS_SUMMED;
     this.#numbers = new Float64Array(2 * width);
     this.#sums = Array.from(this.#numbers, () => new Sum());
     this.#sumsBelowFirst = Array.from(this.#numbers, () => new Sum());
@@ -69,17 +90,21 @@ export class TotalRows {
 
   /** Whether some rows were too late to be summed. */
   get isFull(): boolean {
-    return this.#rows > ROWS_SUMMED;
+    return this.#rows > this.#rowsMax;
   }
 
   add(cells: CsvCells, bytes: Uint8Array, row: number): void {
-    if (this.#labelled || this.isFull) return;
+    if (this.#isLabelledInside || this.isFull) return;
     const numbers = this.#numbers;
     if (!readNumbers(cells, bytes, numbers)) return;
+    if (this.#labelled) {
+      this.#isLabelledInside = true;
+      return;
+    }
     this.#last = undefined;
     if (areRoundedSums(numbers, this.#sums)) {
       const label = labelOf(cells, bytes);
-      if (label) this.#labelled = { row, label };
+      if (label) this.#labelled = { row, label, isCertain: isPlainTotal(label, numbers, this.#sums) };
       if (areExactSums(numbers, this.#sums)) this.#last = row;
     }
     this.#rows++;
@@ -87,25 +112,53 @@ export class TotalRows {
     if (this.#first) addAll(numbers, this.#sumsBelowFirst);
     this.#first ??= { row, label: labelOf(cells, bytes), numbers: numbers.slice() };
     // Statistics put a total above its parts, and further groups may follow.
-    if (this.#first.label && areRoundedSums(this.#first.numbers, this.#sumsBelowFirst)) this.#labelled ??= this.#first;
+    if (this.#first.label && areRoundedSums(this.#first.numbers, this.#sumsBelowFirst)) this.#isFirstASum = true;
   }
 
-  /** Checks one of the last rows of a table that was not summed whole. */
-  addLate(cells: CsvCells, bytes: Uint8Array): void {
-    readNumbers(cells, bytes, this.#numbers);
-    const exceedsSum = this.#sums.some(({ total, largest, addends }, i) => {
-      return addends > 1 && Math.abs(this.#numbers[i]!) > Math.max(largest, (1 - ROUNDING) * Math.abs(total));
-    });
-    const label = exceedsSum ? labelOf(cells, bytes) : undefined;
-    if (label) this.#labelled ??= { label };
+  /** Adds the next bytes of the table, of which only the last are kept. */
+  addToEnd(bytes: Uint8Array): void {
+    this.#end = Buffer.concat([this.#end, bytes.subarray(-END_BYTES)]).subarray(-END_BYTES);
   }
 
   /** @param isWhole all rows of the table were added */
   found(isWhole: boolean): TotalRow | undefined {
-    if (this.#labelled || !isWhole || this.isFull) return this.#labelled;
+    const areAllSummed = isWhole && !this.isFull && !this.#isLabelledInside;
+    const first = this.#first;
+    if (first?.label && this.#isFirstASum) {
+      const isOfAll = areAllSummed && !this.#labelled && areRoundedSums(first.numbers, this.#sumsBelowFirst);
+      return { row: first.row, label: first.label, isCertain: isOfAll && isPlainTotal(first.label, first.numbers, this.#sumsBelowFirst) };
+    }
+    if (this.#labelled) return { ...this.#labelled, isCertain: areAllSummed && this.#labelled.isCertain };
+    if (!areAllSummed) {
+      const isFirstLarger = first?.label && exceedsSums(first.numbers, this.#sumsBelowFirst);
+      return isFirstLarger ? { row: first.row, label: first.label } : this.#foundAtEnd();
+    }
     if (this.#last !== undefined) return { row: this.#last, label: undefined };
-    return this.#first && areExactSums(this.#first.numbers, this.#sumsBelowFirst) ? this.#first : undefined;
+    return first && areExactSums(first.numbers, this.#sumsBelowFirst) ? { row: first.row, label: undefined } : undefined;
   }
+
+  /** The bytes of the end begin in the middle of a row. */
+  #foundAtEnd(): TotalRow | undefined {
+    let label: string | undefined;
+    const rows = new CsvRows(this.#syntax, (bytes) => {
+      if (rowProblem(rows.cells, this.#numbers.length / 2)) return;
+      readNumbers(rows.cells, bytes, this.#numbers);
+      if (exceedsSums(this.#numbers, this.#sums)) label ??= labelOf(rows.cells, bytes);
+    });
+    rows.push(this.#end, this.#end.indexOf(NEWLINE) + 1, this.#end.length, true);
+    return label === undefined ? undefined : { label };
+  }
+}
+
+/** Whether a number could be the sum of a table, of which `sums` has only a part. */
+const exceedsSums = (numbers: Numbers, sums: readonly Sum[]): boolean =>
+  sums.some(({ total, largest, addends }, i) => addends > 1 && Math.abs(numbers[i]!) > Math.max(largest, (1 - ROUNDING) * Math.abs(total)));
+
+/** Whether the label is plain, and each number is a sum, or small enough for an average. */
+function isPlainTotal(label: string, numbers: Numbers, sums: readonly Sum[]): boolean {
+  const fits = (i: number): boolean => sums[i]!.equals(numbers[i]!, ROUNDING) || !(Math.abs(numbers[i]!) > sums[i]!.largest);
+  for (let i = 0; i < numbers.length; i += 2) if (!fits(i) && !fits(i + 1)) return false;
+  return PLAIN_LABEL.test(label);
 }
 
 const labelOf = (cells: CsvCells, bytes: Uint8Array): string | undefined => cells.texts(bytes).find((text) => LABEL.test(text));

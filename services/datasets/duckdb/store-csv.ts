@@ -5,6 +5,8 @@ import { rowProblem } from '../core/csv-row-problem.ts';
 import { CsvRows, ROW_BYTES_MAX } from '../core/csv-rows.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import { pathValue } from '../core/path-columns.ts';
+import { totalProblem } from '../core/row-findings.ts';
+import { TotalRows } from '../core/total-rows.ts';
 import { typeMismatch } from '../core/type-mismatch.ts';
 import { kindsOf } from '../core/value-kinds.ts';
 import type { InputSlice } from '../files/input-files.ts';
@@ -79,6 +81,8 @@ function typeChecksOf({ type, isNeeded, isGiven, written }: TableColumn): TypeCh
 }
 
 class CsvFile {
+  readonly #path: string;
+  readonly #totals: TotalRows | undefined;
   readonly #locate: (row: number) => string;
   readonly #rows: CsvRows;
   readonly #width: number;
@@ -97,15 +101,18 @@ class CsvFile {
   ) {
     const { skip, header, columns: columnIndexes } = offset ? { ...form, skip: 0, header: false } : form;
     this.#locate = (row) => `${path}, row ${row}${offset ? ` after byte ${offset}` : ''}`;
+    this.#path = path;
     this.#width = columnIndexes.length;
+    this.#totals = form.isEndUnseen && new TotalRows(form, this.#width);
     this.#skip = skip;
     const fixedValue = ({ name, isOfPath }: TableColumn): Uint8Array => (isOfPath ? Buffer.from(pathValue(path, name) ?? '') : NO_BYTES);
     this.#missing = columns.flatMap((column, i) => (columnIndexes.includes(i) ? [] : [[i, fixedValue(column)] as const]));
     this.#rows = new CsvRows(form, (bytes) => {
       const { cells, row } = this.#rows;
-      if (row === 1 && header) return;
+      if ((row === 1 && header) || row === form.totalRow) return;
       const problem = rowProblem(cells, this.#width);
       if (problem) throw new DatasetError('InputCorrupt', `${this.#locate(row)}: ${problem}`);
+      this.#totals?.add(cells, bytes, row);
       for (let i = 0; i < columnIndexes.length; i++) {
         const columnIndex = columnIndexes[i]!;
         const isEscaped = cells.escaped[i] !== 0;
@@ -129,6 +136,7 @@ class CsvFile {
   push(block: Uint8Array, start: number, end: number): void {
     const skipped = Math.min(this.#skip, end - start);
     this.#skip -= skipped;
+    this.#totals?.addToEnd(block.subarray(start + skipped, end));
     if (this.#rows.push(block, start + skipped, end)) return;
     throw new DatasetError(
       'InputCorrupt',
@@ -138,6 +146,8 @@ class CsvFile {
 
   end(): void {
     this.#rows.push(NO_BYTES, 0, 0, true);
+    const total = this.#totals?.found(false);
+    if (total) throw new DatasetError('InputCorrupt', totalProblem(this.#path, total));
   }
 }
 

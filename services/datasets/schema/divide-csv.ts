@@ -17,7 +17,8 @@ export async function divideCsvFiles(files: readonly TableFile[], reading: Table
     const form = reading.forms?.[reading.formOf?.[i] ?? 0];
     const starts: number[] = [];
     all.push(starts);
-    if (!form || file.isCompressed || !SAFE_ENCODING.test(reading.encoding ?? 'utf-8')) continue;
+    // A total is found by its row number.
+    if (!form || form.totalRow || file.isCompressed || !SAFE_ENCODING.test(reading.encoding ?? 'utf-8')) continue;
     const parts = Math.round(file.size / Math.max(partBytes, PART_BYTES_MIN, 2 * form.skip));
     await inParallelUntilFailure(Array(Math.max(0, parts - 1)).keys(), READS_AT_ONCE, async (part) => {
       const offset = Math.floor(((part + 1) * file.size) / parts);

@@ -9,13 +9,17 @@ import { CsvRows } from '../core/csv-rows.ts';
 import { CSV_START_BYTES, type CsvStart, sniffCsv, sniffSheet } from '../core/csv-start.ts';
 import { READING_HINTS } from '../core/reading-hints.ts';
 import { isSecondHeader } from '../core/second-header.ts';
-import { TotalRows } from '../core/total-rows.ts';
+import { END_BYTES, TotalRows } from '../core/total-rows.ts';
 import { integerKinds, kindsOf } from '../core/value-kinds.ts';
 import type { Sample, TableFile } from './samples.ts';
 
 const EXAMPLE_LENGTH_MAX = 40;
-/** Enough for a totals row and the footnotes below it. */
-const END_BYTES = 8 << 10;
+
+/** What an earlier pass over the file has found out about its totals. */
+interface TotalsPass {
+  sumsAll?: boolean;
+  leftOutRow?: number | undefined;
+}
 
 /**
  * Reads a sample of a CSV file, and infers its dialect (`start`) and the types that each column's values fit (`kinds`). The first row may be a
@@ -29,24 +33,40 @@ export async function inspectCsv(
   queriedColumns: ReadonlySet<string>,
   options: TableOptions,
 ): Promise<CsvInspection | undefined> {
+  const inspect = (pass: TotalsPass) => inspectOnce(file, fileIndex, sample, queriedColumns, options, pass);
+  let found = await inspect({});
+  // Only the first rows of a long table were summed.
+  if (found?.total && found.maySumAll) found = await inspect({ sumsAll: true });
+  if (!found?.total?.isCertain) return found;
+  // The label of a total must not turn a column into text.
+  const { total } = found;
+  return { ...(await inspect({ leftOutRow: total.row }))!, total };
+}
+
+async function inspectOnce(
+  file: TableFile,
+  fileIndex: number,
+  sample: Sample,
+  queriedColumns: ReadonlySet<string>,
+  options: TableOptions,
+  pass: TotalsPass,
+): Promise<(CsvInspection & { maySumAll: boolean }) | undefined> {
   let head: Uint8Array = Buffer.alloc(0);
   let wanted = CSV_START_BYTES;
   let scan: CsvScan | undefined;
   let bytes = 0;
-  let end: Uint8Array = head;
   const sniff = (isWhole: boolean): CsvStart => {
     if (!file.sheet) return sniffCsv(head, isWhole, queriedColumns, options);
     const marked = file.sheet.names.map((name) => name.trim().toLowerCase());
     return sniffSheet(head, isWhole, new Set([...queriedColumns, ...marked]), options);
   };
   const beginScan = (start: CsvStart): CsvScan => {
-    const begun = new CsvScan(file.path, start, givenHeader(options) ?? start.header);
+    const begun = new CsvScan(file.path, start, givenHeader(options) ?? start.header, pass);
     begun.push(head.subarray(start.skip));
     return begun;
   };
   for await (const part of file.read(0, sample.bytes, options.encoding)) {
     bytes += part.length;
-    end = Buffer.concat([end, part.subarray(-END_BYTES)]).subarray(-END_BYTES);
     if (scan) scan.push(part);
     else {
       head = head.length === 0 ? part : Buffer.concat([head, part]);
@@ -69,10 +89,9 @@ export async function inspectCsv(
   scan.end(isWhole);
   const { start, kinds, firstKinds, secondHeader, hasEmptyRows, totals } = scan;
   for (const position of sample.parts) await samplePart(file, position, sample.partBytes, options.encoding, start, kinds);
-  if (isWhole && totals.isFull) checkLastRows(end, start, totals);
-  if (!isWhole && !file.isCompressed)
-    checkLastRows(await buffer(file.read(Math.max(1, file.size - END_BYTES), END_BYTES, options.encoding)), start, totals);
-  const total = totals.found(isWhole);
+  const isEndMissing = !isWhole && !options.keepTotals;
+  const end = isEndMissing ? await readEnd(file, options) : undefined;
+  if (end) totals.addToEnd(end);
   return {
     path: file.path,
     file: fileIndex,
@@ -80,7 +99,9 @@ export async function inspectCsv(
     kinds,
     firstKinds,
     secondHeader,
-    total,
+    total: options.keepTotals ? undefined : totals.found(isWhole),
+    isEndUnseen: isEndMissing && !end,
+    maySumAll: isWhole && totals.isFull,
     hasEmptyRows,
     hasOneRow: isWhole && scan.rows === 1,
   };
@@ -92,12 +113,12 @@ function assertNoHeaderWanted(path: string, { titleRows, headerRows = 1 }: Table
   if (headerRows > 1) throw new DatasetError('InputCorrupt', `${path} has no ${header}`);
 }
 
-/** @param end the last bytes of the file, which begin in the middle of a row */
-function checkLastRows(end: Uint8Array, { syntax, width }: CsvStart, totals: TotalRows): void {
-  const rows = new CsvRows(syntax, (bytes) => {
-    if (!rowProblem(rows.cells, width)) totals.addLate(rows.cells, bytes);
-  });
-  rows.push(end, end.indexOf(0x0a) + 1, end.length, true);
+/** @returns undefined if the file can be read only from its beginning */
+async function readEnd(file: TableFile, { encoding }: TableOptions): Promise<Uint8Array | undefined> {
+  if (file.isCompressed) return undefined;
+  const end = await buffer(file.read(Math.max(1, file.size - END_BYTES), END_BYTES, encoding));
+  // The line break keeps the last row of the sample apart.
+  return end.length > 0 ? Buffer.concat([Buffer.from('\n'), end]) : undefined;
 }
 
 class CsvScan {
@@ -110,14 +131,15 @@ class CsvScan {
   rows = 0;
   readonly #rows: CsvRows;
 
-  constructor(path: string, start: CsvStart, hasHeader: boolean) {
+  constructor(path: string, start: CsvStart, hasHeader: boolean, { sumsAll, leftOutRow }: TotalsPass) {
     this.start = start;
-    this.totals = new TotalRows(start.width);
+    this.totals = new TotalRows(start.syntax, start.width, { sumsAll });
     const columns = (): ColumnKinds[] => Array.from({ length: start.width }, () => new ColumnKinds());
     this.kinds = columns();
     this.firstKinds = columns();
     this.#rows = new CsvRows(start.syntax, (bytes) => {
       const { cells, row } = this.#rows;
+      if (row === leftOutRow) return;
       const problem = rowProblem(cells, start.width);
       if (problem) {
         const advice = row === 1 && cells.count < start.width ? `; if it is a title, ${READING_HINTS.titleRows.job}` : '';
@@ -136,6 +158,7 @@ class CsvScan {
 
   push(part: Uint8Array): void {
     this.#rows.push(part);
+    this.totals.addToEnd(part);
   }
 
   end(isWhole: boolean): void {

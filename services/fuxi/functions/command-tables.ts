@@ -105,7 +105,7 @@ export class CommandTables {
     const stored = (await Promise.all(this.#outputFiles.map(localTableFile))).filter(({ size }) => size > 0);
     const files = stored.map((file, i) => asText(file, stored.length > 1 ? `${OUTPUT_NAME}, run ${i + 1}` : OUTPUT_NAME));
     if (files.length === 0) return { hasNoFiles: true };
-    const table = await inferTable(files, format, new Set(), format === 'csv' ? { header: true, delimiter: ',' } : {});
+    const table = await inferTable(files, format, new Set(), format === 'csv' ? { header: true, delimiter: ',', keepTotals: true } : {});
     if (table.columns.length === 0) return { hasNoFiles: true };
     const outputs = outputsOf<OneOutput>(this.#assignment.output);
     await withDatabase(this.#assignment.resources, this.#directory, async (connection) => {

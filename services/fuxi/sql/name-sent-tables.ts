@@ -5,9 +5,9 @@ import { FuxiError } from '../contract.ts';
 import { tableOptionsOf } from '../core/document/files-source.ts';
 import type { FindSentArchives, SentArchives } from '../engine-contract.ts';
 
-/** Finds the workbooks and zip files of the project that a query names, and checks their options. Errors: InvalidJob. */
+/** Finds the files of the project that a query reads with our own reader, and checks their options. Errors: InvalidJob. */
 export async function nameSentTables(connection: DuckDBConnection, sql: string, findSentArchives: FindSentArchives): Promise<SentArchives> {
-  if (!/\.(xls[xm]|zip)/i.test(sql)) return { sql, files: new Map() };
+  if (!/\.(xls[xm]|zip)|keep_totals/i.test(sql)) return { sql, files: new Map() };
   const tables = nodesIn(await parseSql(connection, sql)).flatMap((node) => (node.type === 'BASE_TABLE' ? String(node.table_name) : []));
   try {
     const found = findSentArchives(sql, tables);

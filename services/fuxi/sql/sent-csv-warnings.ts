@@ -1,21 +1,24 @@
-/** Warns of totals, units and second headers in the CSV files that were sent with a job. DuckDB reads these files itself, and its rows stay as they are. */
+/** Checks the CSV files that were sent with a job for totals, units and second headers. DuckDB reads these files itself, and leaves no row out. */
 import { stat } from 'node:fs/promises';
 import { normalize, resolve } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { Notes } from '../../base/notes.ts';
+import { quoted } from '../../base/sql-quote.ts';
 import { type Finding, notesOfFindings } from '../../datasets/core/findings.ts';
-import { rowFindings } from '../../datasets/core/row-findings.ts';
+import { describeTotal, rowFindings } from '../../datasets/core/row-findings.ts';
+import type { TotalRow } from '../../datasets/core/total-rows.ts';
 import type { QueryAnalysis } from '../../datasets/duckdb/analyze-query.ts';
 import { FileInput } from '../../datasets/files/input-files.ts';
 import { asTableFiles } from '../../datasets/files/table-files.ts';
 import { inspectCsv } from '../../datasets/schema/inspect-csv.ts';
 import { samplesOf, type TableFile } from '../../datasets/schema/samples.ts';
+import { FuxiError } from '../contract.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
 import { nameSentCsv, type SentCsv } from './name-sent-csv.ts';
 import { runQuery } from './run-query.ts';
 import { openUnobserved, sentStorage } from './sent-storage.ts';
 
-/** Never fails, since DuckDB can read files that the detection refuses. */
+/** Skips the files that the detection refuses, since DuckDB may read them. Errors: InputCorrupt, for a labelled total. */
 export async function sentCsvWarnings(
   connection: DuckDBConnection,
   sql: string,
@@ -29,12 +32,19 @@ export async function sentCsvWarnings(
     for (const [i, file] of files.entries()) {
       const inspection = await inspectCsv(file, i, samples[i]!, analysis.columns, {}).catch(() => undefined);
       if (!inspection) continue;
+      if (inspection.total?.label !== undefined) throw refuseTotal(file.path, inspection.total);
       const found = rowFindings(inspection, true);
       // The skipped rows may be the units, or all rows above the second header.
       findings.push(...found.filter(({ cause }) => !named.skipsRows || cause === 'total'));
     }
   }
   return notesOfFindings(findings.map(withoutOptions));
+}
+
+function refuseTotal(path: string, total: TotalRow): FuxiError {
+  const call = (keeps: boolean): string => `read_csv(${quoted(path)}, keep_totals = ${keeps})`;
+  const toLeaveOut = total.isCertain ? ` To leave it out, write ${call(false)}.` : '';
+  return new FuxiError('InputCorrupt', `${describeTotal(path, total)}.${toLeaveOut} To read all rows as data, write ${call(true)}`);
 }
 
 /** DuckDB expands the patterns, and refuses a path outside the project. */

@@ -17,6 +17,7 @@ export interface FileOptions {
   range?: string;
   table?: string;
   headerRows?: number;
+  keepTotals?: boolean;
 }
 
 export interface FileReading {
@@ -42,6 +43,7 @@ const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = 
   header: (reader) => ({ header: readFlag(reader) }),
   title_rows: readTitleRows,
   header_rows: readHeaderRows,
+  keep_totals: (reader) => ({ keepTotals: readFlag(reader) }),
   delim: readDelimiter,
   delimiter: readDelimiter,
   sep: readDelimiter,
@@ -58,7 +60,7 @@ const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = 
   hive_partitioning: alwaysOn,
 };
 const KNOWN =
-  'header, title_rows, header_rows, delim, encoding, types, dateformat, decimal_separator, thousands, sheet, range, table and member';
+  'header, title_rows, header_rows, keep_totals, delim, encoding, types, dateformat, decimal_separator, thousands, sheet, range, table and member';
 
 /** Parses a call of one of READERS, from its name to its closing parenthesis. */
 export function readFileCall(reader: TokenReader): FileReading {

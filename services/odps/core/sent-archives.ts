@@ -1,4 +1,7 @@
-/** Finds the workbooks and zip files of a job's project that its query names. DuckDB opens other sent files by itself, but not these. */
+/**
+ * Finds the workbooks and zip files of a job's project that its query names, and the CSV files that it reads with `keep_totals`. DuckDB opens other
+ * sent files by itself, but not these.
+ */
 import { type Edit, EditedSql } from './edited-sql.ts';
 import { type FileReading, READERS, readFileCall } from './read-file-options.ts';
 import { closingParenthesis, replaceWithName } from './rename-tables.ts';
@@ -14,9 +17,10 @@ export interface SentArchives {
 
 const BEFORE_TABLE = ['from', 'join', 'pivot', 'unpivot'];
 
-const isSentArchive = (path: string): boolean => /\.(xls[xm]|zip)$/i.test(path) && !path.startsWith('/') && !path.includes('://');
-const namesSentArchive = (token: Token | undefined): boolean =>
-  (token?.kind === 'string' || token?.kind === 'quoted') && isSentArchive(token.value);
+const isSent = (path: string): boolean => !path.startsWith('/') && !path.includes('://');
+const isSentArchive = (path: string): boolean => /\.(xls[xm]|zip)$/i.test(path) && isSent(path);
+const namesSentFile = (token: Token | undefined): boolean => (token?.kind === 'string' || token?.kind === 'quoted') && isSent(token.value);
+const namesSentArchive = (token: Token | undefined): boolean => namesSentFile(token) && isSentArchive(token!.value);
 
 /** @param tables the table names in the query's syntax tree. A pivot has no tree, so keywords count too. Errors: InvalidSql. */
 export function findSentArchives(sql: string, tables: readonly string[]): SentArchives {
@@ -27,8 +31,9 @@ export function findSentArchives(sql: string, tables: readonly string[]): SentAr
     const next = tokens[i + 1];
     if (next && namesSentArchive(next) && BEFORE_TABLE.some((word) => is(token, word)) && !isDistinctFrom(tokens, i))
       files.set(next.value, { path: next.value });
-    if (!Object.hasOwn(READERS, token.value) || !is(next, '(') || !namesSentArchive(tokens[i + 2])) continue;
+    if (!Object.hasOwn(READERS, token.value) || !is(next, '(') || !namesSentFile(tokens[i + 2])) continue;
     const call = tokens.slice(i, closingParenthesis(tokens, i + 1) + 1);
+    if (!namesSentArchive(tokens[i + 2]) && !call.some((each) => is(each, 'keep_totals'))) continue;
     const reading = readFileCall(new TokenReader(call, refuseIn(sql)));
     const name = `${reading.path} (call ${edits.length + 1})`;
     files.set(name, reading);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { WorkflowHandle } from '@temporalio/client';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { newId } from '../../../services/base/ids.ts';
-import { progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
+import { resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
 import { lacksOpenpyxl, workbook, writeWorkbook, zip } from '../../helpers/workbooks.ts';
@@ -63,7 +63,7 @@ export const workbooksSuite = (cluster: () => TestCluster) =>
       expect(await notes(taskFor('/keys.xlsx'), { name: 'book-keys', files })).toContain('1 of 2 keys skipped');
     });
 
-    it('run again for another range, table or header, and warn of totals also when they are skipped', async () => {
+    it('run again for another range, table or header, or to keep their totals', async () => {
       const rows = [['city', 'n'], ['name', 'kg'], ['Ulm', 10], ['Bern', 20], ['Total', 30], [], ['city', 'n'], ['Rome', 5]];
       await cluster().pangu.writeFile('/books.xlsx', workbook(rows, { tables: [{ displayName: 'South', ref: 'A7:B8' }] }));
       const taskFor = (options: object) => ({
@@ -76,9 +76,9 @@ export const workbooksSuite = (cluster: () => TestCluster) =>
       expect(await count({ range: 'A1:B4' })).toEqual([3, 0]);
       expect(await count({ range: 'A1:B4', headerRows: 2 })).toEqual([2, 0]);
       expect(await count({ table: 'South' })).toEqual([1, 0]);
-      expect(await count({ range: 'A1:B5', headerRows: 2 })).toEqual([3, 0]);
-      expect(await count({ range: 'A1:B5', headerRows: 2 })).toEqual([3, 1]);
-      expect(await notes(taskFor({ range: 'A1:B5', headerRows: 2 }), { name: 'areas' })).toContain('looks like a total');
+      expect(await count({ range: 'A1:B5', headerRows: 2 })).toEqual([2, 0]);
+      expect(await count({ range: 'A1:B5', headerRows: 2 })).toEqual([2, 1]);
+      expect(await count({ range: 'A1:B5', headerRows: 2, keepTotals: true })).toEqual([3, 0]);
       const named = query("from read_xlsx('/books.xlsx', table = 'South')", { result: true });
       expect((await run({ named })).values).toEqual({ named: [{ city: 'Rome', n: 5 }] });
     });
@@ -138,7 +138,7 @@ export const workbooksSuite = (cluster: () => TestCluster) =>
         return writeFile(join(directory, 'rates.xlsx'), workbook(rows, { tables: [{ displayName: 'First', ref: 'A1:B2' }] }));
       };
       const queries = {
-        named: "select sum(rate)::int as n from range(1), 'rates.xlsx' where city <> 'Total'",
+        named: "select sum(rate)::int as n from range(1), 'rates.xlsx'",
         table: "select rate::int as n from read_xlsx('./rates.xlsx', table = 'First')",
         pivoted: "select Ulm::int as n from (pivot 'rates.xlsx' on city using sum(rate))",
         pattern: "select sum(n)::int as n from 'more/*.zip'",
@@ -157,20 +157,17 @@ export const workbooksSuite = (cluster: () => TestCluster) =>
         const handle = cluster().temporal.workflow.getHandle(id);
         const values = { named: [{ n: rate + 2 }], table: [{ n: rate }], pivoted: [{ n: rate }], pattern: [{ n: 9 }] };
         expect((await resultOf(handle)).values).toEqual(values);
-        expect((await progressOf(handle)).warnings).toContainEqual(
-          expect.stringMatching(/^named.*: row 4 of rates\.xlsx looks like a total/),
-        );
       }
       expect((await fail({ all: query("from 'rates.xlsx'", { result: true }) })).message).toContain(
         'no file rates.xlsx was sent with the job',
       );
     });
 
-    it('share their warnings with the CSV files of the project', async () => {
-      const sum = query("select sum(n)::int as n from 'tot.csv'", { result: true });
-      const handle = await start({ sum }, { name: 'sent-csv', files: { 'tot.csv': 'city,n\nUlm,10\nBern,20\nTotal,30\n' } });
-      expect((await resultOf(handle)).values).toEqual({ sum: [{ n: 60 }] });
-      expect((await progressOf(handle)).warnings).toEqual([expect.stringMatching(/^sum.*: row 4 of tot\.csv looks like a total/)]);
+    it('share their rules for totals with the CSV files of the project', async () => {
+      const files = { 'tot.csv': 'city,n\nUlm,10\nBern,20\nTotal,30\n' };
+      const tasksFor = (table: string) => ({ sum: query(`select sum(n)::int as n from ${table}`, { result: true }) });
+      expect((await fail(tasksFor("'tot.csv'"), { files })).message).toContain("write read_csv('tot.csv', keep_totals = false)");
+      expect((await run(tasksFor("read_csv('tot.csv', keep_totals = false)"), { files })).values).toEqual({ sum: [{ n: 30 }] });
     });
 
     it('on the web get the command that copies them', async () => {

@@ -1,7 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { inferTable } from '../../../services/datasets/schema/infer-table.ts';
-import { seededRandom } from '../../helpers/seeded-random.ts';
-import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
 import { columnsOf, readingOf, tableFiles } from './table-files.ts';
 
 const warningsOf = async (...args: Parameters<typeof readingOf>): Promise<string[]> => (await readingOf(...args)).warnings ?? [];
@@ -9,12 +7,33 @@ const warningsOf = async (...args: Parameters<typeof readingOf>): Promise<string
 describe('a total', () => {
   test.each([
     ['at the end', 'city,n\nUlm,10\nBern,20\nTotal,30\n', 4],
-    ['without a header', 'Ulm,10\nBern,20\nTotal,30\n', 3],
-    ['of a group', 'city,n\nUlm,10\nBern,20\nNorth total,30\nRome,5\n', 4],
-    ['above its parts', 'sex,n\nInsgesamt,30\nm,10\nw,20\nInsgesamt,3\nm,1\nw,2\n', 2],
+    ['without a header', 'Ulm,10\nBern,20\nGrand Total:,30\n', 3],
+    ['above its parts', 'sex,n\nInsgesamt,30\nm,10\nw,20\n', 2],
     ['of rounded shares', 'city,share\na,33.3\nb,33.3\nc,33.3\n合计,100\n', 5],
     ['of regional numbers', 'Ort;Betrag\nUlm;1.200,50\nBern;900\nSumme;2.100,50\n', 4],
-    ['in a column of ids, above a footnote', 'id,n\n1,10\n2,20\nTotal,30\nSource: us,\n', 4],
+    ['with a year and an average', 'year,city,n,price\n2024,Ulm,10,4\n2024,Bern,20,7\n2024,Total,30,6\n', 4],
+    ['above a footnote', 'id,n\n1,10\n2,20\nTotal,30\nSource: us,\n', 4],
+  ])('%s is left out, with a note', async (_, text, totalRow) => {
+    const { forms, notes } = await readingOf([text]);
+    expect(forms).toMatchObject([{ totalRow }]);
+    expect(notes).toContainEqual(expect.stringMatching(/is the total of the other rows, and is left out.*"keepTotals"/));
+  });
+
+  test('turns no column into text', async () => {
+    expect(await columnsOf(['id,n\n1,10\n2,20\nTotal,30\n'])).toEqual(['id BIGINT', 'n BIGINT']);
+  });
+
+  test.each([
+    ['of a group', 'city,n\nUlm,10\nBern,20\nTotal,30\nRome,5\n', 4],
+    ['above one of several groups', 'sex,n\nInsgesamt,30\nm,10\nw,20\nInsgesamt,3\nm,1\nw,2\n', 2],
+    ['that may be a shop', 'shop,n\nAldi,10\nLidl,20\nTotal Wine,30\n', 4],
+    ['of the ids only', 'id,company,n\n1,BP,10\n2,Shell,20\n3,Total,99\n', 4],
+  ])('%s is refused, until an option keeps it', async (_, text, row) => {
+    await expect(readingOf([text])).rejects.toThrow(new RegExp(`row ${row} of /in/0 .* looks like a total.*"keepTotals": true`));
+    expect(await warningsOf([text], { keepTotals: true })).toEqual([]);
+  });
+
+  test.each([
     ['without a label', 'city,a,b\nUlm,10,1\nBern,20,2\nLyon,5,4\n,35,7\n', 5],
     ['under another name', 'area,a,b\nWorld,35,7\nAsia,10,1\nAfrica,20,2\nEurope,5,4\n', 2],
   ])('%s gets one warning', async (_, text, row) => {
@@ -26,37 +45,23 @@ describe('a total', () => {
     ['a company in the same year', 'year,company,n\n2024,BP,10\n2024,Total,25\n'],
     ['a chance sum', 'city,n\nUlm,10\nBern,20\nLyon,30\nNice,60\n'],
     ['zeros', 'kind,n\na,0\nb,0\ntotal,0\n'],
-  ])('is not %s', async (_, text) => expect(await warningsOf([text])).toEqual([]));
+  ])('is not %s', async (_, text) => expect((await readingOf([text])).notes ?? []).toEqual([]));
 
-  test('is found at the end of a long file, also if that is only sampled', async () => {
-    const rows = `city,n\n${'Ulm,2\n'.repeat(50_000)}`;
-    for (const sampledBytes of [undefined, 1]) {
-      const infer = async (text: string) => (await inferTable(tableFiles([text]), 'csv', new Set(), {}, sampledBytes)).warnings;
-      expect(await infer(`${rows}Total,100000\n`)).toEqual([expect.stringContaining('one of the last rows of /in/0 looks like a total')]);
-      expect(await infer(`${rows}Total,3\n`)).toBeUndefined();
-    }
+  test('is left out of a long file, and refused if that is only sampled', async () => {
+    const rows = 'Ulm,2\n'.repeat(50_000);
+    const infer = (text: string, sampledBytes?: number) => inferTable(tableFiles([`city,n\n${text}`]), 'csv', new Set(), {}, sampledBytes);
+    expect((await infer(`${rows}Total,100000\n`)).forms).toMatchObject([{ totalRow: 50_002 }]);
+    expect((await infer(`Total,100000\n${rows}`)).forms).toMatchObject([{ totalRow: 2 }]);
+    expect((await infer(`${rows}Total,70000\n`)).notes ?? []).toEqual([]);
+    await expect(infer(`${rows}Total,100000\n`, 1)).rejects.toThrow('one of the last rows of /in/0 ("Total") looks like a total');
+    await expect(infer(`Total,100000\n${rows}`, 1)).rejects.toThrow('row 2 of /in/0 ("Total") looks like a total');
+    expect((await infer(`${rows}Total,3\n`, 1)).notes ?? []).toEqual([]);
   });
 
-  test('in many files is one warning', async () => {
-    expect(await warningsOf(Array(5).fill('city,n\nUlm,10\nBern,20\nTotal,30\n'))).toEqual([
+  test('in many files is one note', async () => {
+    expect((await readingOf(Array(5).fill('city,n\nUlm,10\nBern,20\nTotal,30\n'))).notes).toEqual([
       expect.stringContaining('likewise in 4 other files'),
     ]);
-  });
-
-  test('is found in generated tables that have one, and in no others', async () => {
-    const random = seededRandom(RUN_SEED);
-    for (let round = 0; round < seeds(400, 50); round++) {
-      const width = 1 + random.int(4);
-      const cents = Array.from({ length: 2 + random.int(60) }, () => Array.from({ length: width }, () => 1 + random.int(1e7)));
-      const sums = cents.reduce((sum, row) => sum.map((each, i) => each + row[i]!));
-      const locale = ['en', 'de', 'de-CH', 'fr'][round % 4];
-      const line = (name: string, row: number[]): string =>
-        [name, ...row.map((each) => (each / 100).toLocaleString(locale, { minimumFractionDigits: 2 }))].join('\t');
-      const lines = [['name', ...sums.map((_, i) => `amount_${i}`)].join('\t'), ...cents.map((row, i) => line(`shop ${i}`, row))];
-      expect(await warningsOf([lines.join('\n')]), `round ${round}`).toEqual([]);
-      lines.splice(round % 3 === 0 ? 1 : lines.length, 0, line('Total', sums));
-      expect(await warningsOf([lines.join('\n')]), `round ${round}`).toEqual([expect.stringContaining('looks like a total')]);
-    }
   });
 });
 

@@ -10,7 +10,7 @@ const FILES = {
   'tot.csv': TOTAL,
   'tot.txt': TOTAL,
   'tot.csv.gz': gzipSync(TOTAL),
-  'unread.csv': TOTAL,
+  'unread.csv': 'city,n\nUlm,10\ncity,n\nBern,20\n',
   'clean.csv': 'city,n\nUlm,10\nBern,20\nRome,30\n',
   'twice.csv': 'city,n\nUlm,10\ncity,n\nBern,20\n',
   'units.csv': 't,temp\ns,°C\n1,20.5\n2,21\n',
@@ -43,10 +43,18 @@ test.each([
   "read_csv(['tot.csv', 'tot.csv']) where city = 'Total'",
   "read_csv_auto('tot' || '.csv')",
   "(select Ulm + Bern + Total as n from (pivot 'tot.csv' on city using sum(n)))",
-])('a total in %s stays a row, and gets one warning', async (table) => {
-  const { bytes, warnings } = await runSql(`select sum(n) from ${table}`, { workDirectory });
-  expect(String(bytes)).toBe('60\n');
-  expect(warnings).toEqual([expect.stringMatching(/^row 4 of tot\.\S+ looks like a total .*filter it out$/)]);
+])('a total in %s is refused', async (table) => {
+  await expect(runSql(`select sum(n) from ${table}`, { workDirectory })).rejects.toThrow(
+    /row 4 of tot\.\S+ \("Total"\) looks like a total.*write read_csv\('tot\.\S+', keep_totals = false\)/,
+  );
+});
+
+test.each([
+  [false, '30\n'],
+  [true, '60\n'],
+])('keep_totals = %s decides about a total', async (keeps, sum) => {
+  const { bytes, warnings } = await runSql(`select sum(n) from read_csv('tot.csv', keep_totals = ${keeps})`, { workDirectory });
+  expect([String(bytes), warnings]).toEqual([sum, []]);
 });
 
 test('a second header and units get warnings that name no option', async () => {
@@ -64,7 +72,9 @@ test.each([
 });
 
 test('a file that the detection refuses is read, and hides no warning about another', async () => {
-  expect(await warningsOf("from read_csv(['ragged.csv', 'tot.csv'], null_padding = true)")).toEqual([expect.stringContaining('tot.csv')]);
+  expect(await warningsOf("from read_csv(['ragged.csv', 'twice.csv'], null_padding = true)")).toEqual([
+    expect.stringContaining('twice.csv'),
+  ]);
 });
 
 test.runIf(process.platform === 'linux')('a file that only the detection reads does not count as read', async () => {
