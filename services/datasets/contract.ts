@@ -28,7 +28,9 @@ export interface TableColumn {
   also?: string;
   /** The CSV file's number format when the column is read as its `also` type, if that format differs from SQL's. */
   alsoWritten?: NumberSpelling;
-  /** The column was switched to its `also` type because the query needs it. */
+  /** A text column of dates in a locale's format, with the `strptime` formats that fit all its values (core/regional-dates.ts). */
+  dates?: { example: string; formats: string[] } | undefined;
+  /** The column was switched to its `also` type, or to dates, because the query needs it. */
   isNeeded?: true;
   /** The user set the type, so it was not inferred. */
   isGiven?: true;
@@ -46,7 +48,7 @@ export interface TableColumn {
   because?: string;
   /** A text column of a sheet: some of its cells are numbers or dates, which it has in SQL's spelling. */
   hasValueCells?: true;
-  /** CSV: the format of the values, if it differs from SQL's. It is not applied to a sheet's number and date cells. */
+  /** The format of the values, if it differs from SQL's. It is not applied to a sheet's number and date cells. */
   written?: Spelling;
 }
 

@@ -1,3 +1,4 @@
+import { DateSpellings } from './date-spellings.ts';
 import { NumberSpellings } from './number-spellings.ts';
 import {
   ANY_KIND,
@@ -61,6 +62,7 @@ export class ColumnKinds {
   before: 'DOUBLE' | 'TIMESTAMP' | undefined;
   /** The locale formats, such as `1.234,50`, that all values fit. Filled only for CSV and a sheet's text. */
   readonly spellings = new NumberSpellings();
+  readonly dates = new DateSpellings();
   #kinds = ANY_KIND;
   #valueCellKinds = ANY_KIND;
   /** Decimal places of the fractional numbers. */
@@ -92,10 +94,17 @@ export class ColumnKinds {
       );
   }
 
+  /** Tracks the locale formats of dates. Call it until `dates.isSettled`. */
+  addToDates(text: string, kinds: number): void {
+    if (kinds === 0) this.dates.add(text);
+    else this.dates.addTyped((kinds & AS_TIMESTAMP) !== 0);
+  }
+
   /** Adds a value cell, with its `valueCellKinds`. It says nothing about the spelling of the column's text. */
   addValueCell(kinds: number): void {
     this.valueCells++;
     this.#valueCellKinds &= kinds;
+    this.dates.addTyped((kinds & AS_TIMESTAMP) !== 0);
     this.add(kinds);
   }
 
@@ -117,6 +126,7 @@ export class ColumnKinds {
     this.valueCells += other.valueCells;
     this.#valueCellKinds &= other.#valueCellKinds;
     this.spellings.merge(other.spellings);
+    this.dates.merge(other.dates);
     if (this.example === undefined) [this.example, this.before] = [other.example, other.before];
     this.#isLong ||= other.#isLong;
     this.#hasPlain ||= other.#hasPlain;

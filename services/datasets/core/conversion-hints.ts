@@ -92,29 +92,36 @@ const strayWordHint = (because: string, type: 'DOUBLE' | 'TIMESTAMP'): Conversio
   ...(/\S \S+ \S/.test(valueIn(because)) && { option: READING_HINTS.range.job }),
 });
 
+/** The `strptime` formats that fit the value. None if it is no date, or one in SQL's format. */
+export const dateFormatsOf = (value: string): string[] => dateReadings(value)?.formats ?? [];
+
+export const isPlaceholder = (value: string): boolean => NO_VALUE.test(value);
+
 function dateHint(value: string): ConversionHint | undefined {
-  const hint = dateConversions(value);
-  return hint && { ...hint, option: READING_HINTS.dateFormat.job };
+  const found = dateReadings(value);
+  return found && { is: found.is, write: found.formats.map((format) => `strptime(?, '${format}')`), option: READING_HINTS.dateFormat.job };
 }
 
-function dateConversions(value: string): ConversionHint | undefined {
+function dateReadings(value: string): { is: string; formats: string[] } | undefined {
   const named = NAMED_MONTHS.find(([pattern]) => pattern.test(value));
   const word = /[a-z]+/.exec(value.toLowerCase())?.[0];
-  if (named && MONTHS.some((month) => [month, month.slice(0, 3)].some((name) => name.toLowerCase() === word)))
-    return { is: 'is a date with a name in it', write: [`strptime(?, '${value.replace(...named)}')`] };
+  if (named && MONTHS.some((month) => [month, month.slice(0, 3)].some((name) => name.toLowerCase() === word))) {
+    const format = value.replace(...named);
+    return { is: 'is a date with a name in it', formats: word === 'may' ? [format, format.replace('%b', '%B')] : [format] };
+  }
   const [, first, separator, second, year, gap = '', clock, seconds, amPm] = DAY.exec(value) ?? [];
   // With dots and a two-digit year, it may be a version number.
   if (!first || !second || !year || (year.length === 2 && separator !== '/')) return undefined;
   const [a, b] = [Number(first), Number(second)];
   const time = clock ? `${gap}${amPm ? '%I' : '%H'}:%M${seconds ? ':%S' : ''}${amPm ? amPm.replace(/[ap]m/i, '%p') : ''}` : '';
-  const conversion = (...parts: string[]): string => `strptime(?, '${[...parts, year.length === 2 ? '%y' : '%Y'].join(separator)}${time}')`;
-  const [dayFirst, monthFirst] = [conversion('%d', '%m'), conversion('%m', '%d')];
+  const formatOf = (...parts: string[]): string => `${[...parts, year.length === 2 ? '%y' : '%Y'].join(separator)}${time}`;
+  const [dayFirst, monthFirst] = [formatOf('%d', '%m'), formatOf('%m', '%d')];
   const [canBeDay, canBeMonth] = [isDay(a, b), isDay(b, a)];
   if (canBeDay && canBeMonth && a !== b)
-    return { is: `can be ${a} ${MONTHS[b - 1]} or ${b} ${MONTHS[a - 1]}`, write: [dayFirst, monthFirst] };
-  if (canBeDay && canBeMonth) return { is: 'is a date, and does not show whether the day comes first', write: [dayFirst, monthFirst] };
-  if (canBeDay) return { is: 'is a date with the day first', write: [dayFirst] };
-  return canBeMonth ? { is: 'is a date with the month first', write: [monthFirst] } : undefined;
+    return { is: `can be ${a} ${MONTHS[b - 1]} or ${b} ${MONTHS[a - 1]}`, formats: [dayFirst, monthFirst] };
+  if (canBeDay && canBeMonth) return { is: 'is a date, and does not show whether the day comes first', formats: [dayFirst, monthFirst] };
+  if (canBeDay) return { is: 'is a date with the day first', formats: [dayFirst] };
+  return canBeMonth ? { is: 'is a date with the month first', formats: [monthFirst] } : undefined;
 }
 
 const isDay = (day: number, month: number): boolean => day >= 1 && day <= 31 && month >= 1 && month <= 12;

@@ -83,7 +83,9 @@ const asNumbers = ({ name, alsoWritten }: TableColumn): TableColumn => ({ name, 
 
 function plainColumn(name: string, kinds: ColumnKinds): TableColumn {
   const { type, isMixed, example } = kinds;
-  return { name, ...type, ...(isMixed ? { isMixed } : {}), ...(type.type === 'VARCHAR' && example ? textBecause(example, kinds) : {}) };
+  const dates = kinds.dates.found;
+  const because = type.type === 'VARCHAR' && example ? textBecause(example, kinds) : {};
+  return { name, ...type, ...(isMixed ? { isMixed } : {}), ...because, ...(dates && { dates }) };
 }
 
 const textBecause = (because: string, { valueCells }: ColumnKinds): Pick<TableColumn, 'because' | 'hasValueCells'> => ({

@@ -16,6 +16,7 @@ export function jsonColumns(shape: JsonShape): TableColumn[] {
       name,
       type,
       ...(isMixed ? { isMixed } : {}),
+      ...(field.dates && { dates: field.dates }),
       ...(alternativeType === type ? {} : { also: alternativeType }),
       ...(name === key ? {} : { key }),
     };

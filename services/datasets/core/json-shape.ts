@@ -1,5 +1,6 @@
 /** Accumulates the shape of JSON values, and infers a DuckDB type that holds all of them. `kinds` is a bit set of the types that a value fits. */
 import { quotedName } from '../../base/sql-quote.ts';
+import type { TableColumn } from '../contract.ts';
 import { ColumnKinds } from './column-kinds.ts';
 import { DOUBLE, kindsOf } from './value-kinds.ts';
 
@@ -74,6 +75,7 @@ export class JsonShape {
   }
 
   #addText(text: string): void {
+    if (!this.#texts.dates.isSettled) this.#texts.addToDates(text, kindsOfText(text));
     if (this.#texts.isText) this.#texts.values++;
     else this.#texts.add(kindsOfText(text));
   }
@@ -100,6 +102,11 @@ export class JsonShape {
       this.fields.set(key, own);
       own.merge(shape);
     }
+  }
+
+  /** Set if all values are strings, and those are dates in a locale's format. */
+  get dates(): TableColumn['dates'] {
+    return this.#values === this.#texts.values ? this.#texts.dates.found : undefined;
   }
 
   get hasNumbers(): boolean {

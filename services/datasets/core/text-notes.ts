@@ -4,6 +4,7 @@ import type { TableColumn } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';
 import { AMBIGUOUS_DOTS, conversionOf, exampleIn } from './conversion-hints.ts';
 import { groupByCause, listNames } from './findings.ts';
+import { onlyFormatOf } from './regional-dates.ts';
 
 export interface InferredColumn {
   column: TableColumn;
@@ -27,12 +28,17 @@ function noteOf(group: [TextCause, ...TextCause[]]): Notes {
 }
 
 function causeOf({ column, kinds }: InferredColumn): TextCause | undefined {
-  const { name, because, alsoWritten } = column;
+  const { name, because, alsoWritten, dates } = column;
   if (because === undefined) return undefined;
   if (alsoWritten) {
     const cause = `numbers with a decimal ${alsoWritten.decimal === ',' ? 'comma' : 'point'}`;
     const text = (): string => `${cause}, such as "${exampleIn(because)}"; a query that only selects them gets the text as it is written`;
     return { name, cause, text, isWarning: false };
+  }
+  const format = dates && onlyFormatOf(dates);
+  if (format) {
+    const text = (): string => `dates in the format ${format}; a query that only selects them gets the text as it is written`;
+    return { name, cause: format, text, isWarning: false };
   }
   const otherType = kinds.valueCellType ?? kinds.before;
   const conversion = conversionOf(column, otherType, 2 * kinds.valueCells >= kinds.values);

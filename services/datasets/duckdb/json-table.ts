@@ -4,6 +4,7 @@ import { messageOf } from '../../base/errors.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { DatasetError, type TableColumn, type TableReading } from '../contract.ts';
 import { typeMismatch } from '../core/type-mismatch.ts';
+import { parseFormatted } from './parse-values.ts';
 import type { StoredFiles } from './store-input.ts';
 import { describeSources, normalizeMixedNumber, nullColumnSql, pathColumnValue, pathListSql, rethrowWithSource } from './stored-files.ts';
 
@@ -56,17 +57,20 @@ export async function fillFromJson(
 ): Promise<void> {
   const options = `maximum_object_size = ${Math.max(OBJECT_BYTES_DEFAULT, lineBytes + 1)}`;
   const isChecked = ({ type, isGiven }: TableColumn): boolean => sampled === true && !isGiven && CHECKED_TYPES.test(type);
+  const isReadAsText = (column: TableColumn): boolean => isChecked(column) || column.written !== undefined;
   const stored = columns.filter(({ isOfPath }) => !isOfPath);
   const hasRenamedKeys = columns.some(({ key }) => key !== undefined);
   const select = columns.map((column) => {
     const { name: columnName, type } = column;
     if (column.isOfPath) return `${pathColumnValue(column, files)} as ${quotedName(columnName)}`;
     const jsonPointer = jsonPointerOf(column);
-    const isText = /^(varchar|text|string)$/i.test(type) || isChecked(column);
+    const isText = /^(varchar|text|string)$/i.test(type) || isReadAsText(column);
     const value = hasRenamedKeys ? (isText ? `(json->>${jsonPointer})` : `cast(json->${jsonPointer} as ${type})`) : quotedName(columnName);
+    if (column.written)
+      return `cast(${parseFormatted(`nullif(${value}, '')`, column, column.written)} as ${type}) as ${quotedName(columnName)}`;
     return `${isChecked(column) ? strictCast(value, column) : normalizeMixedNumber(value, column)} as ${quotedName(columnName)}`;
   });
-  const fields = stored.map((column) => `${quotedName(column.name)}: ${quoted(isChecked(column) ? 'VARCHAR' : column.type)}`);
+  const fields = stored.map((column) => `${quotedName(column.name)}: ${quoted(isReadAsText(column) ? 'VARCHAR' : column.type)}`);
   const from = hasRenamedKeys
     ? `read_json_objects(${pathListSql(files)}, ${options})`
     : `read_json(${pathListSql(files)}, columns = {${fields.join(', ')}}, ${options})`;

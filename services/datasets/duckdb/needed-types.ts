@@ -10,10 +10,12 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { SqlView, TableColumn } from '../contract.ts';
 import { explainTextColumn } from '../core/conversion-hints.ts';
 import { withRegionalNumbers } from '../core/csv-columns.ts';
+import { asDates, onlyFormatOf, uncomparableDates } from '../core/regional-dates.ts';
 import { queryProblem } from './check-query.ts';
 import { duckDbMessage } from './database.ts';
+import { dateUseOf } from './date-uses.ts';
 import { hasNumbersInText } from './numbers-in-text.ts';
-import { regionalUses } from './regional-uses.ts';
+import { nodesOfQueries, numberUseOf, type Use } from './regional-uses.ts';
 
 export interface TypedTable {
   name: string;
@@ -51,9 +53,10 @@ export async function chooseColumnTypes(
     (await bind()) === undefined && (switchable.length === 0 || (await runsWithoutCastError(connection, sql)));
 
   const ambiguous = await switchLocaleColumns(connection, texts, columns);
-  if (ambiguous) {
+  const refusal = ambiguous ? usedAsBoth(ambiguous) : await switchDateColumns(connection, texts, tables);
+  if (refusal) {
     await bind();
-    return { problem: usedAsBoth(ambiguous), reasons: [] };
+    return { problem: refusal, reasons: [] };
   }
   if (await fits()) return undefined;
   await switchNeededTypes(switchable, fits);
@@ -95,9 +98,30 @@ async function switchLocaleColumns(
 ): Promise<TableColumn | undefined> {
   const localeColumns = columns.filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
   if (localeColumns.length === 0) return undefined;
-  const useOf = await regionalUses(connection, texts);
-  for (const column of localeColumns) if (useOf(column.name) === 'numbers') Object.assign(column, withRegionalNumbers(column));
+  const nodes = await nodesOfQueries(connection, texts);
+  const useOf = (name: string): Use => numberUseOf(nodes, name.toLowerCase());
+  for (const column of localeColumns) if (useOf(column.name) === 'values') Object.assign(column, withRegionalNumbers(column));
   return localeColumns.find(({ name }) => useOf(name) === 'both');
+}
+
+/** Makes dates of the columns such as `1/14/2026` that the query compares. @returns why one of them can't be compared */
+async function switchDateColumns(
+  connection: DuckDBConnection,
+  texts: readonly string[],
+  tables: readonly TypedTable[],
+): Promise<string | undefined> {
+  const columns = tables.flatMap((table) => table.columns);
+  if (!columns.some(({ dates }) => dates)) return undefined;
+  const nodes = await nodesOfQueries(connection, texts);
+  for (const [position, column] of columns.entries()) {
+    if (!column.dates || column.isNeeded) continue;
+    const use = dateUseOf(nodes, column.name.toLowerCase(), tables.length === 1 ? position : undefined);
+    if (use === 'text') continue;
+    const format = onlyFormatOf(column.dates);
+    if (use === 'both' || format === undefined) return uncomparableDates(column, column.dates);
+    Object.assign(column, asDates(format));
+  }
+  return undefined;
 }
 
 const usedAsBoth = ({ name, because }: TableColumn): string =>

@@ -6,7 +6,7 @@ import { numberPattern } from '../core/number-spellings.ts';
 /** A double represents every number of this many digits exactly. */
 const DOUBLE_DIGITS = 15;
 
-/** SQL that parses a CSV cell (the SQL expression `text`) as a date or number in the format `spelling`, and fails on any other value. */
+/** SQL that parses a cell (the SQL expression `text`) as a date or number in the format `spelling`, and fails on any other value. */
 export function parseFormatted(text: string, column: TableColumn, spelling: Spelling): string {
   const value = `trim(${text})`;
   const [read, wanted] =

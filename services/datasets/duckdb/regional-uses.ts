@@ -5,26 +5,53 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { type Node, nodesIn, parseSql } from './syntax-tree.ts';
 
-export type Use = 'text' | 'numbers' | 'both';
+export type Use = 'text' | 'values' | 'both';
 
 const TEXT_FUNCTION =
-  /^(replace|regexp_\w+|translate|!?~~\*?|\w*like_escape|contains|starts_with|ends_with|prefix|suffix|(char_|str)?len(gth)?|substr(ing)?|left|right|split(_part)?|str(ing)?_split|lower|upper|strpos|position|instr|[lr]pad|reverse|concat(_ws)?|\|\||string_agg)$/;
+  /^(replace|regexp_\w+|translate|!?~~\*?|\w*like_escape|contains|starts_with|ends_with|prefix|suffix|(char_|str)?len(gth)?|substr(ing)?|left|right|split(_part)?|str(ing)?_split|lower|upper|strpos|position|instr|[lr]pad|reverse|concat(_ws)?|\|\||string_agg|(try_)?strptime)$/;
 /** These functions take text and return it nearly unchanged, so the use of their result matters too. */
 const KEEPS_TEXT = /^[lr]?trim$/;
 const PLAIN_NUMBER = /^-?\d+(\.(\d{1,2}|\d{4,}))?$/;
 
-/** @param texts a query and its views @returns a function that tells how they use a column */
-export async function regionalUses(connection: DuckDBConnection, texts: readonly string[]): Promise<(name: string) => Use> {
+/** @param texts a query and its views */
+export async function nodesOfQueries(connection: DuckDBConnection, texts: readonly string[]): Promise<Node[]> {
   const queries: Node[] = [];
   for (const text of texts) {
     const { statements } = await parseSql(connection, text);
     // DuckDB can't return the syntax tree of a PIVOT, so a stub stands in for it.
     queries.push(statements?.[0]?.node ?? { type: 'PIVOT' });
   }
-  return (name) => useOf(nodesIn(queries), name.toLowerCase());
+  return nodesIn(queries);
 }
 
-function useOf(nodes: readonly Node[], name: string): Use {
+/** @param name in lowercase */
+export function numberUseOf(nodes: readonly Node[], name: string): Use {
+  const equalsText = (node: Node): boolean => isEquality(node) && hasTextLiteral(node);
+  const { hasTextUses, isCompared, isRedefined, isOnlySelected } = findUses(nodes, name, { equalsText });
+  const needsNumbers = isCompared || nodes.some(hidesNames);
+  if (hasTextUses) return needsNumbers && !isRedefined ? 'both' : 'text';
+  return isOnlySelected && !needsNumbers && !nodes.some(combinesRows) ? 'text' : 'values';
+}
+
+interface UseRules {
+  /** Whether the node tests for equality with text, rather than with a value. */
+  equalsText(node: Node): boolean;
+  /** The column's position in `select *`, if that is known. */
+  position?: number | undefined;
+}
+
+interface ColumnUses {
+  isColumn(node: Node): boolean;
+  hasTextUses: boolean;
+  /** It is sorted, or is the operand of something that does not take text. */
+  isCompared: boolean;
+  /** The query converts the column itself, as in `replace(amount, ',', '.')::double as amount`. Other uses then mean that result. */
+  isRedefined: boolean;
+  isOnlySelected: boolean;
+}
+
+export function findUses(nodes: readonly Node[], name: string, { equalsText, position }: UseRules): ColumnUses {
+  const takesText = (node: Node): boolean => TEXT_FUNCTION.test(String(node.function_name)) || equalsText(node);
   const names = new Set([name]);
   /** Whether the node is the column, possibly wrapped in text-preserving functions. */
   const isColumn = (node: Node): boolean =>
@@ -42,23 +69,32 @@ function useOf(nodes: readonly Node[], name: string): Use {
       const items = (node.select_list ?? []) as Node[];
       if (key.class === 'STAR') return hasStar || items.some(isColumn);
       if (key.class !== 'CONSTANT' || items.length === 0) return isColumn(key);
-      return items.some((item) => item.class === 'STAR') || isColumn(items[Number((key.value as Node).value) - 1] ?? {});
+      const index = Number((key.value as Node).value) - 1;
+      if (position !== undefined && selectsWholeTable(node)) return index === position;
+      return items.some((item) => item.class === 'STAR') || isColumn(items[index] ?? {});
     }),
   );
-  const needsNumbers = isSorted || nodes.some(hidesNames) || parents.some((node) => !textUses.includes(node) && !takesEither(node));
-  if (textUses.length === 0) {
-    const isOnlySelected = names.size === 1 && nodes.filter(isColumn).every((node) => selected.includes(node)) && !nodes.some(combinesRows);
-    return isOnlySelected && !needsNumbers ? 'text' : 'numbers';
-  }
-  // Whether the query converts the column itself, as in `replace(amount, ',', '.')::double as amount`. Other uses then mean that result.
-  const isRedefined = selected.some(
-    (item) => names.has(String(item.alias).toLowerCase()) && nodesIn(item).some((node) => takesText(node) && textUses.includes(node)),
+  const converts = (item: Node): boolean => nodesIn(item).some((node) => takesText(node) && textUses.includes(node));
+  return {
+    isColumn,
+    hasTextUses: textUses.length > 0,
+    isCompared: isSorted || parents.some((node) => !textUses.includes(node) && !takesEither(node)),
+    isRedefined: selected.some((item) => names.has(String(item.alias).toLowerCase()) && converts(item)),
+    isOnlySelected: names.size === 1 && nodes.filter(isColumn).every((node) => selected.includes(node)),
+  };
+}
+
+/** Whether the query is a plain `select *` of one table, without a CTE. */
+function selectsWholeTable({ select_list, from_table, cte_map }: Node): boolean {
+  const [star, ...others] = select_list as Node[];
+  const isPlainStar = star?.class === 'STAR' && !star.expr && (star.exclude_list as unknown[]).length === 0;
+  return (
+    isPlainStar && others.length === 0 && (from_table as Node).type === 'BASE_TABLE' && ((cte_map as Node).map as unknown[]).length === 0
   );
-  return needsNumbers && !isRedefined ? 'both' : 'text';
 }
 
 /** The direct child expressions of a node, except subqueries, sort keys and window partitions. */
-function operandsOf(node: Node): Node[] {
+export function operandsOf(node: Node): Node[] {
   const below = (value: unknown): Node[] => {
     if (typeof value !== 'object' || value === null) return [];
     return 'class' in value ? [value as Node] : Object.values(value).flatMap(below);
@@ -74,11 +110,11 @@ const sortKeysOf = (node: Node): Node[] =>
     .flatMap((each) => (each.orders ?? []) as Node[])
     .map((order) => order.expression as Node);
 
-const textOf = (node: Node): string | undefined =>
+export const textOf = (node: Node): string | undefined =>
   node.class === 'CONSTANT' && ((node.value as Node).type as Node).id === 'VARCHAR' ? String((node.value as Node).value) : undefined;
 
 /** Whether an operand is a string literal that is not meant as a number: `'1.000'` and `''` are text, while `'20.5'` is a number. */
-const hasTextLiteral = (node: Node): boolean => operandsOf(node).some((operand) => !PLAIN_NUMBER.test(textOf(operand) ?? '0'));
+export const hasTextLiteral = (node: Node): boolean => operandsOf(node).some((operand) => !PLAIN_NUMBER.test(textOf(operand) ?? '0'));
 
 function keepsText(node: Node): boolean {
   if (node.class === 'CAST') return (node.cast_type as Node).id === 'VARCHAR';
@@ -88,9 +124,7 @@ function keepsText(node: Node): boolean {
   );
 }
 
-const takesText = (node: Node): boolean =>
-  TEXT_FUNCTION.test(String(node.function_name)) ||
-  (/^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type)) && hasTextLiteral(node));
+export const isEquality = (node: Node): boolean => /^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type));
 
 const takesEither = (node: Node): boolean => node.function_name === 'count' || /^OPERATOR_IS_(NOT_)?NULL$/.test(String(node.type));
 

@@ -1,0 +1,33 @@
+/** Decides what becomes of a column of dates in a locale's format when a query compares it. As text, 1/14/2026 would come before 1/3/2026. */
+import { quoted } from '../../base/sql-quote.ts';
+import type { TableColumn } from '../contract.ts';
+import { sqlName } from './sql-name.ts';
+
+type Dates = NonNullable<TableColumn['dates']>;
+
+export function onlyFormatOf({ formats: [format, ...others] }: Dates): string | undefined {
+  // The short and the long name of May give the same date.
+  const isOnlyReading = others.length === 0 || format!.includes('%b');
+  // A year of two digits does not show its century, nor that it comes last.
+  return isOnlyReading && format?.includes('%Y') ? format : undefined;
+}
+
+export const asDates = (dateFormat: string): Pick<TableColumn, 'type' | 'written' | 'isNeeded'> => ({
+  type: dateFormat.includes('%M') ? 'TIMESTAMP' : 'DATE',
+  written: { dateFormat },
+  isNeeded: true,
+});
+
+/** Explains why a query can't compare the column, and what to write. */
+export function uncomparableDates({ name, hasValueCells }: TableColumn, dates: Dates): string {
+  const { example, formats } = dates;
+  const conversions = formats.map((format) => `strptime(${sqlName(name)}, ${quoted(format)})`).join(' or ');
+  const start = `${name} has dates such as ${JSON.stringify(example)}, and the query compares it, but`;
+  const asText = 'To compare its text, give it the type text';
+  if (hasValueCells) return `${start} only some of its cells are dates. Set the option "dateFormat", in read_xlsx dateformat. ${asText}`;
+  if (formats.length === 0)
+    return `${start} no format fits all of its values. Convert them with strptime, after nullif for words. ${asText}`;
+  if (onlyFormatOf(dates)) return `${start} also uses it as text. To compare dates, write ${conversions}. ${asText}`;
+  const doubt = formats.length > 1 ? 'whether the day or the month comes first' : 'the century';
+  return `${start} no value shows ${doubt}. To compare dates, write ${conversions}. ${asText}`;
+}

@@ -1,0 +1,36 @@
+/**
+ * Finds how a query uses a column of dates in a locale's format. Unlike regional numbers, many such columns have no certain reading, and the query is
+ * then refused. So only the uses that show in the query count.
+ */
+import { findUses, hasTextLiteral, isEquality, operandsOf, textOf, type Use } from './regional-uses.ts';
+import { type Node, nodesIn } from './syntax-tree.ts';
+
+const SQL_DATE = /^\d{4}-\d\d?-\d\d?/;
+
+/** `day = '2026-01-03'` compares dates, and `day = '1/3/2026'` text. */
+const equalsText = (node: Node): boolean =>
+  isEquality(node) && hasTextLiteral(node) && !operandsOf(node).some((operand) => SQL_DATE.test(textOf(operand) ?? ''));
+
+/** @param position the column's, if the query reads only one table */
+export function dateUseOf(nodes: readonly Node[], name: string, position: number | undefined): Use {
+  const { isColumn, hasTextUses, isCompared, isRedefined } = findUses(nodes, name, { equalsText, position });
+  if (hasTextUses) return isCompared && !isRedefined ? 'both' : 'text';
+  return isCompared || nodes.some((node) => groupsBy(node, isColumn, name)) ? 'values' : 'text';
+}
+
+/** Whether the node tests the column's values for equality, without an operator. `1/3/2026` equals `01/03/2026` only as a date. */
+function groupsBy(node: Node, isColumn: (node: Node) => boolean, name: string): boolean {
+  const listOf = (field: unknown): Node[] => (Array.isArray(field) ? field : []);
+  const selects = (query: Node): boolean => listOf(query.select_list).some(isColumn);
+  if (node.type === 'SELECT_NODE') {
+    const keys = listOf(node.group_expressions);
+    const distinct = listOf(node.modifiers).find(({ type }) => type === 'DISTINCT_MODIFIER');
+    const distinctKeys = listOf(distinct?.distinct_on_targets);
+    const groupsSelected = keys.length > 0 || node.aggregate_handling === 'FORCE_AGGREGATES' || (distinct && distinctKeys.length === 0);
+    return [...keys, ...distinctKeys].some(isColumn) || (Boolean(groupsSelected) && selects(node));
+  }
+  if (node.type === 'SET_OPERATION_NODE') return !(node.setop_all && /^UNION/.test(String(node.setop_type))) && nodesIn(node).some(selects);
+  if (node.class === 'SUBQUERY') return selects((node.subquery as Node).node as Node);
+  if (node.class === 'FUNCTION') return node.distinct === true && operandsOf(node).some(isColumn);
+  return listOf(node.partitions).some(isColumn) || listOf(node.using_columns).some((shared) => String(shared).toLowerCase() === name);
+}

@@ -1,0 +1,86 @@
+import { describe, expect, test } from 'vitest';
+import { seededRandom } from '../../../helpers/seeded-random.ts';
+import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
+import { files, runSql } from './run-sql.ts';
+
+type Format = 'csv' | 'json';
+
+/** Runs the query on a table with the columns `id`, from 1, and `day`. */
+async function ask(sql: string, days: readonly string[], format: Format = 'csv'): Promise<string> {
+  const rows = days.map((day, i) => (format === 'csv' ? `${i + 1};${day}` : JSON.stringify({ id: i + 1, day })));
+  const input = files(format, [...(format === 'csv' ? ['id;day'] : []), ...rows].join('\n'));
+  const { bytes } = await runSql(sql, { input });
+  return String(bytes).trim().replaceAll('\t', '|').replaceAll('\n', ' ');
+}
+
+const AMERICAN = ['1/3/2026', '1/14/2026', '12/25/2025', '01/03/2026'];
+const AMBIGUOUS = ['1/3/2026', '10/2/2026', '2/2/2026'];
+
+describe.each<Format>(['csv', 'json'])('in %s', (format) => {
+  test.each([
+    ['select id from input order by day, id', '3 1 4 2'],
+    ['select min(day), max(day) from input', '2025-12-25|2026-01-14'],
+    ["select id from input where day > '2026-01-05'", '2'],
+    ["select id from input where day = '2026-01-03'", '1 4'],
+    ['select count(distinct day) from input', '3'],
+    ['select count(*) from (select day from input group by all)', '3'],
+    ['select count(*) from input a join input b using (day)', '6'],
+    ['select id from (select id, day as d from input) order by d desc limit 1', '2'],
+    ['from input order by 2 limit 1', '3|2025-12-25'],
+  ])('dates that one format fits are compared as dates: %s', async (sql, rows) => {
+    expect(await ask(sql, AMERICAN, format)).toBe(rows);
+  });
+
+  test.each([
+    [AMBIGUOUS, /whether the day or the month comes first.*strptime\(day, '%d\/%m\/%Y'\) or strptime\(day, '%m\/%d\/%Y'\)/],
+    [['1/14/26', '1/3/55'], /the century.*strptime\(day, '%m\/%d\/%y'\)/],
+    [['1/14/2026', '14/1/2026'], /no format fits all/],
+    [['n/a', 'n/a', '1/14/2026'], /no format fits all/],
+    [['2026-01-02', '2026-01-03', '1/14/2026'], /no format fits all/],
+  ])('%j are not compared as text', async (days, message) => {
+    await expect(ask('select max(day) from input', days, format)).rejects.toThrow(message);
+  });
+});
+
+test.each([
+  ['from input limit 1', '1|1/3/2026'],
+  ['from input order by 1 desc limit 1', '3|2/2/2026'],
+  ['select id % 2, count(day) from input group by all order by 1', '0|1 1|2'],
+  ['select day as d from input where id in (select 2)', '10/2/2026'],
+  ["select id from input where day = '2/2/2026' or day like '10/%'", '2 3'],
+  ["select day from input group by day order by strptime(day, '%d/%m/%Y')", '2/2/2026 10/2/2026 1/3/2026'],
+  ["select strptime(day, '%m/%d/%Y')::date as day from input order by day desc limit 1", '2026-10-02'],
+])('a query that compares no text of dates is not refused: %s', async (sql, rows) => {
+  expect(await ask(sql, AMBIGUOUS)).toBe(rows);
+});
+
+test('a query that needs both the text and the dates is refused', async () => {
+  await expect(ask("from input where day like '1/%' order by day", AMERICAN)).rejects.toThrow(/also uses it as text.*'%m\/%d\/%Y'/);
+});
+
+test('a date among other text makes no column of dates', async () => {
+  expect(await ask('select max(day) from input', ['1/14/2026', 'call Ann', 'write to Bob'])).toBe('write to Bob');
+});
+
+test('generated dates, as locales write them, are sorted by their time', async () => {
+  const random = seededRandom(RUN_SEED);
+  const spellings: [locale: string, options: Intl.DateTimeFormatOptions][] = [
+    ['en-US', {}],
+    ['en-GB', {}],
+    ['de', {}],
+    ['nl', {}],
+    ['en-US', { dateStyle: 'medium' }],
+    ['en-US', { dateStyle: 'long' }],
+    ['en-GB', { dateStyle: 'long' }],
+    ['fr', { dateStyle: 'short', timeStyle: 'medium' }],
+  ];
+  for (let round = 0; round < seeds(64, spellings.length); round++) {
+    const [locale, options] = spellings[round % spellings.length]!;
+    const spelling = new Intl.DateTimeFormat(locale, { ...options, timeZone: 'UTC' });
+    const days = new Set([...Array.from({ length: random.int(40) }, () => random.int(20_000)), 20]);
+    const times = [...days].map((day) => day * 86_400_000 + random.int(86_400) * 1_000);
+    const ids = times.map((_, i) => i + 1).sort((a, b) => times[a - 1]! - times[b - 1]!);
+    const written = times.map((time) => spelling.format(time));
+    expect(await ask('select id from input order by day', written, random.int(2) ? 'csv' : 'json'), written.join()).toBe(ids.join(' '));
+  }
+});
