@@ -12,7 +12,7 @@ const kindsOfText = (text: string): number => {
 };
 
 /** An object with more keys probably uses data as keys, such as dates, so it becomes a MAP. */
-const KEYS_MAX = 200;
+export const KEYS_MAX = 200;
 /** Marks a number that was quoted before parsing, to preserve all its digits. */
 const NUMBER_MARKER = '\uE000';
 const STRINGS_AND_NUMBERS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
@@ -47,6 +47,8 @@ export class JsonShape {
   #lists = 0;
   #item: JsonShape | undefined;
   #objects = 0;
+  /** Set by `declare`. */
+  #given: string | undefined;
   readonly fields = new Map<string, JsonShape>();
 
   get hasValues(): boolean {
@@ -87,7 +89,26 @@ export class JsonShape {
     if (/[.eE]/.test(digits)) this.#hasPoint = true;
   }
 
+  /** Gives a nested key a type, also if no sample had it. @param keys those of its path (key-paths.ts) */
+  declare(keys: readonly string[], type: string): void {
+    const [key, ...below] = keys;
+    if (key === undefined) this.#given = type;
+    else if (this.#item) this.#item.declare(keys, type);
+    else if (key === '*' && this.#isMap) for (const field of this.fields.values()) field.declare(below, type);
+    else if (this.#objects > 0 && (below.length === 0 || this.fields.has(key))) {
+      const field = this.fields.get(key) ?? new JsonShape();
+      this.fields.set(key, field);
+      field.declare(below, type);
+    }
+  }
+
+  /** Declared keys don't count, so that adding one does not change how the others are read. */
+  get #isMap(): boolean {
+    return [...this.fields.values()].filter((field) => field.#given === undefined).length > KEYS_MAX;
+  }
+
   merge(other: JsonShape): void {
+    this.#given ??= other.#given;
     this.#values += other.#values;
     this.#booleans += other.#booleans;
     this.#numbers.merge(other.#numbers);
@@ -115,6 +136,7 @@ export class JsonShape {
 
   /** The DuckDB type. `loose` also allows types that change the values' formatting (the alternative type `also` of `ColumnKinds`). */
   type(loose = false): string {
+    if (this.#given !== undefined) return this.#given;
     const { type, also } = this.#numbers.type;
     switch (this.#values) {
       case 0:
@@ -145,7 +167,7 @@ export class JsonShape {
 
   #objectType(loose: boolean): string {
     if (this.fields.size === 0) return 'MAP(VARCHAR, JSON)';
-    if (this.fields.size > KEYS_MAX) {
+    if (this.#isMap) {
       const all = new JsonShape();
       for (const shape of this.fields.values()) all.merge(shape);
       return `MAP(VARCHAR, ${all.type(loose)})`;

@@ -4,5 +4,6 @@ import type { TableReading } from '../contract.ts';
 export function needsTextNode(reading: TableReading | undefined): boolean {
   if (!reading) return false;
   if (reading.encoding !== undefined || reading.columns.some(({ dates }) => dates)) return true;
+  if (reading.sampled && reading.columns.some(({ type }) => type.includes('STRUCT('))) return true;
   return (reading.forms ?? []).some(({ totalRow, isEndUnseen }) => totalRow || isEndUnseen);
 }

@@ -13,11 +13,17 @@ export interface QueryAnalysis {
   columns: ReadonlySet<string>;
   /** The query reads all columns, as `select *` does. */
   isStar: boolean;
+  /** It may take a whole row as one value, as `to_json(input)` does. */
+  namesRows?: boolean;
 }
 
 export async function analyzeWithViews(connection: DuckDBConnection, query: QueryText): Promise<QueryAnalysis> {
   const all = await Promise.all(textsOf(query).map((sql) => analyzeQuery(connection, sql)));
-  return { columns: new Set(all.flatMap(({ columns }) => [...columns])), isStar: all.some(({ isStar }) => isStar) };
+  return {
+    columns: new Set(all.flatMap(({ columns }) => [...columns])),
+    isStar: all.some(({ isStar }) => isStar),
+    namesRows: all.some(({ namesRows }) => namesRows),
+  };
 }
 
 export async function analyzeQuery(connection: DuckDBConnection, sql: string): Promise<QueryAnalysis> {
@@ -29,7 +35,15 @@ export async function analyzeQuery(connection: DuckDBConnection, sql: string): P
   for (const { class: kind, column_names: names, using_columns: shared } of nodesIn(node))
     for (const name of ((kind === 'COLUMN_REF' ? names : shared) ?? []) as string[]) columns.add(name.toLowerCase());
   const isStar = nodesIn(node).some(({ class: kind }) => kind === 'STAR');
-  return { columns, isStar };
+  return { columns, isStar, namesRows: namesRows(nodesIn(node)) };
+}
+
+function namesRows(nodes: readonly Node[]): boolean {
+  const tables = nodes.filter(({ type }) => type === 'BASE_TABLE' || type === 'TABLE_FUNCTION');
+  const names = new Set(tables.map(({ alias, table_name }) => String(alias || table_name).toLowerCase()));
+  return nodes.some(
+    ({ class: kind, column_names }) => kind === 'COLUMN_REF' && names.has((column_names as string[]).join('.').toLowerCase()),
+  );
 }
 
 /** Only the query itself can read a task's `input`, so its views don't matter. */

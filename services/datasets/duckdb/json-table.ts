@@ -3,7 +3,10 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { DatasetError, type TableColumn, type TableReading } from '../contract.ts';
+import { pathOfColumn } from '../core/key-paths.ts';
 import { typeMismatch } from '../core/type-mismatch.ts';
+import type { QueryAnalysis } from './analyze-query.ts';
+import { refuseOtherNestedKeys } from './nested-keys.ts';
 import { parseFormatted } from './parse-values.ts';
 import type { StoredFiles } from './store-input.ts';
 import { describeSources, normalizeMixedNumber, nullColumnSql, pathColumnValue, pathListSql, rethrowWithSource } from './stored-files.ts';
@@ -44,8 +47,8 @@ function rethrowReadError(error: unknown, table: string, files: StoredFiles['fil
 }
 
 /**
- * Creates a DuckDB table from local files of JSON objects. It is materialised, so a query that scans it twice parses the files once. `isStar`: the
- * query selects `*`. In a column, `key` is its name in the files, `isGiven` means that the user set its type, and `isOfPath` that its value comes
+ * Creates a DuckDB table from local files of JSON objects. It is materialised, so a query that scans it twice parses the files once. In a
+ * column, `key` is its name in the files, `isGiven` means that the user set its type, and `isOfPath` that its value comes
  * from the file's path.
  */
 export async function fillFromJson(
@@ -53,7 +56,7 @@ export async function fillFromJson(
   name: string,
   { columns, sampled }: TableReading,
   { files, lineBytes }: StoredFiles,
-  isStar: boolean,
+  analysis: QueryAnalysis,
 ): Promise<void> {
   const options = `maximum_object_size = ${Math.max(OBJECT_BYTES_DEFAULT, lineBytes + 1)}`;
   const isChecked = ({ type, isGiven }: TableColumn): boolean => sampled === true && !isGiven && CHECKED_TYPES.test(type);
@@ -80,11 +83,14 @@ export async function fillFromJson(
   await connection.run(`create temp table ${quotedName(name)} as ${rows}`).catch((error) => rethrowReadError(error, name, files));
   if (!sampled || files.length === 0) return;
   const objects = `read_json_objects(${pathListSql(files)}, ${options})`;
-  if (isStar) await refuseOtherKeys(connection, name, stored, objects);
+  const readsAll = analysis.isStar || analysis.namesRows === true;
+  if (readsAll) await refuseOtherKeys(connection, name, stored, objects);
+  const used = stored.filter((column) => readsAll || analysis.columns.has(column.name.toLowerCase()));
+  await refuseOtherNestedKeys(connection, name, used, objects);
   await refuseChangedFields(connection, stored, objects);
 }
 
-const jsonPointerOf = ({ name, key = name }: TableColumn): string => quoted(`/${key.replaceAll('~', '~0').replaceAll('/', '~1')}`);
+const jsonPointerOf = (column: TableColumn): string => quoted(pathOfColumn(column));
 
 /** For the types that DuckDB rounds or cuts a value to: one that shows the difference. */
 const WIDER_TYPES: Readonly<Record<string, string>> = { BIGINT: 'DOUBLE', DATE: 'TIMESTAMPTZ', TIME: 'TIMETZ', TIMESTAMP: 'TIMESTAMPTZ' };

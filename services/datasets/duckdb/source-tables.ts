@@ -75,7 +75,7 @@ export async function openTable(
       const hasSheets = reading.forms?.some(({ typed }) => typed) === true;
       const columns = reading.columns.map((column, i) => `${storedValue(column, i, hasSheets)} as ${quotedName(column.name)}`);
       await createView(`select ${columns.join(', ')} from read_parquet(${quoted(path)})`);
-    } else await fillFromJson(connection, name, reading, await storeFiles(rows, format, directory, counts), analysis.isStar);
+    } else await fillFromJson(connection, name, reading, await storeFiles(rows, format, directory, counts), analysis);
   };
   return { name, columns: reading.columns, fill };
 }

@@ -6,6 +6,7 @@ import { ROW_BYTES_MAX } from '../core/csv-rows.ts';
 import { jsonColumns } from '../core/json-reading.ts';
 import { JsonShape, parseKeepingDigits } from '../core/json-shape.ts';
 import { JsonValues } from '../core/json-values.ts';
+import { isPathIn, keysOfPath } from '../core/key-paths.ts';
 import { haveUnrelatedColumns, partialColumnNotes } from '../core/partial-columns.ts';
 import { renamedNotes } from '../core/unique-names.ts';
 import { type Sample, samplesOf, type TableFile } from './samples.ts';
@@ -30,9 +31,11 @@ export async function inferJson(files: readonly TableFile[], options: TableOptio
   const partial = partialColumnNotes(keysByFile);
   const all = new JsonShape();
   for (const shape of shapes) all.merge(shape);
-  const columns = all.fields.size > 0 ? jsonColumns(all) : [];
+  const sampledColumns = jsonColumns(all);
+  const nestedTypes = Object.entries(options.types ?? {}).filter(([path]) => isPathIn(path, sampledColumns));
+  for (const [path, type] of nestedTypes) all.declare(keysOfPath(path), type.toUpperCase());
+  const columns = nestedTypes.length > 0 ? jsonColumns(all) : sampledColumns;
   const isWhole = samples.every((sample) => sample.isWhole);
-  const nested = isWhole ? [] : columns.flatMap(({ name, type }) => (type.startsWith('STRUCT') && !options.types?.[name] ? [name] : []));
   const notes = joinNotes(
     asWarnings(
       renamedNotes(
@@ -42,9 +45,6 @@ export async function inferJson(files: readonly TableFile[], options: TableOptio
     ),
     // Optional keys are usual in JSON.
     haveUnrelatedColumns(keysByFile) ? asWarnings(partial) : partial,
-    asWarnings(
-      nested.length > 0 ? [`${nested.join(', ')}: keys that no sample of the files had are left out; the type json keeps all`] : [],
-    ),
   );
   return {
     columns,

@@ -1,6 +1,7 @@
 import { asWarnings, joinNotes } from '../../base/notes.ts';
 import type { TableColumn, TableOptions, TableReading, TextFormat } from '../contract.ts';
 import { DatasetError } from '../contract.ts';
+import { isPathIn } from '../core/key-paths.ts';
 import { withPathColumns } from '../core/path-columns.ts';
 import { inferCsv } from './infer-csv.ts';
 import { inferJson } from './infer-json.ts';
@@ -43,7 +44,9 @@ function withTypes(reading: TableReading, { types = {} }: TableOptions, format: 
       ? { ...override, name, ...(key === undefined ? {} : { key }), ...(written ? { written } : {}), ...(isOfPath && { isOfPath }) }
       : column;
   });
-  if (format === 'json') return { ...reading, columns: [...columns, ...given.values()] };
+  // The types of nested keys are a part of their columns' types already.
+  if (format === 'json')
+    return { ...reading, columns: [...columns, ...[...given.values()].filter(({ name }) => !isPathIn(name, columns))] };
   const unknown = [...given.values()].map(({ name }) => name);
   const warnings = unknown.length > 0 ? [`"types" names ${unknown.join(', ')}, which no file has`] : [];
   return { ...reading, columns, ...joinNotes(reading, asWarnings(warnings)) };
