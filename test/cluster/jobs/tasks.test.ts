@@ -5,6 +5,7 @@ import { lineageSuite } from './lineage.suite.ts';
 import { salesSuite } from './sales.suite.ts';
 import { taskControlSuite } from './task-control.suite.ts';
 import { taskTablesSuite } from './task-tables.suite.ts';
+import { textSuite } from './text.suite.ts';
 import { workbooksSuite } from './workbooks.suite.ts';
 
 /** Jobs in the short form. */
@@ -22,4 +23,5 @@ describe('tasks on tables', () => {
   salesSuite(cluster);
   jobInitSuite(cluster);
   workbooksSuite(cluster);
+  textSuite(cluster);
 });
