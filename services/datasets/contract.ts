@@ -146,7 +146,7 @@ export const tableOptionsSchema = z
       .string()
       .refine(isEncoding, 'must be an encoding such as "windows-1252", "gb18030" or "utf-16le"')
       .optional()
-      .describe('Of files without a byte-order mark, also of `lines`, such as `windows-1252`. Default: UTF-8'),
+      .describe('The encoding of files without a byte-order mark, also of `lines`, such as `windows-1252`. Default: UTF-8'),
     /** By column: a DuckDB type, or `mixed` (see `TableColumn.isMixed`). */
     types: z
       .record(

@@ -334,7 +334,7 @@ export interface JobTableOptions {
   header?: boolean;
   /** How many rows of `csv` stand above the header, not counting blank ones. */
   titleRows?: number;
-  /** Of files without a byte-order mark, also of `lines`, such as `windows-1252`. @default UTF-8 */
+  /** The encoding of files without a byte-order mark, also of `lines`, such as `windows-1252`. @default UTF-8 */
   encoding?: string;
   /** DuckDB types by column, such as `text` or `decimal(18,2)`. */
   types?: Record<string, string>;

@@ -1,5 +1,5 @@
 import { Parser } from 'htmlparser2';
-import { byteOrderMarkOf, type Decoder } from '../../base/decode-text.ts';
+import { byteOrderMarkOf, type Decoder, hasZeroInFirstLine } from '../../base/decode-text.ts';
 import { DatasetError } from '../contract.ts';
 import { CompatibilityFilter, localName } from './compatibility.ts';
 import type { ZipEntry } from './zip.ts';
@@ -26,17 +26,23 @@ export async function* parseBlocks(entry: ZipEntry, { open, text, close }: XmlHa
   yield parser.end();
 }
 
-/** The parts of a workbook may be in UTF-8 or UTF-16. Errors: InputCorrupt. */
+/** The parts of a workbook may be in UTF-8, or in UTF-16 with its byte-order mark. Errors: InputCorrupt. */
 async function* textOf({ path, name, read }: ZipEntry): AsyncGenerator<string> {
+  const damaged = (cause?: unknown): DatasetError =>
+    new DatasetError('InputCorrupt', `${path} is damaged: its part ${name} is neither UTF-8 nor UTF-16 with a byte-order mark`, { cause });
   let decoder: Decoder | undefined;
   try {
     for await (const bytes of read()) {
-      decoder ??= new TextDecoder(byteOrderMarkOf(bytes)?.encoding ?? 'utf-8', { fatal: true });
+      if (!decoder) {
+        const mark = byteOrderMarkOf(bytes);
+        if (!mark && hasZeroInFirstLine(bytes)) throw damaged();
+        decoder = new TextDecoder(mark?.encoding ?? 'utf-8', { fatal: true });
+      }
       yield decoder.decode(bytes, { stream: true });
     }
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ERR_ENCODING_INVALID_ENCODED_DATA') throw error;
-    throw new DatasetError('InputCorrupt', `${path} is damaged: its part ${name} is neither UTF-8 nor UTF-16`, { cause: error });
+    throw damaged(error);
   }
 }
 

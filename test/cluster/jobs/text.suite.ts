@@ -37,13 +37,13 @@ export const textSuite = (cluster: () => TestCluster) =>
     });
 
     it('is decoded for the side input of a pipe, and in a query that names its path', async () => {
-      const filePattern = '/text/side';
-      await save(filePattern);
+      const filePattern = 'pangu://local/text/side';
+      await save('/text/side');
       const named = query(`select max(name) as name from read_csv('${filePattern}', encoding = 'windows-1250')`, { result: true });
       const pipes = [
         { source: { filePattern }, destination: { accessPoint: 'side:input' } },
         { source: { filePattern, table: options }, destination: { accessPoint: 'side:names' } },
-        { source: { accessPoint: 'side:output' }, destination: { filePattern: '/text-out/side' } },
+        { source: { accessPoint: 'side:output' }, destination: { filePattern: 'pangu://local/text-out/side' } },
       ];
       const { values } = await run({ named, side: { run: sh('cat > /dev/null; tail -n 1 names') } }, { pipes });
       expect(values).toEqual({ named: [{ name: 'Wałęcka' }] });

@@ -296,11 +296,12 @@ describe.skipIf(lacksOpenpyxl())('the markup of other writers', () => {
     expect((await readParts(sheet, styles)).rows).toEqual(['2026-01-04', 'a', '1']);
   });
 
-  test('a sheet may be UTF-16, but in no other encoding', async () => {
+  test('a sheet may be UTF-16 with its mark, but in no other encoding', async () => {
     const sheet = Buffer.from(`\ufeff${sheetOf(text('Köln 飞天'))}`, 'utf16le');
-    for (const bytes of [sheet, Buffer.from(sheet).swap16(), sheet.subarray(2)])
+    for (const bytes of [sheet, Buffer.from(sheet).swap16()])
       expect((await readParts(bytes)).rows).toEqual(['Köln 飞天']);
-    await expect(readParts(Buffer.from(sheetOf(text('Köln')), 'latin1'))).rejects.toThrow('is neither UTF-8 nor UTF-16');
+    for (const bytes of [Buffer.from(sheetOf(text('Köln')), 'latin1'), Buffer.from(sheetOf(text('Ulm')), 'utf16le')])
+      await expect(readParts(bytes)).rejects.toThrow('is neither UTF-8 nor UTF-16');
   });
 
   test('a formula needs a result, which may be an empty text', async () => {
