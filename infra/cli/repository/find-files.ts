@@ -20,10 +20,11 @@ const namesIn = (directory: string): string[] =>
         .sort()
     : [];
 
-/** The paths that match a pattern with `*`, `?`, `{a,b}` or `**`. */
-export function matchFiles(root: string, pattern: string): string[] {
+/** The paths that match a pattern with `*`, `?`, `{a,b}` or `**`. @param onSearch called with each path below which the pattern continues */
+export function matchFiles(root: string, pattern: string, onSearch?: (path: string) => void): string[] {
   const walk = (path: string, [segment, ...rest]: string[]): string[] => {
     if (segment === undefined) return tryOr(() => lstatSync(path).isDirectory(), true) ? [] : [path];
+    onSearch?.(path);
     if (segment === '**')
       return [
         ...walk(path, rest.length > 0 ? rest : ['*']),
@@ -34,6 +35,13 @@ export function matchFiles(root: string, pattern: string): string[] {
     );
   };
   return walk(root, pattern.split('/'));
+}
+
+/** The directories in which a pattern looks for files. */
+export function searchedDirectories(root: string, pattern: string): string[] {
+  const searched = new Set<string>();
+  matchFiles(root, pattern, (path) => searched.add(path));
+  return [...searched].filter(isDirectory);
 }
 
 /** The YAML and JSON files of a directory, without those of other tools: a job's document has one of these fields. A broken file counts. */

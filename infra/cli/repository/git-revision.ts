@@ -1,7 +1,6 @@
-/** Asks Git for the commit of a repository, whether its checkout is complete, and whether it is older than another. */
+/** Asks Git for the commit of a repository, and whether it is older than another. */
 
-import { existsSync, realpathSync } from 'node:fs';
-import { join } from 'node:path';
+import { realpathSync } from 'node:fs';
 import type { Revision } from '../../../services/fuxi/repository-contract.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { askGit, repositoryOf, TrackedFiles } from '../fuxi/project/tracked-files.ts';
@@ -9,15 +8,6 @@ import { askGit, repositoryOf, TrackedFiles } from '../fuxi/project/tracked-file
 type Commit = Pick<Revision, 'commit' | 'committedAtMs' | 'isDirty'>;
 
 const isInGit = (directory: string): boolean => repositoryOf(directory) !== undefined;
-
-/** The submodules below a directory that are not checked out, also within other submodules. */
-export function missingSubmodules(directory: string): string[] {
-  if (!isInGit(directory)) return [];
-  // Unlike `git submodule status`, this also works if .gitmodules lacks an entry.
-  const entries = askGit(directory, 'ls-files', '--stage', '-z').answer.split('\0');
-  const submodules = entries.flatMap((entry) => /^160000 [^\t]+\t(.*)$/s.exec(entry)?.[1] ?? []).map((path) => join(directory, path));
-  return submodules.flatMap((path) => (existsSync(join(path, '.git')) ? missingSubmodules(path) : [path]));
-}
 
 /** Empty outside Git. @param files those that count as a change if they are untracked. Errors: UsageError. */
 export function readCommit(directory: string, files: readonly string[]): Commit {

@@ -24,10 +24,11 @@ import { sourceOfFile } from '../fuxi/send-job.ts';
 import { readPipeline } from '../pipelines/read-pipeline.ts';
 import { readDocument } from '../shared/read-document.ts';
 import { documentsIn, isDirectory, matchFiles } from './find-files.ts';
-import { missingSubmodules, readCommit } from './git-revision.ts';
+import { readCommit } from './git-revision.ts';
 import type { LocatedProblem } from './locate.ts';
 import { describeLocated, locate, queryFilesOf } from './locate.ts';
 import type { LocalJob } from './requests.ts';
+import { submoduleProblems } from './submodules.ts';
 
 const REPOSITORY_FILE = 'feitian.yaml';
 
@@ -78,7 +79,7 @@ export async function readRepositoryWith(path: string | undefined, reader: Repos
   const { data: fields, error } = repositorySchema.safeParse((await readDocument(file)).document);
   const problems = await mapInParallel(error ? schemaProblems(error) : [], 1, (problem) => locate({ level: 'error', ...problem }, file));
   if (!fields) throw new UsageError(problems.map(describeLocated).join('\n'));
-  problems.push(...missingSubmodules(directory).map(notCheckedOut));
+  problems.push(...submoduleProblems(file, [fields.jobs ?? [], fields.pipelines ?? []].flat()));
   const quotaGroup = fields.quotaGroup ?? reader.defaultGroup;
   const [jobs, seen]: [LocalJob[], Set<string>] = [[], new Set([file])];
   const refuse = async (at: string, problem: Problem): Promise<void> =>
@@ -124,13 +125,6 @@ function findRepositoryFile(path: string | undefined): string {
     );
   return found;
 }
-
-/** An apply would remove the jobs that the submodule has, and send projects without its files. */
-const notCheckedOut = (submodule: string): LocatedProblem => ({
-  level: 'error',
-  file: relative('', submodule),
-  message: 'this submodule is not checked out; run: git submodule update --init --recursive',
-});
 
 const unreadable = (file: string, cause: unknown): LocatedProblem => ({
   level: 'error',

@@ -5,7 +5,7 @@ import { messageOf } from '../../../services/base/errors.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { MINUTE_MS } from '../../../services/base/units.ts';
 import { FETCH_MINUTES_MAX, sourceHashSchema } from '../../../services/fuxi/source-contract.ts';
-import { missingSubmodules } from '../repository/git-revision.ts';
+import { missingSubmodules } from '../repository/submodules.ts';
 import { SourceRefusal } from './refusal.ts';
 
 const SETTINGS = [

@@ -1,3 +1,4 @@
+import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { findSchedule } from '../../../infra/temporal/job-schedules.ts';
@@ -94,7 +95,7 @@ it('a plan refuses a text that is not one query, and a job that would remove the
   );
 });
 
-it('a clone without its submodules is refused, and removes no job', async () => {
+it('a clone or an archive without its submodules is refused, and removes no job', async () => {
   const shared = await repositoryOf(job('shared', load('shared', 'select 1 as n')));
   const repository = await repositoryOf({
     'feitian.yaml': { name: 'modules', jobs: ['jobs/**/jobs/*.yaml', 'jobs/*.yaml'] },
@@ -108,6 +109,11 @@ it('a clone without its submodules is refused, and removes no job', async () => 
   expect(refused.problems).toContainEqual(
     expect.objectContaining({ level: 'error', message: expect.stringContaining('submodule update') }),
   );
+  const unpacked = await repository.clone();
+  await rm(join(unpacked, '.git'), { recursive: true });
+  const ofArchive = await repository.answer('apply', unpacked, '--yes', '--force');
+  expect(ofArchive).toMatchObject({ code: 1, isApplied: false });
+  expect(ofArchive.problems).toContainEqual(expect.objectContaining({ level: 'error', message: expect.stringContaining('git archive') }));
   expect(await scheduleOf('shared')).toBeDefined();
   expect((await repository.answer('apply', await repository.clone('--recurse-submodules'), '--yes')).code).toBe(0);
 });
