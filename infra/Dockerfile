@@ -9,7 +9,7 @@ RUN mkdir /tarball && npm pack /source --silent --pack-destination /tarball
 FROM $BASE
 # The packages that docs/deployment.md lists, and tini, which as PID 1 forwards signals and reaps zombies.
 RUN apt-get update \
- && apt-get install -y --no-install-recommends ca-certificates nftables python3 python3-pip python3-venv tini \
+ && apt-get install -y --no-install-recommends ca-certificates git nftables python3 python3-pip python3-venv tini \
  && rm -rf /var/lib/apt/lists/*
 
 # Empty volumes get these permissions when they are mounted there.

@@ -1,6 +1,9 @@
 /** How clients come to trust the certificates of a secure cluster. `caFile` has the authorities' certificates, and changes when one rotates. */
 import { readFileSync } from 'node:fs';
 
+/** The files with the authorities that Debian and Red Hat trust. */
+export const SYSTEM_AUTHORITIES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
+
 /** Makes a Postgres URL require TLS and verify the server. Without `caFile`, the client finds the authorities in its environment. */
 export const verifiedUrl = (url: string, caFile?: string): string =>
   `${url}?sslmode=verify-full${caFile === undefined ? '' : `&sslrootcert=${caFile.split('/').map(encodeURIComponent).join('/')}`}`;

@@ -10,9 +10,7 @@ import { secretName } from '../secrets/contract.ts';
 import { teamDirectory } from '../zhongkui/owners-contract.ts';
 
 /** The label of nodes that know `PACK_SOURCE_COMMAND` and have Git. */
-export const SOURCES_NODE_LABEL = { 'feitian.sources': 'on' } as const;
-/** The label of nodes that unpack sources. An earlier node would accept an archive without its submodules. */
-export const ARCHIVE_SOURCES_NODE_LABEL = { 'feitian.archive-sources': 'on' } as const;
+export const GIT_NODE_LABEL = { 'feitian.sources': 'on' } as const;
 
 /** The variables of a fetch job's task: a `PackRequest` as JSON, and the value of the secret `login`. */
 export const REQUEST_VARIABLE = 'SOURCE_REQUEST';

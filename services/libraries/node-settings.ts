@@ -3,6 +3,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { SYSTEM_AUTHORITIES } from '../base/trust.ts';
 
 const SETTINGS: readonly RegExp[] = [
   /^(?:PIP|UV)_/,
@@ -26,8 +27,6 @@ const FILES = [
   { variables: ['PIP_CONFIG_FILE'], path: undefined },
 ];
 
-/** The authorities that Debian and Red Hat trust. An image may have none, and lacks the private ones. */
-const SYSTEM_AUTHORITIES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
 const ABSOLUTE_PATH = /(?<=^|[\s=,"']|file:\/\/)\/[^\s,"']+/g;
 
 /** Matches the names of all these variables. */
@@ -48,6 +47,7 @@ export async function installerSettings(
   const settings: Record<string, string> = {};
   const asSeen = (text: string): string =>
     nodeRoot ? text.replace(ABSOLUTE_PATH, (path) => (existsSync(path) ? join(nodeRoot, realpathSync(path)) : path)) : text;
+  // An image may have no authorities, and lacks the private ones.
   const authorities = nodeRoot && SYSTEM_AUTHORITIES.find(existsSync);
   if (authorities) settings.SSL_CERT_FILE = asSeen(authorities);
   const pass = (name: string): void => {

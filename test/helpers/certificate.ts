@@ -1,6 +1,7 @@
 import 'reflect-metadata';
 import { webcrypto } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PemConverter, SubjectAlternativeNameExtension, X509CertificateGenerator } from '@peculiar/x509';
@@ -10,11 +11,11 @@ export interface Certificate {
   key: string;
 }
 
-/** A certificate for a server at this IP address. */
+/** A certificate for a server at this IP address or name. */
 export async function certificateFor(address: string): Promise<Certificate> {
   const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
-  const extensions = [new SubjectAlternativeNameExtension([{ type: 'ip', value: address }])];
+  const extensions = [new SubjectAlternativeNameExtension([{ type: isIP(address) ? 'ip' : 'dns', value: address }])];
   const made = await X509CertificateGenerator.createSelfSigned({ name: 'CN=test', signingAlgorithm: algorithm, keys, extensions });
   return {
     cert: made.toString('pem'),

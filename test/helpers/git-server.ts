@@ -3,11 +3,14 @@ import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
 import { newId } from '../../services/base/ids.ts';
+import type { Certificate } from './certificate.ts';
 import { git } from './git.ts';
 import type { Files } from './repositories.ts';
 
@@ -24,7 +27,14 @@ export interface ServedRepository {
 
 export type GitServer = Awaited<ReturnType<typeof startGitServer>>;
 
-export async function startGitServer() {
+export interface GitServerOptions {
+  /** With it, the server speaks HTTPS. */
+  certificate?: Certificate;
+  /** How long the server is silent before it sends a pack. */
+  packMs?: number;
+}
+
+export async function startGitServer({ certificate, packMs = 0 }: GitServerOptions = {}) {
   const root = await mkdtemp(join(tmpdir(), 'feitian-git-'));
   const logins = new Map<string, string | undefined>();
   const requests: { repository: string; login: string | undefined; isDownload: boolean }[] = [];
@@ -45,6 +55,7 @@ export async function startGitServer() {
       holdsNext = false;
       return void events.emit('held');
     }
+    if (isDownload) await delay(packMs);
     const env = {
       PATH: process.env.PATH,
       GIT_PROJECT_ROOT: root,
@@ -65,9 +76,10 @@ export async function startGitServer() {
     response.writeHead(Number.parseInt(status, 10), headers).end(output.subarray(end + 4));
   }
 
-  const server = createServer((request, response) => void answer(request, response).catch(() => response.destroy()));
+  const server = certificate ? createSecureServer(certificate) : createServer();
+  server.on('request', (request, response) => void answer(request, response).catch(() => response.destroy()));
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const origin = `${certificate ? 'https' : 'http'}://127.0.0.1:${(server.address() as AddressInfo).port}`;
 
   /** @param login the `user:password` without which it can't be read */
   async function addRepository(files: Files, login?: string): Promise<ServedRepository> {

@@ -1,7 +1,11 @@
 import { once } from 'node:events';
 import { createServer, request as forward } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
+import { pipeline } from 'node:stream';
 import { vi } from 'vitest';
+
+const AUTHORIZATION = `Basic ${btoa('ann:secret')}`;
+const TUNNEL_NEEDS_LOGIN = 'HTTP/1.1 407 Login\r\nProxy-Authenticate: Basic\r\nConnection: close\r\n\r\n';
 
 export interface TestProxy {
   /** With the login that the proxy requires. */
@@ -11,12 +15,12 @@ export interface TestProxy {
   stop(): void;
 }
 
-/** A forward proxy for which every name is 127.0.0.1. It refuses all tunnels. */
-async function startHttpProxy(): Promise<TestProxy> {
+/** A forward proxy for which every name is 127.0.0.1. It refuses all tunnels, unless it `hasTunnels`. */
+export async function startHttpProxy({ hasTunnels = false } = {}): Promise<TestProxy> {
   const requests: string[] = [];
   const server = createServer((request, response) => {
     const { method, url, headers } = request;
-    if (headers['proxy-authorization'] !== `Basic ${btoa('ann:secret')}`) return void response.writeHead(407).end();
+    if (headers['proxy-authorization'] !== AUTHORIZATION) return void response.writeHead(407, { 'proxy-authenticate': 'Basic' }).end();
     requests.push(`${method} ${url}`);
     const { port, pathname, search } = new URL(url!);
     const onward = forward({ host: '127.0.0.1', port, path: pathname + search, method, headers, agent: false }, (reply) =>
@@ -24,9 +28,12 @@ async function startHttpProxy(): Promise<TestProxy> {
     );
     request.pipe(onward).on('error', () => response.destroy());
   });
-  server.on('connect', ({ url }, socket) => {
+  server.on('connect', ({ url, headers }, socket) => {
     requests.push(`CONNECT ${url}`);
-    socket.end('HTTP/1.1 403 Forbidden\r\n\r\n');
+    if (!hasTunnels) return void socket.end('HTTP/1.1 403 Forbidden\r\n\r\n');
+    if (headers['proxy-authorization'] !== AUTHORIZATION) return void socket.end(TUNNEL_NEEDS_LOGIN);
+    socket.write('HTTP/1.1 200 OK\r\n\r\n');
+    pipeline(socket, connect(Number(url!.split(':')[1]), '127.0.0.1'), socket, () => {});
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return {

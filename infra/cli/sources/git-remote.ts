@@ -2,9 +2,11 @@
 
 import { relative } from 'node:path';
 import { messageOf } from '../../../services/base/errors.ts';
+import { proxiesWithLogin, proxyVariables } from '../../../services/base/proxy-for.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { MINUTE_MS } from '../../../services/base/units.ts';
 import { FETCH_MINUTES_MAX, sourceHashSchema } from '../../../services/fuxi/source-contract.ts';
+import { createMask } from '../../../services/secrets/core/mask.ts';
 import { missingSubmodules } from '../repository/submodules.ts';
 import { SourceRefusal } from './refusal.ts';
 
@@ -13,10 +15,9 @@ const SETTINGS = [
   'core.hooksPath=/dev/null',
   // Clears the helpers of the node's own configuration.
   'credential.helper=',
-  // A server that stops sending fails after a minute.
-  'http.lowSpeedLimit=1',
-  'http.lowSpeedTime=60',
 ];
+/** A server that doesn't list its refs fails after a minute. A download has no such limit, because the server may be silent while it makes a pack. */
+const LIST_SETTINGS = ['-c', 'http.lowSpeedLimit=1', '-c', 'http.lowSpeedTime=60'];
 /** Submodules and redirects can name any protocol, such as `file`. */
 const VARIABLES = { GIT_ALLOW_PROTOCOL: 'https:http', GIT_TERMINAL_PROMPT: '0', GIT_LFS_SKIP_SMUDGE: '1', LC_ALL: 'C' };
 const CREDENTIAL_HELPER = `!f() { printf 'username=%s\\npassword=%s\\n' "$LOGIN_USER" "$LOGIN_PASSWORD"; }; f`;
@@ -45,7 +46,7 @@ export class GitRemote {
   async resolve(ref = 'HEAD'): Promise<ResolvedRef> {
     if (sourceHashSchema.safeParse(ref).success) return { name: ref, commit: ref };
     const names = ref === 'HEAD' || ref.startsWith('refs/') ? [ref] : [`refs/heads/${ref}`, `refs/tags/${ref}`];
-    const listed = await this.#git('ls-remote', this.#url, ...names.flatMap((name) => [name, `${name}^{}`]));
+    const listed = await this.#git(...LIST_SETTINGS, 'ls-remote', this.#url, ...names.flatMap((name) => [name, `${name}^{}`]));
     const hashes = new Map(listed.split('\n').map((line) => line.split('\t').reverse() as [string, string]));
     const [found, other] = names.flatMap((name) => {
       // An annotated tag has a hash of its own.
@@ -87,14 +88,15 @@ export class GitRemote {
   }
 
   #explain(said: string): SourceRefusal {
-    const text = this.#login ? said.replaceAll(this.#login.password, '***') : said;
+    // Git quotes a proxy that it can't parse.
+    const secrets = [...proxiesWithLogin(proxyVariables(process.env)), ...(this.#login ? [this.#login.password] : [])];
+    const text = createMask(secrets).text(said);
     const advice = ADVICE.find(([pattern]) => pattern.test(text))?.[1];
     return new SourceRefusal('SourceUnavailable', [`${this.#url} can't be fetched: ${text}`, advice].filter(Boolean).join('\n'));
   }
 }
 
 const ADVICE: readonly [RegExp, string][] = [
-  [/git is not installed/, 'Install Git on the nodes, or name those that have it in "labels" of the source'],
   [/could not read Username/, 'Name a secret with a token or "user:password" in "login". It is sent only to the server in "git"'],
   [/Authentication failed|error: 40[13]/, 'Check the secret that "login" names: it has a token or "user:password"'],
   [/transport '\w+' not allowed/, 'Give each submodule a relative URL, or one with https://'],

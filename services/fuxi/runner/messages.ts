@@ -7,6 +7,14 @@ import type { FileSettings, Rest, SliceOrder } from '../files-contract.ts';
 import type { ReportedTable } from '../progress-contract.ts';
 import type { WaitCause } from '../wait-contract.ts';
 
+/** How the node reaches servers outside the cluster. */
+export interface DownloadSettings {
+  /** Variables such as `https_proxy`, which may have a password. */
+  proxies: Record<string, string>;
+  /** All certificates that the node trusts, as PEM. */
+  authorities?: string;
+}
+
 /** Tubo → runner: run this attempt. Only one at a time: the next assignment comes after the result of the previous one. */
 export interface AttemptAssignment
   extends FileSettings,
@@ -46,6 +54,8 @@ export interface AttemptAssignment
   masked?: string[];
   /** The authorities that the program should trust, if `env` has an address with TLS. */
   caFile?: string;
+  /** Set for a task that fetches a source or runs dbt. */
+  downloads?: DownloadSettings;
   /** File for standard error. */
   logFile: string;
   /** Absent if the cluster does not authenticate callers. */

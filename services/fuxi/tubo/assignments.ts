@@ -1,6 +1,7 @@
 /** Builds what a runner gets for one attempt: the batch's fields, the instance's values of `forEach`, and the program's variables and secrets. */
 
 import { hasCode } from '../../base/errors.ts';
+import { proxiesWithLogin } from '../../base/proxy-for.ts';
 import { currentTrace } from '../../base/trace.ts';
 import { trustVariables } from '../../base/trust.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
@@ -15,6 +16,7 @@ import { storageFailure } from '../runner/failures.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { Checkpoint, CheckpointStore } from './checkpoint-store.ts';
 import type { Container } from './container.ts';
+import { downloadSettings, downloadsForUser } from './download-settings.ts';
 import { joinGang } from './gang.ts';
 import type { RunnerProcess } from './runner-process.ts';
 
@@ -89,7 +91,9 @@ export class Assignments {
     const { fileInputs, fixedPaths, isDivided, narrowing, checks, callIntervalsMs } = request;
     const { image, libraryEnvironment } = container;
     const unpacked = archive !== undefined || container.hasOnlyProject ? 'package' : (programs ?? files) !== undefined ? 'sent' : undefined;
-    const { variables: secrets, masked } = await this.#secretsOf(request, runner);
+    const { variables: secrets, masked: ofSecrets } = await this.#secretsOf(request, runner);
+    const downloads = downloadsForUser(program) ? await downloadSettings(process.env) : undefined;
+    const masked = [...ofSecrets, ...proxiesWithLogin(downloads?.proxies ?? {})];
     const env = withSearchPaths({ ...request.env, ...secrets }, libraryEnvironment);
     const { caFile } = this.#services;
     return {
@@ -105,6 +109,7 @@ export class Assignments {
       ...(Object.keys(variables).length > 0 ? { variables } : {}),
       ...(Object.keys(env).length > 0 ? { env } : {}),
       ...(usesConnection(program) || Object.keys(trustVariables(env, caFile)).length > 0 ? { caFile } : {}),
+      ...(downloads ? { downloads } : {}),
       ...(masked.length > 0 ? { masked } : {}),
       trace: currentTrace(),
     };

@@ -39,7 +39,6 @@ import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
 import { STAGES_NODE_LABEL } from '../query-contract.ts';
 import { passedEnvironment } from '../runner/isolation/environment.ts';
 import { toEnvironment } from '../runner/messages.ts';
-import { SOURCES_NODE_LABEL } from '../source-contract.ts';
 import { tuboService } from '../tubo-contract.ts';
 import { Assignments } from './assignments.ts';
 import { AttemptCopies } from './attempt-copies.ts';
@@ -68,6 +67,7 @@ import { Packages } from './packages.ts';
 import { reportAttempts } from './report-metrics.ts';
 import { startRetentionSweeps } from './retention.ts';
 import { missingIsolation, openSandbox, type Sandbox } from './sandbox.ts';
+import { sourceLabels } from './source-labels.ts';
 import { watchDisk } from './watch-disk.ts';
 import { watchHealth } from './watch-health.ts';
 import { enforceLimits } from './watch-use.ts';
@@ -280,7 +280,7 @@ export async function startTubo(
           ...STAGES_NODE_LABEL,
           ...FILES_NODE_LABEL,
           ...VERSION_NODE_LABELS,
-          ...SOURCES_NODE_LABEL,
+          ...(await sourceLabels()),
           ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}),
           ...(isCompute ? COMPUTE_NODE_LABEL : {}),
         };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { proxyFor } from '../../../services/base/proxy-for.ts';
+import { proxyFor, proxyVariables } from '../../../services/base/proxy-for.ts';
 
 test.each([
   ['https://a.test', { HTTPS_PROXY: 'http://s:1', http_proxy: 'http://p:1' }, 'http://s:1'],
@@ -26,4 +26,17 @@ test.each([
   [',', 'http://a.test.', false],
 ])('with NO_PROXY=%s, %s is called directly: %s', (NO_PROXY, url, isDirect) => {
   expect(proxyFor(new URL(url), { http_proxy: 'http://p:1', NO_PROXY }) === undefined).toBe(isDirect);
+});
+
+test.each([
+  [{ no_proxy: 'a.test' }, {}],
+  [{ https_proxy: 'p:1', no_proxy: 'a.test, *' }, {}],
+  [{ HTTP_PROXY: 'p:1' }, { http_proxy: 'p:1', https_proxy: 'p:1' }],
+  [
+    { https_proxy: 'p:1', NO_PROXY: '*.a.test, b.test:8443,[::1]:80,10.0.0.0/8' },
+    { https_proxy: 'p:1', no_proxy: 'a.test,b.test,::1,10.0.0.0/8' },
+  ],
+])('with %j, Git and Python get %j in both spellings', (env, expected) => {
+  const upper = Object.entries(expected).map(([name, value]) => [name.toUpperCase(), value]);
+  expect(proxyVariables(env)).toEqual({ ...expected, ...Object.fromEntries(upper) });
 });

@@ -127,10 +127,11 @@ function lackingLabels({ nodes }: Pool, labels: Labels): Labels {
 
 function describeLabels(wanted: Labels): string {
   const { 'feitian.fence': sandbox, 'feitian.tables': current, 'feitian.projects': projects, 'feitian.slots': slots, ...labels } = wanted;
-  const { 'feitian.0-4': newest, ...own } = labels;
+  const { 'feitian.0-4': newest, 'feitian.sources': git, ...own } = labels;
   const version = newest ? '0.4' : projects ? '0.3' : current && '0.2';
   const named = Object.entries(own).map(([name, value]) => `${name}=${value}`);
   return [
+    ...(git ? ['Git (install it, and restart the node)'] : []),
     ...(sandbox ? ['a sandbox (its Tubo runs as root with --sandbox, has "unshare", and has its data outside /tmp)'] : []),
     ...(version ? [`Feitian ${version} or later`] : []),
     ...(slots ? ['a version of Feitian that has connections'] : []),

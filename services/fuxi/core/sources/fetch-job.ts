@@ -1,12 +1,15 @@
-import { PACK_SOURCE_COMMAND } from '../../contract.ts';
+import { PACK_SOURCE_COMMAND, type Program } from '../../contract.ts';
+import { NODE_LABEL_0_6 } from '../../labels-contract.ts';
 import {
   ARCHIVE_INPUT,
   FETCH_MINUTES_MAX,
+  GIT_NODE_LABEL,
   LOGIN_VARIABLE,
   type PackRequest,
   REQUEST_VARIABLE,
-  SOURCES_NODE_LABEL,
 } from '../../source-contract.ts';
+
+export const packsSource = (program: Program): boolean => program.kind === 'command' && program.command[0] === PACK_SOURCE_COMMAND;
 
 /** The document of the job that fetches and packs a source. @param output a directory in Pangu */
 export function fetchJob(request: PackRequest, user: string | undefined, output: string): object {
@@ -17,7 +20,8 @@ export function fetchJob(request: PackRequest, user: string | undefined, output:
     ...(login !== undefined && { secrets: { [LOGIN_VARIABLE]: login } }),
     ...(archive !== undefined && { inputs: { [ARCHIVE_INPUT]: { files: archive } } }),
     output: { files: output },
-    labels: { ...labels, ...SOURCES_NODE_LABEL },
+    // An archive needs no Git, but an earlier node would accept it without its submodules.
+    labels: { ...labels, ...(archive === undefined ? GIT_NODE_LABEL : NODE_LABEL_0_6) },
     resources: { cpu: 0.5, memoryMiB: 512 },
     cache: false,
     backup: { enabled: false },

@@ -6,9 +6,11 @@
 import { UTF8_LOCALE } from '../../../base/locale.ts';
 import { wrapVariables } from '../../../base/wrapped-variables.ts';
 import { accountVariables } from '../../../sandbox/contract.ts';
+import { packsSource } from '../../core/sources/fetch-job.ts';
 import { fileVariables } from '../../files/local-files.ts';
 import type { AttemptAssignment } from '../messages.ts';
 import type { RunnerServices } from '../runner-services.ts';
+import { downloadVariables } from './download-variables.ts';
 import { jobAccount } from './sandbox.ts';
 import { variablesWithTrust } from './trust.ts';
 
@@ -55,7 +57,10 @@ export const jobVariables = ({ variables = {} }: AttemptAssignment): Record<stri
 
 /** The environment of a task's command. `directories.sent` has the programs that were uploaded with the job. */
 export function programEnvironment(assignment: AttemptAssignment, services: RunnerServices): Record<string, string> {
-  const env = variablesWithTrust(assignment, services);
+  const env = {
+    ...variablesWithTrust(assignment, services),
+    ...(packsSource(assignment.program) && downloadVariables(assignment, services)),
+  };
   return {
     ...containerEnvironment(services),
     ...jobVariables(assignment),

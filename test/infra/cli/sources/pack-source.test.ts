@@ -168,3 +168,31 @@ it('packs an archive like its commit, also below another repository, and refuses
   await writeFile(file, bytes.subarray(0, bytes.length - 40));
   expect(await packArchive()).toMatchObject(refusal('InvalidSource', /^\/shop.tgz: it cannot be unpacked/));
 });
+
+it('refuses a repository whose archive lacks a submodule', { timeout: 60_000 }, async () => {
+  const shared = await server.addRepository({ 'shared.yaml': { ...JOB, name: 'shared' } });
+  const { directory, commit } = await server.addRepository({ 'feitian.yaml': { name: 'shop', jobs: 'jobs/**' }, 'jobs/own.yaml': JOB });
+  git(directory, 'submodule', 'add', shared.directory, 'jobs/shared');
+  await commit();
+  const input = await mkdtemp(join(scratch, 'input-'));
+  git(directory, 'archive', '--output', join(input, 'shop.tgz'), 'HEAD');
+  const packArchive = () => pack({ archive: '/shop.tgz' }, { kind: 'repository', path: '.' }, { FEITIAN_INPUT_ARCHIVE: input });
+  expect(await packArchive()).toMatchObject(refusal('InvalidJob', /jobs\/shared.*names this submodule/));
+  await commit({ '.gitattributes': '.gitmodules export-ignore\n' });
+  git(directory, 'archive', '--output', join(input, 'shop.tgz'), 'HEAD');
+  expect(await packArchive()).toMatchObject(refusal('InvalidJob', /jobs\/shared.*this directory is empty/));
+});
+
+it("does not show the password of the node's proxy", { timeout: 60_000 }, async () => {
+  const { url } = await server.addRepository({ 'job.yaml': JOB });
+  const packed = await pack({ git: url }, {}, { http_proxy: 'http://ann:secret@127.0.0.1:port', no_proxy: '', NO_PROXY: '' });
+  expect(packed).toMatchObject(refusal('SourceUnavailable', /proxy/));
+  expect(packed.message).not.toContain('secret');
+});
+
+it('waits for a server that needs two minutes for its pack', { timeout: 300_000 }, async () => {
+  const slow = await startGitServer({ packMs: 120_000 });
+  onTestFinished(() => slow.stop());
+  const { url } = await slow.addRepository({ 'job.yaml': JOB });
+  expect(await pack({ git: url })).toMatchObject({ outcome: 'packed' });
+});
