@@ -2,6 +2,7 @@
 
 export { unpackCatalogue } from './connections/source-catalogue.ts';
 export { valueKind } from './core/columns/function-values.ts';
+export { widenType } from './core/columns/merge-columns.ts';
 export { queryTasks } from './core/document/query-tasks.ts';
 export { inputBytesFor, instancesFor, workBytes } from './core/plan/capacity.ts';
 export { CHANGED_SHARE_MAX } from './core/plan/carried-files.ts';

@@ -1,7 +1,9 @@
 /** Checks that a job's values fit the columns of their table, and advises a type that holds them if not. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { parseType, typeSql } from '../../base/column-type.ts';
 import { quotedName } from '../../base/sql-quote.ts';
+import { widenType } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import { alterSql } from '../core/load-target.ts';
 import { NOT_NULL_VIOLATION } from '../core/sql-states.ts';
@@ -17,16 +19,32 @@ export async function checkFit(
 ): Promise<void> {
   const error = await misfitOf(connection, rows, given);
   if (!error) return;
+  const changes = await changesToFit(connection, rows, given, layout);
+  const { hint = `Convert the value in the task${changes ? `, or run: ${alterSql(table, changes)}` : '.'}` } = error.details;
+  throw new SqlError('InvalidSql', `the table ${table}: ${error.reason}. ${hint}`, { cause: error });
+}
+
+/** The parts of an `alter table` after which all rows fit. Undefined if there is none. */
+async function changesToFit(
+  connection: DuckDBConnection,
+  rows: string,
+  given: readonly AssignedColumn[],
+  { partitionedBy }: LoadPlan['layout'],
+): Promise<string[] | undefined> {
   const changes: string[] = [];
   for (const column of given) {
     const misfit = await misfitOf(connection, rows, [column]);
+    if (!misfit) continue;
     const alter = `alter ${quotedName(column.to.name)}`;
-    if (misfit?.details.sqlState === NOT_NULL_VIOLATION) changes.push(`${alter} drop not null`);
-    else if (misfit && !layout.partitionedBy.includes(column.to.id))
-      changes.push(`${alter} type ${await widerType(connection, rows, column)}`);
+    if (misfit.details.sqlState === NOT_NULL_VIOLATION) {
+      changes.push(`${alter} drop not null`);
+      continue;
+    }
+    const type = partitionedBy.includes(column.to.id) ? undefined : await widerType(connection, rows, column);
+    if (type === undefined) return undefined;
+    changes.push(`${alter} type ${type}`);
   }
-  const { hint = `Convert the value in the task${changes.length > 0 ? `, or run: ${alterSql(table, changes)}` : '.'}` } = error.details;
-  throw new SqlError('InvalidSql', `the table ${table}: ${error.reason}. ${hint}`, { cause: error });
+  return changes;
 }
 
 const misfitOf = (connection: DuckDBConnection, rows: string, given: readonly AssignedColumn[]): Promise<SqlError | undefined> =>
@@ -35,10 +53,19 @@ const misfitOf = (connection: DuckDBConnection, rows: string, given: readonly As
     (error) => (error instanceof SqlError ? error : Promise.reject(error)),
   );
 
-/** A type for both the stored values and the new ones: their common type in DuckDB if the new ones fit it, or else text. */
-async function widerType(connection: DuckDBConnection, rows: string, column: AssignedColumn): Promise<string> {
+/** A type for both the stored values and the new ones. It is text only for texts, since numbers would then sort and add up wrongly. */
+async function widerType(connection: DuckDBConnection, rows: string, column: AssignedColumn): Promise<string | undefined> {
   const { isRequired: _, ...to } = column.to;
-  const common = await connection.runAndReadAll(`select typeof(coalesce(null::${to.type}, null::${column.type}))`).catch(() => undefined);
-  const type = String(common?.getRows()[0]?.[0] ?? 'VARCHAR');
-  return (await misfitOf(connection, rows, [{ ...column, to: { ...to, type } }])) ? 'VARCHAR' : type;
+  if (column.type === 'VARCHAR') return column.type;
+  // DuckDB's common type of two long decimals has too few decimal places.
+  const widened = widenType(parseType(to.type), parseType(column.type));
+  const type = widened ? typeSql(widened) : await commonType(connection, to.type, column.type);
+  if (type === undefined) return undefined;
+  const misfit = await misfitOf(connection, rows, [{ ...column, to: { ...to, type } }]);
+  return misfit ? undefined : type;
+}
+
+async function commonType(connection: DuckDBConnection, a: string, b: string): Promise<string | undefined> {
+  const common = await connection.runAndReadAll(`select typeof(coalesce(null::${a}, null::${b}))`).catch(() => undefined);
+  return common && String(common.value(0, 0));
 }

@@ -112,6 +112,9 @@ function withDeclaredLeaves(type: ColumnType, declared: ColumnType | undefined):
 const isNumber = (type: string): boolean => /^(BIGINT|HUGEINT|DOUBLE|DECIMAL)/.test(type);
 const widenAlternative = (a: string, b: string): string => (a === b ? a : isNumber(a) && isNumber(b) ? 'DOUBLE' : '');
 
+/** The type that holds the values of both, unless they have too many digits for it. */
+export const widenType = (a: ColumnType, b: ColumnType): ColumnType | undefined => widen(a, b, 0);
+
 function widen(a: ColumnType, b: ColumnType, magnitude: number): ColumnType | undefined {
   if (a.kind === 'null') return b;
   if (b.kind === 'null') return a;

@@ -99,6 +99,38 @@ test.each([
   await expect(jobs.loadRows('refused', destination, rows)).rejects.toMatchObject(failure);
 });
 
+test.each([
+  ['decimal(38, 9)', '10.5', '3.3333333333333333::decimal(38, 16)', 'DECIMAL(38,16)'],
+  ['decimal(9, 2)', '1234567.25', '1.005', 'DECIMAL(10,3)'],
+  ['decimal(38, 2)[]', '[10.25]', '[0.125::decimal(38, 3)]', 'DECIMAL(38,3)[]'],
+  ['hugeint', '7', '0.5::decimal(38, 1)', 'DECIMAL(38,1)'],
+  ['integer', '7', '5000000000', 'BIGINT'],
+  ['date', "date '2026-01-01'", "timestamp '2026-01-01 10:00:00'", 'TIMESTAMP'],
+  ['integer', '7', "'seven'", 'VARCHAR'],
+])('the advice for a column of the type %s keeps %s and makes %s fit', async (type, stored, added, wider) => {
+  await jobs.ask('drop table if exists widened');
+  await jobs.ask(`create table widened (v ${type}, day text) partitioned by (day)`);
+  await jobs.ask(`insert into widened values (${stored}, 'first')`);
+  const load = () => jobs.runJob(day('widened', 'second'), `select ${added} as v`);
+  const statement = `alter table "widened" alter "v" type ${wider}`;
+  await expect(load()).rejects.toThrow(`or run: ${statement}`);
+  await jobs.ask(statement);
+  await load();
+  const expected = await jobs.linesOf(`select (${stored})::${wider} union all select (${added})::${wider}`);
+  expect(await jobs.linesOf('select v from widened')).toEqual(expected);
+});
+
+test.each([
+  ['decimal(38, 20)', `${'9'.repeat(30)}::decimal(38, 0)`],
+  ['double', '9007199254740993'],
+])('a number that no type holds together with those of %s gets no advice to alter the table', async (type, added) => {
+  await jobs.ask('drop table if exists narrow');
+  await jobs.ask(`create table narrow (v ${type})`);
+  await expect(jobs.runJob({ table: 'narrow' }, `select ${added} as v`)).rejects.toThrow(
+    /does not fit .* Convert the value in the task\.$/,
+  );
+});
+
 test('files are checked themselves, whatever their merged columns say', async () => {
   const to = day('strict', '2026-01-01');
   await expect(jobs.load('own', to, 'select 1 as id', 'select 2 as amount')).rejects.toThrow('some rows have no value for it');
