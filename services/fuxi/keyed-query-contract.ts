@@ -5,6 +5,8 @@
  * that key, and the table is a *keyed input*. The files and deletion vectors of its two versions give the changed keys. A change in any other input
  * runs the whole query, and so does any doubt.
  *
+ * Each run checks that proof. From the rows of some keys, the query must give no row of another key.
+ *
  * A null equals no constant, so all rows with a null in their key count as one more key, which is computed from whole inputs.
  */
 
@@ -30,15 +32,19 @@ export interface CheckedKey {
   key: TypedName[];
   /** By table. */
   inputs: Record<string, KeyedInput>;
+  /** The query with its keyed inputs emptied. Set if other sources can still give it rows, as the left side of a left join does. */
+  baseline?: string;
 }
 
 /** `problem`: the result has no such key. `whyWhole`: no input can be keyed. */
 export type KeyCheck = CheckedKey | { problem: string } | { whyWhole: string };
 
+/** @param versioned the tables whose changes can be found. No other is keyed */
 export type CheckKey = (
   query: SqlProgram,
   tables: Readonly<Record<string, readonly TableColumn[]>>,
   by: readonly string[],
+  versioned: readonly string[],
 ) => Promise<KeyCheck>;
 
 export type Files = TableRows['files'];

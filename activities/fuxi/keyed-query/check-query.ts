@@ -24,14 +24,14 @@ export async function checkQuery(
   columns: Readonly<Record<string, readonly TableColumn[]>>,
 ): Promise<KeyCheck> {
   if (hasInput(task, 'files')) return { whyWhole: 'it reads a pipe' };
-  const checked = await checkKey(task.program as SqlProgram, columns, task.queryKey!);
-  if (!('inputs' in checked)) return checked;
-  const inputs = Object.entries(checked.inputs).filter(([name]) => hasVersions(tablesOf(task)[name]!));
-  if (inputs.length > 0) return { ...checked, inputs: Object.fromEntries(inputs) };
+  const versioned = Object.entries(tablesOf(task)).flatMap(([name, source]) => (hasVersions(source) ? name : []));
+  const checked = await checkKey(task.program as SqlProgram, columns, task.queryKey!, versioned);
+  if (!('inputs' in checked) || Object.keys(checked.inputs).length > 0) return checked;
   const converted = checked.key.find(({ type }) => CONVERTED_TYPE.test(type));
   if (converted) return { whyWhole: `the type of "${converted.name}" hides the key from DuckDB's optimiser; cast it in an earlier task` };
   return {
-    whyWhole: 'a key may need the rows of other keys, as with a computed key, a rollup, a window over all rows, or files as the input',
+    whyWhole:
+      'a key may need the rows of other keys, as with a computed or constant key, a rollup, a window over all rows, or files as the input',
   };
 }
 

@@ -1,13 +1,14 @@
 /**
  * Finds the keyed inputs of a query (services/fuxi/keyed-query-contract.ts), by planning it over stubs with a filter on each column of its key.
  *
- * A plan proves something only for its own constant. One that contradicts a condition of the query removes a whole branch, which other keys need. So
- * a plan counts only if it has all scans of the query, and two constants must agree.
+ * A plan proves something only for its own constant. One that contradicts a condition or a constant key of the query removes a whole branch, which
+ * other keys need. So a plan counts only if it has all branches of the query, and two constants must agree.
  */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
 import { GenerationCache } from '../../base/generation-cache.ts';
@@ -17,7 +18,8 @@ import type { TypedName } from '../../fuxi/cache-contract.ts';
 import { findKeyColumns } from '../../fuxi/client.ts';
 import type { CheckKey, KeyCheck, KeyedInput } from '../../fuxi/keyed-query-contract.ts';
 import { sortsRows } from '../core/sorts-rows.ts';
-import type { Constant } from '../plan/plan-format.ts';
+import type { Constant, Operator } from '../plan/plan-format.ts';
+import { countLeaves } from '../plan/plan-leaves.ts';
 import { createStub, type Stub } from '../plan/plan-stages.ts';
 import { columnsRead, fixedColumns, scansOf } from '../plan/pushed-filters.ts';
 import { dependsOnOrder } from './depends-on-order.ts';
@@ -26,6 +28,9 @@ import { inlineViews, subquery } from './inline-views.ts';
 /** A scheduled job has the same queries and columns in most runs. */
 const CHECKS_CACHED = 500;
 const PLANS_TO_AGREE = 2;
+
+/** It removes a leaf of a correlated subquery, but only from a plan without a filter. Two plans with the same branches would then differ. */
+const DELIMINATOR = 'deliminator';
 
 /** Each type takes those that it can hold. They lie in the ranges that the conditions of queries usually leave. */
 const CONSTANTS = [
@@ -37,7 +42,7 @@ const CONSTANTS = [
 export function createKeyChecker(): CheckKey {
   const checks = new GenerationCache<KeyCheck>(CHECKS_CACHED);
   async function checkInPlanner(...request: Parameters<CheckKey>): Promise<KeyCheck> {
-    const planner = await openPlanner(await mkdtemp(join(tmpdir(), 'feitian-key-')));
+    const planner = await openPlanner(await mkdtemp(join(tmpdir(), 'feitian-key-')), { optimizersOff: [DELIMINATOR] });
     try {
       return await checkKey(planner, ...request);
     } finally {
@@ -54,7 +59,7 @@ const unplanned = (problem: string): KeyCheck => ({
   whyWhole: `it can't be planned from the columns of its inputs: ${problem.split('\n', 1)[0]}`,
 });
 
-async function checkKey(planner: Planner, ...[query, given, by]: Parameters<CheckKey>): Promise<KeyCheck> {
+async function checkKey(planner: Planner, ...[query, given, by, versioned]: Parameters<CheckKey>): Promise<KeyCheck> {
   const tables = Object.entries(given).map(([name, columns]) => ({ name, columns: columns.map((column) => ({ ...column })) }));
   const { mismatch, ...bound } = await bindQuery(planner.connection, query, { tables, empty: [] });
   if (mismatch) return unplanned(mismatch.problem);
@@ -73,8 +78,19 @@ async function checkKey(planner: Planner, ...[query, given, by]: Parameters<Chec
 
   const whyWhole = sortsRows(sql) ? 'it has "order by"' : await dependsOnOrder(connection, sql);
   if (whyWhole) return { whyWhole };
-  const inputs = await findKeyedInputs(connection, subquery(sql), key, stubs);
-  return { columns, key: [...key], inputs };
+  const candidates = stubs.filter(({ name }) => versioned.includes(name));
+  const inputs = await findKeyedInputs(connection, subquery(sql), key, candidates);
+  const baseline = await findBaseline(connection, inlineViews(query.sql, query.views ?? []), Object.keys(inputs));
+  return { columns, key: [...key], inputs, ...(baseline && { baseline }) };
+}
+
+/** The query without the rows of these tables. Undefined if that leaves it no source of rows. */
+async function findBaseline(connection: DuckDBConnection, sql: string, keyed: readonly string[]): Promise<string | undefined> {
+  if (keyed.length === 0) return undefined;
+  const emptied = keyed.map((name) => ({ name, query: `from ${quotedName(name)} where false` }));
+  const baseline = inlineViews(sql, emptied);
+  const leaves = countLeaves(await planOf(connection, baseline));
+  return Object.keys(leaves).length > 0 ? baseline : undefined;
 }
 
 async function findKeyedInputs(
@@ -84,13 +100,14 @@ async function findKeyedInputs(
   stubs: readonly Stub[],
 ): Promise<Record<string, KeyedInput>> {
   const whole = await planOf(connection, `from ${result}`);
-  const hasAllScans = (plan: unknown): boolean => stubs.every(({ path }) => scansOf(plan, path).length === scansOf(whole, path).length);
+  const leaves = countLeaves(whole);
+  const hasAllBranches = (plan: Operator): boolean => isDeepStrictEqual(countLeaves(plan), leaves);
   const inputs = new Map<Stub, KeyedInput>(
     stubs.map((stub) => [stub, { key: [], used: columnsRead(scansOf(whole, stub.path)), reachesNulls: false }]),
   );
   for (const column of key) {
     const filtered = `from ${result} as result where result.${quotedName(column.name)}`;
-    const probes = await probeConstants(connection, filtered, column.type, hasAllScans);
+    const probes = await probeConstants(connection, filtered, column.type, hasAllBranches);
     const ofNulls = await planOf(connection, `${filtered} is null`);
     for (const [stub, input] of inputs) {
       const [first = [], ...others] = probes.map(({ plan, value }) => fixedColumns(scansOf(plan, stub.path), value));
@@ -112,8 +129,8 @@ async function probeConstants(
   connection: DuckDBConnection,
   filtered: string,
   type: string,
-  counts: (plan: unknown) => boolean,
-): Promise<{ plan: unknown; value: Constant['value'] }[]> {
+  counts: (plan: Operator) => boolean,
+): Promise<{ plan: Operator; value: Constant['value'] }[]> {
   const probes: Awaited<ReturnType<typeof probeConstants>> = [];
   for (const text of CONSTANTS) {
     const constant = `try_cast(${quoted(text)} as ${type})`;
@@ -127,9 +144,9 @@ async function probeConstants(
   return [];
 }
 
-async function planOf(connection: DuckDBConnection, sql: string): Promise<unknown> {
+async function planOf(connection: DuckDBConnection, sql: string): Promise<Operator> {
   const answer = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)}, optimize := true)::varchar`);
   const { error, error_message: message, plans } = parseExactly(String(answer.value(0, 0))) as Record<string, unknown>;
   if (error) throw new Error(String(message));
-  return plans;
+  return (plans as Operator[])[0]!;
 }

@@ -3,13 +3,15 @@ import { userInfo } from 'node:os';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { TABLES_DIRECTORY } from '../../../services/base/deletion-vectors.ts';
 import { newId } from '../../../services/base/ids.ts';
+import { taskDirectory } from '../../../services/fuxi/contract.ts';
+import { KEPT_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { odpsService } from '../../../services/odps/contract.ts';
 import { failureOf, openCluster, progressOf, resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { jobCommand } from '../../helpers/job-command.ts';
 import { seededRandom } from '../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../helpers/seeds.ts';
-import { query, shortJobs } from '../../helpers/short-jobs.ts';
+import { query, sh, shortJobs } from '../../helpers/short-jobs.ts';
 
 vi.setConfig({ testTimeout: 900_000 });
 
@@ -176,6 +178,68 @@ it('runs whole if an earlier version is gone, or a stage for the changed keys fa
   await sql(`insert overwrite ${shop.customers} select customer, if(customer = 1, '', name) from ${shop.customers}`);
   for (const path of own) await test.pangu.rm(path, { skipTrash: true });
   expect(await shop.check()).toContain(`joined: its query runs whole: the earlier version of the table ${shop.customers} is gone`);
+});
+
+/** A job with the sums of a shop's customers. `withTotal` is its query with one more row, for all customers. */
+async function createReport() {
+  const shop = await createShop({ isLarge: false });
+  const sums = `with sums as (select customer, sum(amount) as amount from ${shop.orders} group by customer) from sums`;
+  const withTotal = `${sums} union all select -1, sum(amount) from sums`;
+  const tasksOf = (select: string) => ({ report: query(select, { ...BY_CUSTOMER, output: { table: `${shop.name}.report` } }) });
+  const expectRows = async (select: string) => expect(await digestOf(`from ${shop.name}.report`)).toEqual(await digestOf(select));
+  return { ...shop, sums, withTotal, tasksOf, expectRows };
+}
+
+it('keeps a total over a shared CTE up to date', async () => {
+  const { run, raise, withTotal, tasksOf, expectRows } = await createReport();
+  await run(tasksOf(withTotal));
+  await raise('id = 1');
+  expect((await run(tasksOf(withTotal))).notes).toContain('report: "cache.by" has no effect');
+  await expectRows(withTotal);
+});
+
+it('runs whole if a row of another key disproves the key', async () => {
+  const { name, run, raise, sums, tasksOf, expectRows } = await createReport();
+  await run(tasksOf(sums));
+  await raise('id = 1');
+  // While this job has all CPUs, the proven query is swapped for one with a total.
+  const blocker = await start({ wait: { run: sh('sleep 900'), resources: { cpu: 4, memoryMiB: 64 } } });
+  await eventually(async () => expect((await progressOf(blocker)).tasks.wait?.running).toBe(1), 300_000);
+  const handle = await start(tasksOf(sums), { name, user: USER });
+  await eventually(async () => expect((await progressOf(handle)).tasks['report.keys']).toBeDefined(), 300_000);
+  const [fixed] = await test.pangu.glob(`${taskDirectory((await handle.describe()).runId, 'report.keys')}/found/inputs-*`);
+  const planned = JSON.parse(String(await test.pangu.readFile(fixed!.path)));
+  planned.program.sql += ' union all select -1, sum(amount) from sums';
+  await test.pangu.writeFile(fixed!.path, JSON.stringify(planned));
+  await blocker.cancel();
+
+  await resultOf(handle);
+  expect((await progressOf(handle)).notes?.join()).toMatch(/report: its query runs whole: .*"cache.by" does not hold.* the key -1/);
+  await expectRows(sums);
+});
+
+it('keeps the rows that other inputs give to unchanged keys', async () => {
+  const { name, orders, run, raise, tasksOf, expectRows } = await createReport();
+  await put(`/${name}/wanted.csv`, `customer\n${Array.from({ length: 50 }, (_, i) => i * 40).join('\n')}\n`);
+  const select = (wanted: string) =>
+    `select customer, sum(amount) as amount from ${wanted} left join ${orders} using (customer) group by all`;
+  const tasks = { report: { ...tasksOf(select('input')).report, input: `/${name}/wanted.csv` } };
+  await run(tasks);
+  await raise('id = 40');
+  expect((await run(tasks)).notes).toContain('report: its query runs only for 1 changed key');
+  await expectRows(select(`'pangu://local/${name}/wanted.csv'`));
+});
+
+it('reuses no result that release 0.5 has kept, since its total may be stale', async () => {
+  const { name, run, sums, tasksOf } = await createReport();
+  await run(tasksOf(sums));
+  for (const { path, type } of await test.pangu.glob(`${KEPT_DIRECTORY}/default/${name}/*`)) {
+    if (type !== 'file') continue;
+    const index = JSON.parse(String(await test.pangu.readFile(path)));
+    delete index.report.key.versions['engine:keys'];
+    await test.pangu.writeFile(path, JSON.stringify(index));
+  }
+  expect((await run(tasksOf(sums))).notes).toContain("report: its query runs whole: Feitian's SQL engine changed");
 });
 
 it('follows a trial, an undo, a failed check with its retry, and an edit of its table', async () => {

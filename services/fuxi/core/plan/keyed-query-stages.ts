@@ -2,14 +2,14 @@
  * A query with `cache.by` runs as stages, each planned when the one before is done (keyed-query-contract.ts):
  *
  *     <task>.keys    the keys of the rows in which its keyed inputs have changed
- *     <task>.new     the query, on the rows of these keys
+ *     <task>.new     the query, on the rows of these keys. It fails if its result disproves the key
  *     <task>.nulls   the query's rows with a null in their key, if a change can reach them
  *     <task>         the earlier result without these keys, and the new rows
  *
  * If a SQL table has the earlier result, `<task>.merge` removes the changed keys from it, and `<task>` only lists its files.
  */
 
-import { quotedName } from '../../../base/sql-quote.ts';
+import { quoted, quotedName } from '../../../base/sql-quote.ts';
 import type { TableColumn } from '../../../datasets/contract.ts';
 import type { TypedName } from '../../cache-contract.ts';
 import type { CheckedKey } from '../../keyed-query-contract.ts';
@@ -27,6 +27,7 @@ export const queryStageName = (task: string, stage: QueryStage): string => `${ta
 /** No table of a query has such a name. */
 export const CHANGED_KEYS = 'changed/keys';
 const RESULT = 'query/result';
+const BASELINE = 'query/baseline';
 
 /** In the stage `new`, a view takes the name of each keyed input, whose whole table gets another. */
 export const wholeNameOf = ({ inputs }: Pick<CheckedKey, 'inputs'>, table: string): string =>
@@ -52,7 +53,7 @@ const hasNullSql = (key: readonly TypedName[]): string =>
     .map((value) => `${value} is null`)
     .join(' or ')})`;
 
-function joinWithKeys(kind: 'semi' | 'anti', key: readonly TypedName[], keys = quotedName(CHANGED_KEYS)): string {
+function joinWithKeys(kind: 'semi' | 'anti' | 'left', key: readonly TypedName[], keys = quotedName(CHANGED_KEYS)): string {
   const conditions = columnsOf(key).map((value, i) => `${value} = cast(changed.k${i} as ${key[i]!.type})`);
   return `${kind} join ${keys} as changed on ${conditions.join(' and ')}`;
 }
@@ -76,15 +77,34 @@ const withResult = ({ sql, views = [] }: SqlProgram): NonNullable<SqlProgram['vi
 export const keysStageOf = (task: Task): Task => stageOf(task, queryStageName(task.name, 'keys'), { sql: '' }, [], []);
 
 /**
- * Each keyed input becomes a view of its rows with a changed key. The result is filtered too, since other inputs can give it rows of any key.
+ * The condition that keeps the result's rows with a changed key. Any other key has got no rows of the keyed inputs, so it must have only the rows that
+ * the query gives without them. Otherwise the condition raises an error.
+ */
+function isAskedForSql({ key, columns, inputs, baseline }: CheckedKey): string {
+  const hash = `hash(${columnsOf(columns)})`;
+  const expected = [
+    ...(Object.values(inputs).some(({ reachesNulls }) => reachesNulls) ? [hasNullSql(key)] : []),
+    ...(baseline ? [`${hash} in (select ${hash} from ${quotedName(BASELINE)} as own)`] : []),
+  ];
+  const values = columnsOf(key).map((value) => `coalesce(cast(${value} as varchar), '${NULL_KEY}')`);
+  const message = `${quoted('"cache.by" does not hold: other keys have given a row for the key ')} || concat_ws(', ', ${values})`;
+  const dropped = expected.map((condition) => `when ${condition} then false`).join(' ');
+  return `case when changed.key is not null then true ${dropped} else error(${message}) end`;
+}
+
+/**
+ * Each keyed input becomes a view of its rows with a changed key.
  * @param tables the columns of all inputs
  */
-export function newStage(task: Task, query: SqlProgram, { key, columns, inputs }: CheckedKey, tables: Record<string, TypedName[]>): Task {
+export function newStage(task: Task, query: SqlProgram, checked: CheckedKey, tables: Record<string, TypedName[]>): Task {
+  const { key, columns, inputs, baseline } = checked;
   const views = Object.entries(inputs).map(([name, input]) => {
     const ownKey = input.key.map((column, i) => ({ name: column, type: key[i]!.type }));
     return { name, query: `${rowsOf(wholeNameOf({ inputs }, name), tables[name]!)} ${joinWithKeys('semi', ownKey)}` };
   });
-  const program = { sql: `${rowsOf(RESULT, columns)} ${joinWithKeys('semi', key)}`, views: [...views, ...withResult(query)] };
+  if (baseline) views.push({ name: BASELINE, query: baseline });
+  const sql = `${rowsOf(RESULT, columns)} ${joinWithKeys('left', key)} where ${isAskedForSql(checked)}`;
+  const program = { sql, views: [...views, ...withResult(query)] };
   const names = Object.keys(tables).map((name) => wholeNameOf({ inputs }, name));
   return stageOf(task, queryStageName(task.name, 'new'), program, [...names, CHANGED_KEYS], ['keys']);
 }

@@ -80,8 +80,11 @@ export function definitionOf(task: Task, readsHour: boolean): { [Key in Dependen
 }
 
 /** Counts as an input of each task whose rows pass through DuckDB. Raise it when a correction changes results, so that no older output is reused. */
-export const engineVersions = ({ program }: Task): Versions =>
-  readsTables(program) || writesTable(program) ? { [keyOf('engine')]: '2' } : {};
+export const engineVersions = ({ program, queryKey }: Task): Versions => ({
+  ...((readsTables(program) || writesTable(program)) && { [keyOf('engine')]: '2' }),
+  // Release 0.5 took some queries with a total as keyed, and kept the old total.
+  ...(queryKey && { [keyOf('engine', 'keys')]: '2' }),
+});
 
 /** The same for a task that reads a workbook or a zip file as a table. Release 0.4 got some of their cells wrong, and left out some files. */
 export const READER_VERSIONS: Versions = { [keyOf('reader')]: '2' };
