@@ -41,6 +41,10 @@ export function forNewRun(earlier: JsonObject, { status }: WorkflowExecutionDesc
   return promotes && status.name !== 'COMPLETED' ? { ...document, trial: true } : document;
 }
 
+/** The run that a new one with this document must claim, so that nobody retries it afterwards. A document with `retryOf` names it itself. */
+export const rerunOf = ({ retryOf }: JsonObject, { runId, status }: WorkflowExecutionDescription): string | undefined =>
+  retryOf === undefined && hasEnded(status.name) && status.name !== 'COMPLETED' ? runId : undefined;
+
 /** @param from a task that runs again with those after it. A job that can't be continued then starts anew */
 export function assertMayRetry(run: WorkflowExecutionDescription, from?: string): void {
   const refusal = whyNoRetry(run);

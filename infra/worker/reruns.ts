@@ -12,7 +12,16 @@ import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts'
 import { type RerunKind, type RerunRequest, rerunsIn } from '../../services/fuxi/request-contract.ts';
 import { refusalOf } from '../../workflows/rights/decide.ts';
 import { jobDocumentOf } from '../operations/existing-job.ts';
-import { assertMayRetry, forNewRun, forRetry, notEnded, RerunRefusal, submittedJob, whyNoSuchTask } from '../operations/rerun-job.ts';
+import {
+  assertMayRetry,
+  forNewRun,
+  forRetry,
+  notEnded,
+  RerunRefusal,
+  rerunOf,
+  submittedJob,
+  whyNoSuchTask,
+} from '../operations/rerun-job.ts';
 import { promotionOf } from '../operations/trials.ts';
 import type { Author } from '../temporal/gate-contract.ts';
 import { JOB_WORKFLOW_TYPE } from '../temporal/job-schedules.ts';
@@ -53,7 +62,7 @@ async function prepare(client: Client, request: RerunRequest): ReturnType<RerunS
   const caller = activityCaller() as Author | undefined;
   const refusal = caller && refusalOf(caller, START, { type: JOB_WORKFLOW_TYPE, taskQueue: FEITIAN_QUEUE, args: [document] });
   if (refusal) throw refuse('PermissionDenied', `${caller.name} may not run this job: ${refusal}`);
-  return { document, source: run.memo?.source };
+  return { document, source: run.memo?.source, rerunOf: rerunOf(document, run) };
 }
 
 /** A job of another quota group is as unknown as one that does not exist. */

@@ -10,12 +10,16 @@ import { namesSource } from './source-contract.ts';
 const RERUN_KINDS = ['retry', 'promote', 'runAgain'] as const;
 export type RerunKind = (typeof RERUN_KINDS)[number];
 
-/** The type of the failure of a retry whose failed run has another retry. */
+/** The type of the failure of a retry whose failed run was retried or run again before. */
 export const ALREADY_RETRIED = 'AlreadyRetried';
+
+/** Key in a job's memo for the id of the run whose unfinished work it does again from the start. */
+export const RERUN_MEMO = 'feitianRerunOf';
 
 /** Zod's own patterns are frozen in workflows, where `z.guid` would fail. */
 const RUN_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
+export const runIdSchema = z.string().regex(RUN_ID, 'must be a run id');
 const idSchema = z.string().min(1).optional();
 
 export const rerunSchema = z
@@ -27,7 +31,7 @@ export const rerunSchema = z
     /** The workflow id of a job that has ended, which runs with the same document, programs and date. */
     runAgain: idSchema,
     /** It is needed if this workflow has the same id. @default the last run with that id */
-    runId: z.string().regex(RUN_ID, 'must be a run id').optional(),
+    runId: runIdSchema.optional(),
     /** With `retry`: this task and those after it run again, even if the job has succeeded. */
     from: z.string().optional(),
     /** With `runAgain`: no task is skipped. */

@@ -17,7 +17,7 @@ import { setJobHandlers } from './job-handlers.ts';
 import { plan } from './job-plan.ts';
 import { publish } from './job-publish.ts';
 import { documentForRestart, mayHaveLostTable, recordConflict } from './job-restart.ts';
-import { claimRetry } from './job-retry.ts';
+import { claimEarlierRun, earlierRunOf } from './job-retry.ts';
 import { isSingleLightInstance, type JobPath, type JobRun } from './job-run.ts';
 import { endAsDuplicate, resolveJobStart, validate } from './job-start.ts';
 import { TASK_KINDS } from './kinds/index.ts';
@@ -59,7 +59,8 @@ export async function fuxiJob(document: unknown, controls?: JobControls): Promis
   const masters = new TaskMasters(run);
   setJobHandlers(run, masters);
   if (start.duplicateOf !== undefined) return endAsDuplicate(run, start.duplicateOf);
-  if (run.job.retryOf) await claimRetry(run, run.job.retryOf);
+  const earlier = earlierRunOf(run);
+  if (earlier) await claimEarlierRun(run, earlier);
 
   let failure: unknown;
   let restartDocument: unknown;

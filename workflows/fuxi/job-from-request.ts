@@ -18,7 +18,7 @@ import { withCodeBlocks } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import { type JsonObject, withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { JobProgress } from '../../services/fuxi/progress-contract.ts';
-import { rerunSchema, rerunsIn, selectSchema } from '../../services/fuxi/request-contract.ts';
+import { RERUN_MEMO, rerunSchema, rerunsIn, selectSchema } from '../../services/fuxi/request-contract.ts';
 import { namesSource } from '../../services/fuxi/source-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
@@ -28,6 +28,7 @@ import { isScheduled, plannedStartMs } from './job-times.ts';
 import { DESCRIPTIONS, overviewQuery, planQuery, progressQuery, whyQuery } from './messages.ts';
 import { countMetric } from './metrics.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
+import { has } from './version.ts';
 import { refuseUpdatesWhileFetching } from './with-source.ts';
 
 const { prepareRerun, selectPart } = proxyActivities<Activities>(PLAN_OPTIONS);
@@ -70,8 +71,11 @@ function parseSelect(select: unknown): string[] {
 async function findEarlierDocument(input: JsonObject): Promise<JsonObject> {
   const { data: request, error } = rerunSchema.safeParse(input);
   if (!request) throw invalidDocument('InvalidJob', schemaProblems(error));
-  const { document, source } = await prepareRerun.executeWithOptions({ summary: 'read the document of the earlier job' }, [request]);
+  const { document, source, rerunOf } = await prepareRerun.executeWithOptions({ summary: 'read the document of the earlier job' }, [
+    request,
+  ]);
   if (source) upsertMemo({ source });
+  if (rerunOf && has('reruns-claim')) upsertMemo({ [RERUN_MEMO]: rerunOf });
   return document;
 }
 

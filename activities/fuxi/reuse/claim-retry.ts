@@ -1,6 +1,8 @@
 /**
- * Gives a failed run to the first retry that asks for it, because a second one would append the same rows again. A claim is a directory beside the
- * files of failed runs, and expires like them. It has no file, so it can be taken while the disks are full.
+ * Gives a failed run to the first later run that takes up its work, because a retry after that would append the same rows again. The runs for one
+ * piece of work form a chain of claims, and only the last of them can be retried.
+ *
+ * A claim is a directory beside the files of failed runs, and expires like them. It has no file, so it can be taken while the disks are full.
  */
 
 import { ignoreCodes } from '../../../services/base/errors.ts';
@@ -17,22 +19,27 @@ interface Holder {
   workflowId: string;
   /** It stays the same when the job restarts itself or is reset. */
   firstRunId: string;
+  runId: string;
 }
 
 export interface RetryClaim extends Holder {
-  runId: string;
   retryOf: string;
   quotaGroup: string;
+  /** The job runs again from its start, which is never refused. */
+  isRerun?: boolean;
 }
 
-/** Idempotent. @returns the workflow id of another retry that holds the failed run */
+/** Idempotent. @returns the workflow id of another job that holds the failed run */
 export function createClaimRetry({ pangu }: Pick<FuxiServices, 'pangu'>) {
-  async function claimRetry({ runId, retryOf, quotaGroup, ...own }: RetryClaim): Promise<{ retriedBy?: string }> {
-    const holder = await claim(pangu, claimPath(retryOf, quotaGroup), own);
-    if (holder.firstRunId === own.firstRunId) return {};
-    // The refused run fails too, and a retry of it would be a second retry of the same work.
-    await claim(pangu, claimPath(runId, quotaGroup), holder);
-    return { retriedBy: holder.workflowId };
+  async function claimRetry({ retryOf, quotaGroup, isRerun, ...own }: RetryClaim): Promise<{ retriedBy?: string }> {
+    let holder = await claim(pangu, claimPath(retryOf, quotaGroup), own);
+    if (!isRerun && holder.firstRunId !== own.firstRunId) {
+      // The refused run fails too, and a retry of it would be a second retry of the same work.
+      await claim(pangu, claimPath(own.runId, quotaGroup), holder);
+      return { retriedBy: holder.workflowId };
+    }
+    while (holder.runId !== own.runId) holder = await claim(pangu, claimPath(holder.runId, quotaGroup), own);
+    return {};
   }
   return (request: RetryClaim): ReturnType<typeof claimRetry> => withHeartbeats(() => claimRetry(request));
 }
@@ -49,5 +56,7 @@ async function claim(pangu: PanguClient, path: string, holder: Holder): Promise<
   await pangu.rename(draft, path).catch(ignoreCodes('ENOTEMPTY'));
   await pangu.rm(draft, { recursive: true, force: true, skipTrash: true });
   const attributes = await pangu.attributes(path);
-  return JSON.parse(new TextDecoder().decode(attributes.get(HOLDER_ATTRIBUTE)));
+  const stored = JSON.parse(new TextDecoder().decode(attributes.get(HOLDER_ATTRIBUTE)));
+  // The claims of release 0.5 have no `runId`.
+  return { runId: stored.firstRunId, ...stored };
 }

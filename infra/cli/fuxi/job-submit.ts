@@ -125,13 +125,13 @@ export function registerSubmit(job: Command): void {
     });
 }
 
-async function submit({ document: given, source }: PreparedJob, options: SubmitOptions): Promise<void> {
+async function submit({ document: given, ...memo }: PreparedJob, options: SubmitOptions): Promise<void> {
   const { fresh, rebuild, acceptRows } = options;
   const document: JsonObject = { ...given, ...(fresh && { fresh }), ...(rebuild && { rebuild }), ...(acceptRows && { acceptRows }) };
   const id = options.id ?? newJobId(document);
   const start = async (client: Client, cluster: ClusterInfo) => {
     await confirmReplacing({ client, cluster }, options.dir, document);
-    return startJob({ client, cluster }, { document, source }, { id, sign: options.sign });
+    return startJob({ client, cluster }, { document, ...memo }, { id, sign: options.sign });
   };
   await startAndFollow(options, start, async () => (await import('./wait-for-submitted.ts')).waitStrategyOf(document));
 }

@@ -3,7 +3,16 @@ import type { JobProgress } from '../../../services/fuxi/progress-contract.ts';
 import { ALREADY_RETRIED } from '../../../services/fuxi/request-contract.ts';
 import type { Temporal } from '../../connect/temporal.ts';
 import { requireJob } from '../../operations/existing-job.ts';
-import { assertMayRetry, forNewRun, forRetry, notEnded, submittedJob, whyNoRetry, whyNoSuchTask } from '../../operations/rerun-job.ts';
+import {
+  assertMayRetry,
+  forNewRun,
+  forRetry,
+  notEnded,
+  rerunOf,
+  submittedJob,
+  whyNoRetry,
+  whyNoSuchTask,
+} from '../../operations/rerun-job.ts';
 import { explainFailure } from '../../temporal/failure.ts';
 import { followProgress } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
@@ -47,13 +56,11 @@ export async function prepareRetry(
   if (present.state === 'unknown' && program === 'new') throw noPrograms(present.why);
   if (present.state === 'unknown' && !program) say(`it runs with the programs that were sent, which can't be compared: ${present.why}`);
   const sent = present.state === 'changed' && chosen === 'new' ? await uploadNewPrograms(temporal, present.packed, dir) : job.document;
-  return {
-    source: sent === job.document ? job.source : withoutRevision(job),
-    document: forRetry(withLimits(sent, limits), run, { wasFresh, from }),
-  };
+  const document = forRetry(withLimits(sent, limits), run, { wasFresh, from });
+  return { document, source: sent === job.document ? job.source : withoutRevision(job), rerunOf: rerunOf(document, run) };
 }
 
-/** Waits for the start of a retry, and tells whether it has ended because its failed run has another retry. */
+/** Waits for the start of a retry, and tells whether it has ended because its failed run was retried or run again before. */
 export async function isRefusedRetry(handle: WorkflowHandle): Promise<boolean> {
   const hasBegun = ({ phase }: JobProgress): boolean => phase !== 'planning' && phase !== 'failed';
   const isOver = await followProgress(handle, hasBegun, { pollsAtEnd: false, signal: AbortSignal.timeout(CLAIM_MS_MAX) });
@@ -69,9 +76,10 @@ export async function prepareRunAgain(temporal: Temporal, id: string, { dir, pro
   const run = await requireJob(temporal.client, id);
   if (!hasEnded(run.status.name)) throw new Error(notEnded(id));
   const { job, present } = await loadSubmittedJob(temporal, run);
-  if (present.state === 'same' || program === 'old') return { ...job, document: forNewRun(job.document, run) };
+  const again: PreparedJob = { ...job, document: forNewRun(job.document, run), rerunOf: rerunOf(job.document, run) };
+  if (present.state === 'same' || program === 'old') return again;
   if (present.state === 'unknown') throw noPrograms(present.why);
-  return { source: withoutRevision(job), document: forNewRun(await uploadNewPrograms(temporal, present.packed, dir), run) };
+  return { ...again, source: withoutRevision(job), document: forNewRun(await uploadNewPrograms(temporal, present.packed, dir), run) };
 }
 
 /** Other programs are not those of the run's commit. */

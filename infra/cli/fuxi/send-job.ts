@@ -33,6 +33,8 @@ export type LocalSource = JobSource & { directory: string };
 export interface PreparedJob {
   document: JsonObject;
   source?: JobSource | undefined;
+  /** The id of the run that this job runs again. */
+  rerunOf?: string | undefined;
 }
 
 export async function prepareJob(

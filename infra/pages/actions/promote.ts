@@ -38,7 +38,7 @@ export const promote: Action = async (actor, { id = '', run: runId }) => ({
         label: 'Publish the outputs',
         basis: runId,
         async carryOut() {
-          const started = await submitJob(actor, id, { ...document, user: actor.user ?? tried.user }, run.memo?.source);
+          const started = await submitJob(actor, id, { ...document, user: actor.user ?? tried.user }, { source: run.memo?.source });
           return pageUrl('job', { id, run: started.firstExecutionRunId });
         },
       },

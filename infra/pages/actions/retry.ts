@@ -38,7 +38,7 @@ export const retry: Action = async (actor, { id = '', run: runId }) => ({
         label: 'Retry the job',
         basis: runId,
         async carryOut() {
-          const started = await submitJob(actor, id, forRetry(document, run, { wasFresh }), run.memo?.source);
+          const started = await submitJob(actor, id, forRetry(document, run, { wasFresh }), { source: run.memo?.source });
           return pageUrl('job', { id, run: started.firstExecutionRunId });
         },
       },

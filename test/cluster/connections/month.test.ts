@@ -75,6 +75,11 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
     [{ kind: 'row', id: 3 }, { kind: 'failCheck' }, { kind: 'retry' }, { kind: 'damage', side: 'inside', how: 'delete' }, run],
     [{ ...row, id: 0 }, { kind: 'overlap', edit: 'jobName' }, run],
   ],
+  'a failed run is not retried after it was run again': [
+    { reads: 'files', mode: 'append', sides: ['inside'], hasChecks: true },
+    [run],
+    [{ kind: 'failCheck' }, { kind: 'runAgain' }, { kind: 'retry' }, run],
+  ],
   'a retried export does not overwrite a later one': [
     { reads: 'database', mode: 'key', sides: ['outside'] },
     [run, row, { kind: 'failExport' }],

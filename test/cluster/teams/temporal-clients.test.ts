@@ -295,12 +295,32 @@ describe('a short request', { timeout: 300_000 }, () => {
     const runs = await Promise.all(ids.map((id) => secure.ann.temporal.workflow.getHandle(id).describe()));
     const winners = runs.filter(({ status }) => status.name === 'COMPLETED');
     expect(winners).toHaveLength(1);
-    const message = expect.stringContaining(`has already been retried by a later run of ${winners[0]?.workflowId}`);
+    const message = expect.stringContaining(`has already been retried or run again, by a later run of ${winners[0]?.workflowId}`);
     expect(await refusalOf(secure.ann, 'fuxiJob', { retry: 'added-1', runId })).toMatchObject({ type: 'AlreadyRetried', message });
     // A refused retry has failed too. The command tells the refusal also without --wait.
     const refused = winners[0]?.workflowId === 'added-2' ? 'added-3' : 'added-2';
     expect(await secure.ann.feitian('job', 'retry', refused)).toMatchObject({ code: 1, stderr: message });
     expect(await sql('from sales.added')).toEqual([[5]]);
+  });
+
+  it.each([
+    ['command', (id: string) => secure.ann.feitian('job', 'run-again', id, '--wait')],
+    ['request', (id: string) => run({ runAgain: id })],
+  ])('refuses the retry of a run that a %s has run again, so that its rows are appended once', async (by, runAgain) => {
+    const id = `again_by_${by}`;
+    await sql(`create table sales.${id}_valve as select false as is_open`);
+    const text = `select if(is_open, 5, error('it is closed')) as n from sales.${id}_valve`;
+    const document = { name: id, tasks: { add: query(text, { output: { table: `sales.${id}`, append: true } }) } };
+    const failed = await start(secure.ann, 'fuxiJob', document, id);
+    await failureOf(failed);
+    await sql(`update sales.${id}_valve set is_open = true`);
+    await runAgain(id);
+
+    const message = expect.stringContaining('has already been retried or run again');
+    for (const input of [{ retry: id }, { ...document, retryOf: failed.firstExecutionRunId }])
+      expect(await refusalOf(secure.ann, 'fuxiJob', input)).toMatchObject({ type: 'AlreadyRetried', message });
+    expect(await secure.ann.feitian('job', 'retry', id)).toMatchObject({ code: 1, stderr: message });
+    expect(await sql(`from sales.${id}`)).toEqual([[5]]);
   });
 
   it('selects tasks by the text of the flag', async () => {

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { promotionOf, resultOf, startUndo } from '../../../infra/operations/trials.ts';
 import { applySchedule, scheduleHandle } from '../../../infra/temporal/job-schedules.ts';
+import { ALREADY_RETRIED } from '../../../services/fuxi/request-contract.ts';
 import { lineageClient } from '../../../services/lineage/client.ts';
 import { FRESHNESS } from '../../../services/lineage/contract.ts';
 import { describeReason } from '../../../services/lineage/core/describe-reason.ts';
@@ -44,6 +45,8 @@ class Month {
   readonly client: Servers['cluster']['temporal'];
   readonly #servers: Servers;
   readonly #calls = new Set<string>();
+  /** The ids of the failed runs that were run again. */
+  readonly #runAgainIds = new Set<string>();
   #scheduled = new Map<string, string>();
 
   constructor(servers: Servers) {
@@ -132,6 +135,8 @@ class Month {
         return this.#settleKeptRows(job, date, event.kind);
       case 'retry':
         return this.#retry(job);
+      case 'runAgain':
+        return this.#runAgain(job);
       case 'overlap':
         return this.#overlap(job, date, event.edit);
       case 'trial':
@@ -200,11 +205,26 @@ class Month {
     return job.settle(run, ...(keptRows === 'rebuild' && removesRow ? ['InvalidJob'] : []));
   }
 
+  async #runAgain(job: PlayedJob): Promise<void> {
+    const failed = job.runs.findLast(({ failure }) => failure);
+    if (!failed) return;
+    const { date, code, document, runId, handle } = failed;
+    const run = await job.prepare(date, { code, document });
+    const started = await this.#servers.cluster.submit({ runAgain: handle.workflowId, runId });
+    await job.settle(await job.awaitEnd(run, started));
+    this.#runAgainIds.add(runId);
+  }
+
   async #retry(job: PlayedJob): Promise<unknown> {
     const index = job.runs.findLastIndex(({ failure }) => failure);
     const [failed, later] = [job.runs[index], job.runs.slice(index + 1)];
     if (!failed || later.some(({ handle }) => handle.workflowId === failed.handle.workflowId)) return;
     const { date, code, document, runId: retryOf, handle } = failed;
+    if (this.#runAgainIds.has(retryOf)) {
+      const { failure } = await job.submit(failed, { retryOf });
+      assert.equal(failure?.type, ALREADY_RETRIED, 'a run was retried after it had been run again');
+      return job.compare();
+    }
     // A pipeline always starts from its first step.
     if (!isPublished(failed) || job.shape.pipeline)
       return job.settle(await job.submit(await job.prepare(date, { code, document }), { retryOf }, handle.workflowId));

@@ -64,7 +64,7 @@ export type Action =
   | { kind: 'migration'; runsFirst?: boolean }
   /** A run with this field for its merge. */
   | { kind: 'rebuild' | 'acceptRows' }
-  | { kind: 'sourceColumn' | 'sourceView' | 'failCheck' | 'failExport' | 'retry' | 'trial' | 'promote' | 'undo' };
+  | { kind: 'sourceColumn' | 'sourceView' | 'failCheck' | 'failExport' | 'retry' | 'runAgain' | 'trial' | 'promote' | 'undo' };
 
 export type MonthEvent = Action & { day: number; job: number };
 
@@ -166,6 +166,14 @@ function generateStory(random: Random, { reads, mode, sides, hasChecks, hasEnum,
       ...maybe({ kind: 'undo' }),
       run,
     ]),
-    ...failures.map((kind): Action[] => [row(), { kind }, ...maybe(change()), ...maybe(edit(), run), { kind: 'retry' }, run]),
+    ...failures.map((kind): Action[] => [
+      row(),
+      { kind },
+      ...maybe(change()),
+      ...maybe(edit(), run),
+      ...maybe(...maybe({ kind: 'runAgain' })),
+      { kind: 'retry' },
+      run,
+    ]),
   ]);
 }
