@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { idOf } from '../../fixtures/released/cluster/job-contents.ts';
-import { KEYED, RETRIABLE, RETRIED } from '../../fixtures/released/cluster/reuse-contents.ts';
+import { GUESSED, KEYED, KEYED_WITH_TOTAL, NAMES, RETRIABLE, RETRIED } from '../../fixtures/released/cluster/reuse-contents.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { shortJobs } from '../../helpers/short-jobs.ts';
 
 export const releasedReuseSuite = (released: () => { cluster: TestCluster }) =>
-  describe('the keyed queries and failed runs of the released version', () => {
+  describe('the kept outputs and failed runs of the released version', () => {
     const jobs = shortJobs(() => released().cluster);
 
     /** The document of a retry of the job's first run. `job retry` would refuse a run that is older than a day. */
@@ -14,6 +14,22 @@ export const releasedReuseSuite = (released: () => { cluster: TestCluster }) =>
         if (status.name === 'FAILED') return { ...job, retryOf: runId };
       throw new Error(`${job.name} has no failed run`);
     }
+
+    it('are not reused if a wrong key has kept an old total', async () => {
+      const total = () => jobs.sql("select amount from totalled where shop = 'Total'");
+      expect(await total()).toEqual([[10_000]]);
+      await jobs.run(KEYED_WITH_TOTAL.tasks, KEYED_WITH_TOTAL);
+      expect(await total()).toEqual([[10_500]]);
+    });
+
+    it('are not reused if their encoding was guessed', async () => {
+      const names = async () => (await jobs.sql('from guessed order by name')).flat();
+      expect(await names()).toEqual(['Kowalski', 'Wa³êcka']);
+      expect((await jobs.fail(GUESSED.tasks, GUESSED)).message).toContain('line 2 is not UTF-8 text');
+      const input = { path: NAMES.path, options: { encoding: 'windows-1250' } };
+      await jobs.run({ read: { ...GUESSED.tasks.read, input } }, { name: GUESSED.name });
+      expect(await names()).toEqual(['Kowalski', 'Wałęcka']);
+    });
 
     it('follow a change, and then compute only the changed key', async () => {
       const amounts = () => jobs.sql('select shop, amount from keyed where amount != 100 order by shop');
