@@ -10,7 +10,7 @@ import { lastProgress } from './follow-workflow.ts';
 /** Temporal counts the batches in which it has written the events. */
 const LAST_BATCHES = 4;
 
-/** Undefined if the job was terminated, or began before 0.4 or during an upgrade. */
+/** Undefined if the job was terminated, or took the earlier path (workflows/fuxi/earlier). */
 export async function storedOverview(
   { client: { workflowService, options }, workflowId }: WorkflowHandle,
   runId: string,

@@ -76,7 +76,6 @@ import { startGuestMaintenance } from './background/maintain-guests.ts';
 import { startRegisteringWaitsFor } from './background/register-waits-for.ts';
 import { startRemedies } from './background/start-remedies.ts';
 import { startWatchingInputs } from './background/watch-inputs.ts';
-import { startWatchingUpgrade } from './background/watch-upgrade.ts';
 import { batchSinks } from './batch-sinks.ts';
 import { createHostNodeProvider, createNodeProvider } from './node-provider.ts';
 import { createOtherRuns } from './other-runs.ts';
@@ -214,7 +213,6 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     keyOfUser: (name) => keyOfOwner(keyStore(), name),
   };
   const pagesUrl = (config.settings?.pagesUrl as string | undefined) ?? (config.isSecure ? PAGES_ROUTE : undefined);
-  const upgrade = await startWatchingUpgrade({ nuwa: clusterConnection.nuwa, log });
   const waitsFor = startRegisteringWaitsFor({ client, log });
   const worker = await createWorker(
     connection,
@@ -223,13 +221,12 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     createActivities(services),
     keys,
     batchSinks(clusterConnection.kuafu, cluster),
-    (patch) => upgrade.allowsPatch(patch) && waitsFor.allowsPatch(patch),
+    waitsFor.allowsPatch,
   );
   const running = runUntilStopped(worker, log);
   const repairs = startWantedRepairs({ panguMaster: nodeServices.panguMaster, client, log });
   const backups = startReportingBackups({ nuwa: clusterConnection.nuwa, client, log });
   const loops = [
-    upgrade,
     waitsFor,
     startDatabaseMaintenance({ nuwa: clusterConnection.nuwa, kuafu: clusterConnection.kuafu, pangu, client, log }),
     startGuestMaintenance({ nuwa: clusterConnection.nuwa, kuafu: clusterConnection.kuafu, dayuMaster, client, log }),

@@ -1,6 +1,6 @@
 import { ApplicationFailure, activityInfo, Context } from '@temporalio/activity';
 import { TestWorkflowEnvironment } from '@temporalio/testing';
-import { Worker } from '@temporalio/worker';
+import { type PatchActivationCallback, Worker } from '@temporalio/worker';
 import { packOverview } from '../../activities/fuxi/clean-up/pack-overview.ts';
 import type { Activities } from '../../activities/index.ts';
 import { ensureTemporalCli } from '../../infra/setup/temporal.ts';
@@ -147,7 +147,10 @@ export async function play<T>(
 }
 
 /** All plays share one workflow worker, which takes two seconds of CPU time to create. Activity workers are cheap, so each play has its own. */
-export async function openStage(nodes = ['node-1', 'node-2', 'node-3']): Promise<Stage> {
+export async function openStage(
+  nodes = ['node-1', 'node-2', 'node-3'],
+  patchActivationCallback: PatchActivationCallback = () => true,
+): Promise<Stage> {
   const { path } = await ensureTemporalCli();
   const extraArgs = Object.entries(DYNAMIC_CONFIG).flatMap(([key, value]) => ['--dynamic-config-value', `${key}=${value}`]);
   const environment = await TestWorkflowEnvironment.createLocal({ server: { executable: { type: 'existing-path', path }, extraArgs } });
@@ -167,6 +170,7 @@ export async function openStage(nodes = ['node-1', 'node-2', 'node-3']): Promise
           ...args,
         ),
     },
+    patchActivationCallback,
     sinks: { tubo: { cancelBatch: { fn() {} } } },
     enableNonLocalActivities: false,
   });

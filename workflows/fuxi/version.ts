@@ -1,6 +1,9 @@
 /**
  * The version of a run. A run must replay with the commands that it has recorded, so it keeps the behaviour of the release that started it. A job
  * decides its version once, and records it as one patch marker. What only earlier runs do is in `earlier/`, and the code that both share asks `has`.
+ *
+ * Never decline a marker for the sake of older workers: the run would accept its document, and ignore a part of it. An older worker that can't replay
+ * a run fails the workflow task, and Temporal offers it again.
  */
 import { patched } from '@temporalio/workflow';
 import type { JsonObject } from '../../services/fuxi/core/schedule/job-dates.ts';
@@ -54,6 +57,7 @@ const PATCHES = {
   'output-warnings': 'one-plan',
   'paced-reports': 'one-plan',
   'query-batches': undefined,
+  'rebuild-is-refused': undefined,
   'reruns-claim': undefined,
   'resync-is-answered': undefined,
   'resync-while-cancelled': undefined,
@@ -83,8 +87,8 @@ export const has = (change: Version | Patch): boolean =>
 const EARLIER_TASKS_MAX = 100;
 
 /**
- * Call this first. During an upgrade, workers decline `one-plan` (infra/worker/background/watch-upgrade.ts). A run then gets the oldest version that
- * suits its document, so that it does not delay a rollback.
+ * Call this first. A new run always gets `one-plan`. The rest is for runs that workers of 0.4 and 0.5 have begun: they decline that marker during an
+ * upgrade, and choose the oldest version that suits the document.
  */
 export function decideVersion(document: unknown): void {
   // The document is not validated yet.

@@ -1,15 +1,11 @@
 /** Jobs of many small queries. One DuckDB that runs them in order gives the right tables. */
 
-import { posix } from 'node:path';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { traceJob } from '../../../infra/operations/job-trace.ts';
 import { storedOverview } from '../../../infra/temporal/stored-overview.ts';
 import { FUXI_MASTER_SERVICE } from '../../../services/fuxi/contract.ts';
 import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
-import { UPGRADE_PATH } from '../../../services/hosts/upgrade-contract.ts';
-import { changeUpgradeRecord } from '../../../services/hosts/upgrade-record.ts';
-import { ensureNode } from '../../../services/nuwa/client.ts';
 import { TABLES_DIRECTORY } from '../../../services/odps/store/store-files.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import { failureOf, openCluster, resultOf, type TestCluster } from '../../helpers/cluster.ts';
@@ -141,21 +137,4 @@ it('the history of an ended job has what its worker would answer', async () => {
   await jobs[2]!.cancel();
   await Promise.all([resultOf(jobs[0]!), failureOf(jobs[1]!), failureOf(jobs[2]!)]);
   for (const job of jobs) expect(await storedOverview(job, (await job.describe()).runId)).toEqual(await job.query('overview'));
-});
-
-it('a job that begins during an upgrade takes the steps that the last release knows', async () => {
-  const tasks = { rows: query('select 1 as n', { checks: { unique: ['n'] }, output: { table: 'upgraded' } }) };
-  const steps = async () => {
-    const job = await start(tasks, { fresh: true });
-    await resultOf(job);
-    return stepsOf(job);
-  };
-  await ensureNode(test.nuwa, posix.dirname(UPGRADE_PATH));
-  for (const [running, step] of [
-    ['an upgrade', 'publishOutputs'],
-    [undefined, 'publishJob'],
-  ]) {
-    await changeUpgradeRecord(test.nuwa, (record) => ({ ...record, running }));
-    await expect.poll(steps, { timeout: 90_000 }).toContain(step);
-  }
 });

@@ -1,4 +1,4 @@
-import { CancellationScope, proxyActivities, workflowInfo } from '@temporalio/workflow';
+import { ApplicationFailure, CancellationScope, proxyActivities, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../../activities/index.ts';
 import { isMerge } from '../../../services/base/output-mode.ts';
 import { KEEPS_ROWS_MEMO } from '../../../services/fuxi/backfill-contract.ts';
@@ -26,6 +26,7 @@ const { loadTaskTable, prepareCorrection, prepareTable, publishChanges, publishO
 const { beginLooseMerge, beginMerge, publishJob } = proxyActivities<Activities>(JOB_ACTIVITY_OPTIONS);
 
 export async function publish(run: JobRun, masters: TaskMasters): Promise<void> {
+  assertIsNoRebuild(run);
   // A small job publishes within milliseconds, so skip the search attribute update, which costs Temporal one more write.
   run.enter('publishing', { updatesSearchAttribute: !(has('fewer-reports') && run.hasInlineTaskMasters) });
   const doubtful = doubtfulOutputs(run);
@@ -39,6 +40,13 @@ export async function publish(run: JobRun, masters: TaskMasters): Promise<void> 
     else if (run.state.publications().length > 0) await checkAndCommit(run, masters, []);
   }
   if (!run.job.trial) run.state.markPublished(Date.now());
+}
+
+/** This path can only merge. Failure: InvalidJob. */
+function assertIsNoRebuild({ job }: JobRun): void {
+  if (!job.rebuild || !has('rebuild-is-refused')) return;
+  const message = 'an older worker has begun this job during an upgrade, and it would ignore "rebuild"; submit it again after the upgrade';
+  throw ApplicationFailure.nonRetryable(message, 'InvalidJob');
 }
 
 /** Writes the files of each SQL table, unless it has these rows already. The first activity also returns the containers, and the last indexes the outputs. */

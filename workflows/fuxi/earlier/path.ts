@@ -1,4 +1,7 @@
-/** The steps of the runs that began before 0.4, or during an upgrade. Their histories must replay, so don't change their commands. */
+/**
+ * The steps of the runs that began before 0.4, or on a worker of 0.4 or 0.5 during an upgrade. Their histories must replay, so don't change their
+ * commands.
+ */
 
 import type { JobPath } from '../job-run.ts';
 import { has } from '../version.ts';
