@@ -41,6 +41,7 @@ import {
   type SentImage,
 } from './packing.ts';
 import { choosePackageEntries } from './project/choose-files.ts';
+import { assertProfileIsSent } from './project/dbt-profile.ts';
 import { findProject } from './project/find-project.ts';
 import { withModelFiles } from './project/model-files.ts';
 import { packArchive } from './project/pack-archive.ts';
@@ -59,6 +60,12 @@ export async function packPrograms(given: unknown, directory: string, cluster: s
   const named = written.project ?? (hasDbt && written.files === undefined ? '.' : undefined);
   const project = findProject(named, directory, { mayBeImplied: options.source !== 'stdin' && !options.asReleased });
   const document = readQueryFiles(written, project, inlineFilesOf(written)) as JobDocument;
+  for (const [name, task] of Object.entries(written.tasks)) {
+    if (!isObject(task) || !isObject(task.run) || !task.run.dbt) continue;
+    if (isLocal(task.package)) assertProfileIsSent(resolve(project.directory, task.package), name, task);
+    else if (task.package === undefined && project.kind !== 'none' && document.programs === undefined)
+      assertProfileIsSent(project.directory, name, task);
+  }
   const uploads = `pangu://${cluster}${options.home ?? ''}${SENT_PROGRAMS_DIRECTORY}`;
   const context = { packed, project, uploads, options };
   const tasks: [string, unknown][] = [];
