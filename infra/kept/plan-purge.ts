@@ -99,12 +99,12 @@ type Scope = Pick<PurgePlan, 'tables' | 'paths' | 'jobs'>;
 export const isRunOf = ({ jobs }: Scope): SQL =>
   sql`(job, quota_group) in (select * from jsonb_to_recordset(${JSON.stringify(jobs)}::jsonb) as purged (job text, "quotaGroup" text))`;
 
-/** The ids of their runs. */
+/** The ids of their runs. The rows of failed tests are kept like a trial, with the task's name after that id. */
 export async function trialsOf({ db, pangu }: Services, scope: Scope): Promise<string[]> {
   const held = (await entriesOf(pangu, TRIALS_DIRECTORY)).map(({ path }) => basename(path));
   const found = await rows<{ id: string }>(
     db,
-    sql`select run_id as id from ${runs} where ${isRunOf(scope)} and run_id in (${textRowsSql(held)})
+    sql`select id from (${textRowsSql(held)}) as held (id) where split_part(id, '.', 1) in (select run_id from ${runs} where ${isRunOf(scope)})
       union select run_id from odps.trial_tables where name in (${textRowsSql(scope.tables.map(({ name }) => name))})`,
   );
   return found.map(({ id }) => id);

@@ -8,13 +8,17 @@ import type { CopyFile } from './copies-contract.ts';
 import type { TableColumn } from './core/table-columns.ts';
 
 export { sortsRows } from './core/sorts-rows.ts';
+export { sqlTokens } from './core/sql-tokens.ts';
 export { catalogueName, DEFAULT_SCHEMA, isDefaultSchema, isSystemSchema, splitTableName } from './core/table-name.ts';
+export { splitViewStatement } from './core/view-statement.ts';
 
 export type RelationColumn = Pick<TableColumn, 'name' | 'type' | 'comment'>;
 
 /** A relation as a run finds it. */
 export interface Relation {
   name: string;
+  /** The name without its schema, if it has capitals. */
+  spelling?: string | null | undefined;
   id: string;
   /** Changes with everything but a compaction or a comment. */
   stamp: string;
@@ -49,6 +53,8 @@ export interface RelationChange {
   base?: string | undefined;
   /** The name without its schema, if it has capitals. */
   spelling: string | null;
+  /** The same for its schema. */
+  schemaSpelling?: string | undefined;
   columns: TableColumn[];
   comment: string | null;
   content: RelationContent;
@@ -76,8 +82,10 @@ export interface Relations {
   areAllowed(): Promise<boolean>;
   /** Lists these schemas in one snapshot. @param withFiles the tables whose files are needed */
   list(schemas: readonly string[], withFiles: readonly string[]): Promise<Relation[]>;
+  /** The names of all schemas, as they were spelled. */
+  listSchemas(): Promise<string[]>;
   /** The tables and views of the manifests in these directories, as their job will publish them. */
-  listStaged(directories: readonly string[]): Promise<Pick<Relation, 'name' | 'columns'>[]>;
+  listStaged(directories: readonly string[]): Promise<Pick<Relation, 'name' | 'spelling' | 'columns' | 'query'>[]>;
   /** Writes the manifest to `directory`, for `SqlTables.change` and `resolve`. `outdated` names a relation that has changed meanwhile. */
   stage(relations: RelationsToStage, directory: string): Promise<{ outdated: string } | { next: NextVersions }>;
 }

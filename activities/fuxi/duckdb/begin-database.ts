@@ -3,6 +3,7 @@
 import { taskDirectory } from '../../../services/fuxi/contract.ts';
 import { decodeTask, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import { layoutOf, withDatabaseName } from '../../../services/fuxi/core/duckdb/layout.ts';
 import { ownSchemaOf } from '../../../services/fuxi/core/duckdb/names.ts';
 import { chooseRoles, hasRows } from '../../../services/fuxi/core/duckdb/roles.ts';
 import { databaseCursorOf } from '../../../services/fuxi/core/kinds/duckdb.ts';
@@ -70,21 +71,28 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
     throw refuse('InvalidJob', `task ${task.name} can't publish a schema until all hosts are up and run version 0.5 or later`);
   const rights = await rightsOf(services, request);
   const { version, value } = await sqlTables.readCursor(databaseCursorOf(task.program));
-  const state: DatabaseState = value ? JSON.parse(value) : { definitions: {}, lastRuns: {} };
+  const lastState: DatabaseState = value ? JSON.parse(value) : { definitions: {}, lastRuns: {} };
+  const needs = await needsOf(services, request, lastState, rights);
+  const state = withDatabaseName(lastState, layoutOf({ needs }).database);
   const defined = Object.keys(state.definitions);
-  const needs = await needsOf(services, request, state, rights);
   needs.schemas = [...new Set([ownSchemaOf(task.program.duckdb), ...needs.schemas, ...defined.map(schemaOfTable)])];
 
-  const stored = await sqlTables.relations.list(needs.schemas, [...defined, ...needs.own]);
+  // A macro may list the tables of any schema.
+  const isDbt = task.program.duckdb.dbt !== undefined;
+  const schemas = (await sqlTables.relations.listSchemas()).filter((schema) => isDbt || needs.schemas.includes(schema.toLowerCase()));
+  const mayBeChanged = [...defined, ...needs.own, ...needs.sources, ...Object.values(needs.unnamed).flat()];
+  const stored = await sqlTables.relations.list(
+    schemas.map((schema) => schema.toLowerCase()),
+    [...new Set(mayBeChanged)],
+  );
   const existing = new Set(stored.map(({ name }) => name));
   for (const name of defined) if (!existing.has(name)) delete state.definitions[name];
   const written = await writtenEarlier(services, request);
-  const pending = written.filter(({ name }) => needs.schemas.includes(schemaOfTable(name)));
+  const pending = written.filter(({ name }) => isDbt || needs.schemas.includes(schemaOfTable(name)));
   // An earlier trial may have created or changed any source, so none counts as published.
   const triedSources = job.readsTrials ? await existingAmong(services, needs.sources) : [];
   for (const name of triedSources) pending.push({ name });
 
-  const isDbt = task.program.duckdb.dbt !== undefined;
   const chosen = chooseRoles({ isDbt, needs, definitions: state.definitions, stored, pending });
   const relations = chosen.filter(({ name, role }) => hasRows(role) || rights.mayRead(name));
   const fetched = relations.filter(({ role }) => hasRows(role)).map(({ name }) => name);
@@ -93,7 +101,7 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
 
   const readable = stored.filter(({ name }) => rights.mayRead(name));
   const given: GivenDatabase & Provenance = {
-    ...{ needs, relations, state, ...rows, version, observed },
+    ...{ needs, schemas, relations, state, ...rows, version, observed },
     stored: Object.fromEntries(readable.map((relation) => [relation.name, relation])),
     // An attempt compares its tables with the published files.
     reads: [...reads, ...tableDirectoriesOf(readable)],
@@ -112,14 +120,17 @@ async function writtenEarlier(
   { runId, staged, loads }: DatabaseToBegin,
 ): Promise<Omit<GivenRelation, 'role'>[]> {
   const ofSchemas = await sqlTables.relations.listStaged(staged.map((task) => mirrorDirectory(runId, task)));
-  return [...ofSchemas, ...loads.map(({ table }) => ({ name: jobTableName(table) }))];
+  return [
+    ...ofSchemas.map(({ query, ...relation }) => ({ ...relation, isView: query !== null })),
+    ...loads.map(({ table }) => ({ name: jobTableName(table) })),
+  ];
 }
 
 /** The needs of the last run are only a guess, so a table in them that the submitter may not read is no error yet. */
 async function needsOf({ pangu }: FuxiServices, request: DatabaseToBegin, state: DatabaseState, { mayRead }: TaskRights): Promise<Needs> {
   const { runId, task, lackingAttempt } = request;
   if (lackingAttempt !== undefined) return (await readStored<DatabaseResult>(pangu, resultPath(runId, task.name, lackingAttempt))).needs;
-  const { schemas, sources, own, unnamed } = state.lastRuns[lastRunKeyOf(request.job, task.name)]?.needs ?? NO_NEEDS;
+  const { sources, own, unnamed, ...others } = state.lastRuns[lastRunKeyOf(request.job, task.name)]?.needs ?? NO_NEEDS;
   const readableUnnamed = Object.entries(unnamed).filter(([, names]) => names.every(mayRead));
-  return { schemas, sources: sources.filter(mayRead), own: own.filter(mayRead), unnamed: Object.fromEntries(readableUnnamed) };
+  return { ...others, sources: sources.filter(mayRead), own: own.filter(mayRead), unnamed: Object.fromEntries(readableUnnamed) };
 }

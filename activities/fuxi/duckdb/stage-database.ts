@@ -17,6 +17,7 @@ import {
   attemptDirectory,
   type DatabaseResult,
   type DuckDbProgram,
+  type FailedTests,
   type GivenDatabase,
   type ResultRelation,
   resultPath,
@@ -33,6 +34,7 @@ import { recordInputs } from '../record/observe-inputs.ts';
 import { limitedNotes } from '../run/mirror-steps.ts';
 import type { FuxiServices } from '../services.ts';
 import type { BegunDatabase, Provenance } from './begin-database.ts';
+import { keepFailingRows } from './failing-rows.ts';
 import { namesBehind, readerOf } from './fetch-tables.ts';
 import { type DatabaseRequest, rightsOf } from './task-rights.ts';
 import { abandonedWarnings, type OtherTask, trialWarnings, unseenWarnings } from './warnings.ts';
@@ -47,7 +49,7 @@ interface DatabaseToStage extends DatabaseRequest, BegunDatabase {
 type StagedDatabase = Required<Pick<PlannedTask, 'fingerprints' | 'inputs' | 'foundInputs'>> & { report: AttemptReport };
 type Given = GivenDatabase & Provenance;
 
-/** Turns the attempt's result into the manifest that later tasks and the publication use. Idempotent. Failures: Conflict, InvalidJob, PermissionDenied. */
+/** Turns the attempt's result into the manifest that later tasks and the publication use. Idempotent. Failures: CheckFailed, Conflict, InvalidJob, PermissionDenied. */
 export const createStageDatabase =
   (services: FuxiServices) =>
   (request: DatabaseToStage): Promise<StagedDatabase> =>
@@ -58,13 +60,16 @@ async function stage(services: FuxiServices, request: DatabaseToStage): Promise<
   const { runId, attempt, foundInputs, declared } = request;
   const task = decodeTask(request.task) as Task & { program: DuckDbProgram };
   const given = await readStored<Given>(pangu, request.given);
-  const result = await readStored<DatabaseResult>(pangu, resultPath(runId, task.name, attempt));
+  const result = await readStored<DatabaseResult | FailedTests>(pangu, resultPath(runId, task.name, attempt));
+  if ('failure' in result) {
+    for (const relation of result.failingRows) assertPublishable(request, task.program, given, relation);
+    await assertMayWrite(services, request, task, result.failingRows);
+    throw await keepFailingRows(services, request, result);
+  }
   result.relations.sort((a, b) => (a.change.name < b.change.name ? -1 : 1));
   const names = result.relations.map(({ change }) => change.name);
   for (const relation of result.relations) assertPublishable(request, task.program, given, relation);
-  const rights = await rightsOf(services, request);
-  rights.check(readerOf(task, names));
-  for (const loader of await loadersOf(services, task, names)) rights.check(loader);
+  await assertMayWrite(services, request, task, result.relations);
 
   await runLog?.addWrites(runId, names);
   const changes = await changesOf(services, { runId, task }, given, result);
@@ -121,6 +126,7 @@ function isValidChange(request: DatabaseToStage, { duckdb }: DuckDbProgram, give
   const { name, base, content } = change;
   const { schema, table } = splitTableName(name);
   if (name !== jobTableName(name) || schemaProblem(schema) || nameProblem(table)) return false;
+  if (!isSpellingOf(table, change.spelling) || !isSpellingOf(schema, change.schemaSpelling)) return false;
   if (!duckdb.dbt && schema !== ownSchemaOf(duckdb)) return false;
   const stored = ownValue(given.stored, name);
   if (base !== stored?.stamp) return false;
@@ -131,6 +137,8 @@ function isValidChange(request: DatabaseToStage, { duckdb }: DuckDbProgram, give
   if (content.remove && (!stored?.files || removed.length !== content.remove.length)) return false;
   return areOwnFiles(pathsOf(content.files), directory, pathsOf(removed));
 }
+
+const isSpellingOf = (name: string, spelling: string | null | undefined): boolean => (spelling ?? name).toLowerCase() === name;
 
 const pathsOf = (files: readonly { path: string }[]): string[] => files.map(({ path }) => path);
 
@@ -149,6 +157,13 @@ function assertPublishable(request: DatabaseToStage, program: DuckDbProgram, giv
     throw refuse('InvalidJob', `task ${request.task.name} would replace ${name}, which has partitions; give its own table another name`);
 }
 
+async function assertMayWrite(services: FuxiServices, request: DatabaseRequest, task: Task, relations: ResultRelation[]): Promise<void> {
+  const names = relations.map(({ change }) => change.name);
+  const rights = await rightsOf(services, request);
+  rights.check(readerOf(task, names));
+  for (const loader of await loadersOf(services, task, names)) rights.check(loader);
+}
+
 /** Tasks that need the same rights as a write of these tables. */
 async function loadersOf({ sqlTables }: FuxiServices, task: Task, names: readonly string[]): Promise<Task[]> {
   const missing = new Set<string>();
@@ -159,8 +174,8 @@ async function loadersOf({ sqlTables }: FuxiServices, task: Task, names: readonl
   }));
 }
 
-function outdatedFailure({ name: task }: Task, { needs }: Given, table: string): Error {
-  if (needs.schemas.includes(schemaOfTable(table)))
+function outdatedFailure({ name: task }: Task, { needs, stored }: Given, table: string): Error {
+  if (Object.hasOwn(stored, table) || needs.schemas.includes(schemaOfTable(table)))
     return refuse('Conflict', `${table} changed after the job read it`, { details: [{ mayRestart: true }] });
   return refuse(
     'InvalidJob',

@@ -1,5 +1,6 @@
-/** Creates the file of a private database, with the relations that its task was given. */
+/** Creates the files of a private database, with the relations that its task was given. */
 
+import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { ownValue } from '../../base/own-value.ts';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
@@ -8,14 +9,15 @@ import { duckDbMessage, withoutSql } from '../../datasets/duckdb/database.ts';
 import { nullColumnSql } from '../../datasets/duckdb/stored-files.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { FuxiError } from '../contract.ts';
-import { locationsOf, SOURCES_SCHEMA } from '../core/duckdb/names.ts';
+import { filesOf, Locations, layoutOf } from '../core/duckdb/layout.ts';
+import { SOURCES_SCHEMA } from '../core/duckdb/names.ts';
 import { createsView, fits } from '../core/duckdb/roles.ts';
 import {
-  DATABASE_NAME,
-  type DatabaseState,
   type Definition,
+  type GivenColumn,
   type GivenDatabase,
   type GivenRelation,
+  type PrivateDatabase,
   portOf,
   type TableLocation,
   UNFETCHED,
@@ -23,7 +25,11 @@ import {
 import { ALL_COLUMNS, sideSources } from '../functions/open-input-table.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
 import { openQueryTables } from '../sql/query-tables.ts';
-import { inAnyOrder, nameSql, select } from './sql-steps.ts';
+import { columnsOf } from './list-database.ts';
+import { checksumOf, inAnyOrder, nameSql, namespaceSql, select } from './sql-steps.ts';
+
+/** The statement of a view that stands for one of the cluster has one of these. */
+export const GIVEN_VIEW_MARKERS = [`'${UNFETCHED}`, `.${SOURCES_SCHEMA}.rows_`];
 
 /** Older versions of the file format, which more versions of DuckDB can open, lack these. */
 const NEWER_TYPES = /\b(VARIANT|GEOMETRY)\b/;
@@ -31,6 +37,10 @@ const NEWER_TYPES = /\b(VARIANT|GEOMETRY)\b/;
 export interface CreatedDatabase {
   /** The tables and views that the program may change or drop. */
   restored: Set<string>;
+  /** The `checksumOf` the tables with rows that the program has not made itself. */
+  checksums: Map<string, string>;
+  /** The tables that were created without their rows. */
+  stubs: GivenRelation[];
   warnings: string[];
 }
 
@@ -61,44 +71,66 @@ export async function fetchRows(
   await createViews(connection, bound.views);
 }
 
-/** Call `fetchRows` first. */
-export async function createDatabase(connection: DuckDBConnection, given: GivenDatabase, file: string): Promise<CreatedDatabase> {
-  const { relations, stored, state } = given;
+/** Call `fetchRows` first. @param directory gets the files */
+export async function createDatabase(
+  connection: DuckDBConnection,
+  duckdb: PrivateDatabase,
+  given: GivenDatabase,
+  directory: string,
+): Promise<CreatedDatabase> {
+  const { relations, state } = given;
+  const layout = layoutOf(given);
+  const files = filesOf(layout);
   const hasNewerTypes = relations.some(({ columns = [] }) => columns.some(({ type }) => NEWER_TYPES.test(type)));
-  await connection.run(`attach ${quoted(file)} as ${DATABASE_NAME} ${hasNewerTypes ? "(storage_version 'v1.5.0')" : ''}`);
-  await connection.run(`use ${DATABASE_NAME}`);
+  const options = hasNewerTypes ? "(storage_version 'v1.5.0')" : '';
+  for (const [name, file] of files) await connection.run(`attach ${quoted(join(directory, file))} as ${quotedName(name)} ${options}`);
+  const useOwn = () => connection.run(`use ${namespaceSql({ database: layout.database, schema: 'main' })}`);
+  await useOwn();
 
   const setup = await setupSteps(connection, state.setup);
   const waitingSetup = await inAnyOrder(setup, ({ run }) => run());
-  const locations = relations.flatMap(({ name }) => locationsIn(state, name));
-  for (const schema of new Set([...locations.map((location) => location.schema), SOURCES_SCHEMA]))
-    await connection.run(`create schema if not exists ${quotedName(schema)}`);
-  for (const [i, relation] of relations.entries())
-    if (relation.role === 'source' || relation.role === 'stub')
-      await createGivenView(connection, relation, locationsIn(state, relation.name), i);
+  const locations = new Locations(duckdb, given);
+  const schemas = (given.schemas ?? []).map((schema) => locations.ofSchema(schema.toLowerCase()));
+  for (const schema of new Set([...relations.map((relation) => locations.of(relation)), ...schemas].map(namespaceSql)))
+    await connection.run(`create schema if not exists ${schema}`);
 
-  const own = relations.filter(({ role }) => role === 'table' || role === 'view').map(({ name }) => name);
-  const copyPlainly = (name: string) => connection.run(`create table ${nameSql(locationsIn(state, name)[0]!)} as from ${rowsSql(name)}`);
+  const created: CreatedDatabase = { restored: new Set(), checksums: new Map(), stubs: [], warnings: droppedWarnings(given) };
+  const stubs = relations.filter(({ role }) => role === 'stub');
+  created.stubs = stubs.filter(({ isView }) => !isView);
+  for (const database of files.keys()) {
+    const inDatabase = stubs.filter((stub) => locations.of(stub).database === database);
+    await connection.run(['begin', ...inDatabase.map((stub) => stubSql(stub, locations.of(stub))), 'commit'].join(';'));
+  }
+
   const restorations: Step[] = [];
-  for (const name of own) {
+  for (const [i, relation] of relations.entries()) {
+    const { name, role, isView } = relation;
+    const location = locations.of(relation);
     const definition = ownValue(state.definitions, name);
-    if (fits(definition, stored[name]!)) restorations.push({ name, run: () => restoreRelation(connection, name, definition) });
-    else await copyPlainly(name);
+    if (role === 'table' || role === 'view') created.restored.add(name);
+    if (role === 'stub') continue;
+    if (role !== 'source' && fits(definition, given.stored[name]!))
+      restorations.push({ name, run: () => restoreRelation(connection, name, definition, location).finally(useOwn) });
+    else if (isView) await copyView(connection, name, location, { database: layout.database, schema: SOURCES_SCHEMA, table: `rows_${i}` });
+    else {
+      await copyTable(connection, relation, location);
+      if (role === 'source' || !definition) created.checksums.set(name, await checksumOf(connection, location));
+    }
   }
   // A macro may read a table, and a view may call that macro.
   const failed = await inAnyOrder([...restorations, ...waitingSetup.keys()], ({ run }) => run());
 
-  const created: CreatedDatabase = { restored: new Set(own), warnings: droppedWarnings(given) };
   for (const [{ name }, error] of failed) {
     const why = withoutSql(duckDbMessage(error)).split('\n', 1)[0];
     if (name === undefined) created.warnings.push(`a macro, type or sequence of the last run is lost: ${why}`);
     else if (createsView(state.definitions[name]!)) created.restored.delete(name);
     else {
-      await copyPlainly(name);
+      await copyTable(connection, { name }, locations.of({ name }));
       created.warnings.push(`${name} has lost its constraints, defaults and indexes: ${why}`);
     }
   }
-  await connection.run(`use memory; detach ${DATABASE_NAME}`);
+  await connection.run('use memory');
+  for (const name of files.keys()) await connection.run(`detach ${quotedName(name)}`);
   return created;
 }
 
@@ -113,13 +145,7 @@ function droppedWarnings({ stored, state }: GivenDatabase): string[] {
   );
 }
 
-const rowsSql = (name: string): string => `temp.main.${quotedName(portOf(name))}`;
-
-/** A relation stays where its program has created it, because dbt refuses one that is spelled otherwise than its model. */
-function locationsIn({ definitions }: DatabaseState, name: string): TableLocation[] {
-  const definition = ownValue(definitions, name);
-  return definition ? [definition] : locationsOf(name);
-}
+export const rowsSql = (name: string): string => `temp.main.${quotedName(portOf(name))}`;
 
 async function setupSteps(connection: DuckDBConnection, sql: string | undefined): Promise<Step[]> {
   if (!sql) return [];
@@ -133,29 +159,47 @@ async function setupSteps(connection: DuckDBConnection, sql: string | undefined)
   return Array.from({ length: count }, (_, index) => ({ run: () => runStatement(index) }));
 }
 
-/** A source is a view too, so that a program can't change it unnoticed. */
-async function createGivenView(
-  connection: DuckDBConnection,
-  { name, role, columns = [] }: GivenRelation,
-  locations: readonly TableLocation[],
-  index: number,
-): Promise<void> {
-  const rows = nameSql({ schema: SOURCES_SCHEMA, table: `rows_${index}` });
+const columnSql = ({ name, type, isRequired, default: value }: GivenColumn): string =>
+  `${quotedName(name)} ${type}${isRequired ? ' not null' : ''}${value === undefined ? '' : ` default (${value})`}`;
+
+const UNKNOWN_COLUMNS: GivenColumn[] = [{ name: 'unknown', type: 'INTEGER' }];
+
+function stubSql({ name, isView, columns = UNKNOWN_COLUMNS }: GivenRelation, location: TableLocation): string {
+  // The default of a table that the project does not use must not fail the run.
+  if (!isView) return `create table ${nameSql(location)} (${columns.map(({ default: _, ...column }) => columnSql(column)).join(', ')})`;
   const failure = `error(${quoted(UNFETCHED + Buffer.from(name).toString('hex'))})`;
-  if (role === 'source') await connection.run(`create table ${rows} as from ${rowsSql(name)}`);
   const values = columns.map((column) => `cast(${failure} as ${column.type}) as ${quotedName(column.name)}`);
-  const query = role === 'source' ? `from ${rows}` : `select ${values.join(', ')} where ${failure}`;
-  for (const location of locations) await connection.run(`create view ${nameSql(location)} as ${query}`);
+  return `create view ${nameSql(location)} as select ${values.join(', ')} where ${failure}`;
 }
 
-async function restoreRelation(connection: DuckDBConnection, name: string, definition: Definition): Promise<void> {
+/** The table has the cluster's `not null` and defaults, since a hook may insert into it. */
+async function copyTable(
+  connection: DuckDBConnection,
+  { name, columns = [] }: Pick<GivenRelation, 'name' | 'columns'>,
+  location: TableLocation,
+): Promise<void> {
+  const fetched = await columnsOf(connection, rowsSql(name));
+  const constrained = fetched.map((column) => ({ ...columns.find((each) => each.name === column.name), ...column }));
+  await connection.run(`create table ${nameSql(location)} (${constrained.map(columnSql).join(', ')})`);
+  await connection.run(`insert into ${nameSql(location)} from ${rowsSql(name)}`);
+}
+
+/** The view's own query may need tables, files and functions of the cluster, so it reads a copy of its rows. */
+async function copyView(connection: DuckDBConnection, name: string, location: TableLocation, rows: TableLocation): Promise<void> {
+  await connection.run(`create schema if not exists ${namespaceSql(rows)}`);
+  await connection.run(`create table ${nameSql(rows)} as from ${rowsSql(name)}`);
+  await connection.run(`create view ${nameSql(location)} as from ${nameSql(rows)}`);
+}
+
+async function restoreRelation(connection: DuckDBConnection, name: string, definition: Definition, location: TableLocation): Promise<void> {
   const [create, ...indexes] = definition.statements;
-  await connection.run('begin');
+  // The statements don't name their database.
+  await connection.run(`use ${namespaceSql({ ...location, schema: 'main' })}; begin`);
   try {
     await connection.run(create!);
     if (!createsView(definition)) {
-      const columns = (await storedColumnsOf(connection, definition)).map(quotedName).join(', ');
-      await connection.run(`insert into ${nameSql(definition)} (${columns}) select ${columns} from ${rowsSql(name)}`);
+      const columns = (await storedColumnsOf(connection, create!, location)).map(quotedName).join(', ');
+      await connection.run(`insert into ${nameSql(location)} (${columns}) select ${columns} from ${rowsSql(name)}`);
     }
     for (const index of indexes) await connection.run(index);
     await connection.run('commit');
@@ -166,12 +210,12 @@ async function restoreRelation(connection: DuckDBConnection, name: string, defin
 }
 
 /** The columns that are not generated. DuckDB shows that only by refusing an insert. */
-async function storedColumnsOf(connection: DuckDBConnection, definition: Definition): Promise<string[]> {
-  const described = await select<{ name: string }>(connection, `select column_name as name from (describe ${nameSql(definition)})`);
+async function storedColumnsOf(connection: DuckDBConnection, create: string, location: TableLocation): Promise<string[]> {
+  const described = await select<{ name: string }>(connection, `select column_name as name from (describe ${nameSql(location)})`);
   const names = described.map(({ name }) => name);
-  if (!definition.statements[0]!.includes('GENERATED')) return names;
+  if (!create.includes('GENERATED')) return names;
   const isGenerated = async (column: string): Promise<boolean> => {
-    const insert = `insert into ${nameSql(definition)} (${quotedName(column)}) values (null)`;
+    const insert = `insert into ${nameSql(location)} (${quotedName(column)}) values (null)`;
     const prepared = await connection.prepare(insert).catch(() => undefined);
     prepared?.destroySync();
     return !prepared;

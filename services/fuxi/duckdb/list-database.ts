@@ -1,38 +1,48 @@
 /** Lists what a program has left in its private database. */
 
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { quoted, quotedName } from '../../base/sql-quote.ts';
-import { DATABASE_NAME, type RelationColumn, type TableLocation } from '../duckdb-contract.ts';
-import { inAnyOrder, nameSql, select } from './sql-steps.ts';
+import { quotedName } from '../../base/sql-quote.ts';
+import type { RelationColumn, TableLocation } from '../duckdb-contract.ts';
+import { select } from './sql-steps.ts';
+
+export interface LeftColumn {
+  comment: string | null;
+  isRequired: boolean;
+  hasDefault: boolean;
+}
 
 export interface LeftRelation extends TableLocation {
   isView: boolean;
-  /** The first creates it, and the others its indexes. */
+  /** As DuckDB prints them. The first creates it, and the others its indexes. */
   statements: string[];
   comment: string | null;
-  columnComments: Map<string, string>;
+  /** Only those with a comment, `not null` or a default. */
+  columns: Map<string, LeftColumn>;
 }
 
-const OF_FILE = `database_name = ${quoted(DATABASE_NAME)}`;
-const keyOf = ({ schema, table }: TableLocation): string => JSON.stringify([schema, table]);
+export const IN_FILES = "database_name not in ('memory', 'system', 'temp')";
+const LOCATION = 'database_name as database, schema_name as schema';
+const keyOf = ({ database, schema, table }: TableLocation): string => JSON.stringify([database, schema, table]);
 
+/** Lists the attached files. */
 export async function listRelations(connection: DuckDBConnection): Promise<LeftRelation[]> {
   const rows = await select<TableLocation & { isView: boolean; sql: string; comment: string | null }>(
     connection,
-    `select schema_name as schema, table_name as "table", false as "isView", sql, comment from duckdb_tables() where ${OF_FILE}
-      union all select schema_name, view_name, true, sql, comment from duckdb_views() where ${OF_FILE} and not internal order by 1, 2`,
+    `select ${LOCATION}, table_name as "table", false as "isView", sql, comment from duckdb_tables() where ${IN_FILES}
+      union all select ${LOCATION}, view_name, true, sql, comment from duckdb_views() where ${IN_FILES} and not internal order by 2, 3, 1`,
   );
   const relations = new Map<string, LeftRelation>();
-  for (const { sql, ...row } of rows) relations.set(keyOf(row), { ...row, statements: [sql], columnComments: new Map() });
-  const indexes = `select schema_name as schema, table_name as "table", sql from duckdb_indexes() where ${OF_FILE} order by index_name`;
+  for (const { sql, ...row } of rows) relations.set(keyOf(row), { ...row, statements: [sql], columns: new Map() });
+  const indexes = `select ${LOCATION}, table_name as "table", sql from duckdb_indexes() where ${IN_FILES} order by index_name`;
   for (const index of await select<TableLocation & { sql: string }>(connection, indexes))
     relations.get(keyOf(index))?.statements.push(index.sql);
-  const comments = `select schema_name as schema, table_name as "table", column_name as name, comment from duckdb_columns()
-    where ${OF_FILE} and comment is not null`;
-  for (const column of await select<TableLocation & { name: string; comment: string }>(connection, comments))
-    relations.get(keyOf(column))?.columnComments.set(column.name, column.comment);
+  const columns = await select<TableLocation & LeftColumn & { name: string }>(
+    connection,
+    `select ${LOCATION}, table_name as "table", column_name as name, comment, not is_nullable as "isRequired", column_default is not null as "hasDefault"
+      from duckdb_columns() where ${IN_FILES} and (comment is not null or "isRequired" or "hasDefault")`,
+  );
+  for (const { name, comment, isRequired, hasDefault, ...location } of columns)
+    relations.get(keyOf(location))?.columns.set(name, { comment, isRequired, hasDefault });
   return [...relations.values()];
 }
 
@@ -56,24 +66,4 @@ export function withoutCollations(rows: string, columns: readonly RelationColumn
     return type === 'VARCHAR' ? `decode(encode(${column})) as ${column}` : column;
   });
   return `select ${values.join(', ')} from ${rows}`;
-}
-
-/** The statements that create its types, sequences and macros. DuckDB prints these whole only in an export. */
-export async function readSetup(
-  connection: DuckDBConnection,
-  relations: readonly LeftRelation[],
-  directory: string,
-): Promise<string | undefined> {
-  const [any] = await select(
-    connection,
-    `select 1 from duckdb_types() where ${OF_FILE} and not internal
-      union all select 1 from duckdb_sequences() where ${OF_FILE}
-      union all select 1 from duckdb_functions() where ${OF_FILE} limit 1`,
-  );
-  if (!any) return undefined;
-  await connection.run(`attach ':memory:' as setup; copy from database ${DATABASE_NAME} to setup (schema)`);
-  const left = await inAnyOrder(relations, (each) => connection.run(`drop ${each.isView ? 'view' : 'table'} ${nameSql(each, 'setup')}`));
-  for (const error of left.values()) throw error;
-  await connection.run(`export database setup to ${quoted(join(directory, 'setup'))}; detach setup`);
-  return readFile(join(directory, 'setup/schema.sql'), 'utf8');
 }

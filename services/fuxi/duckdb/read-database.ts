@@ -1,172 +1,142 @@
 /** Turns what a program has left in its private database into changes of relations, and uploads the tables that have changed. */
 
+import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { memoize } from '../../base/memoize.ts';
 import { asWarnings, joinNotes, type Notes } from '../../base/notes.ts';
-import { ownValue } from '../../base/own-value.ts';
-import { duckDbMessage, withoutSql } from '../../datasets/duckdb/database.ts';
 import { FuxiError } from '../contract.ts';
+import { layoutOf } from '../core/duckdb/layout.ts';
 import { catalogueNameOf, MAIN, nameProblem, ownSchemaOf, SOURCES_SCHEMA, schemaProblem, VIEW_ROWS_SCHEMA } from '../core/duckdb/names.ts';
-import { describeReplacement } from '../differences-contract.ts';
 import {
-  DATABASE_NAME,
+  catalogueName,
   type DatabaseResult,
+  type DltState,
   type GivenDatabase,
   type PrivateDatabase,
   RELATIONS_MAX,
-  type Relation,
-  type RelationColumn,
   type ResultRelation,
-  type TableLocation,
-  UNFETCHED,
 } from '../duckdb-contract.ts';
-import type { CopyWorkspace, RelationWriter, WrittenRelation } from '../engine-contract.ts';
+import type { CopyWorkspace, RelationWriter } from '../engine-contract.ts';
 import { schemaOfTable } from '../mirror-contract.ts';
-import { columnsOf, hasCollation, type LeftRelation, listRelations, readSetup, withoutCollations } from './list-database.ts';
-import type { Model } from './run-dbt.ts';
-import { isMisfit, nameSql } from './sql-steps.ts';
-import { builtInFunctions, storableView, type ViewChecker } from './store-view.ts';
+import { type CreatedDatabase, GIVEN_VIEW_MARKERS } from './create-database.ts';
+import { assertKeptCursors, DLT_DIRECTORY, DLT_LOADS_TABLE, DLT_STATE_TABLE, loadsOf, readDltState } from './dlt-state.ts';
+import { type LeftRelation, listRelations } from './list-database.ts';
+import { RelationReader } from './read-relation.ts';
+import { readSetup } from './read-setup.ts';
+import type { DbtBuild } from './run-dbt.ts';
+import { checksumOf, nameSql } from './sql-steps.ts';
+import { builtInFunctions } from './store-view.ts';
 
 export interface LeftDatabase {
   duckdb: PrivateDatabase;
   given: GivenDatabase;
-  restored: ReadonlySet<string>;
-  /** What dbt has built, by name. */
-  models: ReadonlyMap<string, Model>;
-  /** Its connection has the file attached. */
+  /** `dltLoads` is the `loadsOf` the given tables, if dlt has loaded them. */
+  created: CreatedDatabase & { dltLoads?: string | undefined };
+  /** The directory of the files. */
+  home: string;
+  dbt?: Pick<DbtBuild, 'models' | 'replacedStubs' | 'viewSettings'> | undefined;
+  /** Its connection has the files attached. */
   workspace: CopyWorkspace;
-  /** To a DuckDB without the file. */
+  /** To a DuckDB without the files. */
   plain: DuckDBConnection;
   writer: RelationWriter;
 }
 
-type Changes = Pick<DatabaseResult, 'setup' | 'relations' | 'dropped'> & Notes;
-
-export async function readDatabase(left: LeftDatabase): Promise<Changes> {
-  const { given, restored, workspace, duckdb } = left;
-  const all = await listRelations(workspace.connection);
-  const own = ownRelations(duckdb, all);
-  const reader = new RelationReader(left, all, own, await builtInFunctions(left.plain));
-  const relations: ResultRelation[] = [];
-  for (const [name, relation] of own) relations.push(...(await reader.read(name, relation)));
-  const dropped = [...restored].filter((name) => !own.has(name) && Object.hasOwn(given.state.definitions, name));
-  const warnings = dropped.map((name) => `the program has dropped ${name}, but it stays published; drop it in SQL if nothing needs it`);
-  if (own.size === 0 && !duckdb.dbt) warnings.push('the program has left no table in the file FEITIAN_DUCKDB, so nothing is published');
-  const setup = await readSetup(workspace.connection, all, workspace.directory);
-  return { setup, relations, dropped, ...joinNotes(asWarnings([...warnings, ...reader.warnings]), reader.notes) };
+/** All relations of the files that have a name in the cluster. */
+export interface LeftRelations {
+  named: Map<string, LeftRelation>;
+  /** The tables among them that have only their columns. */
+  stubs: Set<string>;
+  /** By view: the table in which the driver has stored its rows. */
+  viewRows: Map<string, LeftRelation>;
 }
 
-/** The views that create-database.ts has put in place of sources and other tables. */
-const isGivenView = ({ isView, statements: [create] }: LeftRelation): boolean =>
-  isView && (create!.includes(`'${UNFETCHED}`) || create!.includes(`${DATABASE_NAME}.${SOURCES_SCHEMA}.rows_`));
+type Changes = Pick<DatabaseResult, 'setup' | 'dlt' | 'relations' | 'dropped'> & Notes;
 
-/** The program's relations, by their names in the catalogue. Errors: InvalidJob. */
-function ownRelations(duckdb: PrivateDatabase, all: readonly LeftRelation[]): Map<string, LeftRelation> {
+export async function readDatabase(left: LeftDatabase): Promise<Changes> {
+  const { given, created, workspace, duckdb } = left;
+  const all = await listRelations(workspace.connection);
+  const found = nameRelations(left, all);
+  const own = await ownRelations(left, found);
+  const dlt = await readDlt(left, found);
+  const reader = new RelationReader(left, found, await builtInFunctions(left.plain));
+  const relations: ResultRelation[] = [];
+  for (const name of own) relations.push(...(await reader.read(name)));
+  const dropped = [...created.restored].filter((name) => !found.named.has(name));
+  const warnings = dropped.map((name) => `the program has dropped ${name}, but it stays published; drop it in SQL if nothing needs it`);
+  if (own.length === 0 && !duckdb.dbt) warnings.push('the program has left no table in the file FEITIAN_DUCKDB, so nothing is published');
+  const setup = await readSetup(workspace.connection, layoutOf(given).database, all, workspace.directory);
+  return { setup, dlt, relations, dropped, ...joinNotes(asWarnings([...warnings, ...reader.warnings]), reader.notes) };
+}
+
+/** Writes these relations whole, and as tables. */
+export async function readFailingRows(left: LeftDatabase, names: readonly string[]): Promise<ResultRelation[]> {
+  const found = nameRelations(left, await listRelations(left.workspace.connection));
+  const reader = new RelationReader(left, found, new Set());
+  const relations: ResultRelation[] = [];
+  for (const name of names) relations.push(await reader.readRows(name));
+  return relations;
+}
+
+const refuse = ({ schema, table }: LeftRelation, why: string): FuxiError =>
+  new FuxiError('InvalidJob', `the program has written ${schema}.${table}, ${why}`);
+
+/** Errors: InvalidJob. */
+function nameRelations({ duckdb, created, dbt }: LeftDatabase, all: readonly LeftRelation[]): LeftRelations {
   // dlt merges through a schema of this name.
   const unpublished = [SOURCES_SCHEMA, VIEW_ROWS_SCHEMA, ...(duckdb.dbt ? [] : [`${duckdb.schema}_staging`])];
-  const own = new Map<string, LeftRelation>();
-  for (const relation of all.filter((each) => !unpublished.includes(each.schema.toLowerCase()) && !isGivenView(each))) {
-    const { schema, table } = relation;
+  const named = new Map<string, LeftRelation>();
+  for (const relation of all.filter((each) => !unpublished.includes(each.schema.toLowerCase()))) {
     const name = catalogueNameOf(duckdb, relation);
-    const refuse = (why: string): never => {
-      throw new FuxiError('InvalidJob', `the program has written ${schema}.${table}, ${why}`);
-    };
-    const problem = nameProblem(table) ?? nameProblem(schema) ?? schemaProblem(schemaOfTable(name));
-    if (problem) refuse(`whose name the cluster can't have, ${problem}`);
-    if (!duckdb.dbt && schemaOfTable(name) !== ownSchemaOf(duckdb))
-      refuse(`but its output is the schema ${duckdb.schema}; write to that, or to ${MAIN}. In dlt, that is the dataset_name`);
-    if (own.has(name)) refuse(`and also ${own.get(name)!.schema}.${own.get(name)!.table}, which are both ${name} in the cluster`);
-    own.set(name, relation);
+    const other = named.get(name);
+    if (other) {
+      const both = [other, relation].map(({ database, schema, table }) => `${database}.${schema}.${table}`).join(' and ');
+      throw new FuxiError('InvalidJob', `the program has ${both}, which are both ${name} in the cluster; give one of them another name`);
+    }
+    named.set(name, relation);
   }
-  if (own.size > RELATIONS_MAX)
-    throw new FuxiError('InvalidJob', `the program has written ${own.size} tables and views; at most ${RELATIONS_MAX} are allowed`);
+  const replaced = new Set(dbt?.replacedStubs);
+  const stubs = new Set(created.stubs.map(({ name }) => name).filter((name) => !replaced.has(name)));
+  const viewRows = new Map(all.filter(({ schema }) => schema === VIEW_ROWS_SCHEMA).map((rows) => [rows.table, rows]));
+  return { named, stubs, viewRows };
+}
+
+/** The names of the relations that the program has made, or has changed. Errors: InvalidJob. */
+async function ownRelations(left: LeftDatabase, { named, stubs }: LeftRelations): Promise<string[]> {
+  const { duckdb, given } = left;
+  const unwritable = new Set(given.relations.flatMap(({ name, role, isView }) => (role === 'source' && !isView ? name : [])));
+  const own: string[] = [];
+  for (const [name, relation] of named) {
+    if (stubs.has(name) || (await isAsGiven(left, name, relation))) continue;
+    const problem = nameProblem(relation.table) ?? nameProblem(relation.schema) ?? schemaProblem(schemaOfTable(name));
+    if (problem) throw refuse(relation, `whose name the cluster can't have, ${problem}`);
+    if (!duckdb.dbt && schemaOfTable(name) !== ownSchemaOf(duckdb))
+      throw refuse(
+        relation,
+        `but its output is the schema ${duckdb.schema}; write to that, or to ${MAIN}. In dlt, that is the dataset_name`,
+      );
+    if (unwritable.has(name))
+      throw refuse(relation, 'which it can only read, because the table has partitions, or gets its rows from an earlier task or trial');
+    own.push(name);
+  }
+  if (own.length > RELATIONS_MAX)
+    throw new FuxiError('InvalidJob', `the program has written ${own.length} tables and views; at most ${RELATIONS_MAX} are allowed`);
   return own;
 }
 
-class RelationReader {
-  readonly notes: string[] = [];
-  readonly warnings: string[] = [];
-  readonly #left: LeftDatabase;
-  /** Where the rows of each relation are read, by its name in the catalogue. */
-  readonly #rows = new Map<string, string>();
-  readonly #checker: ViewChecker;
+/** Whether it is a relation of the cluster that the program has at most read. */
+async function isAsGiven({ created, dbt, workspace }: LeftDatabase, name: string, relation: LeftRelation): Promise<boolean> {
+  if (relation.isView) return GIVEN_VIEW_MARKERS.some((marker) => relation.statements[0]!.includes(marker));
+  const checksum = created.checksums.get(name);
+  if (checksum === undefined || (dbt && Object.hasOwn(dbt.models, name))) return false;
+  return checksum === (await checksumOf(workspace.connection, relation));
+}
 
-  constructor(left: LeftDatabase, all: readonly LeftRelation[], own: ReadonlyMap<string, LeftRelation>, builtIn: ReadonlySet<string>) {
-    const { duckdb, plain, writer, workspace } = left;
-    this.#left = left;
-    for (const each of all.filter(isGivenView)) this.#rows.set(catalogueNameOf(duckdb, each), nameSql(each));
-    for (const [name, each] of own) this.#rows.set(name, nameSql(each));
-    for (const each of all) if (each.schema === VIEW_ROWS_SCHEMA && own.has(each.table)) this.#rows.set(each.table, nameSql(each));
-    const columnsOfName = memoize((name: string) => columnsOf(workspace.connection, this.#rows.get(name)!));
-    const hasCollationIn = memoize((name: string) => hasCollation(workspace.connection, this.#rows.get(name)!));
-    this.#checker = { connection: plain, writer, builtIn, columnsOf: columnsOfName, hasCollation: hasCollationIn, nameOf: () => undefined };
-  }
-
-  /** @returns nothing for a relation that the run has only read */
-  async read(name: string, relation: LeftRelation): Promise<ResultRelation[]> {
-    const { given, models, duckdb, restored, writer } = this.#left;
-    const before = ownValue(given.stored, name);
-    const definition = ownValue(given.state.definitions, name);
-    const model = models.get(name);
-    const isAsGiven = !model && restored.has(name) && relation.statements[0] === definition?.statements[0];
-    let written: WrittenRelation;
-    try {
-      written = await this.#write(name, relation, before, model);
-    } catch (error) {
-      if (!relation.isView || !isMisfit(error)) throw writer.asTaskError(error, `${name}: `);
-      // A view may have lost a table that this run did not build.
-      if (isAsGiven && String((error as Error).message).includes(UNFETCHED))
-        this.warnings.push(`the view ${name} may give old or other rows than in its project, until a run builds it again`);
-      if (isAsGiven) return [];
-      const why = withoutSql(duckDbMessage(error));
-      throw new FuxiError('InvalidJob', `the view ${name} can't be read without its program; make it a table: ${why}`);
-    }
-    // An unchanged table is published only if the run has built it, or if a command or a hook keeps it.
-    const isOfProgram = model !== undefined || (definition !== undefined && !(duckdb.dbt && definition.isModel));
-    if (written.content.kind === 'unchanged' && !isOfProgram) return [];
-    const { schema, table } = relation;
-    const { columns, content, rows } = written;
-    const comment = relation.comment ?? model?.description ?? before?.comment ?? null;
-    const origin = { description: comment ?? undefined, parents: model?.parents };
-    // Such a view needs files or extensions, so it can't be created again without its program.
-    const hasStoredRows = this.#rows.get(name) !== nameSql(relation);
-    const spelling = table === table.toLowerCase() ? null : table;
-    return [
-      {
-        ...{ schema, table, rows, isModel: model !== undefined || definition?.isModel === true },
-        statements: hasStoredRows && rows !== undefined ? [] : relation.statements,
-        change: { name, base: before?.stamp, spelling, columns, comment, content, origin },
-      },
-    ];
-  }
-
-  async #write(name: string, relation: LeftRelation, before: Relation | undefined, model: Model | undefined): Promise<WrittenRelation> {
-    const { workspace, writer } = this.#left;
-    const described = new Map(Object.entries(model?.columns ?? {}).map(([column, text]) => [column.toLowerCase(), text]));
-    const columns = (await this.#checker.columnsOf(name)).map((column): RelationColumn => {
-      const comment = relation.columnComments.get(column.name) ?? described.get(column.name.toLowerCase());
-      return comment === undefined ? column : { ...column, comment };
-    });
-    if (relation.isView) {
-      const checker = { ...this.#checker, nameOf: (parts: readonly string[]) => this.#nameOf(parts, relation) };
-      const view = await storableView(checker, relation.statements[0]!, columns);
-      if (!('whyNot' in view)) return writer.writeView(before, columns, view);
-      this.notes.push(`the view ${name} is published as a table with its present rows, because ${view.whyNot}`);
-    }
-    const query = withoutCollations(this.#rows.get(name)!, columns);
-    const written = await writer.writeTable(workspace, before, columns, { query, definition: model?.sql });
-    if (written.replacement) this.notes.push(describeReplacement(name, written.replacement));
-    return written;
-  }
-
-  /** DuckDB looks for a name without a schema in that of the view first. */
-  #nameOf(parts: readonly string[], view: TableLocation): string | undefined {
-    const table = parts.at(-1)!;
-    const qualifiers = parts.slice(0, -1);
-    const isOfFile = qualifiers[0]?.toLowerCase() === DATABASE_NAME;
-    if (qualifiers.length === 2 && !isOfFile) return undefined;
-    const named = qualifiers.length === 1 && isOfFile ? MAIN : qualifiers.at(-1);
-    const schemas = named === undefined ? [view.schema, MAIN] : [named];
-    return schemas.map((schema) => catalogueNameOf(this.#left.duckdb, { schema, table })).find((name) => this.#rows.has(name));
-  }
+/** Errors: InvalidJob. */
+async function readDlt({ duckdb, created, home, workspace }: LeftDatabase, { named }: LeftRelations): Promise<DltState | undefined> {
+  const { connection } = workspace;
+  const tableOf = (table: string) => named.get(catalogueName(`${ownSchemaOf(duckdb)}.${table}`));
+  const loads = tableOf(DLT_LOADS_TABLE);
+  const states = tableOf(DLT_STATE_TABLE);
+  if (states && created.dltLoads !== undefined) await assertKeptCursors(connection, nameSql(states), created.dltLoads);
+  return loads && readDltState(join(home, DLT_DIRECTORY), await loadsOf(connection, nameSql(loads)));
 }

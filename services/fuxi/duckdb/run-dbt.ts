@@ -5,8 +5,17 @@ import { StringDecoder } from 'node:string_decoder';
 import { z } from 'zod';
 import { newId } from '../../base/ids.ts';
 import { FuxiError, type Resources } from '../contract.ts';
+import { filesOf, layoutOf } from '../core/duckdb/layout.ts';
 import { VIEW_ROWS_SCHEMA } from '../core/duckdb/names.ts';
-import { type DuckDbProgram, type GivenDatabase, type Needs, RELATIONS_MAX, UNFETCHED } from '../duckdb-contract.ts';
+import {
+  DATABASE_NAME,
+  type DuckDbProgram,
+  type GivenDatabase,
+  type Needs,
+  type PrivateDatabase,
+  RELATIONS_MAX,
+  UNFETCHED,
+} from '../duckdb-contract.ts';
 import { threadsFor } from '../functions/attempt-database.ts';
 import { copyPackage, pythonMain } from '../functions/own-package.ts';
 import { seenByProgram } from '../functions/start-function.ts';
@@ -16,6 +25,7 @@ import { commandStarter } from '../runner/command/prepare-command.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import { createTableReports } from '../runner/report-tables.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
+import { type CreatedDatabase, GIVEN_VIEW_MARKERS } from './create-database.ts';
 import { giveDirectory } from './give-directory.ts';
 
 /** dbt and the runner need about this much beside DuckDB. */
@@ -24,6 +34,7 @@ const DUCKDB_MEMORY_MIB_MIN = 128;
 
 const nameSchema = z.string().max(1_000);
 const namesSchema = z.array(nameSchema).max(100_000);
+const namespacesSchema = z.record(nameSchema, z.object({ database: nameSchema, schema: nameSchema }));
 const count = z.int().min(0);
 
 const builtSchema = z.object({
@@ -40,8 +51,9 @@ const modelSchema = z.object({
   /** Descriptions by column. */
   columns: z.record(z.string(), z.string()),
   parents: namesSchema,
-  /** Its compiled query, if that may have `order by`. */
+  /** Its compiled query, if it is a view or may have `order by`. */
   sql: z.string().optional(),
+  lastBatch: z.iso.datetime({ offset: true }).optional(),
 });
 export type Model = z.output<typeof modelSchema>;
 
@@ -51,9 +63,14 @@ const endSchema = z.object({
     sources: namesSchema,
     own: namesSchema,
     unnamed: z.record(z.string(), namesSchema),
+    layout: z.object({ database: nameSchema, schemas: namespacesSchema, tables: namespacesSchema }),
   }) satisfies z.ZodType<Needs>,
   lacksInputs: z.boolean(),
   models: z.record(nameSchema, modelSchema),
+  /** The stubs that the build has dropped, or replaced with tables of its own. */
+  replacedStubs: namesSchema,
+  /** By view: a setting of dbt's connection on which its rows depend. */
+  viewSettings: z.record(nameSchema, nameSchema),
   /** All tables and views that the project could build. */
   declared: namesSchema,
   notes: z.array(z.string()),
@@ -62,13 +79,53 @@ const endSchema = z.object({
 
 const eventSchema = z.object({
   tables: z.array(builtSchema).optional(),
-  failure: z.object({ kind: z.enum(['project', 'test', 'model', 'memory']), message: z.string() }).optional(),
+  failure: z.object({ kind: z.enum(['project', 'test', 'model', 'memory']), message: z.string(), storedFailures: namesSchema }).optional(),
   end: endSchema.optional(),
 });
 type Failure = NonNullable<z.output<typeof eventSchema>['failure']>;
 
-export type DbtOutcome = z.output<typeof endSchema> & { built: BuiltTable[] };
+export type DbtBuild = z.output<typeof endSchema> & { kind: 'build'; built: BuiltTable[] };
 
+/** Tests have failed, and their rows are in the tables `storedFailures`. */
+export type DbtOutcome = DbtBuild | { kind: 'failedTests'; message: string; storedFailures: string[] };
+
+/** The first line of the driver's input. */
+export function requestOf(
+  { dbt, schema, dateMs }: PrivateDatabase,
+  given: Pick<GivenDatabase, 'needs' | 'state'>,
+  resources: Resources,
+): object {
+  const layout = layoutOf(given);
+  const lastBatches = Object.entries(given.state.definitions).map(([name, { lastBatch }]) => [name, lastBatch]);
+  return {
+    ...dbt,
+    schema,
+    dateMs,
+    needs: { ...given.needs, layout },
+    otherFiles: Object.fromEntries([...filesOf(layout)].slice(1)),
+    lastBatches: Object.fromEntries(lastBatches),
+    threads: threadsFor(resources),
+    memoryMiB: duckDbMemoryOf(resources),
+    ...CONSTANTS,
+  };
+}
+
+/** The second line. `models` are the `relations` that dbt has built in earlier runs. */
+type CreatedFiles = Record<'relations' | 'models', string[]> & { stubs: { name: string; hasColumns: boolean }[] };
+
+const describeFiles = ({ relations, state }: GivenDatabase, { stubs }: CreatedDatabase): CreatedFiles => ({
+  relations: relations.map(({ name }) => name),
+  models: Object.entries(state.definitions).flatMap(([name, { isModel }]) => (isModel ? name : [])),
+  stubs: stubs.map(({ name, columns }) => ({ name, hasColumns: columns !== undefined })),
+});
+
+const CONSTANTS = {
+  defaultDatabase: DATABASE_NAME,
+  unfetched: UNFETCHED,
+  givenViewMarkers: GIVEN_VIEW_MARKERS,
+  viewRowsSchema: VIEW_ROWS_SCHEMA,
+  relationsMax: RELATIONS_MAX,
+};
 const DRIVER_PACKAGE = '_feitian_dbt';
 const DRIVER_SOURCE = new URL('./python', import.meta.url);
 
@@ -78,17 +135,13 @@ export const duckDbMemoryOf = ({ memoryMiB }: Resources): number =>
 /** dbt starts and parses the project while the file is being `created`. Errors: CheckFailed, InvalidJob, ProgramFailed, and those of `created`. */
 export async function runDbt(
   { duckdb }: DuckDbProgram,
-  { needs }: GivenDatabase,
+  given: GivenDatabase,
   { assignment, services, log }: { assignment: AttemptAssignment; services: RunnerServices; log: AttemptLog },
-  created: Promise<unknown>,
+  created: Promise<CreatedDatabase>,
 ): Promise<DbtOutcome> {
-  const { resources } = assignment;
-  const constants = { unfetched: UNFETCHED, viewRowsSchema: VIEW_ROWS_SCHEMA, relationsMax: RELATIONS_MAX };
-  const limits = { threads: threadsFor(resources), memoryMiB: duckDbMemoryOf(resources) };
   async function* input(): AsyncGenerator<Buffer> {
-    yield Buffer.from(`${JSON.stringify({ ...duckdb.dbt, schema: duckdb.schema, needs, ...constants, ...limits })}\n`);
-    await created;
-    yield Buffer.from('created\n');
+    yield Buffer.from(`${JSON.stringify(requestOf(duckdb, given, assignment.resources))}\n`);
+    yield Buffer.from(`${JSON.stringify(describeFiles(given, await created))}\n`);
   }
   const driver = newId('dbt');
   await giveDirectory(services, driver, async (directory) => copyPackage(DRIVER_SOURCE, join(directory, DRIVER_PACKAGE)));
@@ -108,9 +161,10 @@ export async function runDbt(
   } finally {
     reports.flush();
   }
+  if (last.failure?.storedFailures.length) return { ...last.failure, kind: 'failedTests' };
   if (last.failure) throw errorOf(last.failure);
   if (!last.end) throw new FuxiError('ProgramFailed', 'dbt has ended without a result');
-  return { ...last.end, built: [...built.values()] };
+  return { kind: 'build', ...last.end, built: [...built.values()] };
 }
 
 function errorOf({ kind, message }: Failure): FuxiError {

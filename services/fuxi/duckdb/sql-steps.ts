@@ -2,13 +2,21 @@
 
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quotedName } from '../../base/sql-quote.ts';
-import { DATABASE_NAME, type TableLocation } from '../duckdb-contract.ts';
+import type { Namespace, TableLocation } from '../duckdb-contract.ts';
 
-export const nameSql = ({ schema, table }: TableLocation, database = DATABASE_NAME): string =>
-  [database, schema, table].map(quotedName).join('.');
+export const namespaceSql = ({ database, schema }: Namespace): string => `${quotedName(database)}.${quotedName(schema)}`;
+
+export const nameSql = (location: TableLocation): string => `${namespaceSql(location)}.${quotedName(location.table)}`;
 
 export const select = async <Row>(connection: DuckDBConnection, query: string): Promise<Row[]> =>
   (await connection.runAndReadAll(query)).getRowObjectsJS() as Row[];
+
+/** Changes with the columns of a table, its rows, and their order. */
+export async function checksumOf(connection: DuckDBConnection, location: TableLocation): Promise<string> {
+  const columns = await select(connection, `select column_name, column_type from (describe ${nameSql(location)})`);
+  const rows = await select(connection, `select sum(hash(rowid, *columns(*)))::varchar as checksum from ${nameSql(location)}`);
+  return JSON.stringify([columns, rows]);
+}
 
 /** Whether a statement does not fit the tables or their rows, as opposed to a lack of memory or space. */
 export const isMisfit = (error: unknown): boolean =>

@@ -30,8 +30,8 @@ export function removeAtClause(
   return { wanted: sql.slice(arrow.end, close.start), edit: { start: tokens[at]!.start, end: close.end, text: '' } };
 }
 
-/** The run id of a trial, as a literal. */
-const TRIAL_VERSION = /^\s*'([0-9a-f]{8}-[0-9a-f-]{27})(?: (added|removed))?'\s*$/;
+/** The run id of a trial, as a literal. With a task's name, it stands for the rows that have failed the tests of that task. */
+const TRIAL_VERSION = /^\s*'([0-9a-f]{8}-[0-9a-f-]{27}(?:\.[\w-]+)?)(?: (added|removed))?'\s*$/;
 
 /** Evaluates the expression for the version or timestamp. Errors: InvalidSql. */
 export async function evaluateAtClause(connection: DuckDBConnection, { table, unit, wanted }: NamedState): Promise<VersionChoice> {

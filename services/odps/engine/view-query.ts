@@ -7,14 +7,14 @@ import type { ViewNames, ViewQuery } from '../../fuxi/engine-contract.ts';
 import { type Edit, EditedSql } from '../core/edited-sql.ts';
 import { sqlTokens } from '../core/sql-tokens.ts';
 import { catalogueName, splitTableName } from '../core/table-name.ts';
-import { is } from '../core/token-reader.ts';
+import { splitViewStatement } from '../core/view-statement.ts';
 import { tableReferences } from './cte-references.ts';
 import { parseQuery } from './parse-query.ts';
 import { readStatement } from './read-statement.ts';
 
 /**
  * @param connection to a DuckDB without macros or types of a user
- * @param statement a `create view`, as DuckDB prints it
+ * @param statement a `create view`
  * @returns `whyNot` completes the sentence "It can't be a view, because …"
  */
 export async function readViewQuery(
@@ -53,9 +53,6 @@ export async function readViewQuery(
 
 /** The names of the columns, if the statement lists any, become part of the query. */
 function queryOf(statement: string): string {
-  const tokens = sqlTokens(statement);
-  const as = tokens.findIndex((token) => is(token, 'as'));
-  const query = statement.slice(tokens[as + 1]!.start).replace(/;\s*$/, '');
-  const list = tokens.slice(0, as).find((token) => is(token, '('));
-  return list ? `SELECT * FROM (${query}) AS renamed ${statement.slice(list.start, tokens[as]!.start).trim()}` : query;
+  const { columnList, query } = splitViewStatement(statement);
+  return columnList ? `SELECT * FROM (${query}) AS renamed ${columnList}` : query;
 }

@@ -34,7 +34,8 @@ export async function commitRelations({ tx, moveFiles }: PublishTransaction, { o
   const outdated = changes.find(({ name, base }) => base !== present.get(name)?.stamp);
   if (outdated) throw new LineageError('ReadChanged', `${outdated.name} changed after the job read it`);
 
-  for (const schema of new Set(names.map((name) => splitTableName(name).schema))) await createSchema(tx, schema, owner);
+  const schemas = new Map(changes.map(({ name, schemaSpelling }) => [splitTableName(name).schema, schemaSpelling]));
+  for (const [schema, spelling] of schemas) await createSchema(tx, schema, owner, spelling);
   const changed = changes
     .filter(({ content }) => content.kind !== 'unchanged')
     .map((change) => ({ change, add: withTablePaths(change.id, newFilesOf(change)) }));

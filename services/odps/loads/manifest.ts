@@ -52,7 +52,7 @@ export interface Manifest {
 }
 
 /** A table or view as the job's later tasks see it. `changedBy` identifies its rows. */
-export type PendingTable = StoredTable & Pick<CopyState, 'changedBy'>;
+export type PendingTable = StoredTable & Pick<CopyState, 'changedBy'> & { spelling?: string | null };
 
 export interface MirrorManifest {
   mirror: StagedMirror;

@@ -66,6 +66,7 @@ export function createMirrors(
         manifest.mirror.changes.push({ ...change, add: withStatistics(change, before) });
         manifest.pending.push({
           ...{ id: table?.id ?? '', name: state.name, owner: mirror.owner, version: table?.version ?? 0, changedBy: state.changedBy },
+          spelling: state.source.name,
           ...{ columns, comment, partitionedBy: [], query: null, files: withoutStatistics([...kept, ...change.add]) },
         });
       }

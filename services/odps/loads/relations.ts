@@ -5,6 +5,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import type { NextVersions, Relation, Relations } from '../relations-contract.ts';
 import { readTables } from '../store/read-tables.ts';
 import { readRelations, readRelationsIn, stampOf } from '../store/relation-rows.ts';
+import { listSchemas } from '../store/schema-store.ts';
 import type { FormatGate } from '../store/table-format.ts';
 import { newFilesOf, removedPathsOf } from './commit-relations.ts';
 import type { RelationsManifest } from './manifest.ts';
@@ -26,8 +27,8 @@ export const createRelations = (
       const found = await readRelationsIn(tx, schemas);
       const files = new Map((await readTables(tx, withFiles)).map((table) => [table.name, withoutStatistics(table.files)]));
       return [...found.values()].map(
-        ({ name, id, stamp, columns, pastColumns, comment, query, partitionedBy }): Relation => ({
-          ...{ name, id, stamp, columns, comment, query },
+        ({ name, spelling, id, stamp, columns, pastColumns, comment, query, partitionedBy }): Relation => ({
+          ...{ name, spelling, id, stamp, columns, comment, query },
           pastColumns: pastColumns.flatMap((past) => past.columns),
           isPartitioned: partitionedBy.length > 0,
           files: files.get(name),
@@ -35,7 +36,12 @@ export const createRelations = (
       );
     }, SNAPSHOT),
 
-  listStaged: async (directories) => [...(await readPending(directories)).values()].map(({ name, columns }) => ({ name, columns })),
+  listSchemas: async () => (await listSchemas(catalogue())).map(({ name, spelling }) => spelling ?? name),
+
+  async listStaged(directories) {
+    const pending = await readPending(directories);
+    return [...pending.values()].map(({ name, spelling, columns, query }) => ({ name, spelling, columns, query }));
+  },
 
   async stage({ owner, changes }, directory) {
     const names = changes.map(({ name }) => name);
@@ -63,6 +69,7 @@ export const createRelations = (
       manifest.pending.push({
         id,
         name,
+        spelling: change.spelling,
         owner,
         version,
         columns,

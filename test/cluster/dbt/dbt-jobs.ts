@@ -12,6 +12,15 @@ export const dbtPackages = (): Promise<string> => pythonPackages('dbt-core<1.12'
 
 export const projectFile = (name: string, more = ''): string => `name: ${name}\nprofile: ${name}\n${more}`;
 
+/** The fields of a job whose files are a project of the same name. */
+export const project = (name: string, files: Record<string, string>) => ({
+  name,
+  files: { 'dbt_project.yml': projectFile(name), ...files },
+});
+export const table = (select: string, config = ''): string => `{{ config(materialized='table', ${config}) }} ${select}`;
+export const sources = (schema: string, ...names: string[]): string =>
+  JSON.stringify({ sources: [{ name: schema, tables: names.map((name) => ({ name })) }] });
+
 export async function succeeded(handle: WorkflowHandle): Promise<WorkflowHandle> {
   await handle.result().catch(async () => expect.fail((await failureOf(handle)).message));
   return handle;

@@ -7,12 +7,10 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { VIEW_ROWS_SCHEMA } from '../../../services/fuxi/core/duckdb/names.ts';
-import type { Model } from '../../../services/fuxi/duckdb/run-dbt.ts';
-import { RELATIONS_MAX, UNFETCHED } from '../../../services/fuxi/duckdb-contract.ts';
+import { type Model, requestOf } from '../../../services/fuxi/duckdb/run-dbt.ts';
 import { copyPackage, pythonMain } from '../../../services/fuxi/functions/own-package.ts';
 import { lacks } from '../../helpers/requirements.ts';
-import { dbtPackages, projectFile } from './dbt-jobs.ts';
+import { dbtPackages, projectFile, table } from './dbt-jobs.ts';
 
 const DRIVER_SOURCE = new URL('../../../services/fuxi/duckdb/python', import.meta.url);
 
@@ -20,7 +18,6 @@ let directory: string;
 let packages: string;
 
 const databaseFile = (): string => join(directory, 'feitian.duckdb');
-const table = (select: string, config = ''): string => `{{ config(materialized='table', ${config}) }} ${select}`;
 
 async function sql(statements: string): Promise<unknown[]> {
   const instance = await DuckDBInstance.create(databaseFile());
@@ -40,10 +37,10 @@ async function build(files: Record<string, string>, { sources = [], select }: { 
   const [program, ...args] = pythonMain('driver.main', join(directory, 'driver'));
   const env = { ...process.env, PYTHONPATH: packages, FEITIAN_DUCKDB: databaseFile(), DO_NOT_TRACK: '1' };
   const needs = { schemas: ['public', 'raw', 'shop'], sources, own: [], unnamed: {} };
-  const constants = { unfetched: UNFETCHED, viewRowsSchema: VIEW_ROWS_SCHEMA, relationsMax: RELATIONS_MAX };
-  const request = { project: '.', target: 'prod', schema: 'shop', select, needs, threads: 1, memoryMiB: 256, ...constants };
+  const duckdb = { schema: 'shop', dbt: { project: '.', target: 'prod', select } };
+  const request = requestOf(duckdb, { needs, state: { definitions: {}, lastRuns: {} } }, { cpu: 1, memoryMiB: 1_024 });
   const running = promisify(execFile)(program!, args, { cwd: directory, env });
-  running.child.stdin!.end(`${JSON.stringify(request)}\ncreated\n`);
+  running.child.stdin!.end(`${JSON.stringify(request)}\n${JSON.stringify({ relations: [], models: [], stubs: [] })}\n`);
   const { stdout } = await running;
   const last = JSON.parse(stdout.trim().split('\n').at(-1)!);
   expect(last).toMatchObject({ end: { lacksInputs: false } });

@@ -17,7 +17,7 @@ import { RUN_SEED } from '../../helpers/seeds.ts';
 import { dbtJobs, dbtPackages, openSmallCluster, succeeded } from './dbt-jobs.ts';
 import { drawNights, NIGHTS_TIMEOUT_MS } from './draw-nights.ts';
 import { type Contents, contentsOf, PlainDbt } from './plain-dbt.ts';
-import { AUDIT_TABLE, SELECTIONS, SHOP_SCHEMAS, Shop } from './shop.ts';
+import { AUDIT_TABLES, SELECTIONS, SHOP_SCHEMAS, Shop } from './shop.ts';
 
 let test: TestCluster;
 let directory: string;
@@ -154,7 +154,7 @@ const NIGHTS = {
   async noChange() {
     if (!isUpToDate) await build().then(compare);
     await build();
-    expect(await compare()).toEqual([AUDIT_TABLE]);
+    expect((await compare()).sort()).toEqual(AUDIT_TABLES);
   },
 };
 type Night = keyof typeof NIGHTS;

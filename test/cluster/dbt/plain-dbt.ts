@@ -5,6 +5,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { writeFiles } from '../../services/libraries/tiny-packages.ts';
+import { SOURCE_SCHEMAS } from './shop.ts';
 
 export type Query = (sql: string) => Promise<unknown[][]>;
 
@@ -71,13 +72,14 @@ export class PlainDbt {
   async restore(copy: Buffer): Promise<void> {
     await rm(`${this.#file}.wal`, { force: true });
     await writeFile(this.#file, copy);
-    await this.#run(['drop schema raw cascade', ...this.#sourceChanges]);
+    await this.#run([...SOURCE_SCHEMAS.map((schema) => `drop schema ${schema} cascade`), ...this.#sourceChanges]);
   }
 
   contents(): Promise<Record<string, Contents>> {
     return this.#open(async (query) => {
       const kinds = await query(
-        "select table_schema || '.' || table_name, if(table_type = 'VIEW', 'view', 'table') from information_schema.tables where table_schema != 'raw'",
+        `select table_schema || '.' || table_name, if(table_type = 'VIEW', 'view', 'table') from information_schema.tables
+         where table_schema not in ('${SOURCE_SCHEMAS.join("', '")}')`,
       );
       return contentsOf(query, Object.fromEntries(kinds));
     });

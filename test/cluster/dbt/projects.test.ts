@@ -9,7 +9,7 @@ import { lineageClient } from '../../../services/lineage/client.ts';
 import { progressOf, type TestCluster } from '../../helpers/cluster.ts';
 import { lacks } from '../../helpers/requirements.ts';
 import { query } from '../../helpers/short-jobs.ts';
-import { dbtJobs, dbtPackages, openSmallCluster, projectFile, succeeded } from './dbt-jobs.ts';
+import { dbtJobs, dbtPackages, openSmallCluster, project, sources, succeeded, table } from './dbt-jobs.ts';
 
 let test: TestCluster;
 let directory: string;
@@ -18,12 +18,6 @@ let packages: string;
 const { start, fail, sql, versionOf, kindsIn } = dbtJobs(() => test);
 const run = async (tasks: object, more: object) => progressOf(await succeeded(await start(tasks, more)));
 const dbt = (more: object = {}) => ({ run: { dbt: '.' }, requirements: false, env: { PYTHONPATH: packages }, ...more });
-/** The fields of a job whose files are a project of the same name. */
-const project = (name: string, files: Record<string, string>) => ({ name, files: { 'dbt_project.yml': projectFile(name), ...files } });
-const table = (select: string): string => `{{ config(materialized='table') }} ${select}`;
-const sources = (schema: string, ...names: string[]): string =>
-  JSON.stringify({ sources: [{ name: schema, tables: names.map((name) => ({ name })) }] });
-
 async function runAll(...statements: string[]): Promise<void> {
   for (const statement of statements) await sql(statement);
 }
@@ -139,6 +133,79 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
     await runAll('create schema apart', 'create table apart.rates as select 7 as rate');
     await run({ build: dbt() }, project('undeclared', { 'models/rates.sql': table('select * from apart.rates') }));
     expect(await sql('from undeclared.rates')).toEqual([[7]]);
+  });
+
+  it('keeps the databases of its sources and models apart', async () => {
+    await runAll('create schema pond', 'create table pond.fish as select 1 as id', 'create table pond.frogs as select 2 as id');
+    await sql('create table shore as select 3 as id');
+    const job = project('apart', {
+      'profiles.yml': "apart: { outputs: { dev: { type: duckdb, path: \"data/{{ env_var('NAME', 'house') }}.duckdb\" } } }",
+      'models/sources.yml': 'sources: [{ name: pond, database: Lake, tables: [{ name: fish }] }]',
+      'models/listed.sql': table(`select list(concat_ws('.', table_catalog, table_schema, table_name) order by table_name) as names
+        from information_schema.tables where table_schema = 'pond' or table_name = 'shore'`),
+      'models/seen.sql': `{{ config(materialized='incremental', database='marts') }}
+        select id, '{{ this.database }}' as name from (from {{ source('pond', 'fish') }} union all from lake.pond.frogs)`,
+      'models/total.sql': "select sum(id)::int as n, min(name) as name from {{ ref('seen') }}, house.main.shore as s(other)",
+    });
+    await run({ build: dbt() }, { ...job, name: 'kept_apart' });
+    await run({ build: dbt({ run: { dbt: { select: 'seen' } } }) }, { ...job, name: 'kept_apart' });
+    expect(await sql('from kept_apart.listed')).toEqual([[['Lake.pond.fish', 'Lake.pond.frogs', 'house.main.shore']]]);
+    expect(await sql('from kept_apart.total')).toEqual([[6, 'marts']]);
+    expect(await kindsIn('kept_apart')).toMatchObject({ 'kept_apart.total': 'view' });
+  });
+
+  it('refuses to make one table of two relations, and leaves the source alone', async () => {
+    await runAll('create schema twin', 'create table twin.orders as select 100 as amount');
+    const failureWith = (source: string, model = table('select 1 as amount'), name = 'orders') =>
+      fail({ build: dbt() }, project('twin', { 'models/sources.yml': `sources: [${source}]`, [`models/${name}.sql`]: model }));
+    const inLake = '{ name: lake, database: lake, schema: twin, tables: [{ name: orders }] }';
+    const inOwn = '{ name: own, schema: twin, tables: [{ name: orders }] }';
+    const hook = table('select 1 as n', "post_hook='create table feitian.twin.orders as select 1 as amount'");
+    expect([
+      await failureWith(inLake),
+      await failureWith(`${inLake}, ${inOwn}`, 'select 1 as n', 'other'),
+      await failureWith(inOwn),
+      await failureWith(inLake, hook, 'hooked'),
+    ]).toMatchObject(
+      [
+        'and the model orders (feitian.twin.orders) would both be the table twin.orders',
+        'and the source own.orders (feitian.twin.orders) would both be',
+        'the model orders would replace twin.orders, which is the source own.orders',
+        'feitian.twin.orders and lake.twin.orders, which are both twin.orders',
+      ].map((text) => ({ type: 'InvalidJob', message: expect.stringContaining(text) })),
+    );
+    expect([await sql('from twin.orders'), await versionOf('twin.orders')]).toEqual([[[100]], 1]);
+  });
+
+  it("publishes a hook's changes of a table that was made in SQL, with its rows, defaults and not null", async () => {
+    await runAll('create schema diary', "create table diary.loads (n int not null, origin text default 'sql')");
+    await runAll('insert into diary.loads (n) values (7)', 'create table diary.old as select 1 as n');
+    const hooks = "post_hook=['insert into diary.loads (n) values (1)', 'alter table diary.old add column m int default 2']";
+    await run({ build: dbt() }, project('noting', { 'models/noted.sql': table('select 1 as n', hooks) }));
+    await sql('insert into diary.loads (n) values (9)');
+    expect(await sql('select list(n order by n), list(distinct origin) from diary.loads')).toEqual([[[1, 7, 9], ['sql']]]);
+    await expect(sql('insert into diary.loads (n) values (null)')).rejects.toThrow(/null/i);
+    expect(await sql('from diary.old')).toEqual([[1, 2]]);
+  });
+
+  it("publishes a view that depends on the profile's settings as a table, with the rows that dbt has tested", async () => {
+    await runAll('create schema tokyo', "create table tokyo.pay as select timestamptz '2026-03-01 20:00:00+00' as paid_at");
+    const profile = {
+      target: "{{ env_var('STAGE', 'east') }}",
+      outputs: { west: { type: 'duckdb' }, east: { type: 'duckdb', settings: { TimeZone: 'Asia/Tokyo' } } },
+    };
+    const job = project('zoned', {
+      'profiles.yml': JSON.stringify({ zoned: profile }),
+      'models/sources.yml': sources('tokyo', 'pay'),
+      'models/days.sql': "select paid_at::date::text as day from {{ source('tokyo', 'pay') }}",
+      'models/one.sql': 'select 1 as n',
+    });
+    const { notes } = await run({ build: dbt() }, job);
+    expect(String(notes)).toContain(
+      "zoned.days is published as a table with its present rows, because it depends on the project's setting TimeZone",
+    );
+    expect(await kindsIn('zoned')).toEqual({ 'zoned.days': 'table', 'zoned.one': 'view' });
+    expect(await sql('from zoned.days')).toEqual([['2026-03-02']]);
   });
 
   it('names a missing source, and warns of a table whose model is gone', async () => {

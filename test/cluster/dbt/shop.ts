@@ -2,10 +2,13 @@
 
 import type { Random } from '../../../services/base/random.ts';
 import { projectFile } from './dbt-jobs.ts';
+import { ASKED_SOURCES, ASKING_MODELS, LISTING_HOOK, newAskedTable } from './shop-questions.ts';
 
-export const SHOP_SCHEMAS = ['shop', 'shop_marts', 'history'];
-/** A hook appends to it in each run. */
-export const AUDIT_TABLE = 'shop.audit';
+export const SHOP_SCHEMAS = ['shop', 'shop_marts', 'history', 'ops'];
+/** The project declares no source in the second. */
+export const SOURCE_SCHEMAS = ['raw', 'Imports'];
+/** Hooks append to them in each run. */
+export const AUDIT_TABLES = ['ops.loads', 'shop.audit'];
 export const SELECTIONS = ['+orders_merged', 'stg_orders+', 'totals customer_history', 'regions by_region', 'orders_appended spenders'];
 
 const STATUSES = ['new', 'paid', 'sent'];
@@ -22,13 +25,14 @@ const HOOKS = `on-run-start:
   - create schema if not exists shop
   - create sequence if not exists shop.audit_ids
   - create table if not exists shop.audit (id bigint primary key default nextval('shop.audit_ids'), event varchar not null, n bigint)
+  - ${JSON.stringify(LISTING_HOOK)}
 on-run-end:
   - insert into shop.audit (event) values ('end')
 `;
 
 const PROPERTIES = `sources:
   - name: raw
-    tables: [{ name: orders }, { name: customers }]
+    tables: [{ name: orders }, { name: customers }, { name: events, identifier: Events }]
 models:
   - name: orders_merged
     columns: [{ name: id, data_tests: [unique] }]
@@ -42,13 +46,15 @@ const incremental = (config: string, cursor: string): string => `{{ config(mater
 select * from {{ ref('stg_orders') }}
 {% if is_incremental() %} where ${cursor} > (select max(${cursor}) from {{ this }}) {% endif %}`;
 
-/** It runs after the models with a history. If the FIFO $HOLD exists, it writes its process id there, and waits to be killed. */
+/** It runs after the models with a history, and those that may need another round. If the FIFO $HOLD exists, it writes its process id there, and waits to be killed. */
 const LAST_MODEL = `import os, threading
 
 def model(dbt, session):
     dbt.ref("orders_appended")
     dbt.ref("orders_replaced")
     dbt.ref("customer_history")
+    dbt.ref("all_payments")
+    dbt.ref("last_events")
     hold = os.environ.get("HOLD", "")
     if os.path.exists(hold):
         with open(hold, "w") as fifo:
@@ -59,6 +65,9 @@ def model(dbt, session):
 
 const FILES = {
   'dbt_project.yml': projectFile('shop', HOOKS),
+  // PlainDbt has a file of this name.
+  'profiles.yml': 'shop: { target: prod, outputs: { prod: { type: duckdb, path: lasting.duckdb } } }',
+  ...ASKING_MODELS,
   'models/properties.yml': PROPERTIES,
   'models/stg_orders.sql': "select * from {{ source('raw', 'orders') }}",
   'models/known_customers.sql': `{{ config(materialized='ephemeral') }} select * from {{ source('raw', 'customers') }} where city is not null`,
@@ -108,6 +117,7 @@ export class Shop {
       'create schema raw',
       'create table raw.orders (id integer, customer integer, amount decimal(12, 2), status varchar, updated_at timestamp)',
       'create table raw.customers (id integer, city varchar, updated_at timestamp)',
+      ...ASKED_SOURCES,
       this.#addCustomers(4),
       this.#addOrders(12),
     ];
@@ -120,6 +130,8 @@ export class Shop {
       `update raw.orders set amount = ${this.#amount()}, status = '${this.#pick(STATUSES)}', updated_at = ${this.#now()}
        where id % 7 = ${random.int(7)}`,
     ];
+    statements.push(`insert into raw."Events" values (${random.int(3)}, ${this.#amount()}), (${random.int(3)}, ${this.#amount()})`);
+    if (random.int(3) === 0) statements.push(newAskedTable(random, this.#hours));
     if (random.int(2) === 0) statements.push(`delete from raw.orders where id = ${1 + random.int(this.#orders)}`);
     if (random.int(3) === 0) statements.push(this.#addCustomers(1));
     if (random.int(3) > 0)

@@ -78,7 +78,9 @@ export const releasedDbtSuite = (released: () => { cluster: TestCluster }) =>
       for (const change of CHANGES) await jobs.sql(change);
       const run = await succeeded(await jobs.start(job.tasks, job));
       expect(await contents()).toEqual(AFTER_THIRD_RUN);
-      expect(await jobs.kindsIn('store')).toMatchObject({ 'store.large_orders': 'view' });
+      expect(await jobs.kindsIn('store')).toMatchObject({ 'store.large_orders': 'view', 'store.fees': 'view' });
+      // The released version has stored this view with a decimal, which rounds a half up.
+      expect(asText(await jobs.sql('from store.halves order by all'))).toEqual('2:10 3:20 4:40 5:80');
 
       await jobs.undo(run);
       expect(await contents()).toEqual({ ...AFTER_SECOND_RUN, view: AFTER_THIRD_RUN.view });

@@ -1,6 +1,7 @@
 /** A task with a private database. Its attempt builds tables in a DuckDB file and writes those that have changed, and the job's commit publishes them. */
 
 import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
+import { timetableOf } from '../../../services/base/timetable.ts';
 import type { AttemptReport } from '../../../services/fuxi/batch-contract.ts';
 import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { isRebuilt, pendingLoadsIn } from '../../../services/fuxi/core/document/merge-fields.ts';
@@ -9,6 +10,7 @@ import { databaseCursorOf } from '../../../services/fuxi/core/kinds/duckdb.ts';
 import { publishesSchema, readsAnyTable } from '../../../services/fuxi/core/kinds/program-facts.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import type { DuckDbProgram } from '../../../services/fuxi/duckdb-contract.ts';
+import { NODE_LABEL_0_6 } from '../../../services/fuxi/labels-contract.ts';
 import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
 import type { BuiltTable } from '../../../services/fuxi/progress-contract.ts';
 import { jobActivities } from '../job-activities.ts';
@@ -44,7 +46,9 @@ async function runRounds(run: JobRun, masters: TaskMasters, task: TaskOf<DuckDbP
     const begun = await activities.beginDatabase.executeWithOptions({ summary: `find the tables that ${name} begins with` }, [
       { ...request, ...earlierTablesOf(run, task), lackingAttempt: attempt },
     ]);
-    const toRun = { ...task, program: { ...program, duckdb: { ...program.duckdb, given: begun.given } } };
+    const duckdb = { ...program.duckdb, given: begun.given, dateMs: dateMsOf(run) };
+    // An earlier node would give the project views in place of its tables.
+    const toRun = { ...task, labels: { ...task.labels, ...NODE_LABEL_0_6 }, program: { ...program, duckdb } };
     const options = { shard: 0, shards: 1, firstAttempt: (attempt ?? 0) + 1, suffix: round === 0 ? '' : `.round-${round + 1}` };
     const result = await masters.runInstances(toRun, [0], options);
     attempt = winningAttempt(result.winners, 0);
@@ -58,6 +62,9 @@ async function runRounds(run: JobRun, masters: TaskMasters, task: TaskOf<DuckDbP
   }
   throw ApplicationFailure.nonRetryable(`${name} reads many tables without naming them; name them with ref() or source()`, 'InvalidJob');
 }
+
+const dateMsOf = ({ linkedJob: { date }, origin }: JobRun): number | undefined =>
+  date === undefined ? undefined : timetableOf(origin.stepFields).startMsOf(date);
 
 function requestOf({ linkedJob, signed }: JobRun, task: TaskOf<DuckDbProgram>) {
   const { name, renamedFrom, user, quotaGroup, trial, readsTrials, submitter } = linkedJob;

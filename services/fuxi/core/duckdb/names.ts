@@ -1,13 +1,13 @@
 /** How the tables of a private database and those of the catalogue get each other's names. */
 
 import type { PrivateDatabase, Relation, TableLocation } from '../../duckdb-contract.ts';
-import { catalogueName, DEFAULT_SCHEMA, isDefaultSchema, isSystemSchema, splitTableName } from '../../duckdb-contract.ts';
+import { catalogueName, DEFAULT_SCHEMA, isDefaultSchema, isSystemSchema } from '../../duckdb-contract.ts';
 
 /** DuckDB's default schema. */
 export const MAIN = 'main';
-/** The rows of sources, behind views of their names. */
+/** The rows of the cluster's views, behind views of their names. */
 export const SOURCES_SCHEMA = 'feitian_sources';
-/** The rows of those views that only dbt's own connection can read (duckdb/python/database.py). */
+/** The rows of those views that only dbt's own connection can read (duckdb/python/views.py). */
 export const VIEW_ROWS_SCHEMA = 'feitian_view_rows';
 
 /** @returns a clause that says why the cluster can't have this schema */
@@ -20,7 +20,7 @@ export const nameProblem = (name: string): string | undefined =>
   /[./\\]|^$/.test(name) ? 'since a name has no dot and no slash' : undefined;
 
 /** The schema `main` is the default one for dbt, and the task's own for other programs. */
-export function catalogueNameOf({ schema: own, dbt }: PrivateDatabase, { schema, table }: TableLocation): string {
+export function catalogueNameOf({ schema: own, dbt }: PrivateDatabase, { schema, table }: Omit<TableLocation, 'database'>): string {
   const schemaForMain = dbt ? DEFAULT_SCHEMA : own;
   const inCatalogue = schema.toLowerCase() === MAIN ? schemaForMain : schema;
   return catalogueName(`${inCatalogue}.${table}`.toLowerCase());
@@ -28,12 +28,6 @@ export function catalogueNameOf({ schema: own, dbt }: PrivateDatabase, { schema,
 
 /** The task's schema as `schemaOfTable` gives it. */
 export const ownSchemaOf = ({ schema }: PrivateDatabase): string => (isDefaultSchema(schema) ? DEFAULT_SCHEMA : schema);
-
-/** Where a program finds a relation that it has not created. The first is the usual one. */
-export function locationsOf(name: string): TableLocation[] {
-  const location = splitTableName(name);
-  return location.schema === DEFAULT_SCHEMA ? [location, { ...location, schema: MAIN }] : [location];
-}
 
 /** A statement that has created a relation fits it while this is the same. */
 export const shapeOf = ({ query, columns }: Pick<Relation, 'query'> & { columns: readonly { name: string; type: string }[] }): string =>

@@ -23,20 +23,21 @@ interface Run {
 }
 
 export function nextState({ state, stored }: Before, result: DatabaseResult, { published, key, reads }: Run): DatabaseState {
-  const { setup, relations, dropped, needs } = result;
+  const { setup, dlt, relations, dropped, needs } = result;
   const definitions = new Map(Object.entries(state.definitions));
   for (const name of dropped) {
     const definition = definitions.get(name);
     if (definition) definitions.set(name, { ...definition, stamp: stored[name]!.stamp, droppedId: stored[name]!.id });
   }
-  for (const { schema, table, statements, isModel, change } of relations) {
+  for (const { database, schema, table, statements, isModel, lastBatch, change } of relations) {
     const { name, columns } = change;
     const shape = shapeOf({ query: queryAfter(change, stored), columns });
-    definitions.set(name, { schema, table, statements, isModel, builtBy: key, shape, ...published[name]! });
+    definitions.set(name, { database, schema, table, statements, isModel, lastBatch, builtBy: key, shape, ...published[name]! });
   }
   const history = historyOf(result, state.lastRuns[key]?.history ?? []);
   const run = { needs, reads: [...new Set(reads)], writes: namesOf(relations), history };
-  return { setup, definitions: Object.fromEntries(definitions), lastRuns: { ...state.lastRuns, [key]: run } };
+  const lastRuns = { ...state.lastRuns, [key]: run };
+  return { setup, dlt, database: state.database, definitions: Object.fromEntries(definitions), lastRuns };
 }
 
 /** Null for a table. */

@@ -8,10 +8,10 @@ export interface Surroundings {
   isDbt: boolean;
   needs: Needs;
   definitions: Readonly<Record<string, Definition>>;
-  /** The published relations of the needed schemas. */
+  /** The published relations that the program can see. */
   stored: readonly Relation[];
-  /** The tables of these schemas that earlier tasks of the job have written. Their columns are absent if only a query can tell them. */
-  pending: readonly Pick<GivenRelation, 'name' | 'columns'>[];
+  /** The tables that earlier tasks of the job have written. Their columns are absent if only a query can tell them. */
+  pending: readonly Omit<GivenRelation, 'role'>[];
 }
 
 /** Whether the statements of a definition still give the relation. They don't after `alter table` or `create or replace view`. */
@@ -43,16 +43,22 @@ export function chooseRoles({ isDbt, needs, definitions, stored, pending }: Surr
     if (definition && isWithheld(definition, relation)) return undefined;
     if (query !== null && fits(definition, relation)) return 'view';
     // Nothing declares what a hook does with a table that it has created.
-    const isWritable = !isDbt || own.has(name) || (definition !== undefined && (!definition.isModel || isRead(name)));
-    if (isWritable && query === null && !isPartitioned) return 'table';
+    const isOfHook = definition !== undefined && !definition.isModel;
+    if ((isRead(name) || isOfHook) && query === null && !isPartitioned) return 'table';
     return isRead(name) ? 'source' : 'stub';
   }
 
   const given = new Map<string, GivenRelation>();
   for (const relation of stored) {
     const role = roleOf(relation);
-    if (role) given.set(relation.name, { name: relation.name, role, columns: relation.columns });
+    const { name, spelling, columns, query } = relation;
+    if (role) given.set(name, { name, role, spelling, columns, isView: query !== null });
   }
-  for (const { name, columns } of pending) given.set(name, { name, role: columns && !isRead(name) ? 'stub' : 'source', columns });
+  for (const relation of pending) {
+    const { name } = relation;
+    // A table keeps its first spelling.
+    const { spelling, isView } = { ...relation, ...given.get(name) };
+    given.set(name, { isView, ...relation, spelling, role: isRead(name) ? 'source' : 'stub' });
+  }
   return [...given.values()];
 }

@@ -1,77 +1,80 @@
-"""Looks at the file itself, before and after a build."""
+"""Opens the files of the private database, and lists what is in them."""
 
-import contextlib
-from typing import Any
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from typing import Any, NamedTuple
 
 import duckdb
-from dbt.adapters.duckdb import environments
 from dbt.adapters.duckdb.connections import DuckDBConnectionManager
 
-from .protocol import DATABASE, FILE, REQUEST, catalogue_name, name_in_file
+from .protocol import DATABASES, FILE, OTHER_FILES, catalogue_name, quoted_name
 
-AS_FEITIAN_OPENS_IT: dict[str, Any] = {"enable_external_access": False, "autoload_known_extensions": False}
+# A connection of DuckDB, or what a plugin of dbt-duckdb has wrapped around one.
+Cursor = Any
 
-
-def views_in(connection: duckdb.DuckDBPyConnection) -> list[tuple[str, str]]:
-    query = "select schema_name, view_name from duckdb_views() where database_name = ? and not internal"
-    return list(connection.execute(query, [DATABASE]).fetchall())
+IN_FILES = "list_contains(?, database_name)"
 
 
-def select_after_build(query: str, *parameters: str) -> list[tuple[str, ...]]:
-    """Runs on dbt's connection, with the settings of its profile."""
-    cursor = DuckDBConnectionManager.env().handle().cursor()
-    try:
-        return list(cursor.execute(query, parameters).fetchall())
-    finally:
-        cursor.close()
+class Relation(NamedTuple):
+    database: str
+    schema: str
+    table: str
+    # The statement that creates a view. Empty for a table.
+    view_sql: str
+
+    @property
+    def name(self) -> str:
+        return catalogue_name(self.schema, self.table)
+
+    @property
+    def quoted(self) -> str:
+        return quoted_name(self.database, self.schema, self.table)
 
 
-def tables_in_file() -> set[str]:
+def connect_like_feitian() -> duckdb.DuckDBPyConnection:
+    """Opens the files without the profile, external access or extensions. dbt must not have them open."""
+    connection = duckdb.connect(str(FILE), read_only=True, config={"autoload_known_extensions": False})
+    for name, file in OTHER_FILES.items():
+        path = str(file).replace("'", "''")
+        connection.execute(f"attach '{path}' as {quoted_name(name)}")
+    connection.execute("set enable_external_access = false")
+    return connection
+
+
+@contextmanager
+def dbt_cursor() -> Iterator[Cursor]:
+    """A cursor of dbt's connection, with the settings of its profile."""
+    with closing(DuckDBConnectionManager.env().handle()) as handle:
+        yield handle.cursor()._cursor
+
+
+def close_dbt_connection() -> None:
+    if DuckDBConnectionManager._ENV:
+        DuckDBConnectionManager.env().close()
+
+
+def views_in(cursor: Cursor) -> list[Relation]:
+    query = f"select database_name, schema_name, view_name, sql from duckdb_views() where {IN_FILES} and not internal"
+    return [Relation(*row) for row in cursor.execute(query, [DATABASES]).fetchall()]
+
+
+def relations_in(cursor: Cursor) -> list[Relation]:
+    query = f"select database_name, schema_name, table_name, '' from duckdb_tables() where {IN_FILES}"
+    tables = [Relation(*row) for row in cursor.execute(query, [DATABASES]).fetchall()]
+    return tables + views_in(cursor)
+
+
+def tables_in_files() -> set[str]:
     """With the views."""
-    rows = select_after_build("select table_schema, table_name from information_schema.tables where table_catalog = ?", DATABASE)
-    return {catalogue_name(schema, table) for schema, table in rows}
+    with dbt_cursor() as cursor:
+        return {relation.name for relation in relations_in(cursor)}
 
 
-def macros_in_file() -> list[tuple[str, str]]:
+def macros_in(cursor: Cursor) -> list[tuple[str, str]]:
     """The name and the definition of each."""
-    query = "select lower(function_name), macro_definition from duckdb_functions() where database_name = ?"
-    return [(name, definition or "") for name, definition in select_after_build(query, DATABASE)]
+    query = "select lower(function_name), coalesce(macro_definition, '') from duckdb_functions() where not internal"
+    return list(cursor.execute(query).fetchall())
 
 
-def schemas_on_path() -> list[str]:
-    return [schema for (schema,) in select_after_build("select unnest(current_schemas(false))")]
-
-
-def drop_views(names: set[str]) -> None:
-    with duckdb.connect(str(FILE)) as connection:
-        for schema, view in views_in(connection):
-            if catalogue_name(schema, view) in names:
-                connection.execute(f"drop view {name_in_file(schema, view)}")
-
-
-def is_readable(connection: duckdb.DuckDBPyConnection, schema: str, view: str) -> bool:
-    try:
-        connection.execute(f"describe from {name_in_file(schema, view)}")
-    except duckdb.Error:
-        return False
-    return True
-
-
-def store_view_rows() -> None:
-    """Feitian opens the file without external access and without extensions. So this stores the rows of the views that need either."""
-    environment = DuckDBConnectionManager.env()
-    environment.close()
-    with duckdb.connect(str(FILE), read_only=True, config=AS_FEITIAN_OPENS_IT) as connection:
-        unreadable = [view for view in views_in(connection) if not is_readable(connection, *view)]
-    if not unreadable:
-        return
-    # An environment closes its connection when it is freed.
-    reopened = environments.create(environment.creds)
-    cursor = reopened.handle().cursor()
-    cursor.execute(f"create schema if not exists {name_in_file(REQUEST['viewRowsSchema'])}")
-    for schema, view in unreadable:
-        rows = name_in_file(REQUEST["viewRowsSchema"], catalogue_name(schema, view))
-        # If the view has lost a table or a column, Feitian finds that too.
-        with contextlib.suppress(duckdb.CatalogException, duckdb.BinderException):
-            cursor.execute(f"create table {rows} as from {name_in_file(schema, view)}")
-    reopened.close()
+def schemas_on_path(cursor: Cursor) -> set[str]:
+    return {"main", *(schema for (schema,) in cursor.execute("select unnest(current_schemas(false))").fetchall())}

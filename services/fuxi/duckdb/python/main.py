@@ -19,7 +19,7 @@ def main() -> None:
 
         send(end=build_project())
     except Failure as failure:
-        send(failure={"kind": failure.kind, "message": str(failure)})
+        send(failure={"kind": failure.kind, "message": str(failure), "storedFailures": failure.stored_failures})
     # Freeing each object of the manifest would take half a second. The file is closed or checkpointed by now.
     atexit._run_exitfuncs()
     sys.stdout.flush()

@@ -6,7 +6,9 @@ from typing import Any, Optional
 
 from dbt.adapters.duckdb.utils import SourceConfig
 
-from .protocol import DATABASE, Failure, Json, catalogue_name, name_in_file, schema_of
+from .layout import Location, layout_of
+from .profile import RESERVED_DATABASES
+from .protocol import Failure, Json, catalogue_name, quoted_name, schema_of
 from .tool import Dbt
 
 # A model, seed, snapshot, test, source or hook of dbt's manifest.
@@ -31,25 +33,27 @@ def key_of(node: Node) -> str:
     return f"{node.unique_id} {checksum[:16]}"
 
 
+def location_of(node: Node) -> Location:
+    label = f"{node.source_name}.{node.name}" if node.resource_type == "source" else node.name
+    return Location(node.database, node.schema, node.identifier, f"the {node.resource_type} {label}")
+
+
 class Project:
     def __init__(self, dbt: Dbt) -> None:
-        self.attached = dbt.attached
+        self.attached = dbt.profile.attached
         self.manifest = dbt.runner.manifest = dbt.result_of("project", "parse")
-        for node in [*self.manifest.nodes.values(), *self.manifest.sources.values()]:
-            self.move_to_file(node)
+        declared = [node for node in [*self.manifest.sources.values(), *self.manifest.nodes.values()] if self.name_of(node)]
+        self.layout = layout_of([location_of(node) for node in declared], dbt.profile)
+        for node in declared:
+            if node.database.lower() in RESERVED_DATABASES:
+                node.database = dbt.profile.database
+                node.relation_name = quoted_name(node.database, node.schema, node.identifier)
         self.nodes: dict[str, Node] = {**self.manifest.nodes, **self.manifest.sources, **getattr(self.manifest, "unit_tests", {})}
         self.own = self.by_name(self.manifest.nodes.values())
         self.sources = self.by_name(self.manifest.sources.values())
         self.selected = self.select(dbt)
         for node in self.selected:
             self.refuse_outside(node)
-
-    def move_to_file(self, node: Node) -> None:
-        """The cluster has one database, whatever the project calls it."""
-        if node.database and node.database.lower() not in [DATABASE, *self.attached]:
-            node.database = DATABASE
-            if self.name_of(node):
-                node.relation_name = name_in_file(node.schema, node.identifier)
 
     def select(self, dbt: Dbt) -> list[Node]:
         ids = list(self.nodes)
@@ -68,6 +72,18 @@ class Project:
         if getattr(node, "relation_name", None) and node.database.lower() in self.attached:
             problem = f"{node.name} would be written to the attached database {node.database}, outside the job's transaction"
             raise Failure("project", f"{problem}; remove its database")
+
+    def refuse_replaced_sources(self, built_before: list[str], existing: list[str]) -> None:
+        """The job's schema takes the place of the profile's, so a model can get the name of a source that plain dbt keeps apart from it."""
+        foreign = set(existing) - set(built_before)
+        for name, node in self.by_name(self.selected).items():
+            source = self.sources.get(name)
+            if source is None:
+                continue
+            ancestors = self.ancestors_of(node, ("ephemeral", "view", "table", "incremental", "snapshot"))
+            if name in foreign or any(each is source for each in ancestors):
+                problem = f"{location_of(node).label} would replace {name}, which is {location_of(source).label}"
+                raise Failure("project", f'{problem}; give the task another schema with "output": {{ "schema": … }}, or rename {node.name}')
 
     def name_of(self, node: Node) -> Optional[str]:
         """None unless the node is a table or view in the file."""
@@ -111,4 +127,5 @@ class Project:
             "sources": sorted(read - set(self.own)),
             "own": sorted(history | (read & set(self.own)) - set(built)),
             "unnamed": unnamed,
+            "layout": self.layout,
         }

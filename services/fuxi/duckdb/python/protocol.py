@@ -1,4 +1,4 @@
-"""The request is a line of JSON on standard input, and a second line says that the file is there.
+"""The request is a line of JSON on standard input, and a second line describes the files once they are there.
 
 Events are lines of JSON on standard output, and all that dbt prints goes to standard error.
 """
@@ -15,6 +15,9 @@ Json = dict[str, Any]
 REQUEST: Json = json.loads(sys.stdin.buffer.readline())
 FILE = Path(os.environ["FEITIAN_DUCKDB"])
 DATABASE = FILE.stem
+# The files of the other databases that the project names, by their names.
+OTHER_FILES: dict[str, Path] = {name: FILE.with_name(file) for name, file in REQUEST["otherFiles"].items()}
+DATABASES = [DATABASE, *OTHER_FILES]
 # For the profile, and for all that dbt writes besides the file.
 OWN_DIRECTORY = Path(__file__).parent.parent
 MESSAGE_LENGTH_MAX = 1500
@@ -30,6 +33,8 @@ class Failure(Exception):
     def __init__(self, kind: str, message: str) -> None:
         super().__init__(message)
         self.kind = kind
+        # The tables in which `store_failures` has left rows.
+        self.stored_failures: list[str] = []
 
 
 def send(**event: object) -> None:
@@ -37,9 +42,12 @@ def send(**event: object) -> None:
         print(json.dumps(event), file=_events, flush=True)
 
 
-def await_file() -> None:
-    if not sys.stdin.buffer.readline():
+def await_files() -> Json:
+    """Returns `CreatedFiles` of run-dbt.ts."""
+    line = sys.stdin.buffer.readline()
+    if not line:
         raise Failure("model", "the database has not been created")
+    return dict(json.loads(line))
 
 
 def shorten(message: object) -> str:
@@ -55,5 +63,5 @@ def schema_of(name: str) -> str:
     return name.split(".")[0] if "." in name else "public"
 
 
-def name_in_file(schema: str, table: str = "") -> str:
-    return ".".join('"' + part.replace('"', '""') + '"' for part in (DATABASE, schema, table) if part)
+def quoted_name(*parts: str) -> str:
+    return ".".join('"' + part.replace('"', '""') + '"' for part in parts)

@@ -1,12 +1,13 @@
 /** What a program leaves in its private database is there again in the next run. The answer is the file that it has left. */
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type Database, openDatabase } from '../../../../services/datasets/duckdb/database.ts';
 import { catalogueNameOf, shapeOf } from '../../../../services/fuxi/core/duckdb/names.ts';
 import { createDatabase } from '../../../../services/fuxi/duckdb/create-database.ts';
-import { columnsOf, listRelations, readSetup, withoutCollations } from '../../../../services/fuxi/duckdb/list-database.ts';
+import { columnsOf, listRelations, withoutCollations } from '../../../../services/fuxi/duckdb/list-database.ts';
+import { readSetup } from '../../../../services/fuxi/duckdb/read-setup.ts';
 import { nameSql, select } from '../../../../services/fuxi/duckdb/sql-steps.ts';
 import { builtInFunctions, storableView } from '../../../../services/fuxi/duckdb/store-view.ts';
 import { type GivenDatabase, NO_NEEDS, portOf, type Role, UNFETCHED } from '../../../../services/fuxi/duckdb-contract.ts';
@@ -17,6 +18,7 @@ let database: Database;
 const open = () => openDatabase({ threads: 1, memoryMiB: 128, directories: [directory], spillDirectory: join(directory, 'spills') });
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'feitian-test-duckdb-'));
+  for (const each of ['first', 'next']) await mkdir(join(directory, each));
   database = await open();
 });
 afterEach(async () => {
@@ -26,7 +28,7 @@ afterEach(async () => {
 
 const run = (sql: string) => database.connection.run(sql);
 const attach = (file: string) =>
-  run(`use memory; detach database if exists feitian; attach '${directory}/${file}' as feitian; use feitian`);
+  run(`use memory; detach database if exists feitian; attach '${directory}/${file}/feitian.duckdb' as feitian; use feitian`);
 const rowsOf = (query: string) => select(database.connection, query);
 
 /** Runs a program on the file `first`, and creates `next` from what the cluster would keep of it. */
@@ -35,19 +37,19 @@ async function runAgain(program: string, { roles = {}, edit = '' }: { roles?: Re
   await attach('first');
   await run(`create schema crm; ${program}`);
   const left = await listRelations(connection);
-  const state = { setup: await readSetup(connection, left, directory), definitions: {}, lastRuns: {} } as GivenDatabase['state'];
+  const state = { setup: await readSetup(connection, 'feitian', left, directory), definitions: {}, lastRuns: {} } as GivenDatabase['state'];
   const given: GivenDatabase = { reads: [], needs: NO_NEEDS, relations: [], stored: {}, state, sideInputs: {}, views: [] };
   for (const relation of left) {
     const { schema, table, statements, isView } = relation;
     const name = catalogueNameOf({ schema: 'crm' }, relation);
     const stored = { columns: await columnsOf(connection, nameSql(relation)), query: isView ? statements[0]! : null };
     await run(`create temp table "${portOf(name)}" as from ${nameSql(relation)}`);
-    given.relations.push({ name, role: roles[name] ?? (isView ? 'view' : 'table'), columns: stored.columns });
+    given.relations.push({ name, role: roles[name] ?? (isView ? 'view' : 'table'), columns: stored.columns, isView });
     given.stored[name] = { ...stored, name, id: name } as never;
     state.definitions[name] = { schema, table, statements, shape: shapeOf(stored), stamp: '', changedBy: '', builtBy: '', isModel: false };
   }
   await run(`use memory; detach feitian; ${edit}`);
-  const created = await createDatabase(connection, given, join(directory, 'next'));
+  const created = await createDatabase(connection, { schema: 'crm' }, given, join(directory, 'next'));
   await attach('next');
   return created;
 }
@@ -84,13 +86,31 @@ it('keeps the rows that somebody has added against a constraint, and warns', asy
   expect(await rowsOf('from t')).toEqual([{ id: 1 }, { id: 1 }]);
 });
 
-it('shows the columns of a stub, but fails each read of its rows, and each write to a source', async () => {
-  await runAgain('create table a as select 1 as id; create table b as select 2 as id', { roles: { 'crm.a': 'stub', 'crm.b': 'source' } });
-  expect(await columnsOf(database.connection, 'a')).toEqual([{ name: 'id', type: 'INTEGER' }]);
-  for (const query of ['from a', 'select count(*) from a', 'select exists (from a)', 'select b.id from b left join a using (id)'])
-    await expect(rowsOf(query)).rejects.toThrow(UNFETCHED + Buffer.from('crm.a').toString('hex'));
-  expect(await rowsOf('from b')).toEqual([{ id: 2 }]);
-  await expect(run('delete from b')).rejects.toThrow();
+it("keeps the numbers of a macro that DuckDB prints as decimals, although they aren't", async () => {
+  await runAgain(`
+    create macro euros(cents) as cents * 1e-2 + 0.25; create macro crm.tagged(tag, n) as upper(tag) || (n * -2e0);
+    create macro rates() as table select 5e-1 as rate; create macro exact(cents) as cents * 0.01 + 0.25`);
+  const query = "select typeof(euros(1)), crm.tagged('a', 1.25), typeof(rate), typeof(exact(1)) from rates()";
+  const kept = await rowsOf(query);
+  await attach('first');
+  expect(kept).toEqual(await rowsOf(query));
+});
+
+it('refuses a macro that has a number with and without an exponent', async () => {
+  await expect(runAgain('create macro both_(n) as n * 1e-2 + 0.01')).rejects.toThrow('write the first as 0.01::double');
+});
+
+it('gives tables as tables and views as views, also without their rows', async () => {
+  const program = 'create table a as select 1 as id; create table b as select 2 as id; create view c as from a; create view d as from b';
+  const { stubs } = await runAgain(program, { roles: { 'crm.a': 'stub', 'crm.b': 'source', 'crm.c': 'stub', 'crm.d': 'source' } });
+  const kinds =
+    "select list(table_type order by table_name) as kinds from information_schema.tables where table_schema = 'main' and table_catalog = 'feitian'";
+  expect(await rowsOf(kinds)).toEqual([{ kinds: ['BASE TABLE', 'BASE TABLE', 'VIEW', 'VIEW'] }]);
+  expect(stubs.map(({ name }) => name)).toEqual(['crm.a']);
+  expect(await columnsOf(database.connection, 'c')).toEqual([{ name: 'id', type: 'INTEGER' }]);
+  for (const query of ['from c', 'select count(*) from c', 'select exists (from c)', 'select b.id from b left join c using (id)'])
+    await expect(rowsOf(query)).rejects.toThrow(UNFETCHED + Buffer.from('crm.c').toString('hex'));
+  expect(await rowsOf('select b.rowid::int as position, d.id from b, d')).toEqual([{ position: 0, id: 2 }]);
 });
 
 it('reads the rows of a table without its collations, so that a change of capitals is a change', async () => {

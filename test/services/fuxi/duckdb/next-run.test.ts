@@ -1,5 +1,5 @@
 /** Runs a command on its private database several times. The catalogue is a map here, and the published rows are temporary tables. */
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -51,13 +51,14 @@ const kindOf = (name: string): string => (stored[name]!.query === null ? 'table'
 async function run(program: string, { isDbt = false } = {}): Promise<string> {
   const { connection } = database;
   const duckdb = { schema: 'crm', ...(isDbt && { dbt: { project: '.', target: 'prod' } }) };
-  const file = join(directory, `run-${++runs}`);
+  const home = join(directory, `run-${++runs}`);
+  await mkdir(home);
   const relations = chooseRoles({ isDbt, needs: NO_NEEDS, definitions: state.definitions, stored: Object.values(stored), pending: [] });
   const given = { reads: [], needs: NO_NEEDS, relations, stored, state, sideInputs: {}, views: [] };
-  const { restored, warnings } = await createDatabase(connection, given, file);
-  await connection.run(`attach '${file}' as feitian; use feitian; create schema if not exists crm; ${program}; use memory`);
+  const created = await createDatabase(connection, duckdb, given, home);
+  await connection.run(`attach '${home}/feitian.duckdb' as feitian; use feitian; create schema if not exists crm; ${program}; use memory`);
   const workspace = { connection, directory } as CopyWorkspace;
-  const changes = await readDatabase({ duckdb, given, restored, models: new Map(), workspace, plain: plain.connection, writer });
+  const changes = await readDatabase({ duckdb, given, created, home, workspace, plain: plain.connection, writer });
 
   const published = Object.fromEntries(changes.relations.map(({ change }) => [change.name, { stamp: `run ${runs}`, changedBy: '' }]));
   state = nextState(given, { ...changes, needs: NO_NEEDS, built: [] }, { key: 'task', published, reads: [] });
@@ -69,7 +70,7 @@ async function run(program: string, { isDbt = false } = {}): Promise<string> {
     await connection.run(`create or replace temp table "${portOf(name)}" as from feitian.${name}`);
   }
   await connection.run('detach feitian');
-  return JSON.stringify([warnings, changes.warnings, changes.notes]);
+  return JSON.stringify([created.warnings, changes.warnings, changes.notes]);
 }
 
 it('publishes a view over a collation as a table, also through another view or in a list', async () => {
@@ -93,6 +94,27 @@ it.each(['or replace view', 'view if not exists'])('gives a view that was publis
   await run(program);
   expect(kindOf('crm.v')).toBe('table');
   expect(await publishedRows('crm.v')).toEqual([{ n: 4 }]);
+});
+
+it("keeps a view's number with an exponent, in the cluster and for the next run", async () => {
+  await run('create table crm.t as select 250 as cents; create view crm.v as select cents * 1e-2 + 0.5 as euros from t');
+  expect(stored['crm.v']!.query).toContain('0.01e0');
+  await run('create table crm.types as select typeof(euros) as type from crm.v');
+  expect(await publishedRows('crm.types')).toEqual([{ type: 'DOUBLE' }]);
+});
+
+it('publishes a view as a table if no text has its plan', async () => {
+  const notes = await run('create view crm.v as select 250 * 1e-2 as a, 250 * 0.01 as b');
+  expect(kindOf('crm.v')).toBe('table');
+  expect(notes).toContain("DuckDB can't print its query exactly");
+});
+
+it("refuses a change of a table with partitions, and leaves it alone if it's only read", async () => {
+  await run('create table crm.days as select 1 as n');
+  stored['crm.days']!.isPartitioned = true;
+  await run('create table crm.copied as from crm.days');
+  expect(stored['crm.days']!.stamp).toBe('run 1');
+  await expect(run('update crm.days set n = 2')).rejects.toThrow('which it can only read');
 });
 
 it('lets a hook of dbt create its view of a file again', async () => {
