@@ -92,8 +92,8 @@ export interface Definition extends Omit<TableLocation, 'database'> {
   isModel: boolean;
   /** The id of the relation if the program has dropped it, so that later runs don't get it. Unlike the stamp, it outlasts an undo. */
   droppedId?: string;
-  /** For a microbatch model: the start of the batch up to which it has no gap, in ISO 8601. */
-  lastBatch?: string | undefined;
+  /** For a microbatch model: the start of the batch up to which it has no gap. */
+  lastBatchMs?: number | undefined;
 }
 
 /** What dlt keeps in its working directory. */
@@ -153,7 +153,7 @@ export const portOf = (name: string): string => `fetched/${name}`;
 /** Begins the error of a stub. The name follows, in hexadecimal. */
 export const UNFETCHED = 'feitian has not fetched the table ';
 
-export interface ResultRelation extends Pick<Definition, 'database' | 'schema' | 'table' | 'statements' | 'isModel' | 'lastBatch'> {
+export interface ResultRelation extends Pick<Definition, 'database' | 'schema' | 'table' | 'statements' | 'isModel' | 'lastBatchMs'> {
   change: RelationChange;
   /** Absent for a view. */
   rows?: number | undefined;

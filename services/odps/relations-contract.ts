@@ -22,6 +22,8 @@ export interface Relation {
   id: string;
   /** Changes with everything but a compaction or a comment. */
   stamp: string;
+  /** When it got that stamp. */
+  changedAtMs?: number | null | undefined;
   columns: TableColumn[];
   pastColumns: TableColumn[];
   comment: string | null;

@@ -102,7 +102,7 @@ export class RelationReader {
       ...{ schema, table, rows },
       database: database === layoutOf(given).database ? undefined : database,
       isModel: model !== undefined || definition?.isModel === true,
-      lastBatch: (model ?? definition)?.lastBatch,
+      lastBatchMs: (model ?? definition)?.lastBatchMs,
       change: { name, base: before?.stamp, ...spellings, columns, comment, content, origin },
     };
   }

@@ -22,6 +22,7 @@ import { seenByProgram } from '../functions/start-function.ts';
 import type { BuiltTable } from '../progress-contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import { commandStarter } from '../runner/command/prepare-command.ts';
+import { downloadVariables } from '../runner/isolation/download-variables.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import { createTableReports } from '../runner/report-tables.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
@@ -53,7 +54,7 @@ const modelSchema = z.object({
   parents: namesSchema,
   /** Its compiled query, if it is a view or may have `order by`. */
   sql: z.string().optional(),
-  lastBatch: z.iso.datetime({ offset: true }).optional(),
+  lastBatchMs: z.int().optional(),
 });
 export type Model = z.output<typeof modelSchema>;
 
@@ -92,18 +93,21 @@ export type DbtOutcome = DbtBuild | { kind: 'failedTests'; message: string; stor
 /** The first line of the driver's input. */
 export function requestOf(
   { dbt, schema, dateMs }: PrivateDatabase,
-  given: Pick<GivenDatabase, 'needs' | 'state'>,
+  given: Pick<GivenDatabase, 'needs' | 'state' | 'stored'>,
   resources: Resources,
 ): object {
   const layout = layoutOf(given);
-  const lastBatches = Object.entries(given.state.definitions).map(([name, { lastBatch }]) => [name, lastBatch]);
+  // A model without a recorded batch was built up to the time of its last change.
+  const lastBatches = Object.entries(given.state.definitions)
+    .filter(([, { isModel }]) => isModel)
+    .map(([name, { lastBatchMs }]) => [name, lastBatchMs ?? given.stored[name]?.changedAtMs ?? undefined]);
   return {
     ...dbt,
     schema,
     dateMs,
     needs: { ...given.needs, layout },
     otherFiles: Object.fromEntries([...filesOf(layout)].slice(1)),
-    lastBatches: Object.fromEntries(lastBatches),
+    lastBatchesMs: Object.fromEntries(lastBatches),
     threads: threadsFor(resources),
     memoryMiB: duckDbMemoryOf(resources),
     ...CONSTANTS,
@@ -140,7 +144,8 @@ export async function runDbt(
   created: Promise<CreatedDatabase>,
 ): Promise<DbtOutcome> {
   async function* input(): AsyncGenerator<Buffer> {
-    yield Buffer.from(`${JSON.stringify(requestOf(duckdb, given, assignment.resources))}\n`);
+    const downloads = downloadVariables(assignment, services);
+    yield Buffer.from(`${JSON.stringify({ ...requestOf(duckdb, given, assignment.resources), downloads })}\n`);
     yield Buffer.from(`${JSON.stringify(describeFiles(given, await created))}\n`);
   }
   const driver = newId('dbt');

@@ -27,8 +27,8 @@ export const createRelations = (
       const found = await readRelationsIn(tx, schemas);
       const files = new Map((await readTables(tx, withFiles)).map((table) => [table.name, withoutStatistics(table.files)]));
       return [...found.values()].map(
-        ({ name, spelling, id, stamp, columns, pastColumns, comment, query, partitionedBy }): Relation => ({
-          ...{ name, spelling, id, stamp, columns, comment, query },
+        ({ name, spelling, id, stamp, changedAtMs, columns, pastColumns, comment, query, partitionedBy }): Relation => ({
+          ...{ name, spelling, id, stamp, changedAtMs, columns, comment, query },
           pastColumns: pastColumns.flatMap((past) => past.columns),
           isPartitioned: partitionedBy.length > 0,
           files: files.get(name),

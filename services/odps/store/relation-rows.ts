@@ -8,7 +8,7 @@ import { TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
 import type { TableRow } from './stored-table.ts';
 import { textRowsSql } from './text-list.ts';
 
-export type StampedRow = TableRow & { stamp: string };
+export type StampedRow = TableRow & { stamp: string; changedAtMs: number | null };
 
 /** The change that `table_states` has for a version in which the relation is a view. */
 export const VIEW_CHANGE = 'view';
@@ -18,10 +18,12 @@ export const stampOf = ({ id, version, query }: Pick<TableRow, 'id' | 'version' 
   query === null ? `${id} ${version}` : `${id} ${version} ${jsonHash(query)}`;
 
 async function readStamped(db: Queryable, which: SQL): Promise<Map<string, StampedRow>> {
-  const found = await rows<TableRow & { lastChange: number | null }>(
+  const found = await rows<TableRow & { lastChange: number | null; changedAtMs: number | null }>(
     db,
-    sql`select ${TABLE_ROW_SQL}, (select max(version) from odps.table_states where table_id = t.id and change <> 'compact') as "lastChange"
-      from odps.tables t where ${which} order by name`,
+    sql`select ${TABLE_ROW_SQL}, "lastChange", "changedAtMs" from odps.tables t,
+      lateral (select max(s.version) as "lastChange", (extract(epoch from max(s.at)) * 1000)::float8 as "changedAtMs"
+        from odps.table_states s where s.table_id = t.id and s.change <> 'compact') last
+      where ${which} order by name`,
   );
   return new Map(
     found.map(({ lastChange, ...row }) => {

@@ -38,7 +38,11 @@ async function build(files: Record<string, string>, { sources = [], select }: { 
   const env = { ...process.env, PYTHONPATH: packages, FEITIAN_DUCKDB: databaseFile(), DO_NOT_TRACK: '1' };
   const needs = { schemas: ['public', 'raw', 'shop'], sources, own: [], unnamed: {} };
   const duckdb = { schema: 'shop', dbt: { project: '.', target: 'prod', select } };
-  const request = requestOf(duckdb, { needs, state: { definitions: {}, lastRuns: {} } }, { cpu: 1, memoryMiB: 1_024 });
+  const request = requestOf(
+    duckdb,
+    { needs, stored: {}, state: { definitions: {}, lastRuns: {} } },
+    { cpu: 1, memoryMiB: 1_024, virtual: {} },
+  );
   const running = promisify(execFile)(program!, args, { cwd: directory, env });
   running.child.stdin!.end(`${JSON.stringify(request)}\n${JSON.stringify({ relations: [], models: [], stubs: [] })}\n`);
   const { stdout } = await running;

@@ -29,10 +29,10 @@ export function nextState({ state, stored }: Before, result: DatabaseResult, { p
     const definition = definitions.get(name);
     if (definition) definitions.set(name, { ...definition, stamp: stored[name]!.stamp, droppedId: stored[name]!.id });
   }
-  for (const { database, schema, table, statements, isModel, lastBatch, change } of relations) {
+  for (const { database, schema, table, statements, isModel, lastBatchMs, change } of relations) {
     const { name, columns } = change;
     const shape = shapeOf({ query: queryAfter(change, stored), columns });
-    definitions.set(name, { database, schema, table, statements, isModel, lastBatch, builtBy: key, shape, ...published[name]! });
+    definitions.set(name, { database, schema, table, statements, isModel, lastBatchMs, builtBy: key, shape, ...published[name]! });
   }
   const history = historyOf(result, state.lastRuns[key]?.history ?? []);
   const run = { needs, reads: [...new Set(reads)], writes: namesOf(relations), history };

@@ -53,7 +53,7 @@ def build_project() -> Json:
     for name, tables in reads.by_model((each.node for each in results), needs).items():
         models[name]["parents"] = sorted({*models[name]["parents"], *tables})
     for name, last_batch in microbatches.last_batches.items():
-        models[name]["lastBatch"] = last_batch.isoformat()
+        models[name]["lastBatchMs"] = round(last_batch.timestamp() * 1000)
     left = {"models": models, "replacedStubs": stubs.replaced, "viewSettings": store_view_rows(stubs)}
     remarks = {"notes": notes_of(unnamed) + dbt.profile.notes, "warnings": warnings_of(project, results)}
     return {"needs": needs, "lacksInputs": False, "declared": list(project.own), **left, **remarks}

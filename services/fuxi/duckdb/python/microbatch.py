@@ -52,7 +52,7 @@ class Microbatches:
         if not builder.is_incremental:
             self.last_batches[name] = newest
             return usual_start
-        published = published_batch(name, model) or batch_at(model.config.begin, -1)
+        published = batch_at(published_batch(name, model) or batch_at(model.config.begin, -1))
         # Here the first run after the published batch would have started.
         resumed = max(batch_at(published, 1 - model.config.lookback), batch_at(model.config.begin))
         start = usual_start if builder.event_time_start else min(usual_start, resumed)
@@ -74,9 +74,9 @@ class Microbatches:
 
 
 def published_batch(name: str, model: Node) -> Optional[datetime]:
-    """The rows tell it for a table of which no run has recorded a batch. None if it has no rows."""
-    if name in REQUEST["lastBatches"]:
-        return datetime.fromisoformat(REQUEST["lastBatches"][name])
+    """A time in the last batch. The rows tell it for a table that no run has built. None if it has no rows."""
+    if name in REQUEST["lastBatchesMs"]:
+        return datetime.fromtimestamp(REQUEST["lastBatchesMs"][name] / 1000, timezone.utc)
     query = f"select max(epoch) from (select epoch({model.config.event_time}) as epoch from {model.relation_name}) where epoch <= epoch(now())"
     with dbt_cursor() as cursor:
         try:

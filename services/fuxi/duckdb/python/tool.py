@@ -1,8 +1,10 @@
 """Calls dbt in this process, with a profile for the private database."""
 
 import json
+import os
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 from dbt.cli.main import dbtRunner, dbtRunnerResult
 
@@ -40,11 +42,14 @@ class Dbt:
         return outcome.result
 
     def install_packages(self) -> None:
+        # A proxy may have a password, which models must not find.
+        downloads = REQUEST.pop("downloads", {})
         installed = Path(self.settings.get("packages-install-path", "dbt_packages"))
         packages = [each for name in ("packages.yml", "dependencies.yml") for each in read_yaml(Path(name)).get("packages") or []]
         local = {path: read_yaml(path / "dbt_project.yml").get("name") for path in (Path(each["local"]) for each in packages if "local" in each)}
         if packages and not (installed.is_dir() and any(installed.iterdir())):
-            self.result_of("model", "deps")
+            with patch.dict(os.environ, downloads):
+                self.result_of("model", "deps")
         # dbt installs a local package as a link, and a link to a directory above it is not sent.
         for path, name in local.items():
             if not name:
