@@ -54,6 +54,8 @@ export interface QueryTablePlan extends SplitsFile {
   sizes: number[];
   /** For JSON: the query selects all columns, so an object with a key that matches no column fails it. */
   isStar?: true;
+  /** For JSON: the columns that the query names, in lowercase. A nested key that their types lack fails it. */
+  namedColumns?: string[] | undefined;
 }
 
 export interface QueryStage {

@@ -10,7 +10,10 @@ const READS_AT_ONCE = 8;
 /** In other encodings, a byte of a character can look like a delimiter or a backslash. */
 const SAFE_ENCODING = /^(utf-?8|windows-125\d|iso-8859-\d+|latin1)$/i;
 
-/** For each CSV file: the offsets of rows that divide it into parts of about `partBytes`. None for a file that can only be read from its start. */
+/**
+ * For each CSV file: the offsets of rows that divide it into parts of about `partBytes`. None for a file that can only be read from its start.
+ * @param files must give their stored bytes. A reader of text cuts a range to whole lines, and decodes it
+ */
 export async function divideCsvFiles(files: readonly TableFile[], reading: TableReading, partBytes: number): Promise<number[][]> {
   const all: number[][] = [];
   for (const [i, file] of files.entries()) {

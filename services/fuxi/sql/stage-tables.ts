@@ -85,7 +85,7 @@ async function openText(
 ): Promise<SourceTable> {
   const format = { kind: part.format };
   const pieces = (await services.fileInput(format)).pieces(part, 0);
-  const analysis = { columns: new Set<string>(), isStar: part.isStar === true };
+  const analysis = { columns: new Set(part.namedColumns), isStar: part.isStar === true };
   return (await openTable(connection, name, { kind: 'files', format, pieces }, part, analysis, directory))!;
 }
 

@@ -50,6 +50,8 @@ export interface TableSource {
   reading: TableReading;
   /** Whether the query reads all columns, as with `select *`. */
   isStar: boolean;
+  /** The columns that the query names, in lowercase. */
+  namedColumns?: string[];
   /** Indexes of the files that the query does not need. Parquet is pruned by row group instead. */
   skipped: Set<number>;
 }
@@ -116,8 +118,8 @@ export async function openSource(
   const format =
     from.format ?? (columns ? 'parquet' : await detectFormat(asTableFiles(inputOf('parquet'), { files, versions, sizes }), from.options));
   const input = inputOf(format);
-  const tableFiles = asTableFiles(input, { files, versions, sizes }, () => fetching.signal.throwIfAborted());
-  const parquet = tableFiles.map((file, i) => {
+  const filesOf = (reader: FileInput) => asTableFiles(reader, { files, versions, sizes }, () => fetching.signal.throwIfAborted());
+  const parquet = filesOf(input).map((file, i) => {
     const { version, isFixed, size } = found[i]!;
     // A catalogue table's files are immutable.
     return { ...file, version: columns ? 'table' : isFixed ? `${version} ${size}` : undefined };
@@ -130,7 +132,9 @@ export async function openSource(
   const partitioned = findPartitions(from, table, analysis.columns);
   const skipped = new Set<number>();
   const isFixed = columns !== undefined || found.every((file) => file.isFixed);
-  const source: TableSource = { format, files, versions, isFixed, sizes, reading: table, isStar: analysis.isStar, skipped };
+  const isStar = analysis.isStar || analysis.namesRows === true;
+  const namedColumns = table.columns.map((column) => column.name.toLowerCase()).filter((column) => analysis.columns.has(column));
+  const source: TableSource = { format, files, versions, isFixed, sizes, reading: table, isStar, namedColumns, skipped };
   const { notes = [] } = table;
   if (format === 'parquet') {
     const described = parquet.map((file, i) => ({
@@ -147,9 +151,10 @@ export async function openSource(
   }
   const pieces = withLimits(neededBlocks(), inputBytesMax, fetching);
   const opened = await openTable(connection, name, { kind: 'files', format: { kind: format }, pieces }, plan, analysis, directory);
+  // Offsets count the stored bytes, so these files are not read as text.
   const rowStarts = (partBytes: number) =>
     divideCsvFiles(
-      tableFiles.map((file, i) => (skipped.has(i) ? { ...file, size: 0 } : file)),
+      filesOf(inputOf('parquet')).map((file, i) => (skipped.has(i) ? { ...file, size: 0 } : file)),
       table,
       partBytes,
     );

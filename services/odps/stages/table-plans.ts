@@ -43,7 +43,7 @@ export async function assignTables(
   const largest = Math.max(0, ...tables.map(bytesOf));
   const assigned = new Map<string, AssignedTable>();
   for (const table of tables) {
-    const { format, files, versions, sizes, reading, isStar, skipped } = table.source;
+    const { format, files, versions, sizes, reading, isStar, namedColumns, skipped } = table.source;
     const bytes = bytesOf(table);
     const parts = needed.get(table.name);
     const count = bytes >= Math.min(largest, SPLIT_BYTES_MIN) ? partitions : 1;
@@ -60,6 +60,7 @@ export async function assignTables(
         sizes: [...sizes],
         table: { ...reading, columns: table.columns },
         ...(format === 'json' && isStar ? { isStar } : {}),
+        ...(format === 'json' && { namedColumns }),
         instances: assignRanges(ranges, count),
       },
     });

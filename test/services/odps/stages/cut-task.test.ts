@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { TableReading } from '../../../../services/datasets/contract.ts';
 import type { Capacity } from '../../../../services/fuxi/sql-contract.ts';
 import { createTaskCutter } from '../../../../services/odps/client.ts';
 import { type PanguCluster, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
@@ -53,4 +54,41 @@ test.each([
 ])('on four nodes with one core, %s has %i partitions, by its need for memory', async (sql, partitions) => {
   const { stages } = await cut(sql, { slots: 4, cores: 1, slotMiB: 2048, largest: { cpu: 1, memoryMiB: 2048 } });
   expect(stages![0]).toBe(partitions);
+});
+
+async function planOf(sql: string, format: 'csv' | 'json', bytes: Buffer, reading: TableReading) {
+  const path = `/large.${format}`;
+  await cluster.pangu.writeFile(path, bytes);
+  const cutTask = createTaskCutter({ pangu: cluster.pangu, objects: () => Promise.reject(new Error('no objects')) }, []);
+  const input = { name: 'input', format, files: [{ path, size: bytes.length }], reading };
+  const { plan } = await cutTask({ sql, tables: [input], partBytes: 1 << 20 });
+  return Object.values(plan!.tables)[0]!;
+}
+
+test('a CSV file in another encoding is divided at the starts of its rows', async () => {
+  const row = Buffer.from('1234567,Wa\xb3\xeacka\n', 'latin1');
+  const columns = [
+    { name: 'id', type: 'BIGINT' },
+    { name: 'name', type: 'VARCHAR' },
+  ];
+  const reading = { columns, encoding: 'windows-1250', forms: [{ delimiter: ',', skip: 0, header: false, columns: [0, 1] }] };
+  const { instances } = await planOf(
+    'select name, sum(id) from input group by name',
+    'csv',
+    Buffer.alloc(300_007 * row.length, row),
+    reading,
+  );
+  const offsets = instances.flat().map(([, offset]) => offset);
+  expect(offsets.length).toBeGreaterThan(1);
+  expect(offsets.filter((offset) => offset % row.length !== 0)).toEqual([]);
+});
+
+test('stages learn which columns of JSON to check for keys that no sample had', async () => {
+  const columns = ['a', 'b'].map((name) => ({ name, type: 'STRUCT("n" BIGINT)' }));
+  const row = '{"a":{"n":1},"b":{"n":2}}\n';
+  const plan = await planOf('select a, count(*) from input group by a', 'json', Buffer.from(row.repeat(400_000)), {
+    columns,
+    sampled: true,
+  });
+  expect(plan.namedColumns).toEqual(['a']);
 });
