@@ -2,11 +2,10 @@
 
 import { relative } from 'node:path';
 import { messageOf } from '../../../services/base/errors.ts';
-import { proxiesWithLogin, proxyVariables } from '../../../services/base/proxy-for.ts';
+import { proxyFor } from '../../../services/base/proxy-for.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { MINUTE_MS } from '../../../services/base/units.ts';
 import { FETCH_MINUTES_MAX, sourceHashSchema } from '../../../services/fuxi/source-contract.ts';
-import { createMask } from '../../../services/secrets/core/mask.ts';
 import { missingSubmodules } from '../repository/submodules.ts';
 import { SourceRefusal } from './refusal.ts';
 
@@ -80,6 +79,8 @@ export class GitRemote {
     const settings = [...SETTINGS, ...helper].flatMap((setting) => ['-c', setting]);
     const env = { ...VARIABLES, LOGIN_USER: this.#login?.user, LOGIN_PASSWORD: this.#login?.password };
     try {
+      // This refuses a malformed proxy, which Git would quote with its password.
+      proxyFor(new URL(this.#url));
       return (await runProgram('git', [...settings, ...args], { cwd: this.#directory, env, timeoutMs: FETCH_MINUTES_MAX * MINUTE_MS }))
         .stdout;
     } catch (error) {
@@ -88,9 +89,7 @@ export class GitRemote {
   }
 
   #explain(said: string): SourceRefusal {
-    // Git quotes a proxy that it can't parse.
-    const secrets = [...proxiesWithLogin(proxyVariables(process.env)), ...(this.#login ? [this.#login.password] : [])];
-    const text = createMask(secrets).text(said);
+    const text = this.#login ? said.replaceAll(this.#login.password, '***') : said;
     const advice = ADVICE.find(([pattern]) => pattern.test(text))?.[1];
     return new SourceRefusal('SourceUnavailable', [`${this.#url} can't be fetched: ${text}`, advice].filter(Boolean).join('\n'));
   }

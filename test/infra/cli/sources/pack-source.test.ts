@@ -185,8 +185,8 @@ it('refuses a repository whose archive lacks a submodule', { timeout: 60_000 }, 
 
 it("does not show the password of the node's proxy", { timeout: 60_000 }, async () => {
   const { url } = await server.addRepository({ 'job.yaml': JOB });
-  const packed = await pack({ git: url }, {}, { http_proxy: 'http://ann:secret@127.0.0.1:port', no_proxy: '', NO_PROXY: '' });
-  expect(packed).toMatchObject(refusal('SourceUnavailable', /proxy/));
+  const packed = await pack({ git: url }, {}, { http_proxy: 'http://ann:secret/1@127.0.0.1:1', no_proxy: '', NO_PROXY: '' });
+  expect(packed).toMatchObject(refusal('SourceUnavailable', /percent-encode/));
   expect(packed.message).not.toContain('secret');
 });
 
