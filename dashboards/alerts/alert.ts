@@ -19,26 +19,35 @@ export interface Alert {
 export interface AlertGroup {
   name: string;
   alerts: readonly Alert[];
+  /** Series that are stored after each evaluation of the alerts, as PromQL by name. */
+  recorded?: Readonly<Record<string, string>>;
 }
 
 /** Builds a Prometheus rule file. `runbooks` is the base URL of the runbooks, and `pages` that of the cluster's pages. */
 export function ruleFile(groups: readonly AlertGroup[], runbooks: string, pages?: string): object {
   return {
-    groups: groups.map(({ name, alerts }) => ({
+    groups: groups.map(({ name, alerts, recorded = {} }) => ({
       name,
-      rules: alerts.map((alert) => ({
-        alert: alert.name,
-        expr: alert.expression,
-        ...(alert.for ? { for: alert.for } : {}),
-        labels: { severity: alert.severity },
-        annotations: {
-          summary: alert.summary,
-          description: alert.description,
-          runbook_url: `${runbooks.replace(/\/+$/, '')}/${runbookFileName(alert.name)}`,
-          ...(pages && alert.page ? { page_url: `${pages}/${alert.page}` } : {}),
-        },
-      })),
+      rules: [
+        ...alerts.map((alert) => alertRule(alert, runbooks, pages)),
+        ...Object.entries(recorded).map(([record, expr]) => ({ record, expr })),
+      ],
     })),
+  };
+}
+
+function alertRule(alert: Alert, runbooks: string, pages: string | undefined): object {
+  return {
+    alert: alert.name,
+    expr: alert.expression,
+    ...(alert.for ? { for: alert.for } : {}),
+    labels: { severity: alert.severity },
+    annotations: {
+      summary: alert.summary,
+      description: alert.description,
+      runbook_url: `${runbooks.replace(/\/+$/, '')}/${runbookFileName(alert.name)}`,
+      ...(pages && alert.page ? { page_url: `${pages}/${alert.page}` } : {}),
+    },
   };
 }
 

@@ -8,6 +8,8 @@ export interface ShennongContext {
   readonly store: AnomalyStore;
   /** The current scrape targets for Prometheus. */
   targets(): TargetGroup[];
+  /** Whether Shennong asks Prometheus which alerts have ended. */
+  readonly asksPrometheus: boolean;
   readonly events: Counter<'alert' | 'status'>;
   readonly log: Logger;
 }

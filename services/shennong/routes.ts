@@ -1,7 +1,7 @@
 import { isDatabaseUnavailable } from '../base/database.ts';
 import type { ShennongContext } from './context.ts';
 import { EVENTS_DEFAULT, EVENTS_MAX, eventsLimit, ShennongError } from './contract.ts';
-import { parseAlerts } from './core/alerts.ts';
+import { parseAlerts, withoutEndsOfData } from './core/alerts.ts';
 import { HttpProblem, type HttpResponse, type Routes } from './http.ts';
 import { events } from './ops/events.ts';
 import { recordAlerts } from './ops/record-alerts.ts';
@@ -27,8 +27,9 @@ function limitOf(text: string | null): number {
 async function alerts(context: ShennongContext, text: string): Promise<HttpResponse> {
   const parsed = parseAlerts(jsonOf(text));
   if (!parsed.ok) throw new HttpProblem(400, new ShennongError('BadAlerts', parsed.problem).message);
+  const anomalies = context.asksPrometheus ? withoutEndsOfData(parsed.anomalies) : parsed.anomalies;
   try {
-    const changed = await recordAlerts(context, parsed.anomalies);
+    const changed = await recordAlerts(context, anomalies);
     return { body: { received: parsed.anomalies.length, changed: changed.length } };
   } catch (error) {
     if (isDatabaseUnavailable(error)) throw new HttpProblem(503, 'Postgres is not reachable: try again later');

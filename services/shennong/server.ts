@@ -16,7 +16,7 @@ import { resolveEndedAlerts } from './background/end-records.ts';
 import { deleteOldAlerts } from './background/forget-old.ts';
 import { pullAlerts } from './background/pull-alerts.ts';
 import type { ShennongContext } from './context.ts';
-import { METRICS_SERVICE, SHENNONG_SERVICE, shennongService, type WorkflowCounter } from './contract.ts';
+import { type Anomaly, METRICS_SERVICE, SHENNONG_SERVICE, shennongService, type WorkflowCounter } from './contract.ts';
 import { parseFixedTargets, type TargetProcess, targetGroups } from './core/targets.ts';
 import { followChildren } from './follow.ts';
 import { serveHttp } from './http.ts';
@@ -81,16 +81,16 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     const ledger = { jobRuns: ports.workflows, teamOfGroup, onRecord: statuses.noteRecord };
     const jobs = serveJobs(db, config.cluster, secrets, ledger, metrics, timing);
     const targets = () => targetGroups(targetsIn(processes), fixed);
-    const context: ShennongContext = { store, targets, events: metrics.events, log };
     const prometheus = ports.prometheus ?? ports.replicas?.prometheus;
+    const context: ShennongContext = { store, targets, asksPrometheus: Boolean(prometheus), events: metrics.events, log };
+    const record = (alerts: readonly Anomaly[]): Promise<Anomaly[]> => recordAlerts(context, alerts);
     const loops = Promise.all([
-      ports.replicas &&
-        pullAlerts({ alertmanagers: ports.replicas.alertmanager, record: (alerts) => recordAlerts(context, alerts), ...timing }),
+      ports.replicas && pullAlerts({ alertmanagers: ports.replicas.alertmanager, record, ...timing }),
       counted.ended,
       jobs.ended,
       statuses.ended,
       deleteOldAlerts({ store, ...timing }),
-      prometheus && resolveEndedAlerts({ prometheus, store, ...timing }),
+      prometheus && resolveEndedAlerts({ prometheus, store: { firing: store.firing, record }, ...timing }),
     ]);
     addCleanup(async () => {
       stopping.abort();

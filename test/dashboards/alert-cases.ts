@@ -10,6 +10,8 @@ export interface AlertCase {
   /** Name and labels, and values in promtool's notation: `1x8` is 1 and eight times the same, `0+1x8` counts up, `_x8` is nothing. */
   series: Record<string, string>;
   at: string;
+  /** The time between two evaluations. promtool's series expire after 5 minutes. @default '15s' */
+  every?: string;
   /** The labels of what fires, without `alertname` and `severity`; empty: silence. */
   fires: Record<string, string>[];
 }

@@ -12,6 +12,7 @@ import { ALERT_CASES, type AlertCase } from './alert-cases.ts';
 import { declaredNames, feitianNames } from './names.ts';
 
 const ALERTS = ALERT_GROUPS.flatMap(({ alerts }) => alerts);
+const RECORDED = ALERT_GROUPS.flatMap(({ recorded = {} }) => Object.keys(recorded));
 const PROMTOOL_MS_MAX = 30_000;
 
 let dir: string;
@@ -36,8 +37,8 @@ describe('alerts', () => {
 
   it('lead to their page: of this checkout, or where it is served', async () => {
     const urlsIn = async (path: string): Promise<string[]> => {
-      const { groups } = JSON.parse(await readFile(path, 'utf8')) as { groups: { rules: { annotations: { runbook_url: string } }[] }[] };
-      return groups.flatMap((group) => group.rules.map(({ annotations }) => annotations.runbook_url));
+      const { groups } = JSON.parse(await readFile(path, 'utf8')) as { groups: { rules: { annotations?: { runbook_url: string } }[] }[] };
+      return groups.flatMap((group) => group.rules.flatMap(({ annotations }) => annotations?.runbook_url ?? []));
     };
     for (const url of await urlsIn(rules)) expect((await readFile(new URL(url), 'utf8')).length).toBeGreaterThan(200);
     const elsewhere = await writeRules(join(dir, 'elsewhere.yaml'), { runbooks: 'https://wiki.test/feitian/' });
@@ -69,7 +70,7 @@ describe('alerts', () => {
 describe.skipIf(lacks('promtool'))('alert rules, as Prometheus takes them', () => {
   it('are valid', async () => {
     const { stdout } = await runProgram('promtool', ['check', 'rules', rules], { timeoutMs: PROMTOOL_MS_MAX });
-    expect(stdout).toContain(`SUCCESS: ${ALERTS.length} rules found`);
+    expect(stdout).toContain(`SUCCESS: ${ALERTS.length + RECORDED.length} rules found`);
   });
 
   it.each(ALERT_CASES.map((each) => [`${each.alert} ${each.title}`, each] as const))('%s', async (_, each) => {
@@ -86,16 +87,17 @@ describe.skipIf(lacks('promtool'))('alert rules, as Prometheus takes them', () =
   });
 });
 
-/** A file of unit tests as promtool reads it. It loads only the alert's own rule, because promtool evaluates each rule at each step. */
-async function unitTest({ alert, series, at, fires }: AlertCase): Promise<object> {
-  const all: { rules: { alert: string }[] }[] = JSON.parse(await readFile(rules, 'utf8')).groups;
-  const groups = all.flatMap((group) => group.rules.filter((rule) => rule.alert === alert).map((rule) => ({ ...group, rules: [rule] })));
+/** A file of unit tests as promtool reads it. It loads only the alert's own rule and the recording rules, because promtool evaluates each rule at each step. */
+async function unitTest({ alert, series, at, every = '15s', fires }: AlertCase): Promise<object> {
+  const all: { rules: { alert?: string }[] }[] = JSON.parse(await readFile(rules, 'utf8')).groups;
+  const group = all.find((each) => each.rules.some((rule) => rule.alert === alert))!;
+  const groups = [{ ...group, rules: group.rules.filter((rule) => rule.alert === alert || rule.alert === undefined) }];
   const ownRule = join(dir, `${alert}.rules.yaml`);
   await writeFile(ownRule, JSON.stringify({ groups }));
   const { severity } = ALERTS.find((each) => each.name === alert)!;
   return {
     rule_files: [ownRule],
-    evaluation_interval: '15s',
+    evaluation_interval: every,
     tests: [
       {
         interval: '15s',

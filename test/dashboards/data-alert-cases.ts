@@ -34,6 +34,11 @@ function problemCases(alert: string, trouble: string, labels: Record<string, str
       { [evaluated()]: '0x4 stale', [trouble]: '1x4 stale', [evaluated('b:1')]: '_x40 0x40' },
       [],
     ),
+    ...[
+      ofCase('goes on when the states have expired between two evaluations', { [evaluated()]: '0', [trouble]: '1' }, [labels]),
+      ofCase('does not return after two distant evaluations', { [evaluated()]: '0x28', [trouble]: '1' }, []),
+      ofCase('ends if the job has succeeded between two distant evaluations', { [evaluated()]: ALWAYS, [trouble]: '1x30' }, []),
+    ].map((each) => ({ ...each, every: '7m', at: '14m' })),
   ];
 }
 
@@ -56,6 +61,13 @@ function longStateCases(alert: string, state: string, seconds: number): AlertCas
     ofCase('ends with the state', { ...ending, [jobIn('onTime')]: '_x31 0x50' }, []),
     ofCase('goes on when the job becomes late', { ...ending, [unresolved('late')]: '_x31 1x50' }, [JOB]),
     ofCase('ends with the success of the late job', { ...ending, [unresolved('late')]: '_x31 1x10 stale' }, []),
+    {
+      ...ofCase('goes on when the job becomes late between two distant evaluations', { ...ending, [unresolved('late')]: '_x31 1x50' }, [
+        JOB,
+      ]),
+      every: '7m',
+      at: '14m',
+    },
   ];
 }
 

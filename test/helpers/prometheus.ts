@@ -29,9 +29,9 @@ export interface RuleState {
   state: string;
 }
 
-/** The state of the rules that Prometheus evaluates. */
+/** The state of the alert rules that Prometheus evaluates. */
 export async function rulesOf(prometheus: string): Promise<RuleState[]> {
-  const response = await fetch(`${prometheus}/api/v1/rules`);
+  const response = await fetch(`${prometheus}/api/v1/rules?type=alert`);
   const { data } = (await response.json()) as { data: { groups: { rules: RuleState[] }[] } };
   return data.groups.flatMap(({ rules }) => rules);
 }

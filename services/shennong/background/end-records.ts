@@ -44,8 +44,7 @@ export function resolveEndedAlerts({ prometheus, store, clock, log, signal }: En
     const nowMs = clock.nowMs();
     absentSinceMs = new Map(absent.map((each) => [keyOf(each), before.get(keyOf(each)) ?? nowMs]));
     const ended = absent.map((each) => ({ ...each, state: 'resolved' as const, endsAtMs: absentSinceMs.get(keyOf(each))! }));
-    for (const { alert, node, summary } of await store.record(ended.filter(({ endsAtMs }) => nowMs - endsAtMs >= ABSENT_MS)))
-      log.info({ alert, node, summary }, 'alert.resolved');
+    await store.record(ended.filter(({ endsAtMs }) => nowMs - endsAtMs >= ABSENT_MS));
   };
   return startLoop({ name: 'events.end', intervalMs: POLL_MS, signal, clock, log, round }).ended;
 }

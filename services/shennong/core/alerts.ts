@@ -27,6 +27,18 @@ export function parseAlerts(body: unknown): ParsedAlerts {
   return { ok: false, problem: `this is not a webhook of Alertmanager, version 4: ${problem}` };
 }
 
+/**
+ * Takes the alerts about jobs and tables as firing, so that only Prometheus ends their records. Alertmanager also resolves an alert that a paused
+ * Prometheus has not renewed. That firing then goes on, and a resolved record could not follow it.
+ */
+export function withoutEndsOfData(anomalies: readonly Anomaly[]): Anomaly[] {
+  return anomalies.map((anomaly) => {
+    if (anomaly.labels.team === undefined) return anomaly;
+    const { endsAtMs: _, ...unended } = anomaly;
+    return { ...unended, state: 'firing' };
+  });
+}
+
 const activeSchema = z.array(alertSchema.omit({ status: true }));
 
 /** Parses Alertmanager's answer to `GET /api/v2/alerts`. */
