@@ -125,6 +125,8 @@ export interface GivenRelation {
   role: Role;
   /** Absent if an earlier task of the job creates it. */
   columns?: GivenColumn[] | undefined;
+  /** An earlier task of the job loads it, and only its rows tell the new columns. */
+  mayHaveOtherColumns?: boolean | undefined;
   isView?: boolean | undefined;
   spelling?: string | null | undefined;
 }

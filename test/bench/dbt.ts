@@ -15,6 +15,8 @@ import { rowOf, secondsOf } from './models.ts';
 /** A job may take this many times as long as `dbt build`, plus these seconds. */
 const AIM = { ratio: 1.3, seconds: 3 };
 
+const UNUSED_COLUMNS = Array.from({ length: 12 }, (_, i) => `c${i} integer`).join(', ');
+
 type Figures = Record<string, number>;
 
 interface Bench {
@@ -23,6 +25,8 @@ interface Bench {
   directory: string;
   orders: number;
   nights: number;
+  /** A project can list all tables of the cluster, so its file has these too. */
+  unusedTables: number;
   settle(): Promise<unknown>;
   say(line: string): void;
 }
@@ -33,7 +37,16 @@ export async function run({ quick, rounds = 1, scale = quick ? 0.01 : 1, peers, 
   const test = await openCluster({ together: false, nuwaServers: 3 });
   const directory = await mkdtemp(join(tmpdir(), 'feitian-bench-dbt-'));
   const orders = Math.ceil(scale * 1_000) * 1_000;
-  const bench: Bench = { test, dbtProgram, directory, orders, nights: quick ? 2 : 3, settle: quick ? async () => {} : untilQuiet, say };
+  const bench: Bench = {
+    test,
+    dbtProgram,
+    directory,
+    orders,
+    nights: quick ? 2 : 3,
+    unusedTables: quick ? 10 : 2_000,
+    settle: quick ? async () => {} : untilQuiet,
+    say,
+  };
   try {
     const installation = await installLibraries(bench);
     const measured = new Map<string, Figures[]>();
@@ -63,7 +76,7 @@ async function installLibraries({ test, directory, settle, say }: Bench): Promis
 
 const jobOf = (name: string) => ({ name, tasks: { build: { run: { dbt: '.' } } } });
 
-/** Each round has its own schemas and its own file. It ends with a comparison of all tables and views. */
+/** Each round has its own schemas and its own file. After the nights, it compares all tables and views. */
 async function* runRound(bench: Bench, round: number): AsyncGenerator<[what: string, Figures]> {
   const { test, orders, nights, settle, say } = bench;
   const cluster = shortJobs(() => test).sql;
@@ -92,6 +105,10 @@ async function* runRound(bench: Bench, round: number): AsyncGenerator<[what: str
 
   const { differences } = await withFile(dbt.file, project, (file) => compare(file, cluster, otherNames));
   deepStrictEqual(differences, []);
+
+  const unused = Array.from({ length: bench.unusedTables }, (_, i) => `create table unused.t${i} (${UNUSED_COLUMNS})`);
+  yield await buildAfter(`beside ${unused.length} unused tables`, ['create schema unused', ...unused]);
+  await cluster('drop schema unused cascade');
 }
 
 function withAim({ what, figures }: Row): Row {

@@ -164,7 +164,8 @@ const columnSql = ({ name, type, isRequired, default: value }: GivenColumn): str
 
 const UNKNOWN_COLUMNS: GivenColumn[] = [{ name: 'unknown', type: 'INTEGER' }];
 
-function stubSql({ name, isView, columns = UNKNOWN_COLUMNS }: GivenRelation, location: TableLocation): string {
+function stubSql({ name, isView, columns: known }: GivenRelation, location: TableLocation): string {
+  const columns = known?.length ? known : UNKNOWN_COLUMNS;
   // The default of a table that the project does not use must not fail the run.
   if (!isView) return `create table ${nameSql(location)} (${columns.map(({ default: _, ...column }) => columnSql(column)).join(', ')})`;
   const failure = `error(${quoted(UNFETCHED + Buffer.from(name).toString('hex'))})`;

@@ -120,7 +120,7 @@ type CreatedFiles = Record<'relations' | 'models', string[]> & { stubs: { name: 
 const describeFiles = ({ relations, state }: GivenDatabase, { stubs }: CreatedDatabase): CreatedFiles => ({
   relations: relations.map(({ name }) => name),
   models: Object.entries(state.definitions).flatMap(([name, { isModel }]) => (isModel ? name : [])),
-  stubs: stubs.map(({ name, columns }) => ({ name, hasColumns: columns !== undefined })),
+  stubs: stubs.map(({ name, mayHaveOtherColumns }) => ({ name, hasColumns: !mayHaveOtherColumns })),
 });
 
 const CONSTANTS = {

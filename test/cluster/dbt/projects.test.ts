@@ -208,6 +208,36 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
     expect(await sql('from zoned.days')).toEqual([['2026-03-02']]);
   });
 
+  it('finds the tables that earlier tasks write, and fetches only those that it uses', async () => {
+    const job = project('finding', {
+      'models/found.sql': table(`select list(table_name order by table_name) as tables,
+        (select list(column_name) from information_schema.columns where table_name = 'asked') as columns
+        from information_schema.tables where table_schema = 'found_raw' and table_type = 'BASE TABLE'`),
+    });
+    await sql('create schema found_raw');
+    const tasks = (column: string) => ({
+      asked: query(`select 1 as ${column}`, { output: { table: 'found_raw.asked' } }),
+      other: query('select 1 as n', { output: { table: 'found_raw.unread' } }),
+      build: dbt(),
+    });
+    for (const column of ['a', 'b']) {
+      const { notes } = await run(tasks(column), job);
+      expect(await sql('from finding.found')).toEqual([[['asked', 'unread'], [column]]]);
+      expect(String(notes)).toContain('uses found_raw.asked without');
+    }
+  });
+
+  it('is not disturbed by the types of tables that it does not use', async () => {
+    const values = `null as nothing, 1::variant as any_value, 'POINT(1 2)'::geometry as point, 'a'::enum('a') as letter, {'a b': [1]} as nested`;
+    await runAll(
+      'create schema odd',
+      `create table odd."a ""b" as select ${values}`,
+      `create view odd.seen as select ${values}, [null] as nulls`,
+    );
+    await run({ build: dbt() }, project('undisturbed', { 'models/one.sql': table('select 1 as n') }));
+    expect(await sql('from undisturbed.one')).toEqual([[1]]);
+  });
+
   it('names a missing source, and warns of a table whose model is gone', async () => {
     const files = { 'models/sources.yml': sources('absent', 'trips'), 'models/trips.sql': table("from {{ source('absent', 'trips') }}") };
     expect(await fail({ build: dbt() }, project('moved', files))).toMatchObject({

@@ -56,9 +56,12 @@ export function chooseRoles({ isDbt, needs, definitions, stored, pending }: Surr
   }
   for (const relation of pending) {
     const { name } = relation;
-    // A table keeps its first spelling.
-    const { spelling, isView } = { ...relation, ...given.get(name) };
-    given.set(name, { isView, ...relation, spelling, role: isRead(name) ? 'source' : 'stub' });
+    const published = given.get(name);
+    const role = isRead(name) ? 'source' : 'stub';
+    // The views and macros of the last run need the columns of a stub.
+    const columns = relation.columns ?? (role === 'stub' ? published?.columns : undefined);
+    const isView = relation.isView ?? published?.isView;
+    given.set(name, { name, role, columns, isView, spelling: (published ?? relation).spelling, mayHaveOtherColumns: !relation.columns });
   }
   return [...given.values()];
 }
