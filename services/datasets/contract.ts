@@ -28,8 +28,9 @@ export interface TableColumn {
   also?: string;
   /** The CSV file's number format when the column is read as its `also` type, if that format differs from SQL's. */
   alsoWritten?: NumberSpelling;
-  /** A text column of dates in a locale's format, with the `strptime` formats that fit all its values (core/regional-dates.ts). */
-  dates?: { example: string; formats: string[] } | undefined;
+  dates?: RegionalDates | undefined;
+  /** JSON: the nested keys with such dates. */
+  nestedDates?: (RegionalDates & { name: string })[];
   /** The column was switched to its `also` type, or to dates, because the query needs it. */
   isNeeded?: true;
   /** The user set the type, so it was not inferred. */
@@ -50,6 +51,15 @@ export interface TableColumn {
   hasValueCells?: true;
   /** The format of the values, if it differs from SQL's. It is not applied to a sheet's number and date cells. */
   written?: Spelling;
+}
+
+/** Dates in a locale's format, in a column of text (core/regional-dates.ts). */
+export interface RegionalDates {
+  example: string;
+  /** Those of `strptime` that fit all known values. */
+  formats: string[];
+  /** The values can't be converted when they are read, as in the table of a task. So a query may not order them. */
+  staysText?: true;
 }
 
 /** A locale's number format (a "spelling"), as in `1.234,50`. `thousands` is empty if digits are not grouped. */

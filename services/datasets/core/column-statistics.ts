@@ -1,5 +1,9 @@
 /** Summarises the statistics in a Parquet footer by top-level column. */
 
+import type { RegionalDates } from '../contract.ts';
+import { isPlaceholder } from './conversion-hints.ts';
+import { dateFormatsOf } from './date-formats.ts';
+import { DateSpellings } from './date-spellings.ts';
 import { type ColumnChunk, type ParquetFooter, readRowGroup } from './parquet-footer.ts';
 import type { IntegerEncoding, ValueType } from './parquet-schema.ts';
 
@@ -14,6 +18,8 @@ export interface ColumnStatistics {
   hasOnlyZeros: boolean;
   /** The least or greatest value, if it is text such as `99,25`. */
   regionalNumber?: string | undefined;
+  /** Set if the least and the greatest text are dates such as `1/14/2026`. */
+  dates?: RegionalDates | undefined;
   /** The largest absolute value of the column's integers, decimals and timestamps. Infinite if the writer did not record it. */
   magnitude: number;
 }
@@ -39,10 +45,18 @@ export function columnStatistics(footer: ParquetFooter): { rows: number; columns
         ['BIGINT', 'DECIMAL', 'DOUBLE'].includes(values?.type ?? '') && bounds.every((bound) => isZero(bound, values!));
       if (values?.type === 'VARCHAR' && bounds.every((bound) => /^-?\d[\d.,' ]*$/.test(String(bound))))
         column.regionalNumber ??= bounds.map(String).find((text) => /^[^,]*,\d+$/.test(text));
+      if (values?.type === 'VARCHAR') column.dates ??= datesBetween(bounds.map(String));
       if (integers) column.magnitude = Math.max(column.magnitude, magnitudeOf(chunk.min, integers), magnitudeOf(chunk.max, integers));
     }
   }
   return { rows, columns };
+}
+
+function datesBetween(bounds: readonly string[]): RegionalDates | undefined {
+  const spellings = new DateSpellings();
+  for (const bound of bounds) spellings.add(bound);
+  const areDates = bounds.every((bound) => bound === '' || isPlaceholder(bound) || dateFormatsOf(bound).length > 0);
+  return areDates && spellings.found ? { ...spellings.found, staysText: true } : undefined;
 }
 
 const hasOnlyNulls = ({ nulls = -1, min, max }: ColumnChunk, rows: number): boolean => nulls >= rows && !min && !max;

@@ -48,6 +48,7 @@ const BINARY_MAGIC: readonly [RegExp, DetectedCompression][] = [
   [/^894c5a4f000d0a1a0a/, unreadable('packed with lzop')],
   [/^1f9d/, unreadable('packed with compress')],
   [/^d0cf11e0a1b11ae1/, unreadable('a file of Microsoft Office in an old format, or with a password', 'save it as .xlsx or as CSV first')],
+  [/^(fffe0000|0000feff)/, unreadable('UTF-32', 'save it as UTF-8 first')],
   [/^4f626a01/, unreadable('an Avro file', CONVERT)],
   [/^53455106/, unreadable('a SequenceFile of Hadoop', CONVERT)],
 ];

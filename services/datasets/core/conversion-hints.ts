@@ -4,17 +4,9 @@
  */
 import { quoted } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
+import { dayFormatsOf, MONTHS } from './date-formats.ts';
 import { READING_HINTS } from './reading-hints.ts';
 import { sqlName } from './sql-name.ts';
-
-const DAY = /^(\d{1,2})([./-])(\d{1,2})\2(\d{4}|\d\d)(?:([ T]+)(\d{1,2}:\d\d)(:\d\d)?( ?[ap]m)?)?$/i;
-const NAMED_MONTHS: readonly [RegExp, format: string][] = [
-  [/^\d{1,2}([ -])[a-z]{3}\1\d{4}$/i, '%d$1%b$1%Y'],
-  [/^\d{1,2} [a-z]{4,} \d{4}$/i, '%d %B %Y'],
-  [/^[a-z]{3} \d{1,2}, \d{4}$/i, '%b %d, %Y'],
-  [/^[a-z]{4,} \d{1,2}, \d{4}$/i, '%B %d, %Y'],
-];
-const MONTHS = ['January', 'February', 'March', 'April', 'May', 'June', 'July', 'August', 'September', 'October', 'November', 'December'];
 
 interface ConversionHint {
   is: string;
@@ -92,39 +84,24 @@ const strayWordHint = (because: string, type: 'DOUBLE' | 'TIMESTAMP'): Conversio
   ...(/\S \S+ \S/.test(valueIn(because)) && { option: READING_HINTS.range.job }),
 });
 
-/** The `strptime` formats that fit the value. None if it is no date, or one in SQL's format. */
-export const dateFormatsOf = (value: string): string[] => dateReadings(value)?.formats ?? [];
-
 export const isPlaceholder = (value: string): boolean => NO_VALUE.test(value);
 
 function dateHint(value: string): ConversionHint | undefined {
-  const found = dateReadings(value);
-  return found && { is: found.is, write: found.formats.map((format) => `strptime(?, '${format}')`), option: READING_HINTS.dateFormat.job };
+  const formats = dayFormatsOf(value);
+  if (formats.length === 0) return undefined;
+  return {
+    is: describeDate(value, formats),
+    write: formats.map((format) => `strptime(?, '${format}')`),
+    option: READING_HINTS.dateFormat.job,
+  };
 }
 
-function dateReadings(value: string): { is: string; formats: string[] } | undefined {
-  const named = NAMED_MONTHS.find(([pattern]) => pattern.test(value));
-  const word = /[a-z]+/.exec(value.toLowerCase())?.[0];
-  if (named && MONTHS.some((month) => [month, month.slice(0, 3)].some((name) => name.toLowerCase() === word))) {
-    const format = value.replace(...named);
-    return { is: 'is a date with a name in it', formats: word === 'may' ? [format, format.replace('%b', '%B')] : [format] };
-  }
-  const [, first, separator, second, year, gap = '', clock, seconds, amPm] = DAY.exec(value) ?? [];
-  // With dots and a two-digit year, it may be a version number.
-  if (!first || !second || !year || (year.length === 2 && separator !== '/')) return undefined;
-  const [a, b] = [Number(first), Number(second)];
-  const time = clock ? `${gap}${amPm ? '%I' : '%H'}:%M${seconds ? ':%S' : ''}${amPm ? amPm.replace(/[ap]m/i, '%p') : ''}` : '';
-  const formatOf = (...parts: string[]): string => `${[...parts, year.length === 2 ? '%y' : '%Y'].join(separator)}${time}`;
-  const [dayFirst, monthFirst] = [formatOf('%d', '%m'), formatOf('%m', '%d')];
-  const [canBeDay, canBeMonth] = [isDay(a, b), isDay(b, a)];
-  if (canBeDay && canBeMonth && a !== b)
-    return { is: `can be ${a} ${MONTHS[b - 1]} or ${b} ${MONTHS[a - 1]}`, formats: [dayFirst, monthFirst] };
-  if (canBeDay && canBeMonth) return { is: 'is a date, and does not show whether the day comes first', formats: [dayFirst, monthFirst] };
-  if (canBeDay) return { is: 'is a date with the day first', formats: [dayFirst] };
-  return canBeMonth ? { is: 'is a date with the month first', formats: [monthFirst] } : undefined;
+function describeDate(value: string, formats: readonly string[]): string {
+  if (/%b/i.test(formats[0]!)) return 'is a date with a name in it';
+  if (formats.length === 1) return `is a date with the ${formats[0]!.startsWith('%d') ? 'day' : 'month'} first`;
+  const [a = 0, b = 0] = value.match(/\d+/g)!.map(Number);
+  return a === b ? 'is a date, and does not show whether the day comes first' : `can be ${a} ${MONTHS[b - 1]} or ${b} ${MONTHS[a - 1]}`;
 }
-
-const isDay = (day: number, month: number): boolean => day >= 1 && day <= 31 && month >= 1 && month <= 12;
 
 const COMMA = "replace(?, ',', '.')::double";
 const NO_COMMAS = "replace(?, ',', '')::double";

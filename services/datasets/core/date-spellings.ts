@@ -1,6 +1,7 @@
 /** Finds out whether a column of text has dates in a locale's format, such as `1/14/2026`, and which formats fit all of them. */
 import type { TableColumn } from '../contract.ts';
-import { dateFormatsOf, isPlaceholder } from './conversion-hints.ts';
+import { isPlaceholder } from './conversion-hints.ts';
+import { dateFormatsOf } from './date-formats.ts';
 
 /** A column with this many more other values than dates is not examined further. */
 const OTHERS_LEAD_MAX = 20;

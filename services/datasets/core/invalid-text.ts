@@ -22,7 +22,9 @@ export const lineOf = ({ path, offset }: TextRange, line: number): string =>
   `${path}, line ${line}${offset ? ` after byte ${offset}` : ''}`;
 
 export const invalidText = (range: TextRange, line: number, encoding: string, source: EncodingSource): DatasetError =>
-  new DatasetError('InputCorrupt', `${lineOf(range, line)} is not ${encoding.toUpperCase()} text${ADVICE[source]}`);
+  new DatasetError('InputCorrupt', `${lineOf(range, line)} is not ${encoding.toUpperCase()} text${ADVICE[source]}`, {
+    details: { invalidLine: line },
+  });
 
 export const zeroByte = (path: string): DatasetError =>
   new DatasetError(

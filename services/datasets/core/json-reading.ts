@@ -11,12 +11,14 @@ export function jsonColumns(shape: JsonShape): TableColumn[] {
   return [...shape.fields].map(([key, field], i) => {
     const name = names[i]!;
     const [type, alternativeType] = [field.type(), field.type(true)];
+    const { dates, nestedDates } = field;
     const isMixed = type === 'VARCHAR' && field.hasNumbers;
     return {
       name,
       type,
       ...(isMixed ? { isMixed } : {}),
-      ...(field.dates && { dates: field.dates }),
+      ...(dates && { dates }),
+      ...(nestedDates.length > 0 && { nestedDates }),
       ...(alternativeType === type ? {} : { also: alternativeType }),
       ...(name === key ? {} : { key }),
     };

@@ -130,6 +130,15 @@ export class JsonShape {
     return this.#values === this.#texts.values ? this.#texts.dates.found : undefined;
   }
 
+  /** The keys of objects, at any depth, whose values are such dates. */
+  get nestedDates(): NonNullable<TableColumn['nestedDates']> {
+    if (this.#item) return this.#item.nestedDates;
+    if (this.#isMap) return [];
+    return [...this.fields].flatMap(([name, { dates, nestedDates }]) =>
+      dates ? [{ name, ...dates, staysText: true as const }] : nestedDates,
+    );
+  }
+
   get hasNumbers(): boolean {
     return this.#numbers.values > 0;
   }

@@ -21,8 +21,8 @@ export const READING_HINTS = {
   separators: { job: `set "decimal" and "thousands" in ${OPTIONS}`, sql: "write read_xlsx('…', decimal_separator = '…', thousands = '…')" },
   dateFormat: { job: `set "dateFormat" in ${OPTIONS}`, sql: "write read_xlsx('…', dateformat = '…')" },
   encoding: {
-    job: `set "encoding" in ${OPTIONS}, or for a path in a query write read_csv('…', encoding = '…') or read_json`,
-    sql: "write read_csv('…', encoding = '…') or read_json",
+    job: `set "encoding" in ${OPTIONS}, or for a path in a query write read_csv('…', encoding = '…'), for JSON with read_json in its place`,
+    sql: "write read_csv('…', encoding = '…'), for JSON with read_json in its place",
   },
   sheet: { job: `name one as "sheet" in ${OPTIONS}`, sql: "write read_xlsx('…', sheet = '…')" },
   range: { job: `set "range" in ${OPTIONS}`, sql: "write read_xlsx('…', range = '…')" },

@@ -1,9 +1,7 @@
 /** Decides what becomes of a column of dates in a locale's format when a query compares it. As text, 1/14/2026 would come before 1/3/2026. */
 import { quoted } from '../../base/sql-quote.ts';
-import type { TableColumn } from '../contract.ts';
+import type { RegionalDates as Dates, TableColumn } from '../contract.ts';
 import { sqlName } from './sql-name.ts';
-
-type Dates = NonNullable<TableColumn['dates']>;
 
 export function onlyFormatOf({ formats: [format, ...others] }: Dates): string | undefined {
   // The short and the long name of May give the same date.
@@ -13,21 +11,22 @@ export function onlyFormatOf({ formats: [format, ...others] }: Dates): string | 
 }
 
 export const asDates = (dateFormat: string): Pick<TableColumn, 'type' | 'written' | 'isNeeded'> => ({
-  type: dateFormat.includes('%M') ? 'TIMESTAMP' : 'DATE',
+  type: /%z|Z$/.test(dateFormat) ? 'TIMESTAMPTZ' : dateFormat.includes('%M') ? 'TIMESTAMP' : 'DATE',
   written: { dateFormat },
   isNeeded: true,
 });
 
 /** Explains why a query can't compare the column, and what to write. */
-export function uncomparableDates({ name, hasValueCells }: TableColumn, dates: Dates): string {
+export function uncomparableDates({ name, hasValueCells }: Pick<TableColumn, 'name' | 'hasValueCells'>, dates: Dates): string {
   const { example, formats } = dates;
   const conversions = formats.map((format) => `strptime(${sqlName(name)}, ${quoted(format)})`).join(' or ');
   const start = `${name} has dates such as ${JSON.stringify(example)}, and the query compares it, but`;
   const asText = 'To compare its text, give it the type text';
+  if (dates.staysText) return `${start} it is text here. To compare dates, write ${conversions || 'strptime with their format'} for it`;
   if (hasValueCells) return `${start} only some of its cells are dates. Set the option "dateFormat", in read_xlsx dateformat. ${asText}`;
   if (formats.length === 0)
     return `${start} no format fits all of its values. Convert them with strptime, after nullif for words. ${asText}`;
   if (onlyFormatOf(dates)) return `${start} also uses it as text. To compare dates, write ${conversions}. ${asText}`;
-  const doubt = formats.length > 1 ? 'whether the day or the month comes first' : 'the century';
+  const doubt = formats[0]!.includes('%Y') ? 'whether the day or the month comes first' : 'the century';
   return `${start} no value shows ${doubt}. To compare dates, write ${conversions}. ${asText}`;
 }

@@ -25,6 +25,11 @@ const EXACT = 1e-12;
 const COLUMN_ADDENDS_MIN = 3;
 const ADDENDS_MIN = 6;
 
+const CURRENCY = '(?:[A-Z]{0,2}\\p{Sc}|[A-Z]{3}\\s)';
+const UNIT = '(?:\\p{Sc}|%|\\p{L}{1,3}\\.?)';
+const AMOUNT = new RegExp(`^[-−+(\\s]*${CURRENCY}?[-−(\\s]*(\\d[\\d.,'’\\s]*)\\)?\\s*${UNIT}?[-)\\s]*$`, 'u');
+const AMOUNT_BYTES_MAX = 32;
+
 const NEWLINE = 0x0a;
 const POINT = 0x2e;
 const COMMA = 0x2c;
@@ -197,26 +202,42 @@ function readNumbers(cells: CsvCells, bytes: Uint8Array, numbers: Numbers): bool
   for (let cell = 0; 2 * cell < numbers.length; cell++) {
     const start = cells.starts[cell]!;
     const end = cells.ends[cell]!;
-    const sign = bytes[start] === MINUS ? -1 : 1;
-    let digits = start < end ? 0 : Number.NaN;
-    // The powers of ten since the last point and the last comma, or 0 without one.
-    let pointScale = 0;
-    let commaScale = 0;
-    for (let at = sign < 0 ? start + 1 : start; at < end && !Number.isNaN(digits); at++) {
-      const byte = bytes[at]!;
-      if (byte >= ZERO && byte <= ZERO + 9) {
-        digits = 10 * digits + byte - ZERO;
-        pointScale *= 10;
-        commaScale *= 10;
-      } else if (byte === POINT) pointScale = 1;
-      else if (byte === COMMA) commaScale = 1;
-      else if (byte !== SPACE && byte !== APOSTROPHE && (byte < 0x80 || at === start)) digits = Number.NaN;
-    }
-    numbers[2 * cell] = (sign * digits) / (pointScale || 1);
-    // Unless three digits follow it, a point separates no thousands.
-    const isDecimalPoint = commaScale === 0 && pointScale !== 1_000;
-    numbers[2 * cell + 1] = isDecimalPoint ? numbers[2 * cell]! : (sign * digits) / (commaScale || 1);
-    hasNumber ||= !Number.isNaN(digits);
+    const isPlain = readNumber(bytes, start, end, numbers, cell);
+    const amount = isPlain ? undefined : plainAmount(bytes, start, end);
+    if (isPlain || (amount && readNumber(amount, 0, amount.length, numbers, cell))) hasNumber = true;
   }
   return hasNumber;
+}
+
+/** Removes the currency of an amount such as `$1,000.00`, and turns the `(5)` and `5-` of accountants into `-5`. */
+function plainAmount(bytes: Uint8Array, start: number, end: number): Uint8Array | undefined {
+  if (end - start > AMOUNT_BYTES_MAX) return undefined;
+  const cell = bytes.subarray(start, end);
+  if (!cell.some((byte) => byte >= ZERO && byte <= ZERO + 9)) return undefined;
+  const [text, digits] = AMOUNT.exec(Buffer.from(cell.buffer, cell.byteOffset, cell.length).toString()) ?? [];
+  return text === undefined ? undefined : Buffer.from(`${/[-−(]/.test(text) ? '-' : ''}${digits}`);
+}
+
+/** Stores both readings of a cell in `numbers`. @returns whether it is a number */
+function readNumber(bytes: Uint8Array, start: number, end: number, numbers: Numbers, cell: number): boolean {
+  const sign = bytes[start] === MINUS ? -1 : 1;
+  let digits = start < end ? 0 : Number.NaN;
+  // The powers of ten since the last point and the last comma, or 0 without one.
+  let pointScale = 0;
+  let commaScale = 0;
+  for (let at = sign < 0 ? start + 1 : start; at < end && !Number.isNaN(digits); at++) {
+    const byte = bytes[at]!;
+    if (byte >= ZERO && byte <= ZERO + 9) {
+      digits = 10 * digits + byte - ZERO;
+      pointScale *= 10;
+      commaScale *= 10;
+    } else if (byte === POINT) pointScale = 1;
+    else if (byte === COMMA) commaScale = 1;
+    else if (byte !== SPACE && byte !== APOSTROPHE && (byte < 0x80 || at === start)) digits = Number.NaN;
+  }
+  numbers[2 * cell] = (sign * digits) / (pointScale || 1);
+  // Unless three digits follow it, a point separates no thousands.
+  const isDecimalPoint = commaScale === 0 && pointScale !== 1_000;
+  numbers[2 * cell + 1] = isDecimalPoint ? numbers[2 * cell]! : (sign * digits) / (commaScale || 1);
+  return !Number.isNaN(digits);
 }

@@ -28,7 +28,10 @@ export async function bindQuery(
   { tables, empty, feedsTask = false, explains = true }: BindOptions,
 ): Promise<BoundQuery> {
   const hasFinalTypes =
-    empty.length === 0 && tables.every(({ columns }) => columns.every(({ also, alsoWritten, dates }) => !also && !alsoWritten && !dates));
+    empty.length === 0 &&
+    tables.every(({ columns }) =>
+      columns.every(({ also, alsoWritten, dates, nestedDates }) => !(also || alsoWritten || dates || nestedDates)),
+    );
   if (hasFinalTypes && !explains) return { sql: query.sql, views: [...(query.views ?? [])] };
   const views = [...(await emptyTableViews(connection, query, tables, empty)), ...(query.views ?? [])];
   const mismatch = await chooseColumnTypes(connection, query.sql, [...tables, ...asTypedTables(views)], { feedsTask });

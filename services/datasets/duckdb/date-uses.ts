@@ -2,7 +2,7 @@
  * Finds how a query uses a column of dates in a locale's format. Unlike regional numbers, many such columns have no certain reading, and the query is
  * then refused. So only the uses that show in the query count.
  */
-import { findUses, hasTextLiteral, isEquality, operandsOf, textOf, type Use } from './regional-uses.ts';
+import { findUses, hasTextLiteral, isEquality, operandsOf, orders, textOf, type Use } from './regional-uses.ts';
 import { type Node, nodesIn } from './syntax-tree.ts';
 
 const SQL_DATE = /^\d{4}-\d\d?-\d\d?/;
@@ -13,10 +13,20 @@ const equalsText = (node: Node): boolean =>
 
 /** @param position the column's, if the query reads only one table */
 export function dateUseOf(nodes: readonly Node[], name: string, position: number | undefined): Use {
-  const { isColumn, hasTextUses, isCompared, isRedefined } = findUses(nodes, name, { equalsText, position });
+  const { isColumn, hasTextUses, isRedefined, ...uses } = findUses(nodes, name, { equalsText, position });
+  const isCompared = uses.isCompared || nodes.some(ordersAllColumns);
   if (hasTextUses) return isCompared && !isRedefined ? 'both' : 'text';
   return isCompared || nodes.some((node) => groupsBy(node, isColumn, name)) ? 'values' : 'text';
 }
+
+/** For dates that stay text. Equal text is an equal date, so only their order is wrong. */
+export function ordersText(nodes: readonly Node[], name: string, position?: number): boolean {
+  const { isOrdered, isRedefined } = findUses(nodes, name, { equalsText, position });
+  return (isOrdered || nodes.some(ordersAllColumns)) && !isRedefined;
+}
+
+/** As `max(columns(*))` does. */
+const ordersAllColumns = (node: Node): boolean => orders(node) && operandsOf(node).some((operand) => operand.class === 'STAR');
 
 /** Whether the node tests the column's values for equality, without an operator. `1/3/2026` equals `01/03/2026` only as a date. */
 function groupsBy(node: Node, isColumn: (node: Node) => boolean, name: string): boolean {

@@ -13,7 +13,7 @@ import { withRegionalNumbers } from '../core/csv-columns.ts';
 import { asDates, onlyFormatOf, uncomparableDates } from '../core/regional-dates.ts';
 import { queryProblem } from './check-query.ts';
 import { duckDbMessage } from './database.ts';
-import { dateUseOf } from './date-uses.ts';
+import { dateUseOf, ordersText } from './date-uses.ts';
 import { hasNumbersInText } from './numbers-in-text.ts';
 import { nodesOfQueries, numberUseOf, type Use } from './regional-uses.ts';
 
@@ -111,11 +111,19 @@ async function switchDateColumns(
   tables: readonly TypedTable[],
 ): Promise<string | undefined> {
   const columns = tables.flatMap((table) => table.columns);
-  if (!columns.some(({ dates }) => dates)) return undefined;
+  if (!columns.some(({ dates, nestedDates }) => dates || nestedDates)) return undefined;
   const nodes = await nodesOfQueries(connection, texts);
-  for (const [position, column] of columns.entries()) {
+  const nested = columns.flatMap(({ nestedDates = [] }) => nestedDates).find(({ name }) => ordersText(nodes, name.toLowerCase(), -1));
+  if (nested) return uncomparableDates(nested, nested);
+  for (const [i, column] of columns.entries()) {
     if (!column.dates || column.isNeeded) continue;
-    const use = dateUseOf(nodes, column.name.toLowerCase(), tables.length === 1 ? position : undefined);
+    const name = column.name.toLowerCase();
+    const position = tables.length === 1 ? i : undefined;
+    if (column.dates.staysText) {
+      if (ordersText(nodes, name, position)) return uncomparableDates(column, column.dates);
+      continue;
+    }
+    const use = dateUseOf(nodes, name, position);
     if (use === 'text') continue;
     const format = onlyFormatOf(column.dates);
     if (use === 'both' || format === undefined) return uncomparableDates(column, column.dates);

@@ -45,6 +45,8 @@ interface ColumnUses {
   hasTextUses: boolean;
   /** It is sorted, or is the operand of something that does not take text. */
   isCompared: boolean;
+  /** It is sorted, or is the operand of something that orders, such as `max` or `<`. */
+  isOrdered: boolean;
   /** The query converts the column itself, as in `replace(amount, ',', '.')::double as amount`. Other uses then mean that result. */
   isRedefined: boolean;
   isOnlySelected: boolean;
@@ -79,6 +81,7 @@ export function findUses(nodes: readonly Node[], name: string, { equalsText, pos
     isColumn,
     hasTextUses: textUses.length > 0,
     isCompared: isSorted || parents.some((node) => !textUses.includes(node) && !takesEither(node)),
+    isOrdered: isSorted || parents.some((node) => orders(node) && orderedOperandsOf(node).some(isColumn)),
     isRedefined: selected.some((item) => names.has(String(item.alias).toLowerCase()) && converts(item)),
     isOnlySelected: names.size === 1 && nodes.filter(isColumn).every((node) => selected.includes(node)),
   };
@@ -124,7 +127,14 @@ function keepsText(node: Node): boolean {
   );
 }
 
+/** `arg_max(a, b)` orders only by `b`. */
+const orderedOperandsOf = (node: Node): Node[] => operandsOf(node).slice(/^arg|_by$/.test(String(node.function_name)) ? 1 : 0);
+
 export const isEquality = (node: Node): boolean => /^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type));
+
+export const orders = (node: Node): boolean =>
+  /^(min|max|(arg_?(min|max)|(min|max)_by)|least|greatest)$/.test(String(node.function_name)) ||
+  /^COMPARE_((LESS|GREATER)THAN\w*|(NOT_)?BETWEEN)$/.test(String(node.type));
 
 const takesEither = (node: Node): boolean => node.function_name === 'count' || /^OPERATOR_IS_(NOT_)?NULL$/.test(String(node.type));
 

@@ -24,7 +24,10 @@ export async function loadEncoding(label: string): Promise<Encoding> {
   const { TextDecoder: StandardDecoder } = await import('@exodus/bytes/encoding.js');
   const name = tryOr(() => new StandardDecoder(label).encoding, undefined);
   if (name === undefined)
-    throw new DatasetError('InvalidJob', `there is no encoding "${label}"; another name of it may be known, such as "windows-1252"`);
+    throw new DatasetError(
+      'InvalidJob',
+      `there is no encoding "${label}"; the names are those of the Encoding Standard, such as shift_jis (Japan), euc-kr (Korea), gb18030 (China) and windows-1250 (Central Europe)`,
+    );
   return { name, createDecoder: () => new StandardDecoder(name, STRICT) };
 }
 

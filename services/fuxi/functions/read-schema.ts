@@ -8,7 +8,7 @@ import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { asWarnings } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import { scalarName } from '../../base/stored-type.ts';
-import type { OriginalTypes, TableColumn, TableReading } from '../../datasets/contract.ts';
+import type { OriginalTypes, RegionalDates, TableColumn, TableReading } from '../../datasets/contract.ts';
 import { columnStatistics } from '../../datasets/core/column-statistics.ts';
 import { PARQUET_MAGIC } from '../../datasets/core/parquet.ts';
 import { metadataValue, readFooter, schemaKey } from '../../datasets/core/parquet-footer.ts';
@@ -53,18 +53,21 @@ interface MergedFooters {
   nonZero: Set<string>;
   /** An example from each column of text such as `99,25`. */
   regional: Map<string, string>;
+  dates: Map<string, RegionalDates>;
   originals: OriginalTypes | undefined;
 }
 
-function readingOf({ columns, hasRows, nonZero, regional, originals }: MergedFooters): TableReading {
+function readingOf({ columns, hasRows, nonZero, regional, dates, originals }: MergedFooters): TableReading {
   const withZeros = (column: TableColumn): TableColumn =>
     column.hasOnlyNulls || nonZero.has(column.name) ? column : { ...column, hasOnlyZeros: true };
+  const withDates = (column: TableColumn): TableColumn =>
+    column.type === 'VARCHAR' && dates.has(column.name) ? { ...column, dates: dates.get(column.name) } : column;
   const warnings = [...regional].map(
     ([name, example]) =>
       `${name} is text here, such as "${example}", and sorts as text; for numbers, cast it to a decimal in the query that reads the files`,
   );
   return {
-    columns: columns.map(tableColumn).map(withZeros),
+    columns: columns.map(tableColumn).map(withZeros).map(withDates),
     ...(!hasRows && { isEmpty: true }),
     ...(originals && { originals }),
     ...asWarnings(warnings),
@@ -77,6 +80,7 @@ type DescribeFooter = (footerBytes: Buffer) => Promise<DeclaredColumn[]>;
 async function mergeFooters(files: readonly TableFile[], describe: DescribeFooter): Promise<MergedFooters> {
   const groups = new Map<string, FileGroup>();
   const [nonZero, regional] = [new Set<string>(), new Map<string, string>()];
+  const dates = new Map<string, RegionalDates>();
   const originals = new OriginalTypesFinder();
   const addFile = async ([index, file]: [number, TableFile]): Promise<void> => {
     const footerBytes = await readFooterBytes(file);
@@ -95,11 +99,13 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
         filledLeaves,
         hasOnlyZeros,
         regionalNumber,
+        dates: ownDates,
         magnitude = Number.POSITIVE_INFINITY,
       } = statistics.columns.get(column.name) ?? {};
       const isNested = ['list', 'struct', 'map', 'union'].includes(column.type.kind);
       if (!hasOnlyZeros || isNested) nonZero.add(column.name);
       if (regionalNumber) regional.set(column.name, regionalNumber);
+      if (ownDates) dates.set(column.name, ownDates);
       column.hasOnlyNulls &&= statistics.rows === 0 || column.type.kind === 'null' || (hasOnlyNulls && !isNested);
       column.filledLeaves = leavesOf(column.type).map((_, i) => column.filledLeaves?.[i] || (filledLeaves?.[i] ?? true));
       // A UHUGEINT is stored as text, whose statistics tell no magnitude.
@@ -121,6 +127,7 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
     hasRows: ordered.some((group) => group.hasRows),
     nonZero,
     regional,
+    dates,
     originals: originals.result(),
   };
 }

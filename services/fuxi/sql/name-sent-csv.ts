@@ -8,9 +8,12 @@ export interface SentCsv {
   pathsSql: string;
   /** The call has the option `skip`. */
   skipsRows: boolean;
+  /** No option says how values are read, so DuckDB guesses that. */
+  isGuessed: boolean;
 }
 
 const CSV_READERS = ['read_csv', 'read_csv_auto'];
+const VALUE_OPTION = /^(encoding|ignore_errors|store_rejects|\w*format|\w*types|columns|all_varchar|auto_type_candidates)$/;
 const QUOTED = /(['"])(.*?)\1/g;
 
 const isSentCsv = (path: string): boolean => /\.[ct]sv(\.gz|\.zst)?$/i.test(path) && !path.startsWith('/') && !path.includes('://');
@@ -20,24 +23,31 @@ export async function nameSentCsv(connection: DuckDBConnection, sql: string): Pr
   if (!/\.[ct]sv|read_csv/i.test(sql)) return [];
   const { statements } = await parseSql(connection, sql);
   // A pivot has no syntax tree, so every quoted path counts.
-  if (!statements) return amongNames([...sql.matchAll(QUOTED)].map(([, , text = '']) => text));
+  if (!statements)
+    return amongNames([...sql.matchAll(QUOTED)].map(([, , text = '']) => text)).map((named) => ({ ...named, isGuessed: false }));
   const nodes = nodesIn(statements);
   const found = amongNames(nodes.filter(({ type }) => type === 'BASE_TABLE').map(qualifiedName));
   for (const call of nodes.filter(isCsvReader)) {
     const [paths, ...options] = call.children as Node[];
-    if (paths) found.push({ pathsSql: await expressionSql(connection, paths), skipsRows: options.some(isSkipOption) });
+    const names = options.map(optionName);
+    if (paths)
+      found.push({
+        pathsSql: await expressionSql(connection, paths),
+        skipsRows: names.includes('skip'),
+        isGuessed: !names.some((name) => VALUE_OPTION.test(name)),
+      });
   }
   return found;
 }
 
 const amongNames = (names: readonly string[]): SentCsv[] =>
-  [...new Set(names)].filter(isSentCsv).map((path) => ({ pathsSql: quoted(path), skipsRows: false }));
+  [...new Set(names)].filter(isSentCsv).map((path) => ({ pathsSql: quoted(path), skipsRows: false, isGuessed: true }));
 
 /** DuckDB parses `sales.csv` without quotes as a schema and a table. */
 const qualifiedName = (table: Node): string => [table.catalog_name, table.schema_name, table.table_name].filter(Boolean).join('.');
 
 /** `skip := 1` is parsed as an alias, and `skip = 1` as a comparison. */
-const isSkipOption = ({ alias, left }: Node): boolean => /^skip$/i.test(String(alias || (left as Node | undefined)?.column_names));
+const optionName = ({ alias, left }: Node): string => String(alias || (left as Node | undefined)?.column_names).toLowerCase();
 
 async function expressionSql(connection: DuckDBConnection, expression: Node): Promise<string> {
   const tree = await parseSql(connection, 'select 1');

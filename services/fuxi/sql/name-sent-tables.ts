@@ -7,7 +7,7 @@ import type { FindSentArchives, SentArchives } from '../engine-contract.ts';
 
 /** Finds the files of the project that a query reads with our own reader, and checks their options. Errors: InvalidJob. */
 export async function nameSentTables(connection: DuckDBConnection, sql: string, findSentArchives: FindSentArchives): Promise<SentArchives> {
-  if (!/\.(xls[xm]|zip)|keep_totals/i.test(sql)) return { sql, files: new Map() };
+  if (!/\.(xls[xm]|zip)|keep_totals|encoding/i.test(sql)) return { sql, files: new Map() };
   const tables = nodesIn(await parseSql(connection, sql)).flatMap((node) => (node.type === 'BASE_TABLE' ? String(node.table_name) : []));
   try {
     const found = findSentArchives(sql, tables);

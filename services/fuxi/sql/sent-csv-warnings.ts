@@ -4,7 +4,10 @@ import { normalize, resolve } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { Notes } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
+import { DatasetError } from '../../datasets/contract.ts';
+import type { CsvInspection } from '../../datasets/core/csv-reading.ts';
 import { type Finding, notesOfFindings } from '../../datasets/core/findings.ts';
+import { withSqlHints } from '../../datasets/core/reading-hints.ts';
 import { describeTotal, rowFindings } from '../../datasets/core/row-findings.ts';
 import type { TotalRow } from '../../datasets/core/total-rows.ts';
 import type { QueryAnalysis } from '../../datasets/duckdb/analyze-query.ts';
@@ -18,7 +21,7 @@ import { nameSentCsv, type SentCsv } from './name-sent-csv.ts';
 import { runQuery } from './run-query.ts';
 import { openUnobserved, sentStorage } from './sent-storage.ts';
 
-/** Skips the files that the detection refuses, since DuckDB may read them. Errors: InputCorrupt, for a labelled total. */
+/** Skips the files that the detection refuses, since DuckDB may read them. Errors: InputCorrupt, for invalid text, a labelled total, or dates with two readings. */
 export async function sentCsvWarnings(
   connection: DuckDBConnection,
   sql: string,
@@ -30,15 +33,34 @@ export async function sentCsvWarnings(
     const files = await findFiles(connection, named, services).catch(() => []);
     const samples = samplesOf(files);
     for (const [i, file] of files.entries()) {
-      const inspection = await inspectCsv(file, i, samples[i]!, analysis.columns, {}).catch(() => undefined);
+      const inspection = await inspectCsv(file, i, samples[i]!, analysis.columns, {}).catch((error) => {
+        const isInvalidText = error instanceof DatasetError && error.details.invalidLine !== undefined;
+        if (named.isGuessed && isInvalidText) throw new FuxiError('InputCorrupt', withSqlHints(error.reason), { cause: error });
+      });
       if (!inspection) continue;
       if (inspection.total?.label !== undefined) throw refuseTotal(file.path, inspection.total);
+      if (named.isGuessed) refuseGuessedDates(inspection, analysis);
       const found = rowFindings(inspection, true);
       // The skipped rows may be the units, or all rows above the second header.
       findings.push(...found.filter(({ cause }) => !named.skipsRows || cause === 'total'));
     }
   }
   return notesOfFindings(findings.map(withoutOptions));
+}
+
+/** DuckDB would take one of the readings. */
+function refuseGuessedDates({ path, start, kinds }: CsvInspection, { isStar, columns }: QueryAnalysis): void {
+  for (const [i, { dates }] of kinds.entries()) {
+    const { example, formats = [] } = dates.found ?? {};
+    const isUsed = isStar || columns.has(start.rows[0]![i]?.trim().toLowerCase() ?? '');
+    if (!isUsed || formats.length < 2 || !formats[0]!.includes('%m')) continue;
+    const option = formats[0]!.includes('%M') ? 'timestampformat' : 'dateformat';
+    const calls = formats.map((format) => `read_csv(${quoted(path)}, ${option} = ${quoted(format)})`).join(' or ');
+    throw new FuxiError(
+      'InputCorrupt',
+      `no date of ${path}, such as "${example}", shows whether the day or the month comes first; write ${calls}`,
+    );
+  }
 }
 
 function refuseTotal(path: string, total: TotalRow): FuxiError {

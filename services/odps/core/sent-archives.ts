@@ -1,5 +1,5 @@
 /**
- * Finds the workbooks and zip files of a job's project that its query names, and the CSV files that it reads with `keep_totals`. DuckDB opens other
+ * Finds the workbooks and zip files of a job's project that its query names, and the CSV files that it reads with options that DuckDB lacks. DuckDB opens other
  * sent files by itself, but not these.
  */
 import { type Edit, EditedSql } from './edited-sql.ts';
@@ -22,6 +22,14 @@ const isSentArchive = (path: string): boolean => /\.(xls[xm]|zip)$/i.test(path) 
 const namesSentFile = (token: Token | undefined): boolean => (token?.kind === 'string' || token?.kind === 'quoted') && isSent(token.value);
 const namesSentArchive = (token: Token | undefined): boolean => namesSentFile(token) && isSentArchive(token!.value);
 
+const ENCODINGS_OF_DUCKDB = /^(utf-8|utf-16|latin-1)$/i;
+
+function needsOwnReader(call: readonly Token[]): boolean {
+  const at = call.findIndex((token) => is(token, 'encoding'));
+  const encoding = at < 0 ? undefined : call.slice(at).find(({ kind }) => kind === 'string');
+  return call.some((token) => is(token, 'keep_totals')) || (encoding !== undefined && !ENCODINGS_OF_DUCKDB.test(encoding.value));
+}
+
 /** @param tables the table names in the query's syntax tree. A pivot has no tree, so keywords count too. Errors: InvalidSql. */
 export function findSentArchives(sql: string, tables: readonly string[]): SentArchives {
   const tokens = sqlTokens(sql);
@@ -33,7 +41,7 @@ export function findSentArchives(sql: string, tables: readonly string[]): SentAr
       files.set(next.value, { path: next.value });
     if (!Object.hasOwn(READERS, token.value) || !is(next, '(') || !namesSentFile(tokens[i + 2])) continue;
     const call = tokens.slice(i, closingParenthesis(tokens, i + 1) + 1);
-    if (!namesSentArchive(tokens[i + 2]) && !call.some((each) => is(each, 'keep_totals'))) continue;
+    if (!namesSentArchive(tokens[i + 2]) && !needsOwnReader(call)) continue;
     const reading = readFileCall(new TokenReader(call, refuseIn(sql)));
     const name = `${reading.path} (call ${edits.length + 1})`;
     files.set(name, reading);

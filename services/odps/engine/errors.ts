@@ -12,6 +12,7 @@ import {
   withoutSql,
   withSqlHints,
 } from '../../datasets/client.ts';
+import { DatasetError } from '../../datasets/contract.ts';
 import { type SqlCode, SqlError } from '../contract.ts';
 
 /** Converts a byte offset to a 1-based character position, as Postgres reports it. */
@@ -70,6 +71,7 @@ export function sqlErrorOf(error: unknown): unknown {
   if (error instanceof SqlError) return error;
   if (hasCode(error, 'InputCorrupt', 'InputNotFound'))
     return new SqlError('InputCorrupt', withSqlHints(error.reason, suggestionOf(error)), { cause: error });
+  if (error instanceof DatasetError && error.code === 'InvalidJob') return new SqlError('InvalidSql', error.reason, { cause: error });
   // The error is in the query, or in a user-defined function.
   if (hasCode(error, 'InvalidJob', 'ProgramNotFound') && error.details.stage !== undefined)
     return new SqlError('InvalidSql', error.reason.replace(INSTANCE, ''), { cause: error });

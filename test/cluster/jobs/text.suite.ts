@@ -6,7 +6,7 @@ const NAMES = Buffer.from('name\nNowak\nWa\xb3\xeacka\n', 'latin1');
 const options = { encoding: 'windows-1250' };
 
 export const textSuite = (cluster: () => TestCluster) =>
-  describe('text in another encoding than UTF-8', () => {
+  describe('text as a locale writes it', () => {
     const { run, fail } = shortJobs(cluster, 'text');
     const save = (path: string) => cluster().pangu.writeFile(path, NAMES, { parents: true });
     const read = (path: string) => cluster().pangu.readFile(`${path}/part-00000`);
@@ -14,7 +14,7 @@ export const textSuite = (cluster: () => TestCluster) =>
     it.each([
       ['csv', 'name'],
       ['lines', 'line'],
-    ])('as %s is refused by a query, until the option that the message names is set', async (format, column) => {
+    ])('as %s in another encoding is refused by a query, until the option that the message names is set', async (format, column) => {
       const path = `/text/${format}`;
       await save(path);
       const tasksFor = (input: object) => ({
@@ -48,5 +48,13 @@ export const textSuite = (cluster: () => TestCluster) =>
       const { values } = await run({ named, side: { run: sh('cat > /dev/null; tail -n 1 names') } }, { pipes });
       expect(values).toEqual({ named: [{ name: 'Wałęcka' }] });
       expect(String(await read('/text-out/side'))).toBe('Wałęcka\n');
+    });
+
+    it('has dates that a later task may group, but not order as text', async () => {
+      await cluster().pangu.writeFile('/text/days.csv', 'day\n12/31/2025\n01/02/2026\n9/5/2025\n', { parents: true });
+      const tasksFor = (sql: string) => ({ staged: query("from '/text/days.csv'"), report: query(sql, { result: true }) });
+      expect((await fail(tasksFor('select max(day) as last from staged'))).message).toContain("strptime(day, '%m/%d/%Y')");
+      const converted = "select max(strptime(day, '%m/%d/%Y'))::date::text as last, count(distinct day)::int as n from staged";
+      expect((await run(tasksFor(converted))).values).toEqual({ report: [{ last: '2026-01-02', n: 3 }] });
     });
   });

@@ -12,6 +12,9 @@ describe('a total', () => {
     ['of rounded shares', 'city,share\na,33.3\nb,33.3\nc,33.3\n合计,100\n', 5],
     ['of regional numbers', 'Ort;Betrag\nUlm;1.200,50\nBern;900\nSumme;2.100,50\n', 4],
     ['with a year and an average', 'year,city,n,price\n2024,Ulm,10,4\n2024,Bern,20,7\n2024,Total,30,6\n', 4],
+    ['of dollars', 'region,amount\nN,"$1,000.00"\nS,$20.00\nW,-$5.00\nTotal,"$1,015.00"\n', 5],
+    ['of euros', 'Ort;Betrag\nUlm;€ 1.200,50\nBern;900 EUR\nSumme;CHF 2.100,50\n', 4],
+    ['with brackets for a minus', 'region,amount\nN,10\nS,(5)\nW,20\nTotal,25\n', 5],
     ['above a footnote', 'id,n\n1,10\n2,20\nTotal,30\nSource: us,\n', 4],
   ])('%s is left out, with a note', async (_, text, totalRow) => {
     const { forms, notes } = await readingOf([text]);

@@ -26,6 +26,7 @@ describe.each<Format>(['csv', 'json'])('in %s', (format) => {
     ['select count(*) from (select day from input group by all)', '3'],
     ['select count(*) from input a join input b using (day)', '6'],
     ['select id from (select id, day as d from input) order by d desc limit 1', '2'],
+    ['select max(columns(*)) from input', '4|2026-01-14'],
     ['from input order by 2 limit 1', '3|2025-12-25'],
   ])('dates that one format fits are compared as dates: %s', async (sql, rows) => {
     expect(await ask(sql, AMERICAN, format)).toBe(rows);
@@ -34,6 +35,7 @@ describe.each<Format>(['csv', 'json'])('in %s', (format) => {
   test.each([
     [AMBIGUOUS, /whether the day or the month comes first.*strptime\(day, '%d\/%m\/%Y'\) or strptime\(day, '%m\/%d\/%Y'\)/],
     [['1/14/26', '1/3/55'], /the century.*strptime\(day, '%m\/%d\/%y'\)/],
+    [['31-DEC-25', '02-JAN-26'], /the century.*'%d-%b-%y'/],
     [['1/14/2026', '14/1/2026'], /no format fits all/],
     [['n/a', 'n/a', '1/14/2026'], /no format fits all/],
     [['2026-01-02', '2026-01-03', '1/14/2026'], /no format fits all/],
@@ -52,6 +54,23 @@ test.each([
   ["select strptime(day, '%m/%d/%Y')::date as day from input order by day desc limit 1", '2026-10-02'],
 ])('a query that compares no text of dates is not refused: %s', async (sql, rows) => {
   expect(await ask(sql, AMBIGUOUS)).toBe(rows);
+});
+
+test.each([
+  [['12/31/2025 10:00:00.5', '01/02/2026 10:00:00.12'], '2026-01-02 10:00:00.12'],
+  [['12/31/2025 10:00:00 +01:00', '1/2/2026 10:00:00 -05:00'], '2026-01-02 15:00:00+00'],
+  [['31. 12. 2025', '2. 1. 2026', '5. 9. 2025'], '2026-01-02'],
+  [['12/2025', '01/2026'], '2026-01-01'],
+  [['May 2025', 'January 2026'], '2026-01-01'],
+  [['Sep 5, 2025, 9:30 PM', 'Jan 2, 2026, 9:30 PM'], '2026-01-02 21:30:00'],
+])('the latest of %j is %s', async (days, latest) => {
+  expect(await ask('select max(day) from input', days)).toBe(latest);
+});
+
+test('dates in nested JSON are not ordered as text', async () => {
+  const run = (sql: string) => runSql(sql, { input: files('json', '{"o":{"d":"12/31/2025"}}\n{"o":{"d":"01/02/2026"}}') });
+  await expect(run('select max(o.d) from input')).rejects.toThrow("it is text here. To compare dates, write strptime(d, '%m/%d/%Y')");
+  expect(String((await run("select max(strptime(o.d, '%m/%d/%Y'))::date from input")).bytes)).toBe('2026-01-02\n');
 });
 
 test('a query that needs both the text and the dates is refused', async () => {

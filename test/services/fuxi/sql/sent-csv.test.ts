@@ -14,6 +14,8 @@ const FILES = {
   'clean.csv': 'city,n\nUlm,10\nBern,20\nRome,30\n',
   'twice.csv': 'city,n\nUlm,10\ncity,n\nBern,20\n',
   'units.csv': 't,temp\ns,°C\n1,20.5\n2,21\n',
+  'polish.csv': Buffer.from('name,n\nNowak,1\nWa\xb3\xeacka,2\n', 'latin1'),
+  'days.csv': 'day,n\n12/01/2025,1\n01/02/2026,2\n',
   'ragged.csv': 'city,n\nUlm,10\nBern\nRome,5\n',
 };
 
@@ -55,6 +57,15 @@ test.each([
 ])('keep_totals = %s decides about a total', async (keeps, sum) => {
   const { bytes, warnings } = await runSql(`select sum(n) from read_csv('tot.csv', keep_totals = ${keeps})`, { workDirectory });
   expect([String(bytes), warnings]).toEqual([sum, []]);
+});
+
+test.each([
+  ['name', 'polish.csv', /polish\.csv, line 3 is not UTF-8 text.*write read_csv/, "encoding = 'windows-1250'", 'Wałęcka'],
+  ['day', 'days.csv', /whether the day or the month comes first/, "dateformat = '%m/%d/%Y'", '2026-01-02'],
+])('the column %s of %s is refused, until the call has an option', async (column, path, message, option, value) => {
+  await expect(runSql(`select max(${column}) from '${path}'`, { workDirectory })).rejects.toThrow(message);
+  const { bytes } = await runSql(`select max(${column}) from read_csv('${path}', ${option})`, { workDirectory });
+  expect(String(bytes)).toBe(`${value}\n`);
 });
 
 test('a second header and units get warnings that name no option', async () => {

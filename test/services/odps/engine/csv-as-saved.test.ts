@@ -60,7 +60,8 @@ test.each([
   ['utf-8', 'a\n\xf6\n', 'line 2 is not UTF-8 text'],
   ['gbk', 'id,name\n1,\xc0\xee\n2,\xd5\xc5\xc8\n', 'line 3 is not GBK text'],
   ['gbk', 'id,name\n1,\xd5\xc5\xc8', 'line 2 is not GBK text'],
-  ['klingon', 'a\n1\n', 'there is no encoding "klingon"'],
+  ['klingon', 'a\n1\n', 'InvalidSql: there is no encoding "klingon"'],
+  ['utf-8', '\xff\xfe\0\0a\0\0\0', 'is UTF-32'],
 ])('text that is not %s is refused', async (encoding, bytes, message) => {
   await expect(ask(`from read_csv(${await saved(Buffer.from(bytes, 'latin1'))}, encoding = '${encoding}')`)).rejects.toThrow(message);
 });

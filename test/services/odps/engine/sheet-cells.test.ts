@@ -298,8 +298,7 @@ describe.skipIf(lacksOpenpyxl())('the markup of other writers', () => {
 
   test('a sheet may be UTF-16 with its mark, but in no other encoding', async () => {
     const sheet = Buffer.from(`\ufeff${sheetOf(text('Köln 飞天'))}`, 'utf16le');
-    for (const bytes of [sheet, Buffer.from(sheet).swap16()])
-      expect((await readParts(bytes)).rows).toEqual(['Köln 飞天']);
+    for (const bytes of [sheet, Buffer.from(sheet).swap16()]) expect((await readParts(bytes)).rows).toEqual(['Köln 飞天']);
     for (const bytes of [Buffer.from(sheetOf(text('Köln')), 'latin1'), Buffer.from(sheetOf(text('Ulm')), 'utf16le')])
       await expect(readParts(bytes)).rejects.toThrow('is neither UTF-8 nor UTF-16');
   });
