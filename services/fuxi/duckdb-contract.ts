@@ -52,9 +52,11 @@ export interface Layout {
   schemas: Record<string, Namespace>;
   /** The tables that are elsewhere than their schema. */
   tables: Record<string, Namespace>;
+  /** The tables that the project spells with capitals. That counts if the cluster has folded their names, and so does the spelling of a schema. */
+  spellings: Record<string, string>;
 }
 
-export const USUAL_LAYOUT: Layout = { database: DATABASE_NAME, schemas: {}, tables: {} };
+export const USUAL_LAYOUT: Layout = { database: DATABASE_NAME, schemas: {}, tables: {}, spellings: {} };
 
 /** What a dbt project needs in its file. Only its own parser can tell, so each run begins with the needs of the last. Names are the catalogue's. */
 export interface Needs {
@@ -125,6 +127,8 @@ export interface GivenRelation {
   role: Role;
   /** Absent if an earlier task of the job creates it. */
   columns?: GivenColumn[] | undefined;
+  /** An earlier task of the job, or an earlier trial, writes it. */
+  isPending?: boolean | undefined;
   /** An earlier task of the job loads it, and only its rows tell the new columns. */
   mayHaveOtherColumns?: boolean | undefined;
   isView?: boolean | undefined;

@@ -32,6 +32,8 @@ export interface Relation {
   isPartitioned: boolean;
   /** Only if they were asked for. They lack their statistics. */
   files?: CopyFile[];
+  /** With `files`: these have the rows in the order of their inserts. */
+  isInOrder?: boolean;
 }
 
 export type RelationContent =

@@ -58,7 +58,7 @@ export async function readDatabase(left: LeftDatabase): Promise<Changes> {
   const found = nameRelations(left, all);
   const own = await ownRelations(left, found);
   const dlt = await readDlt(left, found);
-  const reader = new RelationReader(left, found, await builtInFunctions(left.plain));
+  const reader = new RelationReader(left, found, await builtInFunctions(workspace.connection));
   const relations: ResultRelation[] = [];
   for (const name of own) relations.push(...(await reader.read(name)));
   const dropped = [...created.restored].filter((name) => !found.named.has(name));

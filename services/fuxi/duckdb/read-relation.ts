@@ -135,7 +135,7 @@ export class RelationReader {
 
   async #storableView(name: string, statement: string | undefined, columns: RelationColumn[]): ReturnType<typeof storableView> {
     const setting = ownValue(this.#left.dbt?.viewSettings ?? {}, name);
-    if (setting !== undefined) return { whyNot: `it depends on the project's setting ${setting}` };
+    if (setting !== undefined) return { whyNot: `it depends on ${setting}` };
     if (statement === undefined)
       return { whyNot: this.#found.viewRows.has(name) ? 'it reads files, or needs an extension' : "DuckDB can't print its query exactly" };
     const view = this.#found.named.get(name)!;

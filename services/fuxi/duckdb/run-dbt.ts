@@ -64,13 +64,18 @@ const endSchema = z.object({
     sources: namesSchema,
     own: namesSchema,
     unnamed: z.record(z.string(), namesSchema),
-    layout: z.object({ database: nameSchema, schemas: namespacesSchema, tables: namespacesSchema }),
+    layout: z.object({
+      database: nameSchema,
+      schemas: namespacesSchema,
+      tables: namespacesSchema,
+      spellings: z.record(nameSchema, nameSchema),
+    }),
   }) satisfies z.ZodType<Needs>,
   lacksInputs: z.boolean(),
   models: z.record(nameSchema, modelSchema),
   /** The stubs that the build has dropped, or replaced with tables of its own. */
   replacedStubs: namesSchema,
-  /** By view: a setting of dbt's connection on which its rows depend. */
+  /** By view: what its rows depend on in dbt's connection, such as `the setting TimeZone`. */
   viewSettings: z.record(nameSchema, nameSchema),
   /** All tables and views that the project could build. */
   declared: namesSchema,
@@ -114,12 +119,13 @@ export function requestOf(
   };
 }
 
-/** The second line. `models` are the `relations` that dbt has built in earlier runs. */
-type CreatedFiles = Record<'relations' | 'models', string[]> & { stubs: { name: string; hasColumns: boolean }[] };
+/** The second line. `models` are the `relations` that dbt has built in earlier runs. The `rowid` of the `unordered` ones does not follow their inserts. */
+type CreatedFiles = Record<'relations' | 'models' | 'unordered', string[]> & { stubs: { name: string; hasColumns: boolean }[] };
 
-const describeFiles = ({ relations, state }: GivenDatabase, { stubs }: CreatedDatabase): CreatedFiles => ({
+const describeFiles = ({ relations, state, stored }: GivenDatabase, { stubs, checksums }: CreatedDatabase): CreatedFiles => ({
   relations: relations.map(({ name }) => name),
   models: Object.entries(state.definitions).flatMap(([name, { isModel }]) => (isModel ? name : [])),
+  unordered: relations.flatMap(({ name, isPending }) => (checksums.has(name) && (isPending || !stored[name]?.isInOrder) ? name : [])),
   stubs: stubs.map(({ name, mayHaveOtherColumns }) => ({ name, hasColumns: !mayHaveOtherColumns })),
 });
 

@@ -17,8 +17,10 @@ export interface ViewChecker extends Pick<ViewNames, 'nameOf'> {
   hasCollation(name: string): Promise<boolean>;
 }
 
+/** Without those that a macro of the program hides. */
 export async function builtInFunctions(connection: DuckDBConnection): Promise<Set<string>> {
-  const functions = await select<{ name: string }>(connection, 'select distinct lower(function_name) as name from duckdb_functions()');
+  const query = 'select lower(function_name) as name from duckdb_functions() group by name having bool_and(internal)';
+  const functions = await select<{ name: string }>(connection, query);
   return new Set(functions.map(({ name }) => name));
 }
 

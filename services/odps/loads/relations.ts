@@ -4,7 +4,7 @@ import type { Database } from '../../base/database.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { NextVersions, Relation, Relations } from '../relations-contract.ts';
 import { readTables } from '../store/read-tables.ts';
-import { readRelations, readRelationsIn, stampOf } from '../store/relation-rows.ts';
+import { readRelations, readRelationsIn, readTablesInOrder, stampOf } from '../store/relation-rows.ts';
 import { listSchemas } from '../store/schema-store.ts';
 import type { FormatGate } from '../store/table-format.ts';
 import { newFilesOf, removedPathsOf } from './commit-relations.ts';
@@ -26,12 +26,14 @@ export const createRelations = (
     catalogue().transaction(async (tx) => {
       const found = await readRelationsIn(tx, schemas);
       const files = new Map((await readTables(tx, withFiles)).map((table) => [table.name, withoutStatistics(table.files)]));
+      const inOrder = await readTablesInOrder(tx, withFiles);
       return [...found.values()].map(
         ({ name, spelling, id, stamp, changedAtMs, columns, pastColumns, comment, query, partitionedBy }): Relation => ({
           ...{ name, spelling, id, stamp, changedAtMs, columns, comment, query },
           pastColumns: pastColumns.flatMap((past) => past.columns),
           isPartitioned: partitionedBy.length > 0,
           files: files.get(name),
+          isInOrder: inOrder.has(name),
         }),
       );
     }, SNAPSHOT),

@@ -42,6 +42,18 @@ export const readRelationsIn = (db: Queryable, schemas: readonly string[]): Prom
     sql`case when strpos(name, '.') = 0 then ${DEFAULT_SCHEMA} else split_part(name, '.', 1) end in (${textRowsSql(schemas)})`,
   );
 
+/** Those of these tables whose files have the rows in the order of their inserts. Any other change moves rows, and so may one whose version has expired. */
+export async function readTablesInOrder(db: Queryable, names: readonly string[]): Promise<Set<string>> {
+  const found = await rows<{ name: string }>(
+    db,
+    sql`select name from odps.tables t where name in (${textRowsSql(names)}) and not exists (
+      select from (select added, min(added) over () as first from odps.table_files where "table" = t.name) f
+        left join odps.table_states s on s.table_id = t.id and s.version = f.added
+      where not coalesce(s.change = 'insert' or (s.change in ('create', 'overwrite') and f.added = f.first), false))`,
+  );
+  return new Set(found.map(({ name }) => name));
+}
+
 const updateQuery = combinedStatement(
   'id uuid, query text, depends_on jsonb',
   (given) => sql`with updated as (

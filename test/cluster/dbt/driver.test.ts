@@ -44,7 +44,7 @@ async function build(files: Record<string, string>, { sources = [], select }: { 
     { cpu: 1, memoryMiB: 1_024, virtual: {} },
   );
   const running = promisify(execFile)(program!, args, { cwd: directory, env });
-  running.child.stdin!.end(`${JSON.stringify(request)}\n${JSON.stringify({ relations: [], models: [], stubs: [] })}\n`);
+  running.child.stdin!.end(`${JSON.stringify(request)}\n${JSON.stringify({ relations: [], models: [], unordered: [], stubs: [] })}\n`);
   const { stdout } = await running;
   const last = JSON.parse(stdout.trim().split('\n').at(-1)!);
   expect(last).toMatchObject({ end: { lacksInputs: false } });

@@ -139,7 +139,8 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
     await runAll('create schema pond', 'create table pond.fish as select 1 as id', 'create table pond.frogs as select 2 as id');
     await sql('create table shore as select 3 as id');
     const job = project('apart', {
-      'profiles.yml': "apart: { outputs: { dev: { type: duckdb, path: \"data/{{ env_var('NAME', 'house') }}.duckdb\" } } }",
+      'profiles.yml':
+        "apart: { outputs: { dev: { type: duckdb, path: \"data/{{ env_var('NAME', 'house') }}.duckdb\", attach: [{ path: Lake.duckdb }] } } }",
       'models/sources.yml': 'sources: [{ name: pond, database: Lake, tables: [{ name: fish }] }]',
       'models/listed.sql': table(`select list(concat_ws('.', table_catalog, table_schema, table_name) order by table_name) as names
         from information_schema.tables where table_schema = 'pond' or table_name = 'shore'`),
@@ -199,13 +200,12 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
       'models/sources.yml': sources('tokyo', 'pay'),
       'models/days.sql': "select paid_at::date::text as day from {{ source('tokyo', 'pay') }}",
       'models/one.sql': 'select 1 as n',
+      'models/here.sql': 'select current_database() as name',
     });
     const { notes } = await run({ build: dbt() }, job);
-    expect(String(notes)).toContain(
-      "zoned.days is published as a table with its present rows, because it depends on the project's setting TimeZone",
-    );
-    expect(await kindsIn('zoned')).toEqual({ 'zoned.days': 'table', 'zoned.one': 'view' });
-    expect(await sql('from zoned.days')).toEqual([['2026-03-02']]);
+    expect(String(notes)).toContain('zoned.days is published as a table with its present rows, because it depends on the setting TimeZone');
+    expect(await kindsIn('zoned')).toEqual({ 'zoned.days': 'table', 'zoned.here': 'table', 'zoned.one': 'view' });
+    expect(await sql('from zoned.days, zoned.here')).toEqual([['2026-03-02', 'feitian']]);
   });
 
   it('finds the tables that earlier tasks write, and fetches only those that it uses', async () => {
@@ -236,6 +236,44 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
     );
     await run({ build: dbt() }, project('undisturbed', { 'models/one.sql': table('select 1 as n') }));
     expect(await sql('from undisturbed.one')).toEqual([[1]]);
+  });
+
+  it('spells a source as the project does if the cluster has folded its name', async () => {
+    await runAll('create schema FOLDED', 'create table FOLDED.Pay as select 1 as n');
+    const job = project('spelling', {
+      'models/sources.yml': sources('FOLDED', 'Pay'),
+      'models/found.sql': table("select table_schema, table_name from information_schema.tables where table_schema ilike 'folded'"),
+    });
+    await run({ build: dbt() }, job);
+    expect(await sql('from spelling.found')).toEqual([['FOLDED', 'Pay']]);
+  });
+
+  it('gives the rowid of a source in the order of its inserts, and refuses it once that order is lost', async () => {
+    await runAll(
+      'create schema log',
+      "create table log.t as from (values (1, 'a'), (2, 'b')) t(k, v)",
+      "insert into log.t values (2, 'c')",
+    );
+    const job = project('latest', {
+      'models/sources.yml': sources('log', 't'),
+      'models/latest.sql': table("select arg_max(v, rowid) as v from {{ source('log', 't') }} where k = 2"),
+    });
+    await run({ build: dbt() }, job);
+    expect(await sql('from latest.latest')).toEqual([['c']]);
+    await sql("update log.t set v = 'z' where k = 1");
+    expect((await fail({ build: dbt({ retry: { maxAttempts: 1 } }) }, job)).message).toContain(
+      'the rowid of log.t does not follow its inserts',
+    );
+  });
+
+  it('refuses to leave out the settings of a profile in another directory', async () => {
+    const job = project('nested', {
+      'config/profiles.yml': 'nested: { outputs: { dev: { type: duckdb, settings: { integer_division: true } } } }',
+      'models/half.sql': table('select 7 / 2 as n'),
+    });
+    expect((await fail({ build: dbt() }, job)).message).toContain('"DBT_PROFILES_DIR": "config"');
+    await run({ build: dbt({ env: { PYTHONPATH: packages, DBT_PROFILES_DIR: 'config' } }) }, job);
+    expect(await sql('from nested.half')).toEqual([[3]]);
   });
 
   it('names a missing source, and warns of a table whose model is gone', async () => {

@@ -38,7 +38,8 @@ export class Locations {
     this.#defaultSchema = dbt ? MAIN : DEFAULT_SCHEMA;
     this.#databases = new Set(filesOf(this.#layout).keys());
     // The program's own spelling wins, because dbt refuses a relation that is spelled otherwise than its model.
-    const spellings = [...(given.schemas ?? []), ...Object.values(given.state.definitions).map(({ schema }) => schema)];
+    const withCapitals = (given.schemas ?? []).filter((schema) => schema !== schema.toLowerCase());
+    const spellings = [...withCapitals, ...Object.values(given.state.definitions).map(({ schema }) => schema)];
     this.#spellings = new Map(spellings.map((spelling) => [spelling.toLowerCase(), spelling]));
   }
 
@@ -54,7 +55,8 @@ export class Locations {
     const declared = ownValue(this.#layout.tables, name);
     const namespace = declared ? this.#spelled(declared) : this.ofSchema(schema);
     const definition = ownValue(this.#given.state.definitions, name);
-    if (!definition) return { ...namespace, table: spelling?.toLowerCase() === table ? spelling : table };
+    const spellings = [spelling, ownValue(this.#layout.spellings, name)];
+    if (!definition) return { ...namespace, table: spellings.find((each) => each !== table && each?.toLowerCase() === table) ?? table };
     const { database = this.#layout.database } = definition;
     const follows =
       definition.isModel || declared !== undefined || this.#given.needs.sources.includes(name) || !this.#databases.has(database);
@@ -62,7 +64,7 @@ export class Locations {
   }
 
   #spelled({ database, schema }: Namespace): Namespace {
-    return { database, schema: this.#spellings.get(schema) ?? schema };
+    return { database, schema: this.#spellings.get(schema.toLowerCase()) ?? schema };
   }
 }
 

@@ -61,7 +61,15 @@ export function chooseRoles({ isDbt, needs, definitions, stored, pending }: Surr
     // The views and macros of the last run need the columns of a stub.
     const columns = relation.columns ?? (role === 'stub' ? published?.columns : undefined);
     const isView = relation.isView ?? published?.isView;
-    given.set(name, { name, role, columns, isView, spelling: (published ?? relation).spelling, mayHaveOtherColumns: !relation.columns });
+    given.set(name, {
+      name,
+      role,
+      columns,
+      isView,
+      isPending: true,
+      spelling: (published ?? relation).spelling,
+      mayHaveOtherColumns: !relation.columns,
+    });
   }
   return [...given.values()];
 }

@@ -32,7 +32,7 @@ def build_project() -> Json:
     gc.enable()
     created = await_files()
     project.refuse_replaced_sources(created["models"], created["relations"])
-    stubs = Stubs(project, created["stubs"])
+    stubs = Stubs(project, created["stubs"], set(created["unordered"]))
     reads = Reads(project)
     microbatches = Microbatches(project)
     dbt.runner.callbacks += [reads.on_event, microbatches.on_event]

@@ -45,10 +45,18 @@ def layout_of(locations: list[Location], profile: Profile) -> Json:
     databases = {folded(name): profile.database for name in (profile.database, *RESERVED_DATABASES)}
     schemas: dict[str, Json] = {}
     tables: dict[str, Json] = {}
+    spellings: dict[str, str] = {}
+    schema_spellings = {b"main": "main"}
     for location in locations:
         name = catalogue_name(location.schema, location.table)
-        namespace = {"database": databases.setdefault(folded(location.database), location.database), "schema": location.schema.lower()}
+        namespace = {
+            "database": databases.setdefault(folded(location.database), location.database),
+            "schema": schema_spellings.setdefault(folded(location.schema), location.schema),
+        }
+        if location.table != location.table.lower():
+            spellings.setdefault(name, location.table)
         if schemas.setdefault(schema_of(name), namespace) != namespace:
             tables[name] = namespace
     usual = {schema: {"database": profile.database, "schema": "main" if schema == "public" else schema} for schema in schemas}
-    return {"database": profile.database, "schemas": {name: each for name, each in schemas.items() if each != usual[name]}, "tables": tables}
+    unusual = {name: each for name, each in schemas.items() if each != usual[name]}
+    return {"database": profile.database, "schemas": unusual, "tables": tables, "spellings": spellings}

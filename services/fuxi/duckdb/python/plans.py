@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Optional
 
 import duckdb
+from dbt_common.exceptions import DbtRuntimeError
 
 from .database import Cursor, macros_in, schemas_on_path, views_in
 from .names import named_in, normalize, with_macros
@@ -14,6 +15,7 @@ from .protocol import DATABASES, Json, catalogue_name
 # dbt puts a comment with the node's id, such as model.shop.orders, before each statement.
 QUERY_COMMENT = re.compile(r"^\s*/\*.*?\*/", re.DOTALL)
 COMPUTED_NAME = re.compile(r"\bquery(_table)?\s*\((?!\s*'(?:[^']|'')*'\s*\))")
+ROWID = re.compile(r"\browid\b", re.IGNORECASE)
 # A statement whose plan has one of these errors fails by itself.
 OWN_ERRORS = ("binder", "catalog", "parser")
 
@@ -55,6 +57,16 @@ def tables_in_text(cursor: Cursor, sql: str, tables: set[str]) -> tuple[set[str]
             return named_in(text, tables, schemas), text
         parts += [view.view_sql for view in named_views]
         schemas |= {view.schema for view in named_views}
+
+
+def refuse_rowid(cursor: Cursor, sql: str, unordered: set[str]) -> None:
+    """In plain dbt, the greatest rowid is that of the last insert. The cluster moves rows when it changes or compacts a table."""
+    if not unordered or not ROWID.search(sql):
+        return
+    query = "select schema_name, table_name from duckdb_columns() where lower(column_name) = 'rowid'"
+    with_column = {catalogue_name(*row) for row in cursor.execute(query).fetchall()}
+    for name in sorted(tables_in_text(cursor, sql, unordered - with_column)[0]):
+        raise DbtRuntimeError(f"the rowid of {name} does not follow its inserts, since the cluster may have moved its rows; order by a column instead")
 
 
 def tables_used_by(cursor: Cursor, sql: str, tables: set[str]) -> Optional[set[str]]:

@@ -43,6 +43,16 @@ def alias_of(attachment: Json) -> str:
     return (rendered(attachment.get("alias")) or database_of(attachment["path"])).lower()
 
 
+def is_missing_file(attachment: Json) -> bool:
+    path = rendered(attachment["path"])
+    is_duckdb = (attachment.get("type") or (attachment.get("options") or {}).get("type") or "duckdb").lower() == "duckdb"
+    return is_duckdb and path is not None and ":" not in path and not Path(path).expanduser().exists()
+
+
+def duckdb_outputs(profile: Json) -> dict[str, Json]:
+    return {name: each for name, each in (profile.get("outputs") or {}).items() if rendered((each or {}).get("type")) == "duckdb"}
+
+
 def applied_settings(output: Json) -> Json:
     return {key: value for key, value in output.items() if key not in OWN_SETTINGS}
 
@@ -54,6 +64,8 @@ class Profile:
         self.file = Path(os.environ.get("DBT_PROFILES_DIR", "."), "profiles.yml")
         if "DBT_PROFILES_DIR" in os.environ and not self.file.is_file():
             raise Failure("project", f"the job's files lack {self.file}, which DBT_PROFILES_DIR names relative to the dbt project")
+        if not self.file.is_file():
+            self.refuse_other_files(str(project_settings.get("packages-install-path", "dbt_packages")))
         self.profiles = read_yaml(self.file)
         self.output = self.choose_output()
         # The name of the project's own database in plain dbt, and here.
@@ -61,12 +73,25 @@ class Profile:
         is_usable = self.plain_database.lower() not in RESERVED_DATABASES and not set(self.plain_database) & set("./\\")
         self.database = self.plain_database if is_usable else REQUEST["defaultDatabase"]
         # A profile may keep its own tables in an attached database. The private database takes its place.
-        self.attachments = [each for each in self.output.get("attach") or [] if alias_of(each) != self.plain_database.lower()]
+        others = [each for each in self.output.get("attach") or [] if alias_of(each) != self.plain_database.lower()]
+        self.attachments = [each for each in others if not is_missing_file(each)]
+        missing = [each for each in others if is_missing_file(each)]
+        self.notes += [f"the job's files lack {each['path']}, so the database {alias_of(each)} has the cluster's tables" for each in missing]
         self.attached = [alias_of(each) for each in self.attachments]
+
+    def refuse_other_files(self, packages: str) -> None:
+        """People name such a file with --profiles-dir, which the job can't know."""
+        above = [Path(*[".."] * (depth + 1), self.file.name) for depth in range(len(Path(REQUEST["project"]).parts))]
+        below = [file for file in Path().rglob(self.file.name) if Path(packages) not in file.parents]
+        for file in [*above, *sorted(below)]:
+            outputs = duckdb_outputs(read_yaml(file).get(self.name) or {})
+            if any(applied_settings(each).keys() - {"type"} for each in outputs.values()):
+                advice = f'to use them, add "env": {{ "DBT_PROFILES_DIR": "{file.parent}" }} to the task; to do without them, add an empty profiles.yml'
+                raise Failure("project", f"the project's directory has no profiles.yml, but {file} has settings for it; {advice}")
 
     def choose_output(self) -> Json:
         profile = self.profiles.get(self.name) or {}
-        outputs = {name: each for name, each in (profile.get("outputs") or {}).items() if rendered((each or {}).get("type")) == "duckdb"}
+        outputs = duckdb_outputs(profile)
         for target in (REQUEST["target"], os.environ.get("DBT_TARGET"), rendered(profile.get("target", "default"))):
             if target in outputs:
                 return dict(outputs[target])

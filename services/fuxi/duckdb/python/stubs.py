@@ -18,7 +18,7 @@ from dbt_common.exceptions import DbtRuntimeError
 
 from .database import IN_FILES, Cursor, dbt_cursor
 from .names import WORD
-from .plans import QUERY_COMMENT, tables_in_text, tables_used_by
+from .plans import QUERY_COMMENT, refuse_rowid, tables_in_text, tables_used_by
 from .project import Node, Project, Unnamed, key_of, kind_of
 from .protocol import DATABASES, Json, catalogue_name, schema_of
 
@@ -42,8 +42,9 @@ def split(cursor: Cursor, sql: str) -> list[tuple[str, str]]:
 
 
 class Stubs:
-    def __init__(self, project: Project, stubs: list[Json]) -> None:
+    def __init__(self, project: Project, stubs: list[Json], unordered: set[str]) -> None:
         self.project = project
+        self.unordered = unordered
         self.names = {stub["name"] for stub in stubs}
         # An earlier task of the job writes these, and only their rows tell their columns.
         self.without_columns = {stub["name"] for stub in stubs if not stub["hasColumns"]}
@@ -61,6 +62,7 @@ class Stubs:
         def execute_checked(wrapper: DuckDBCursorWrapper, sql: str, bindings: object = None) -> object:
             node = self.current_node()
             loads_seed = bindings is not None and node is not None and node.resource_type == "seed"
+            refuse_rowid(wrapper._cursor, sql, self.unordered)
             if not self.names or loads_seed:
                 return execute(wrapper, sql, bindings)
             self.note_ids(wrapper._cursor)

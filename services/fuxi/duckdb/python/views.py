@@ -27,6 +27,7 @@ OTHER_SETTINGS = [
     "scalar_subquery_error_on_multiple_rows",
     "search_path",
 ]
+OF_CONNECTION = re.compile(r"\bcurrent_(database|catalog|schemas?|setting)\b")
 # A plan without these types and functions does not depend on the time zone.
 ZONED = re.compile(r'TIME ZONE|_TZ"|"(current_date|current_local\w+|today|age)"|"error":\s*true')
 
@@ -45,13 +46,15 @@ def own_views(cursor: Cursor) -> list[Relation]:
 
 
 def settings_of_views() -> dict[str, str]:
-    """A setting on which each view depends, for those that have one."""
+    """What each view depends on in dbt's connection, for those that do."""
     with dbt_cursor() as cursor:
         changed = changed_settings(cursor)
-        views = own_views(cursor) if changed else []
+        all_views = own_views(cursor)
+        calls = {view.name: found[0] for view in all_views if (found := OF_CONNECTION.search(view.view_sql))}
+        views = all_views if changed else []
         if set(changed) <= set(TIME_SETTINGS):
             views = [view for view in views if ZONED.search(plan_of(cursor, f"from {view.quoted}"))]
-    return {view.name: changed[0] for view in views}
+    return {**{view.name: f"the setting {changed[0]}" for view in views}, **calls}
 
 
 def is_readable(connection: Cursor, view: Relation) -> bool:

@@ -103,6 +103,12 @@ it("keeps a view's number with an exponent, in the cluster and for the next run"
   expect(await publishedRows('crm.types')).toEqual([{ type: 'DOUBLE' }]);
 });
 
+it('publishes a view as a table if it calls a macro that hides a built-in function', async () => {
+  const notes = await run('create macro round(x) as x + 100; create view crm.v as select round(7) as n');
+  expect([kindOf('crm.v'), await publishedRows('crm.v')]).toEqual(['table', [{ n: 107 }]]);
+  expect(notes).toContain('it calls round');
+});
+
 it('publishes a view as a table if no text has its plan', async () => {
   const notes = await run('create view crm.v as select 250 * 1e-2 as a, 250 * 0.01 as b');
   expect(kindOf('crm.v')).toBe('table');
