@@ -39,7 +39,6 @@ import * as hosts from '../services/hosts/contract.ts';
 import * as hostsUpgrade from '../services/hosts/upgrade-contract.ts';
 import * as libraries from '../services/libraries/contract.ts';
 import * as lineage from '../services/lineage/contract.ts';
-import * as odps from '../services/odps/contract.ts';
 import * as odpsQuery from '../services/odps/query-contract.ts';
 import * as ossWork from '../services/oss/work-contract.ts';
 import * as otsWork from '../services/ots/work-contract.ts';
@@ -88,7 +87,6 @@ for (const module of [
   hostsUpgrade,
   libraries,
   lineage,
-  odps,
   odpsQuery,
   ossWork,
   otsWork,
