@@ -49,11 +49,15 @@ export interface TotalRow {
 /** The sum of a column's numbers, under one reading of their separators. */
 class Sum {
   total = 0;
+  count = 0;
+  /** The values other than 0. */
   addends = 0;
   largest = 0;
 
   add(value: number): void {
-    if (!value) return;
+    if (Number.isNaN(value)) return;
+    this.count++;
+    if (value === 0) return;
     this.total += value;
     this.addends++;
     if (Math.abs(value) > this.largest) this.largest = Math.abs(value);
@@ -159,11 +163,22 @@ export class TotalRows {
 const exceedsSums = (numbers: Numbers, sums: readonly Sum[]): boolean =>
   sums.some(({ total, largest, addends }, i) => addends > 1 && Math.abs(numbers[i]!) > Math.max(largest, (1 - ROUNDING) * Math.abs(total)));
 
-/** Whether the label is plain, and each number is a sum, or small enough for an average. */
+/** Whether the label is plain, and the other rows explain each number: as their sum, their mean, or the ratio of two of their sums. */
 function isPlainTotal(label: string, numbers: Numbers, sums: readonly Sum[]): boolean {
-  const fits = (i: number): boolean => sums[i]!.equals(numbers[i]!, ROUNDING) || !(Math.abs(numbers[i]!) > sums[i]!.largest);
-  for (let i = 0; i < numbers.length; i += 2) if (!fits(i) && !fits(i + 1)) return false;
-  return PLAIN_LABEL.test(label);
+  if (!PLAIN_LABEL.test(label)) return false;
+  const totals = [...new Set(numbers.filter((value, i) => sums[i]!.equals(value, ROUNDING)))];
+  const ratios = totals.flatMap((part) => totals.filter((whole) => whole !== part).map((whole) => part / whole));
+  const percentages = ratios.map((ratio) => 100 * ratio);
+  const isExplained = (i: number): boolean => {
+    const value = numbers[i]!;
+    if (Number.isNaN(value)) return true;
+    const { total, count, largest } = sums[i]!;
+    const isNear = (expected: number): boolean => Math.abs(value - expected) <= ROUNDING * Math.abs(value) + EXACT * largest;
+    if (isNear(total) || isNear(total / count)) return true;
+    return Math.abs(value) <= largest && (ratios.some(isNear) || percentages.some(isNear));
+  };
+  for (let i = 0; i < numbers.length; i += 2) if (!isExplained(i) && !isExplained(i + 1)) return false;
+  return true;
 }
 
 const labelOf = (cells: CsvCells, bytes: Uint8Array): string | undefined => cells.texts(bytes).find((text) => LABEL.test(text));

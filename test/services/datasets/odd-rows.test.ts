@@ -11,7 +11,9 @@ describe('a total', () => {
     ['above its parts', 'sex,n\nInsgesamt,30\nm,10\nw,20\n', 2],
     ['of rounded shares', 'city,share\na,33.3\nb,33.3\nc,33.3\n合计,100\n', 5],
     ['of regional numbers', 'Ort;Betrag\nUlm;1.200,50\nBern;900\nSumme;2.100,50\n', 4],
-    ['with a year and an average', 'year,city,n,price\n2024,Ulm,10,4\n2024,Bern,20,7\n2024,Total,30,6\n', 4],
+    ['with a year and an average', 'year,city,n,price\n2024,Ulm,10,4\n2024,Bern,20,7\n2024,Total,30,5.5\n', 4],
+    ['with a ratio of its sums', 'city,n,sales,price\nUlm,10,40,4\nBern,20,140,7\nTotal,30,180,6\n', 4],
+    ['with a percentage, a balance and a gap', 'city,n,won,rate,net,rank\nUlm,10,4,40%,5,2\nBern,30,6,20%,-5,1\nTotal,40,10,25%,0,\n', 4],
     ['of dollars', 'region,amount\nN,"$1,000.00"\nS,$20.00\nW,-$5.00\nTotal,"$1,015.00"\n', 5],
     ['of euros', 'Ort;Betrag\nUlm;€ 1.200,50\nBern;900 EUR\nSumme;CHF 2.100,50\n', 4],
     ['with brackets for a minus', 'region,amount\nN,10\nS,(5)\nW,20\nTotal,25\n', 5],
@@ -30,6 +32,8 @@ describe('a total', () => {
     ['of a group', 'city,n\nUlm,10\nBern,20\nTotal,30\nRome,5\n', 4],
     ['above one of several groups', 'sex,n\nInsgesamt,30\nm,10\nw,20\nInsgesamt,3\nm,1\nw,2\n', 2],
     ['that may be a shop', 'shop,n\nAldi,10\nLidl,20\nTotal Wine,30\n', 4],
+    ['with a number that nothing explains', 'product,price,stock\nCrest,3.5,10\nSensodyne,5.0,20\nTotal,4.0,30\n', 4],
+    ['at the top, with such a number', 'product,price,stock\nTotal,4.0,30\nCrest,3.5,10\nSensodyne,5.0,20\n', 2],
     ['of the ids only', 'id,company,n\n1,BP,10\n2,Shell,20\n3,Total,99\n', 4],
   ])('%s is refused, until an option keeps it', async (_, text, row) => {
     await expect(readingOf([text])).rejects.toThrow(new RegExp(`row ${row} of /in/0 .* looks like a total.*"keepTotals": true`));
