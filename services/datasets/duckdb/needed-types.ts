@@ -15,7 +15,7 @@ import { queryProblem } from './check-query.ts';
 import { duckDbMessage } from './database.ts';
 import { dateUseOf, ordersText } from './date-uses.ts';
 import { hasNumbersInText } from './numbers-in-text.ts';
-import { nodesOfQueries, numberUseOf, type Use } from './regional-uses.ts';
+import { nodesOfQueries, numberUseOf, OPAQUE_PIVOT, type Use } from './regional-uses.ts';
 
 export interface TypedTable {
   name: string;
@@ -53,7 +53,7 @@ export async function chooseColumnTypes(
     (await bind()) === undefined && (switchable.length === 0 || (await runsWithoutCastError(connection, sql)));
 
   const ambiguous = await switchLocaleColumns(connection, texts, columns);
-  const refusal = ambiguous ? usedAsBoth(ambiguous) : await switchDateColumns(connection, texts, tables);
+  const refusal = ambiguous ? usedAsBoth(ambiguous) : await switchDateColumns(connection, texts, tables, isNamed);
   if (refusal) {
     await bind();
     return { problem: refusal, reasons: [] };
@@ -109,10 +109,14 @@ async function switchDateColumns(
   connection: DuckDBConnection,
   texts: readonly string[],
   tables: readonly TypedTable[],
+  isNamed: (column: TableColumn) => boolean,
 ): Promise<string | undefined> {
   const columns = tables.flatMap((table) => table.columns);
-  if (!columns.some(({ dates, nestedDates }) => dates || nestedDates)) return undefined;
+  const withDates = columns.filter(({ dates, nestedDates }) => dates || nestedDates);
+  if (withDates.length === 0) return undefined;
   const nodes = await nodesOfQueries(connection, texts);
+  const named = withDates.find(isNamed);
+  if (named && nodes.includes(OPAQUE_PIVOT)) return datesInOpaquePivot(named);
   const nested = columns.flatMap(({ nestedDates = [] }) => nestedDates).find(({ name }) => ordersText(nodes, name.toLowerCase(), -1));
   if (nested) return uncomparableDates(nested, nested);
   for (const [i, column] of columns.entries()) {
@@ -131,6 +135,9 @@ async function switchDateColumns(
   }
   return undefined;
 }
+
+const datesInOpaquePivot = ({ name }: TableColumn): string =>
+  `${name} has regional dates, and a pivot hides whether the query compares them. List the values that become columns, as in: on city in ('Paris', 'Rome')`;
 
 const usedAsBoth = ({ name, because }: TableColumn): string =>
   `${name} has regional numbers such as ${because}, and the query uses it both as text and as numbers. ` +

@@ -3,7 +3,8 @@
  * answers, so the column becomes numeric, unless the query only selects it or applies string functions. A query that needs both is refused.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { type Node, nodesIn, parseSql } from './syntax-tree.ts';
+import { parseWithPivots } from './pivot-tree.ts';
+import { type Node, nodesIn } from './syntax-tree.ts';
 
 export type Use = 'text' | 'values' | 'both';
 
@@ -13,13 +14,15 @@ const TEXT_FUNCTION =
 const KEEPS_TEXT = /^[lr]?trim$/;
 const PLAIN_NUMBER = /^-?\d+(\.(\d{1,2}|\d{4,}))?$/;
 
+/** Stands in for a query for which even `parseWithPivots` has no syntax tree. */
+export const OPAQUE_PIVOT: Node = { type: 'PIVOT' };
+
 /** @param texts a query and its views */
 export async function nodesOfQueries(connection: DuckDBConnection, texts: readonly string[]): Promise<Node[]> {
   const queries: Node[] = [];
   for (const text of texts) {
-    const { statements } = await parseSql(connection, text);
-    // DuckDB can't return the syntax tree of a PIVOT, so a stub stands in for it.
-    queries.push(statements?.[0]?.node ?? { type: 'PIVOT' });
+    const { statements } = await parseWithPivots(connection, text);
+    queries.push(statements?.[0]?.node ?? OPAQUE_PIVOT);
   }
   return nodesIn(queries);
 }

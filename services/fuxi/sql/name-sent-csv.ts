@@ -1,6 +1,7 @@
 /** Finds the CSV files of a job's project that its query names. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted } from '../../base/sql-quote.ts';
+import { parseWithPivots } from '../../datasets/duckdb/pivot-tree.ts';
 import { deserializeSql, type Node, nodesIn, parseSql } from '../../datasets/duckdb/syntax-tree.ts';
 
 export interface SentCsv {
@@ -21,8 +22,8 @@ const isCsvReader = ({ function_name: name }: Node): boolean => CSV_READERS.incl
 
 export async function nameSentCsv(connection: DuckDBConnection, sql: string): Promise<SentCsv[]> {
   if (!/\.[ct]sv|read_csv/i.test(sql)) return [];
-  const { statements } = await parseSql(connection, sql);
-  // A pivot has no syntax tree, so every quoted path counts.
+  const { statements } = await parseWithPivots(connection, sql);
+  // Some pivots have no syntax tree, so every quoted path counts.
   if (!statements)
     return amongNames([...sql.matchAll(QUOTED)].map(([, , text = '']) => text)).map((named) => ({ ...named, isGuessed: false }));
   const nodes = nodesIn(statements);

@@ -67,6 +67,33 @@ test.each([
   expect(await ask('select max(day) from input', days)).toBe(latest);
 });
 
+describe('in a pivot', () => {
+  test.each([
+    ['pivot input on id % 2 using max(day)', '2026-01-14|2026-01-03'],
+    ['pivot input on id % 2 in (0, 1) using max(day)', '2026-01-14|2026-01-03'],
+    ["PIVOT input ON id % 2, 'on (' || (id > 0) /* using */ USING min(day) as earliest", '2026-01-03|2025-12-25'],
+    ['pivot input a join range(9) r on a.id = r.range on id % 2 using max(day) group by range order by 1 limit 1', '1||2026-01-03'],
+    ['with p as (pivot input on id > 0 using sum(id) group by day) select max(day) from p', '2026-01-14'],
+    ['pivot (pivot input on id % 2 using max(day) group by id) on id > 2 using max("1") group by "0" order by 1 limit 1', '2026-01-03'],
+  ])('dates are compared as dates: %s', async (sql, rows) => {
+    expect(await ask(sql, AMERICAN)).toBe(rows);
+  });
+
+  test('dates with two readings are refused, until the query converts them', async () => {
+    await expect(ask('pivot input on id > 0 using max(day)', AMBIGUOUS)).rejects.toThrow('whether the day or the month comes first');
+    expect(await ask("pivot input on id > 0 using max(strptime(day, '%m/%d/%Y')::date)", AMBIGUOUS)).toBe('2026-10-02');
+  });
+
+  test('dates that name the columns stay text', async () => {
+    expect(await ask('select "10/2/2026" from (pivot input on day using sum(id))', AMBIGUOUS)).toBe('2');
+  });
+
+  test('dates are refused if the query has no syntax tree', async () => {
+    const sql = 'pivot input on $$ on $$ || id using max(day)';
+    await expect(ask(sql, AMERICAN)).rejects.toThrow('List the values that become columns');
+  });
+});
+
 test('dates in nested JSON are not ordered as text', async () => {
   const run = (sql: string) => runSql(sql, { input: files('json', '{"o":{"d":"12/31/2025"}}\n{"o":{"d":"01/02/2026"}}') });
   await expect(run('select max(o.d) from input')).rejects.toThrow("it is text here. To compare dates, write strptime(d, '%m/%d/%Y')");

@@ -68,6 +68,10 @@ test.each([
   expect(String(bytes)).toBe(`${value}\n`);
 });
 
+test('dates with two readings are refused in a pivot', async () => {
+  await expect(runSql("pivot 'days.csv' on n > 0 using max(day)", { workDirectory })).rejects.toThrow('whether the day or the month');
+});
+
 test('a second header and units get warnings that name no option', async () => {
   expect(await warningsOf("from 'twice.csv'")).toEqual([expect.stringMatching(/^row 3 of twice\.csv looks like a second header/)]);
   expect(await warningsOf("from 'units.csv'")).toEqual([expect.stringMatching(/^row 2 of units\.csv looks like units.*of one row$/)]);
