@@ -23,11 +23,12 @@ export const lineOf = ({ path, offset }: TextRange, line: number): string =>
 
 export const invalidText = (range: TextRange, line: number, encoding: string, source: EncodingSource): DatasetError =>
   new DatasetError('InputCorrupt', `${lineOf(range, line)} is not ${encoding.toUpperCase()} text${ADVICE[source]}`, {
-    details: { invalidLine: line },
+    details: { isNotText: true },
   });
 
 export const zeroByte = (path: string): DatasetError =>
   new DatasetError(
     'InputCorrupt',
     `${path}, line 1 has a zero byte. To read it as utf-16le, as utf-16be, or as utf-8 with its zero bytes, ${READING_HINTS.encoding.job}`,
+    { details: { isNotText: true } },
   );

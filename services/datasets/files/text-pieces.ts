@@ -99,7 +99,7 @@ export function memberText({ path, read, sheet }: Member, encoding: string | und
 export function refuseCompressed(path: string, compression: DetectedCompression, within = ''): never {
   const { what, advice } =
     compression.kind === 'other' ? compression : { what: `packed with ${compression.kind}`, advice: 'unpack it first' };
-  throw new DatasetError('InputCorrupt', `${path} ${within}is ${what}, and not text: ${advice}`);
+  throw new DatasetError('InputCorrupt', `${path} ${within}is ${what}, and not text: ${advice}`, { details: { isNotText: true } });
 }
 
 const bytesOf = ({ block, start, end }: InputSlice): Uint8Array => block.subarray(start, end);

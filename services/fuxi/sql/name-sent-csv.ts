@@ -2,6 +2,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted } from '../../base/sql-quote.ts';
 import { parseWithPivots } from '../../datasets/duckdb/pivot-tree.ts';
+import { textOf } from '../../datasets/duckdb/regional-uses.ts';
 import { deserializeSql, type Node, nodesIn, parseSql } from '../../datasets/duckdb/syntax-tree.ts';
 
 export interface SentCsv {
@@ -11,10 +12,15 @@ export interface SentCsv {
   skipsRows: boolean;
   /** No option says how values are read, so DuckDB guesses that. */
   isGuessed: boolean;
+  /** The call's option, in lowercase. */
+  encoding?: string | undefined;
+  /** Invalid text may be no error, as with `ignore_errors`. */
+  mayAcceptAnyText?: boolean;
 }
 
 const CSV_READERS = ['read_csv', 'read_csv_auto'];
-const VALUE_OPTION = /^(encoding|ignore_errors|store_rejects|\w*format|\w*types|columns|all_varchar|auto_type_candidates)$/;
+const VALUE_OPTION = /^(\w*format|\w*types|columns|all_varchar|auto_type_candidates)$/;
+const SKIPS_ERRORS = /^(ignore_errors|store_rejects)$/;
 const QUOTED = /(['"])(.*?)\1/g;
 
 const isSentCsv = (path: string): boolean => /\.[ct]sv(\.gz|\.zst)?$/i.test(path) && !path.startsWith('/') && !path.includes('://');
@@ -25,20 +31,31 @@ export async function nameSentCsv(connection: DuckDBConnection, sql: string): Pr
   const { statements } = await parseWithPivots(connection, sql);
   // Some pivots have no syntax tree, so every quoted path counts.
   if (!statements)
-    return amongNames([...sql.matchAll(QUOTED)].map(([, , text = '']) => text)).map((named) => ({ ...named, isGuessed: false }));
+    return amongNames([...sql.matchAll(QUOTED)].map(([, , text = '']) => text)).map((named) => ({
+      ...named,
+      isGuessed: false,
+      mayAcceptAnyText: true,
+    }));
   const nodes = nodesIn(statements);
   const found = amongNames(nodes.filter(({ type }) => type === 'BASE_TABLE').map(qualifiedName));
   for (const call of nodes.filter(isCsvReader)) {
     const [paths, ...options] = call.children as Node[];
-    const names = options.map(optionName);
-    if (paths)
-      found.push({
-        pathsSql: await expressionSql(connection, paths),
-        skipsRows: names.includes('skip'),
-        isGuessed: !names.some((name) => VALUE_OPTION.test(name)),
-      });
+    if (paths) found.push({ pathsSql: await expressionSql(connection, paths), ...readOptions(options) });
   }
   return found;
+}
+
+function readOptions(options: readonly Node[]): Omit<SentCsv, 'pathsSql'> {
+  const names = options.map(optionName);
+  const encodingOption = options.find((option) => optionName(option) === 'encoding');
+  const encoding = encodingOption && textOf(optionValue(encodingOption))?.toLowerCase();
+  const isEncodingComputed = encodingOption !== undefined && encoding === undefined;
+  return {
+    skipsRows: names.includes('skip'),
+    isGuessed: !names.some((name) => VALUE_OPTION.test(name)),
+    encoding,
+    mayAcceptAnyText: isEncodingComputed || names.some((name) => SKIPS_ERRORS.test(name)),
+  };
 }
 
 const amongNames = (names: readonly string[]): SentCsv[] =>
@@ -49,6 +66,7 @@ const qualifiedName = (table: Node): string => [table.catalog_name, table.schema
 
 /** `skip := 1` is parsed as an alias, and `skip = 1` as a comparison. */
 const optionName = ({ alias, left }: Node): string => String(alias || (left as Node | undefined)?.column_names).toLowerCase();
+const optionValue = (option: Node): Node => (option.alias ? option : (option.right as Node));
 
 async function expressionSql(connection: DuckDBConnection, expression: Node): Promise<string> {
   const tree = await parseSql(connection, 'select 1');

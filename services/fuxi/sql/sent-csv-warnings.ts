@@ -2,6 +2,8 @@
 import { stat } from 'node:fs/promises';
 import { normalize, resolve } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { byteOrderMarkOf } from '../../base/decode-text.ts';
+import { DUCKDB_ENCODINGS } from '../../base/duckdb-encodings.ts';
 import type { Notes } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import { DatasetError } from '../../datasets/contract.ts';
@@ -21,7 +23,10 @@ import { nameSentCsv, type SentCsv } from './name-sent-csv.ts';
 import { runQuery } from './run-query.ts';
 import { openUnobserved, sentStorage } from './sent-storage.ts';
 
-/** Skips the files that the detection refuses, since DuckDB may read them. Errors: InputCorrupt, for invalid text, a labelled total, or dates with two readings. */
+/**
+ * Skips the files that the detection refuses, since DuckDB may read them.
+ * Errors: InputCorrupt, for text that DuckDB can't decode, a labelled total, or dates with two readings; InvalidJob.
+ */
 export async function sentCsvWarnings(
   connection: DuckDBConnection,
   sql: string,
@@ -33,10 +38,12 @@ export async function sentCsvWarnings(
     const files = await findFiles(connection, named, services).catch(() => []);
     const samples = samplesOf(files);
     for (const [i, file] of files.entries()) {
-      const inspection = await inspectCsv(file, i, samples[i]!, analysis.columns, {}).catch((error) => {
-        const isInvalidText = error instanceof DatasetError && error.details.invalidLine !== undefined;
-        if (named.isGuessed && isInvalidText) throw new FuxiError('InputCorrupt', withSqlHints(error.reason), { cause: error });
+      const encoding = duckDbEncodingOf(named, file.path);
+      const inspection = await inspectCsv(file, i, samples[i]!, analysis.columns, { encoding }).catch((error) => {
+        const isNotText = error instanceof DatasetError && error.details.isNotText;
+        if (isNotText && !named.mayAcceptAnyText) throw new FuxiError('InputCorrupt', withSqlHints(error.reason), { cause: error });
       });
+      if (!named.mayAcceptAnyText) await refuseIgnoredMark(file.path, encoding, services);
       if (!inspection) continue;
       if (inspection.total?.label !== undefined) throw refuseTotal(file.path, inspection.total);
       if (named.isGuessed) refuseGuessedDates(inspection, analysis);
@@ -46,6 +53,28 @@ export async function sentCsvWarnings(
     }
   }
   return notesOfFindings(findings.map(withoutOptions));
+}
+
+/** A call with another encoding is left to DuckDB only if its path is a list or is computed (name-sent-tables.ts). */
+function duckDbEncodingOf({ encoding }: SentCsv, path: string): string | undefined {
+  if (encoding === undefined) return undefined;
+  const known = DUCKDB_ENCODINGS.get(encoding);
+  if (known) return known;
+  const call = `read_csv(${quoted(path)}, encoding = ${quoted(encoding)})`;
+  throw new FuxiError('InvalidJob', `the encoding ${encoding} needs one path or pattern in quotes, as in ${call}`);
+}
+
+/** DuckDB takes no encoding from a byte-order mark. */
+async function refuseIgnoredMark(path: string, encoding: string | undefined, { workDirectory }: RunnerServices): Promise<void> {
+  const file = await openUnobserved(resolve(workDirectory, path));
+  const { buffer } = await file.read(Buffer.alloc(2), 0, 2, 0).finally(() => file.close());
+  const mark = byteOrderMarkOf(buffer);
+  if (!mark || mark.encoding === encoding) return;
+  const call = `read_csv(${quoted(path)}, encoding = ${quoted(mark.encoding)})`;
+  throw new FuxiError(
+    'InputCorrupt',
+    `${path} is ${mark.encoding.toUpperCase()} text, which a file of the project must declare; write ${call}`,
+  );
 }
 
 /** DuckDB would take one of the readings. */

@@ -2,6 +2,7 @@
  * Finds the workbooks and zip files of a job's project that its query names, and the CSV files that it reads with options that DuckDB lacks. DuckDB opens other
  * sent files by itself, but not these.
  */
+import { DUCKDB_ENCODINGS } from '../../base/duckdb-encodings.ts';
 import { type Edit, EditedSql } from './edited-sql.ts';
 import { type FileReading, READERS, readFileCall } from './read-file-options.ts';
 import { closingParenthesis, replaceWithName } from './rename-tables.ts';
@@ -22,12 +23,10 @@ const isSentArchive = (path: string): boolean => /\.(xls[xm]|zip)$/i.test(path) 
 const namesSentFile = (token: Token | undefined): boolean => (token?.kind === 'string' || token?.kind === 'quoted') && isSent(token.value);
 const namesSentArchive = (token: Token | undefined): boolean => namesSentFile(token) && isSentArchive(token!.value);
 
-const ENCODINGS_OF_DUCKDB = /^(utf-8|utf-16|latin-1)$/i;
-
 function needsOwnReader(call: readonly Token[]): boolean {
   const at = call.findIndex((token) => is(token, 'encoding'));
   const encoding = at < 0 ? undefined : call.slice(at).find(({ kind }) => kind === 'string');
-  return call.some((token) => is(token, 'keep_totals')) || (encoding !== undefined && !ENCODINGS_OF_DUCKDB.test(encoding.value));
+  return call.some((token) => is(token, 'keep_totals')) || (encoding !== undefined && !DUCKDB_ENCODINGS.has(encoding.value.toLowerCase()));
 }
 
 /** @param tables the table names in the query's syntax tree. A pivot has no tree, so keywords count too. Errors: InvalidSql. */

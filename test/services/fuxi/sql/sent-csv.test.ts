@@ -6,7 +6,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runSql } from './run-sql.ts';
 
 const TOTAL = 'city,n\nUlm,10\nBern,20\nTotal,30\n';
+const UTF_16 = Buffer.from('\ufeffname,n\nNowak,1\nWałęcka,2\n', 'utf16le');
 const FILES = {
+  'little.csv': UTF_16,
+  'big.csv': Buffer.from(UTF_16).swap16(),
+  'unmarked.csv': UTF_16.subarray(2),
+  'wide.csv': Buffer.from('\0\0\xfe\xff\0\0\0n\0\0\0\n', 'latin1'),
+  'latin.csv': Buffer.from(TOTAL.replace('Ulm', 'Köln'), 'latin1'),
   'tot.csv': TOTAL,
   'tot.txt': TOTAL,
   'tot.csv.gz': gzipSync(TOTAL),
@@ -61,11 +67,34 @@ test.each([
 
 test.each([
   ['name', 'polish.csv', /polish\.csv, line 3 is not UTF-8 text.*write read_csv/, "encoding = 'windows-1250'", 'Wałęcka'],
+  ['name', 'little.csv', "write read_csv('little.csv', encoding = 'utf-16le')", "encoding = 'utf-16le'", 'Wałęcka'],
+  ['name', 'big.csv', "write read_csv('big.csv', encoding = 'utf-16be')", "encoding = 'utf-16be'", 'Wałęcka'],
+  ['name', 'unmarked.csv', /unmarked\.csv, line 1 has a zero byte.*write read_csv/, "encoding = 'utf-16le'", 'Wałęcka'],
   ['day', 'days.csv', /whether the day or the month comes first/, "dateformat = '%m/%d/%Y'", '2026-01-02'],
 ])('the column %s of %s is refused, until the call has an option', async (column, path, message, option, value) => {
   await expect(runSql(`select max(${column}) from '${path}'`, { workDirectory })).rejects.toThrow(message);
   const { bytes } = await runSql(`select max(${column}) from read_csv('${path}', ${option})`, { workDirectory });
   expect(String(bytes)).toBe(`${value}\n`);
+});
+
+test.each([
+  ["read_csv('polish.csv', all_varchar = true)", 'polish.csv, line 3 is not UTF-8 text'],
+  ["read_csv('polish.csv', encoding := 'UTF-8')", 'polish.csv, line 3 is not UTF-8 text'],
+  ["(pivot 'polish.csv' on name using sum(n))", 'polish.csv, line 3 is not UTF-8 text'],
+  ["read_csv(['polish.csv'], encoding = 'windows-1250')", "as in read_csv('polish.csv', encoding = 'windows-1250')"],
+  ["read_csv('big.csv', encoding = 'utf-16')", "write read_csv('big.csv', encoding = 'utf-16be')"],
+  ["'wide.csv'", 'wide.csv is UTF-32'],
+  ["read_csv('latin.csv', encoding = 'latin-1')", 'row 4 of latin.csv ("Total") looks like a total'],
+  ["read_csv('days.csv', encoding = 'utf-8')", 'whether the day or the month comes first'],
+])('%s is refused with its cause', async (table, message) => {
+  await expect(runSql(`from ${table}`, { workDirectory })).rejects.toThrow(message);
+});
+
+test.each([
+  ["read_csv('little.csv', encoding = 'utf-16', sample_size = 5)", 'Wałęcka'],
+  ["read_csv('polish.csv', ignore_errors = true)", 'Nowak'],
+])('DuckDB reads %s', async (table, name) => {
+  expect(String((await runSql(`select max(name) from ${table}`, { workDirectory })).bytes)).toBe(`${name}\n`);
 });
 
 test('dates with two readings are refused in a pivot', async () => {
