@@ -31,6 +31,8 @@ export interface TableColumn {
   dates?: RegionalDates | undefined;
   /** JSON: the nested keys with such dates. */
   nestedDates?: (RegionalDates & { name: string })[];
+  /** JSON: the keys of its objects are known only from samples. */
+  mayLackKeys?: true;
   /** The column was switched to its `also` type, or to dates, because the query needs it. */
   isNeeded?: true;
   /** The user set the type, so it was not inferred. */

@@ -16,6 +16,7 @@ import { duckDbMessage } from './database.ts';
 import { dateUseOf, ordersText } from './date-uses.ts';
 import { hasNumbersInText } from './numbers-in-text.ts';
 import { nodesOfQueries, numberUseOf, OPAQUE_PIVOT, type Use } from './regional-uses.ts';
+import { explainUnsampledKey } from './unsampled-key.ts';
 
 export interface TypedTable {
   name: string;
@@ -26,7 +27,7 @@ export interface TypedTable {
 
 export interface QueryMismatch {
   problem: string;
-  /** Names the text column that caused the error, and suggests a fix. */
+  /** Names the column that caused the error, and suggests a fix. */
   cause?: string;
   /** Input values that may have caused the error, if no single column did. */
   reasons: string[];
@@ -62,6 +63,8 @@ export async function chooseColumnTypes(
   await switchNeededTypes(switchable, fits);
   const problem = await bind();
   if (problem === undefined) return undefined;
+  const keyAdvice = await explainUnsampledKey(problem, texts.join(' '), columns, bind);
+  if (keyAdvice) return { problem, cause: keyAdvice, reasons: [] };
   const suspects = columns.filter((column) => isNamed(column) && column.because && !column.also).slice(0, REASONS_MAX);
   const cause = await findCause(suspects, bind);
   const reasons = cause || !/VARCHAR/.test(problem) ? [] : suspects.map(({ name, because }) => `${name} is text because of ${because}`);

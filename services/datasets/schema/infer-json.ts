@@ -1,7 +1,7 @@
 import { messageOf } from '../../base/errors.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import { asWarnings, joinNotes } from '../../base/notes.ts';
-import { DatasetError, type TableOptions, type TableReading } from '../contract.ts';
+import { DatasetError, type TableColumn, type TableOptions, type TableReading } from '../contract.ts';
 import { ROW_BYTES_MAX } from '../core/csv-rows.ts';
 import { jsonColumns } from '../core/json-reading.ts';
 import { JsonShape, parseKeepingDigits } from '../core/json-shape.ts';
@@ -47,13 +47,15 @@ export async function inferJson(files: readonly TableFile[], options: TableOptio
     haveUnrelatedColumns(keysByFile) ? asWarnings(partial) : partial,
   );
   return {
-    columns,
+    columns: isWhole ? columns : columns.map(asSampled),
     ...(columns.length === 0 && isWhole && !shapes.some((shape) => shape.hasValues) && { isEmpty: true }),
     ...(uncut.length > 0 ? { uncut: uncut.sort((a, b) => a - b) } : {}),
     ...(isWhole ? {} : { sampled: true }),
     ...notes,
   };
 }
+
+const asSampled = (column: TableColumn): TableColumn => (column.type.includes('STRUCT(') ? { ...column, mayLackKeys: true } : column);
 
 /** Adds a file's sampled objects to `shape`. @returns whether each object is on its own line, so that the file can be split */
 async function inspectJson(file: TableFile, sample: Sample, shape: JsonShape, { encoding }: TableOptions): Promise<boolean> {

@@ -18,8 +18,10 @@ async function run(sql: string, rows: readonly object[], types: Record<string, s
 }
 
 /** Starts again with the suggested types, as a job does. */
-const runAsJob = (sql: string, rows: readonly object[]): Promise<unknown[]> =>
-  run(sql, rows).catch((error) => (suggestionOf(error) ? run(sql, rows, suggestionOf(error)!.types) : Promise.reject(error)));
+const runAsJob = (sql: string, rows: readonly object[], types = {}): Promise<unknown[]> =>
+  run(sql, rows, types).catch((error) =>
+    suggestionOf(error) ? run(sql, rows, { ...types, ...suggestionOf(error)!.types }) : Promise.reject(error),
+  );
 
 const USERS = [
   { id: 1, user: { name: 'a' } },
@@ -37,6 +39,24 @@ test('a query that does not read the column runs once', async () => {
 test('a nested key gets its type, and its neighbours keep theirs', async () => {
   const sql = `select "user".refund + 1 as n from input where "user".name = 'b'`;
   expect(await run(sql, USERS, { '/user/refund': 'bigint' })).toEqual([{ n: 76 }]);
+});
+
+test.each([
+  ['u.n.lateKey', '/u/n/lateKey'],
+  ["u['n']['lateKey']", '/u/n/lateKey'],
+  ['u.lateKey', '/u/lateKey'],
+  ['l[1].q', '/l/q'],
+])('%s, which no sample had, is refused until it has the type that the message names', async (expression, path) => {
+  const early = { u: { a: 1, m: { z: 1 }, n: { z: 1 } }, l: [{ p: 1 }] };
+  const late = { u: { lateKey: 'x', n: { lateKey: 'x' } }, l: [{ q: 'x' }] };
+  const rows = [early, late];
+  const sql = `select max(${expression}) as v from input`;
+  const files = tableFiles([linesOf(Array(50_000).fill(early))]);
+  const table = await inferTable(files, 'json', new Set(), {}, 1);
+  const plan = { files: ['/in/0'], table, instances: [[[0, 0, 1] as [number, number, number]]] };
+  const refused = runSql(sql, { input: namedFiles('json', [['/in/0', linesOf(rows)]]), plan });
+  await expect(refused).rejects.toThrow(`set "types": {"${path}":"text"} in the "options"`);
+  expect(await runAsJob(sql, rows, { [path]: 'text' })).toEqual([{ v: 'x' }]);
 });
 
 const byNumber = (count: number, value: unknown): object => Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, value]));
