@@ -15,8 +15,11 @@ export const textReaderVersions = (task: Task, found: FoundFiles): Versions =>
 function readsTextTables(task: Task, found: FoundFiles): boolean {
   const { program } = task;
   if (program.kind === 'sql' && SENT_TABLE.test(program.sql)) return true;
+  const kinds = Object.values(tablesOf(task)).map(({ kind }) => kind);
   // The files of an earlier task are not listed yet.
-  if (Object.values(tablesOf(task)).some(({ kind }) => kind === 'tree-table')) return true;
+  if (kinds.includes('tree-table')) return true;
+  // The table of an earlier task may have regional dates as text.
+  if (program.kind === 'sql' && kinds.includes('task')) return true;
   return textTablesOf(task, found).some((files) => files.some(({ path }) => !PARQUET_NAME.test(path)));
 }
 

@@ -45,9 +45,12 @@ export function releasedRepositorySuite(released: Released, shop: () => OutsideD
       expect(plan.problems.filter(({ level }: { level: string }) => level === 'error')).toEqual([]);
     });
 
-    it('skips its models and its function while the source is unchanged', async () => {
+    it('skips its models and its function while the source is unchanged, after one run of each query of a task’s table', async () => {
       const before = await calls();
       await runScheduled('mirror');
+      const first = (await runScheduled('models')).progress.tasks;
+      expect(first.sales).toMatchObject({ skipped: 1 });
+      expect(first.totals!.skipped).toBeFalsy();
       const { tasks } = (await runScheduled('models')).progress;
       expect(tasks).toMatchObject({ sales: { skipped: 1 }, totals: { skipped: 1 } });
       await runScheduled('labels');
