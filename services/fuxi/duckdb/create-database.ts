@@ -90,18 +90,10 @@ export async function createDatabase(
   const setup = await setupSteps(connection, state.setup);
   const waitingSetup = await inAnyOrder(setup, ({ run }) => run());
   const locations = new Locations(duckdb, given);
-  const schemas = (given.schemas ?? []).map((schema) => locations.ofSchema(schema.toLowerCase()));
-  for (const schema of new Set([...relations.map((relation) => locations.of(relation)), ...schemas].map(namespaceSql)))
-    await connection.run(`create schema if not exists ${schema}`);
+  await createSchemas(connection, given, locations);
+  const stubs = await createStubs(connection, given, locations);
 
-  const created: CreatedDatabase = { restored: new Set(), checksums: new Map(), stubs: [], warnings: droppedWarnings(given) };
-  const stubs = relations.filter(({ role }) => role === 'stub');
-  created.stubs = stubs.filter(({ isView }) => !isView);
-  for (const database of files.keys()) {
-    const inDatabase = stubs.filter((stub) => locations.of(stub).database === database);
-    await connection.run(['begin', ...inDatabase.map((stub) => stubSql(stub, locations.of(stub))), 'commit'].join(';'));
-  }
-
+  const created: CreatedDatabase = { restored: new Set(), checksums: new Map(), stubs, warnings: droppedWarnings(given) };
   const restorations: Step[] = [];
   for (const [i, relation] of relations.entries()) {
     const { name, role, isView } = relation;
@@ -132,6 +124,28 @@ export async function createDatabase(
   await connection.run('use memory');
   for (const name of files.keys()) await connection.run(`detach ${quotedName(name)}`);
   return created;
+}
+
+async function createSchemas(
+  connection: DuckDBConnection,
+  { relations, schemas = [] }: GivenDatabase,
+  locations: Locations,
+): Promise<void> {
+  const ofRelations = relations.map((relation) => locations.of(relation));
+  const ofCluster = schemas.map((schema) => locations.ofSchema(schema.toLowerCase()));
+  for (const schema of new Set([...ofRelations, ...ofCluster].map(namespaceSql)))
+    await connection.run(`create schema if not exists ${schema}`);
+}
+
+/** @returns the tables among them */
+async function createStubs(connection: DuckDBConnection, given: GivenDatabase, locations: Locations): Promise<GivenRelation[]> {
+  const stubs = given.relations.filter(({ role }) => role === 'stub');
+  // A transaction can write only one database.
+  for (const database of filesOf(layoutOf(given)).keys()) {
+    const inDatabase = stubs.filter((stub) => locations.of(stub).database === database);
+    await connection.run(['begin', ...inDatabase.map((stub) => stubSql(stub, locations.of(stub))), 'commit'].join(';'));
+  }
+  return stubs.filter(({ isView }) => !isView);
 }
 
 /** The change may be an undo, or the rows of another writer. */

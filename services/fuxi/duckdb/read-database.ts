@@ -53,7 +53,7 @@ export interface LeftRelations {
 type Changes = Pick<DatabaseResult, 'setup' | 'dlt' | 'relations' | 'dropped'> & Notes;
 
 export async function readDatabase(left: LeftDatabase): Promise<Changes> {
-  const { given, created, workspace, duckdb } = left;
+  const { given, created, workspace, duckdb, dbt } = left;
   const all = await listRelations(workspace.connection);
   const found = nameRelations(left, all);
   const own = await ownRelations(left, found);
@@ -61,7 +61,7 @@ export async function readDatabase(left: LeftDatabase): Promise<Changes> {
   const reader = new RelationReader(left, found, await builtInFunctions(workspace.connection));
   const relations: ResultRelation[] = [];
   for (const name of own) relations.push(...(await reader.read(name)));
-  const dropped = [...created.restored].filter((name) => !found.named.has(name));
+  const dropped = [...created.restored, ...(dbt?.replacedStubs ?? [])].filter((name) => !found.named.has(name));
   const warnings = dropped.map((name) => `the program has dropped ${name}, but it stays published; drop it in SQL if nothing needs it`);
   if (own.length === 0 && !duckdb.dbt) warnings.push('the program has left no table in the file FEITIAN_DUCKDB, so nothing is published');
   const setup = await readSetup(workspace.connection, layoutOf(given).database, all, workspace.directory);

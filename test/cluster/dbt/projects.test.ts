@@ -181,8 +181,12 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
   it("publishes a hook's changes of a table that was made in SQL, with its rows, defaults and not null", async () => {
     await runAll('create schema diary', "create table diary.loads (n int not null, origin text default 'sql')");
     await runAll('insert into diary.loads (n) values (7)', 'create table diary.old as select 1 as n');
-    const hooks = "post_hook=['insert into diary.loads (n) values (1)', 'alter table diary.old add column m int default 2']";
-    await run({ build: dbt() }, project('noting', { 'models/noted.sql': table('select 1 as n', hooks) }));
+    const hooks =
+      "post_hook=['insert into diary.loads (n) values (1)', 'alter table diary.old add column m int default 2', 'drop table diary.kept']";
+    await sql('create table diary.kept as select 1 as n');
+    const { warnings } = await run({ build: dbt() }, project('noting', { 'models/noted.sql': table('select 1 as n', hooks) }));
+    expect(warnings).toEqual([expect.stringContaining('has dropped diary.kept, but it stays published')]);
+    expect(await sql('from diary.kept')).toEqual([[1]]);
     await sql('insert into diary.loads (n) values (9)');
     expect(await sql('select list(n order by n), list(distinct origin) from diary.loads')).toEqual([[[1, 7, 9], ['sql']]]);
     await expect(sql('insert into diary.loads (n) values (null)')).rejects.toThrow(/null/i);
