@@ -41,7 +41,7 @@ export async function readViewQuery(
   try {
     const read = await readStatement(connection, query, { prefix: 'table/' });
     const unknown = read.calls.find((call) => !names.isBuiltIn(call));
-    if (unknown !== undefined) return { whyNot: `it calls ${unknown}, which the cluster's SQL lacks` };
+    if (unknown !== undefined) return { whyNot: `it calls ${unknown}, which is the program's own, or needs an extension` };
     if (read.files.length + read.states.length > 0) return { whyNot: 'it reads files' };
     const tables = Object.fromEntries(read.names.map((name) => [`table/${name}`, catalogueName(name)]));
     return { query, resolved: read.query, tables };

@@ -203,7 +203,7 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
       'profiles.yml': JSON.stringify({ zoned: profile }),
       'models/sources.yml': sources('tokyo', 'pay'),
       'models/days.sql': "select paid_at::date::text as day from {{ source('tokyo', 'pay') }}",
-      'models/one.sql': 'select 1 as n',
+      'models/one.sql': "select count(*) as n from {{ source('tokyo', 'pay') }}",
       'models/here.sql': 'select current_database() as name',
     });
     const { notes } = await run({ build: dbt() }, job);
@@ -272,11 +272,14 @@ describe.skipIf(lacks('python3'))('a task with a private database', () => {
 
   it('refuses to leave out the settings of a profile in another directory', async () => {
     const job = project('nested', {
+      'dbt/dbt_project.yml': 'name: nested\nprofile: nested',
+      'other/profiles.yml': '[a, list]',
       'config/profiles.yml': 'nested: { outputs: { dev: { type: duckdb, settings: { integer_division: true } } } }',
-      'models/half.sql': table('select 7 / 2 as n'),
+      'dbt/models/half.sql': table('select 7 / 2 as n'),
     });
-    expect((await fail({ build: dbt() }, job)).message).toContain('"DBT_PROFILES_DIR": "config"');
-    await run({ build: dbt({ env: { PYTHONPATH: packages, DBT_PROFILES_DIR: 'config' } }) }, job);
+    const build = dbt({ run: { dbt: 'dbt' } });
+    expect((await fail({ build }, job)).message).toContain('"DBT_PROFILES_DIR": "../config"');
+    await run({ build: { ...build, env: { ...build.env, DBT_PROFILES_DIR: '../config' } } }, job);
     expect(await sql('from nested.half')).toEqual([[3]]);
   });
 

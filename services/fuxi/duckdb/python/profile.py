@@ -49,6 +49,14 @@ def is_missing_file(attachment: Json) -> bool:
     return is_duckdb and path is not None and ":" not in path and not Path(path).expanduser().exists()
 
 
+def profile_in(file: Path, name: str) -> Json:
+    """Empty for a file that is not dbt's, although it has that name."""
+    try:
+        return dict(read_yaml(file)[name])
+    except (Failure, LookupError, TypeError, ValueError):
+        return {}
+
+
 def duckdb_outputs(profile: Json) -> dict[str, Json]:
     return {name: each for name, each in (profile.get("outputs") or {}).items() if rendered((each or {}).get("type")) == "duckdb"}
 
@@ -81,10 +89,10 @@ class Profile:
 
     def refuse_other_files(self, packages: str) -> None:
         """People name such a file with --profiles-dir, which the job can't know."""
-        above = [Path(*[".."] * (depth + 1), self.file.name) for depth in range(len(Path(REQUEST["project"]).parts))]
-        below = [file for file in Path().rglob(self.file.name) if Path(packages) not in file.parents]
-        for file in [*above, *sorted(below)]:
-            outputs = duckdb_outputs(read_yaml(file).get(self.name) or {})
+        root = Path(*[".."] * len(Path(REQUEST["project"]).parts))
+        files = [Path(os.path.relpath(file)) for file in root.rglob(self.file.name) if Path(packages).name not in file.parts]
+        for file in sorted(files):
+            outputs = duckdb_outputs(profile_in(file, self.name))
             if any(applied_settings(each).keys() - {"type"} for each in outputs.values()):
                 advice = f'to use them, add "env": {{ "DBT_PROFILES_DIR": "{file.parent}" }} to the task; to do without them, add an empty profiles.yml'
                 raise Failure("project", f"the project's directory has no profiles.yml, but {file} has settings for it; {advice}")

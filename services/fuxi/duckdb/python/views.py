@@ -4,6 +4,7 @@ Feitian opens the files without external access, extensions or the settings of t
 """
 
 import contextlib
+import json
 import re
 
 import duckdb
@@ -11,7 +12,7 @@ from dbt.adapters.duckdb import environments
 from dbt.adapters.duckdb.connections import DuckDBConnectionManager
 
 from .database import Cursor, Relation, close_dbt_connection, connect_like_feitian, dbt_cursor, views_in
-from .plans import plan_of, tables_used_by
+from .plans import objects_in, plan_of, tables_used_by
 from .protocol import DATABASE, REQUEST, quoted_name
 from .stubs import Stubs
 
@@ -45,6 +46,14 @@ def own_views(cursor: Cursor) -> list[Relation]:
     return [view for view in views_in(cursor) if not any(marker in view.view_sql for marker in REQUEST["givenViewMarkers"])]
 
 
+def depends_on_time_zone(cursor: Cursor, view: Relation) -> bool:
+    plan = json.loads(plan_of(cursor, f"from {view.quoted}"))
+    for each in objects_in(plan):
+        # A scan lists all columns of its table, also those that the view does not use.
+        each.pop("returned_types", None)
+    return ZONED.search(json.dumps(plan)) is not None
+
+
 def settings_of_views() -> dict[str, str]:
     """What each view depends on in dbt's connection, for those that do."""
     with dbt_cursor() as cursor:
@@ -53,7 +62,7 @@ def settings_of_views() -> dict[str, str]:
         calls = {view.name: found[0] for view in all_views if (found := OF_CONNECTION.search(view.view_sql))}
         views = all_views if changed else []
         if set(changed) <= set(TIME_SETTINGS):
-            views = [view for view in views if ZONED.search(plan_of(cursor, f"from {view.quoted}"))]
+            views = [view for view in views if depends_on_time_zone(cursor, view)]
     return {**{view.name: f"the setting {changed[0]}" for view in views}, **calls}
 
 
