@@ -1,6 +1,7 @@
 /**
  * Detects a row that is the total of other rows, and so doubles every sum. A word is no proof, since Total is also a company, and nor is one equal
  * sum, since 10 and 20 are often followed by 30. So a row needs a label and a sum, or else exact sums of many values at an end of the table.
+ * A running id is no sum, although 3 follows 1 and 2.
  */
 import type { CsvCells, CsvSyntax } from './csv-cells.ts';
 import { rowProblem } from './csv-row-problem.ts';
@@ -42,7 +43,7 @@ export interface TotalRow {
   /** Absent for a row at the end of a long table. */
   row?: number;
   label: string | undefined;
-  /** It is the first or last row with numbers, is plainly called a total, and has the sums of all other rows. */
+  /** It is the first or last row with numbers, and has only a plain label and what the other rows explain. */
   isCertain?: boolean;
 }
 
@@ -53,14 +54,21 @@ class Sum {
   /** The values other than 0. */
   addends = 0;
   largest = 0;
+  /** The next running id. NaN unless the values count up by one. */
+  #nextId = Number.NaN;
 
   add(value: number): void {
     if (Number.isNaN(value)) return;
+    this.#nextId = this.count === 0 || this.isNextId(value) ? value + 1 : Number.NaN;
     this.count++;
     if (value === 0) return;
     this.total += value;
     this.addends++;
     if (Math.abs(value) > this.largest) this.largest = Math.abs(value);
+  }
+
+  isNextId(value: number): boolean {
+    return value === this.#nextId;
   }
 
   equals(value: number, tolerance: number): boolean {
@@ -76,9 +84,9 @@ export class TotalRows {
   #labelled: TotalRow | undefined;
   /** Rows with numbers follow `#labelled`, so nothing more can be learned. */
   #isLabelledInside = false;
-  /** The last row so far, if it has the exact sums of those above. */
-  #last: number | undefined;
-  #first: (TotalRow & { numbers: Numbers }) | undefined;
+  /** The last row so far, if it counts as a total only at the end of the table. */
+  #last: TotalRow | undefined;
+  #first: (TotalRow & { numbers: Numbers; texts: string[] }) | undefined;
   /** The first row has a label, and the sums of some rows below it. */
   #isFirstASum = false;
   #rows = 0;
@@ -88,6 +96,8 @@ export class TotalRows {
   readonly #numbers: Numbers;
   readonly #sums: Sum[];
   readonly #sumsBelowFirst: Sum[];
+  /** Set if the second row has a label and repeats the first. It is the total of a group only if another total follows. */
+  #sumsBelowRepeat: Sum[] | undefined;
 
   constructor(syntax: CsvSyntax, width: number, { sumsAll = false } = {}) {
     this.#syntax = syntax;
@@ -111,17 +121,44 @@ export class TotalRows {
       return;
     }
     this.#last = undefined;
-    if (areRoundedSums(numbers, this.#sums)) {
-      const label = labelOf(cells, bytes);
-      if (label) this.#labelled = { row, label, isCertain: isPlainTotal(label, numbers, this.#sums) };
-      if (areExactSums(numbers, this.#sums)) this.#last = row;
-    }
+    const isGroupSum = this.#isGroupSum(numbers);
+    if (this.#sumsBelowRepeat) addAll(numbers, this.#sumsBelowRepeat);
+    if (isGroupSum || areRoundedSums(numbers, this.#sums)) this.#addSum(cells.texts(bytes), row);
+    else if (isSumOrId(numbers, this.#sums)) this.#addSumOrId(cells.texts(bytes), row);
     this.#rows++;
     addAll(numbers, this.#sums);
     if (this.#first) addAll(numbers, this.#sumsBelowFirst);
-    this.#first ??= { row, label: labelOf(cells, bytes), numbers: numbers.slice() };
+    this.#first ??= { row, label: labelOf(cells.texts(bytes)), numbers: numbers.slice(), texts: cells.texts(bytes) };
     // Statistics put a total above its parts, and further groups may follow.
-    if (this.#first.label && areRoundedSums(this.#first.numbers, this.#sumsBelowFirst)) this.#isFirstASum = true;
+    const { label } = this.#first;
+    const mayBeSum = label !== undefined && (this.#rows > 2 || PLAIN_LABEL.test(label));
+    if (mayBeSum && areRoundedSums(this.#first.numbers, this.#sumsBelowFirst)) this.#isFirstASum = true;
+  }
+
+  /** Whether the row is the sum of the next group, or of all groups. */
+  #isGroupSum(numbers: Numbers): boolean {
+    if (!this.#sumsBelowRepeat) return false;
+    return areRoundedSums(numbers, this.#sumsBelowRepeat) || areRoundedSums(numbers, this.#sumsBelowFirst);
+  }
+
+  #addSum(texts: readonly string[], row: number): void {
+    const label = labelOf(texts);
+    if (label === undefined) {
+      if (areExactSums(this.#numbers, this.#sums)) this.#last = { row, label };
+      return;
+    }
+    const total = { row, label, isCertain: isPlainTotal(texts, this.#numbers, this.#sums) };
+    if (this.#rows > 1) {
+      this.#labelled = total;
+      return;
+    }
+    this.#sumsBelowRepeat = this.#sums.map(() => new Sum());
+    if (PLAIN_LABEL.test(label)) this.#last = total;
+  }
+
+  /** An id stands before a name, or goes on in the next row. So only a last row that begins with its label is in doubt. */
+  #addSumOrId([label = '']: readonly string[], row: number): void {
+    if (PLAIN_LABEL.test(label)) this.#last = { row, label };
   }
 
   /** Adds the next bytes of the table, of which only the last are kept. */
@@ -135,14 +172,14 @@ export class TotalRows {
     const first = this.#first;
     if (first?.label && this.#isFirstASum) {
       const isOfAll = areAllSummed && !this.#labelled && areRoundedSums(first.numbers, this.#sumsBelowFirst);
-      return { row: first.row, label: first.label, isCertain: isOfAll && isPlainTotal(first.label, first.numbers, this.#sumsBelowFirst) };
+      return { row: first.row, label: first.label, isCertain: isOfAll && isPlainTotal(first.texts, first.numbers, this.#sumsBelowFirst) };
     }
     if (this.#labelled) return { ...this.#labelled, isCertain: areAllSummed && this.#labelled.isCertain };
     if (!areAllSummed) {
       const isFirstLarger = first?.label && exceedsSums(first.numbers, this.#sumsBelowFirst);
       return isFirstLarger ? { row: first.row, label: first.label } : this.#foundAtEnd();
     }
-    if (this.#last !== undefined) return { row: this.#last, label: undefined };
+    if (this.#last !== undefined) return this.#last;
     return first && areExactSums(first.numbers, this.#sumsBelowFirst) ? { row: first.row, label: undefined } : undefined;
   }
 
@@ -152,7 +189,7 @@ export class TotalRows {
     const rows = new CsvRows(this.#syntax, (bytes) => {
       if (rowProblem(rows.cells, this.#numbers.length / 2)) return;
       readNumbers(rows.cells, bytes, this.#numbers);
-      if (exceedsSums(this.#numbers, this.#sums)) label ??= labelOf(rows.cells, bytes);
+      if (exceedsSums(this.#numbers, this.#sums)) label ??= labelOf(rows.cells.texts(bytes));
     });
     rows.push(this.#end, this.#end.indexOf(NEWLINE) + 1, this.#end.length, true);
     return label === undefined ? undefined : { label };
@@ -163,16 +200,24 @@ export class TotalRows {
 const exceedsSums = (numbers: Numbers, sums: readonly Sum[]): boolean =>
   sums.some(({ total, largest, addends }, i) => addends > 1 && Math.abs(numbers[i]!) > Math.max(largest, (1 - ROUNDING) * Math.abs(total)));
 
-/** Whether the label is plain, and the other rows explain each number: as their sum, their mean, or the ratio of two of their sums. */
-function isPlainTotal(label: string, numbers: Numbers, sums: readonly Sum[]): boolean {
-  if (!PLAIN_LABEL.test(label)) return false;
+/**
+ * Whether the row has no value of its own. Its only text is a plain label, and the other rows explain each number after it: as their sum, their mean,
+ * or the ratio of two of their sums. A number before the label is a key, so all rows must share it, as they may a year.
+ */
+function isPlainTotal(texts: readonly string[], numbers: Numbers, sums: readonly Sum[]): boolean {
+  const words = texts.filter((text, cell) => Number.isNaN(numbers[2 * cell]) && /[\p{L}\p{N}]/u.test(text));
+  if (!words.every((text) => PLAIN_LABEL.test(text))) return false;
+  const labelCell = texts.findIndex((text) => PLAIN_LABEL.test(text));
+  if (labelCell < 0) return false;
   const totals = [...new Set(numbers.filter((value, i) => sums[i]!.equals(value, ROUNDING)))];
+  if (totals.length === 0) return false;
   const ratios = totals.flatMap((part) => totals.filter((whole) => whole !== part).map((whole) => part / whole));
   const percentages = ratios.map((ratio) => 100 * ratio);
   const isExplained = (i: number): boolean => {
     const value = numbers[i]!;
     if (Number.isNaN(value)) return true;
     const { total, count, largest } = sums[i]!;
+    if (i < 2 * labelCell) return value === largest && total === count * value;
     const isNear = (expected: number): boolean => Math.abs(value - expected) <= ROUNDING * Math.abs(value) + EXACT * largest;
     if (isNear(total) || isNear(total / count)) return true;
     return Math.abs(value) <= largest && (ratios.some(isNear) || percentages.some(isNear));
@@ -181,7 +226,11 @@ function isPlainTotal(label: string, numbers: Numbers, sums: readonly Sum[]): bo
   return true;
 }
 
-const labelOf = (cells: CsvCells, bytes: Uint8Array): string | undefined => cells.texts(bytes).find((text) => LABEL.test(text));
+const labelOf = (texts: readonly string[]): string | undefined => texts.find((text) => LABEL.test(text));
+
+/** As 3 is, below 1 and 2. */
+const isSumOrId = (numbers: Numbers, sums: readonly Sum[]): boolean =>
+  sums.some((sum, i) => sum.isNextId(numbers[i]!) && sum.equals(numbers[i]!, EXACT));
 
 function addAll(numbers: Numbers, sums: readonly Sum[]): void {
   for (let i = 0; i < numbers.length; i++) sums[i]!.add(numbers[i]!);
@@ -193,7 +242,7 @@ function areRoundedSums(numbers: Numbers, sums: readonly Sum[]): boolean {
   let differences = 0;
   for (let i = 0; i < numbers.length; i++) {
     const sum = sums[i]!;
-    if (!sum.equals(numbers[i]!, ROUNDING)) differences += numbers[i] ? 1 : 0;
+    if (sum.isNextId(numbers[i]!) || !sum.equals(numbers[i]!, ROUNDING)) differences += numbers[i] ? 1 : 0;
     else if (sum.addends > 1) return true;
     else repeats++;
   }

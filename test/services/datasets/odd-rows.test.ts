@@ -17,6 +17,9 @@ describe('a total', () => {
     ['of dollars', 'region,amount\nN,"$1,000.00"\nS,$20.00\nW,-$5.00\nTotal,"$1,015.00"\n', 5],
     ['of euros', 'Ort;Betrag\nUlm;€ 1.200,50\nBern;900 EUR\nSumme;CHF 2.100,50\n', 4],
     ['with brackets for a minus', 'region,amount\nN,10\nS,(5)\nW,20\nTotal,25\n', 5],
+    ['of one row', 'city,n\nUlm,10\nTotal,10\n', 3],
+    ['with a count of 1 and 2', 'city,n,sales\nUlm,1,10\nBern,2,20\nTotal,3,30\n', 4],
+    ['below a company of that name', 'id,company,n\n1,BP,5\n2,Shell,7\n3,Total,9\n,Sum,21\n', 5],
     ['above a footnote', 'id,n\n1,10\n2,20\nTotal,30\nSource: us,\n', 4],
   ])('%s is left out, with a note', async (_, text, totalRow) => {
     const { forms, notes } = await readingOf([text]);
@@ -34,7 +37,13 @@ describe('a total', () => {
     ['that may be a shop', 'shop,n\nAldi,10\nLidl,20\nTotal Wine,30\n', 4],
     ['with a number that nothing explains', 'product,price,stock\nCrest,3.5,10\nSensodyne,5.0,20\nTotal,4.0,30\n', 4],
     ['at the top, with such a number', 'product,price,stock\nTotal,4.0,30\nCrest,3.5,10\nSensodyne,5.0,20\n', 2],
-    ['of the ids only', 'id,company,n\n1,BP,10\n2,Shell,20\n3,Total,99\n', 4],
+    ['with its own text', 'company,country,n\nBP,UK,10\nShell,UK,20\nTotal,FR,30\n', 4],
+    ['at the top, with its own text', 'company,country,n\nTotal,FR,30\nBP,UK,10\nShell,UK,20\n', 2],
+    ['with its own id', 'id,company,n\n1001,BP,10\n1002,Shell,20\n1003,Total,30\n', 4],
+    ['of numbers that may be keys', 'id,company\n10,BP\n20,Shell\n30,Total\n', 4],
+    ['that may be the last running id', 'company,n\nBP,1\nShell,2\nTotal,3\n', 4],
+    ['after that of a group of one row', 'city,n\nUlm,1\nDE Total,1\nBern,7\nBiel,3\nCH Total,10\n', 6],
+    ['of a single group of one row', 'city,n\nUlm,5\nDE Total,5\nGrand Total,5\n', 4],
   ])('%s is refused, until an option keeps it', async (_, text, row) => {
     await expect(readingOf([text])).rejects.toThrow(new RegExp(`row ${row} of /in/0 .* looks like a total.*"keepTotals": true`));
     expect(await warningsOf([text], { keepTotals: true })).toEqual([]);
@@ -50,6 +59,12 @@ describe('a total', () => {
   test.each([
     ['a company', 'company,n\nBP,10\nShell,20\nTotal,25\n'],
     ['a company in the same year', 'year,company,n\n2024,BP,10\n2024,Total,25\n'],
+    ['the third id', 'id,name,country\n1,Shell,UK\n2,BP,UK\n3,Total,FR\n'],
+    ['the third of more ids', 'id,name\n1,Shell\n2,BP\n3,Total\n4,Eni\n5,OMV\n'],
+    ['an id after a name', 'name,id\nShell,1\nBP,2\nTotal,3\nEni,4\n'],
+    ['a film', 'id,title,year,rating\n1,Alien,1979,8.5\n2,Heat,1995,8.3\n3,Total Recall,1990,7.5\n'],
+    ['a shop with the number of the row above', 'shop,visits\nAldi,1\nTotal Wine,1\nLidl,7\nRewe,3\n'],
+    ['a shop with the number of the row below', 'shop,visits\nTotal Wine,1\nAldi,1\nLidl,7\n'],
     ['a chance sum', 'city,n\nUlm,10\nBern,20\nLyon,30\nNice,60\n'],
     ['zeros', 'kind,n\na,0\nb,0\ntotal,0\n'],
   ])('is not %s', async (_, text) => expect((await readingOf([text])).notes ?? []).toEqual([]));
