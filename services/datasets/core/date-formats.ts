@@ -43,6 +43,11 @@ export function dateFormatsOf(value: string): string[] {
   return [...dayFormatsOf(value), ...namedFormats(value, NAMED_MONTHS)];
 }
 
+/** Invoice numbers and other codes look like these months too. */
+export const isNumericMonth = (value: string): boolean => NUMERIC_MONTH.test(value);
+
+export const isMonth = (value: string): boolean => dayFormatsOf(value).length === 0 && dateFormatsOf(value).length > 0;
+
 function timeFormat([, gap, seconds, fraction, amPm, offset]: RegExpExecArray): string {
   const clock = `${amPm ? '%I' : '%H'}:%M${seconds ? ':%S' : ''}${fraction ? '.%n' : ''}`;
   return `${gap}${clock}${amPm?.replace(/[ap]m/i, '%p') ?? ''}${offset?.replace(/[+-].*/, '%z') ?? ''}`;

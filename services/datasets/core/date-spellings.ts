@@ -1,7 +1,7 @@
 /** Finds out whether a column of text has dates in a locale's format, such as `1/14/2026`, and which formats fit all of them. */
 import type { TableColumn } from '../contract.ts';
 import { isPlaceholder } from './conversion-hints.ts';
-import { dateFormatsOf } from './date-formats.ts';
+import { dateFormatsOf, isNumericMonth } from './date-formats.ts';
 
 /** A column with this many more other values than dates is not examined further. */
 const OTHERS_LEAD_MAX = 20;
@@ -55,11 +55,11 @@ export class DateSpellings {
     if (other.#formats) this.#keep(other.#formats);
   }
 
-  /** Undefined unless most values are dates, and some are in a locale's format. */
+  /** Undefined unless most values are dates, and some are in a locale's format. `12/2025` beside `345/2025` is no month. */
   get found(): TableColumn['dates'] {
-    return this.#example !== undefined && this.#dates >= this.#others
-      ? { example: this.#example, formats: [...this.#formats!] }
-      : undefined;
+    if (this.#example === undefined) return undefined;
+    const othersMax = isNumericMonth(this.#example) ? 0 : this.#dates;
+    return this.#others > othersMax ? undefined : { example: this.#example, formats: [...this.#formats!] };
   }
 
   #keep(formats: readonly string[]): void {

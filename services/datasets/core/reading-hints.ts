@@ -1,4 +1,5 @@
 /** Advice on reading files, worded for a job's document and for SQL. Errors and the notes of stored plans have the first form. */
+import { quoted } from '../../base/sql-quote.ts';
 import type { TypeSuggestion } from '../contract.ts';
 
 const OPTIONS = 'the "options" of the input (in a pipe, "table")';
@@ -30,6 +31,10 @@ export const READING_HINTS = {
   member: { job: `name one as "member" in ${OPTIONS}`, sql: "write read_csv('…', member = '…'), or read_json" },
   parquet: { job: 'with "format": "parquet"', sql: "with read_parquet('…')" },
 };
+
+export const textTypeHint = (name: string): string =>
+  `give it the type text: set "types": ${JSON.stringify({ [name]: 'text' })} in ${OPTIONS}, ` +
+  `or for a path in a query write read_csv('…', types = {${quoted(name)}: 'text'})`;
 
 /** During an upgrade, processes of older releases parse the sentence for jobs. */
 export const typesHint = ({ table, types }: TypeSuggestion) => ({

@@ -1,6 +1,7 @@
 /** Decides what becomes of a column of dates in a locale's format when a query compares it. As text, 1/14/2026 would come before 1/3/2026. */
 import { quoted } from '../../base/sql-quote.ts';
 import type { RegionalDates as Dates, TableColumn } from '../contract.ts';
+import { textTypeHint } from './reading-hints.ts';
 import { sqlName } from './sql-name.ts';
 
 export function onlyFormatOf({ formats: [format, ...others] }: Dates): string | undefined {
@@ -21,7 +22,7 @@ export function uncomparableDates({ name, hasValueCells }: Pick<TableColumn, 'na
   const { example, formats } = dates;
   const conversions = formats.map((format) => `strptime(${sqlName(name)}, ${quoted(format)})`).join(' or ');
   const start = `${name} has dates such as ${JSON.stringify(example)}, and the query compares it, but`;
-  const asText = 'To compare its text, give it the type text';
+  const asText = `To compare its text, ${textTypeHint(name)}`;
   if (dates.staysText) return `${start} it is text here. To compare dates, write ${conversions || 'strptime with their format'} for it`;
   if (hasValueCells) return `${start} only some of its cells are dates. Set the option "dateFormat", in read_xlsx dateformat. ${asText}`;
   if (formats.length === 0)

@@ -2,6 +2,8 @@
  * Finds how a query uses a column of dates in a locale's format. Unlike regional numbers, many such columns have no certain reading, and the query is
  * then refused. So only the uses that show in the query count.
  */
+import type { RegionalDates } from '../contract.ts';
+import { isMonth } from '../core/date-formats.ts';
 import { findUses, hasTextLiteral, isEquality, operandsOf, orders, textOf, type Use } from './regional-uses.ts';
 import { type Node, nodesIn } from './syntax-tree.ts';
 
@@ -12,7 +14,9 @@ const equalsText = (node: Node): boolean =>
   isEquality(node) && hasTextLiteral(node) && !operandsOf(node).some((operand) => SQL_DATE.test(textOf(operand) ?? ''));
 
 /** @param position the column's, if the query reads only one table */
-export function dateUseOf(nodes: readonly Node[], name: string, position: number | undefined): Use {
+export function dateUseOf(nodes: readonly Node[], name: string, { example }: RegionalDates, position: number | undefined): Use {
+  // Months such as 12/2025 may be codes, which only an order would get wrong.
+  if (isMonth(example) && !ordersText(nodes, name, position)) return 'text';
   const { isColumn, hasTextUses, isRedefined, ...uses } = findUses(nodes, name, { equalsText, position });
   const isCompared = uses.isCompared || nodes.some(ordersAllColumns);
   if (hasTextUses) return isCompared && !isRedefined ? 'both' : 'text';

@@ -10,6 +10,7 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { SqlView, TableColumn } from '../contract.ts';
 import { explainTextColumn } from '../core/conversion-hints.ts';
 import { withRegionalNumbers } from '../core/csv-columns.ts';
+import { textTypeHint } from '../core/reading-hints.ts';
 import { asDates, onlyFormatOf, uncomparableDates } from '../core/regional-dates.ts';
 import { queryProblem } from './check-query.ts';
 import { duckDbMessage } from './database.ts';
@@ -130,7 +131,7 @@ async function switchDateColumns(
       if (ordersText(nodes, name, position)) return uncomparableDates(column, column.dates);
       continue;
     }
-    const use = dateUseOf(nodes, name, position);
+    const use = dateUseOf(nodes, name, column.dates, position);
     if (use === 'text') continue;
     const format = onlyFormatOf(column.dates);
     if (use === 'both' || format === undefined) return uncomparableDates(column, column.dates);
@@ -144,7 +145,8 @@ const datesInOpaquePivot = ({ name }: TableColumn): string =>
 
 const usedAsBoth = ({ name, because }: TableColumn): string =>
   `${name} has regional numbers such as ${because}, and the query uses it both as text and as numbers. ` +
-  'For its numbers, leave out casts to text, functions of text and comparisons with text; an empty cell is null. For its text, give it the type text';
+  'For its numbers, leave out casts to text, functions of text and comparisons with text; an empty cell is null. ' +
+  `For its text, ${textTypeHint(name)}`;
 
 /** Switches as few columns as possible to their alternative type, such that the query works. */
 async function switchNeededTypes(switchable: readonly TableColumn[], fits: () => Promise<boolean>): Promise<void> {

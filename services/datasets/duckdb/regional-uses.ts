@@ -56,7 +56,7 @@ interface ColumnUses {
 }
 
 export function findUses(nodes: readonly Node[], name: string, { equalsText, position }: UseRules): ColumnUses {
-  const takesText = (node: Node): boolean => TEXT_FUNCTION.test(String(node.function_name)) || equalsText(node);
+  const takesText = (node: Node): boolean => TEXT_FUNCTION.test(String(node.function_name)) || takesCharacters(node) || equalsText(node);
   const names = new Set([name]);
   /** Whether the node is the column, possibly wrapped in text-preserving functions. */
   const isColumn = (node: Node): boolean =>
@@ -138,6 +138,8 @@ export const isEquality = (node: Node): boolean => /^COMPARE_(EQUAL|NOTEQUAL|IN|
 export const orders = (node: Node): boolean =>
   /^(min|max|(arg_?(min|max)|(min|max)_by)|least|greatest)$/.test(String(node.function_name)) ||
   /^COMPARE_((LESS|GREATER)THAN\w*|(NOT_)?BETWEEN)$/.test(String(node.type));
+
+const takesCharacters = (node: Node): boolean => /^ARRAY_(SLICE|EXTRACT)$/.test(String(node.type));
 
 const takesEither = (node: Node): boolean => node.function_name === 'count' || /^OPERATOR_IS_(NOT_)?NULL$/.test(String(node.type));
 

@@ -67,6 +67,24 @@ test.each([
   expect(await ask('select max(day) from input', days)).toBe(latest);
 });
 
+describe('codes that look like months', () => {
+  test.each([
+    ['select day from input group by day order by min(id)', ['12/2025', '3/2025', '1/2026'], '12/2025 3/2025 1/2026'],
+    ['select day from input group by day order by min(id)', ['10-2025', '11-1999'], '10-2025 11-1999'],
+    ['select count(*) from input a join input b using (day)', ['3/2025', '03/2025'], '2'],
+    ['select count(*) from input a join input b using (day)', ['12/2025', '345/2025', '1/2026'], '3'],
+    ['select day from input order by day', ['12/2025', '345/2025', '1/2026'], '1/2026 12/2025 345/2025'],
+  ])('stay text: %s of %j', async (sql, days, rows) => {
+    expect(await ask(sql, days)).toBe(rows);
+  });
+
+  test('are refused if the query orders and slices them, with the way to keep their text', async () => {
+    await expect(ask('select day[4:] from input order by day', ['12/2025', '01/2026'])).rejects.toThrow(
+      /also uses it as text.*"types": \{"day":"text"\}.*types = \{'day': 'text'\}/,
+    );
+  });
+});
+
 describe('in a pivot', () => {
   test.each([
     ['pivot input on id % 2 using max(day)', '2026-01-14|2026-01-03'],
