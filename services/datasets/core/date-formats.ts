@@ -15,7 +15,8 @@ export const MONTHS = [
   'December',
 ];
 
-const TIME = /(,? +|T)\d{1,2}:\d\d(:\d\d)?(\.\d{1,9})?( ?[ap]m)?( ?(?:Z|[+-]\d\d:?\d\d))?$/i;
+const WEEKDAY = /^(?:mon|tue|wed|thu|fri|sat|sun)([a-z]*day)?(,? )/i;
+const TIME = /(,? +|[Tt:])\d{1,2}:\d\d(:\d\d)?(\.\d{1,9})?( ?[apAP][mM])?( ?(?:[Zz]|[+-]\d\d:?\d\d)| [A-Z]{3,4})?$/;
 const NUMERIC_DAY = /^(\d{1,2})([/-]|\. ?)(\d{1,2})\2(\d{4}|\d\d)$/;
 /** `NAME` stands for the month's name. */
 const NAMED_DAYS: readonly [RegExp, format: string][] = [
@@ -23,6 +24,7 @@ const NAMED_DAYS: readonly [RegExp, format: string][] = [
   [/^\d{1,2}([ /-])[a-z]+\1\d\d$/i, '%d$1NAME$1%y'],
   [/^\d{1,2}\. [a-z]+ \d{4}$/i, '%d. NAME %Y'],
   [/^[a-z]+ \d{1,2}(,?) \d{4}$/i, 'NAME %d$1 %Y'],
+  [/^[a-z]+ +\d{1,2} \d\d:\d\d:\d\d \d{4}$/i, 'NAME %d %H:%M:%S %Y'],
 ];
 const NAMED_MONTHS: readonly [RegExp, format: string][] = [
   [/^[a-z]+([ -])\d{4}$/i, 'NAME$1%Y'],
@@ -33,8 +35,11 @@ const NUMERIC_MONTH = /^(?:0?[1-9]|1[0-2])([/-])(?:19|20)\d\d$/;
 /** The formats of a day, with or without a time. The day comes first in the first of two. None for SQL's format. */
 export function dayFormatsOf(value: string): string[] {
   const time = TIME.exec(value);
-  const day = value.slice(0, time?.index);
-  return [...numericFormats(day), ...namedFormats(day, NAMED_DAYS)].map((format) => format + (time ? timeFormat(time) : ''));
+  const weekday = WEEKDAY.exec(value);
+  const day = value.slice(weekday?.[0].length, time?.index);
+  const before = weekday ? `${weekday[1] ? '%A' : '%a'}${weekday[2]}` : '';
+  const after = time ? timeFormat(time) : '';
+  return [...numericFormats(day), ...namedFormats(day, NAMED_DAYS)].map((format) => before + format + after);
 }
 
 /** Also those of a month, such as `12/2025`. */
@@ -48,10 +53,12 @@ export const isNumericMonth = (value: string): boolean => NUMERIC_MONTH.test(val
 
 export const isMonth = (value: string): boolean => dayFormatsOf(value).length === 0 && dateFormatsOf(value).length > 0;
 
-function timeFormat([, gap, seconds, fraction, amPm, offset]: RegExpExecArray): string {
+function timeFormat([, gap, seconds, fraction, amPm, zone = '']: RegExpExecArray): string {
   const clock = `${amPm ? '%I' : '%H'}:%M${seconds ? ':%S' : ''}${fraction ? '.%n' : ''}`;
-  return `${gap}${clock}${amPm?.replace(/[ap]m/i, '%p') ?? ''}${offset?.replace(/[+-].*/, '%z') ?? ''}`;
+  return `${gap}${clock}${amPm?.replace(/[ap]m/i, '%p') ?? ''}${zoneFormat(zone)}`;
 }
+
+const zoneFormat = (zone: string): string => (/GMT|UTC/.test(zone) ? zone : zone.replace(/[A-Z]{3,}/, '%Z').replace(/[+-].*/, '%z'));
 
 function numericFormats(day: string): string[] {
   const [, first, separator, second, year] = NUMERIC_DAY.exec(day) ?? [];

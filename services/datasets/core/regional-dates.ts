@@ -5,6 +5,8 @@ import { textTypeHint } from './reading-hints.ts';
 import { sqlName } from './sql-name.ts';
 
 export function onlyFormatOf({ formats: [format, ...others] }: Dates): string | undefined {
+  // The name of a time zone, such as CST, has several meanings.
+  if (format?.includes('%Z')) return undefined;
   // The short and the long name of May give the same date.
   const isOnlyReading = others.length === 0 || format!.includes('%b');
   // A year of two digits does not show its century, nor that it comes last.
@@ -12,7 +14,7 @@ export function onlyFormatOf({ formats: [format, ...others] }: Dates): string | 
 }
 
 export const asDates = (dateFormat: string): Pick<TableColumn, 'type' | 'written' | 'isNeeded'> => ({
-  type: /%z|Z$/.test(dateFormat) ? 'TIMESTAMPTZ' : dateFormat.includes('%M') ? 'TIMESTAMP' : 'DATE',
+  type: /%z|(Z|GMT|UTC)$/.test(dateFormat) ? 'TIMESTAMPTZ' : dateFormat.includes('%M') ? 'TIMESTAMP' : 'DATE',
   written: { dateFormat },
   isNeeded: true,
 });
@@ -28,6 +30,8 @@ export function uncomparableDates({ name, hasValueCells }: Pick<TableColumn, 'na
   if (formats.length === 0)
     return `${start} no format fits all of its values. Convert them with strptime, after nullif for words. ${asText}`;
   if (onlyFormatOf(dates)) return `${start} also uses it as text. To compare dates, write ${conversions}. ${asText}`;
+  if (formats[0]!.includes('%Z'))
+    return `${start} a time zone's name can have several meanings. Replace it with its offset, and convert them with strptime. ${asText}`;
   const doubt = formats[0]!.includes('%Y') ? 'whether the day or the month comes first' : 'the century';
   return `${start} no value shows ${doubt}. To compare dates, write ${conversions}. ${asText}`;
 }
