@@ -11,7 +11,8 @@ export function jsonColumns(shape: JsonShape): TableColumn[] {
   return [...shape.fields].map(([key, field], i) => {
     const name = names[i]!;
     const [type, alternativeType] = [field.type(), field.type(true)];
-    const { dates, nestedDates } = field;
+    const { dates } = field;
+    const nestedDates = dates ? [] : field.datesAt(name);
     const isMixed = type === 'VARCHAR' && field.hasNumbers;
     return {
       name,

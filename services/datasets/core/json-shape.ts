@@ -130,13 +130,12 @@ export class JsonShape {
     return this.#values === this.#texts.values ? this.#texts.dates.found : undefined;
   }
 
-  /** The keys of objects, at any depth, whose values are such dates. */
-  get nestedDates(): NonNullable<TableColumn['nestedDates']> {
-    if (this.#item) return this.#item.nestedDates;
-    if (this.#isMap) return [];
-    return [...this.fields].flatMap(([name, { dates, nestedDates }]) =>
-      dates ? [{ name, ...dates, staysText: true as const }] : nestedDates,
-    );
+  /** The keys, at any depth, whose values are such dates or lists of them. @param name the key of these values */
+  datesAt(name: string): NonNullable<TableColumn['nestedDates']> {
+    if (this.#item) return this.#item.datesAt(name);
+    const { dates } = this;
+    if (dates) return [{ name, ...dates, staysText: true }];
+    return this.#isMap ? [] : [...this.fields].flatMap(([key, field]) => field.datesAt(key));
   }
 
   get hasNumbers(): boolean {

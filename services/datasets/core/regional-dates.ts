@@ -19,13 +19,18 @@ export const asDates = (dateFormat: string): Pick<TableColumn, 'type' | 'written
   isNeeded: true,
 });
 
-/** Explains why a query can't compare the column, and what to write. */
-export function uncomparableDates({ name, hasValueCells }: Pick<TableColumn, 'name' | 'hasValueCells'>, dates: Dates): string {
+/** Explains why a query can't compare the column, and what to write. @param sql the expression for its values */
+export function uncomparableDates(
+  { name, hasValueCells }: Pick<TableColumn, 'name' | 'hasValueCells'>,
+  dates: Dates,
+  sql = sqlName(name),
+): string {
   const { example, formats } = dates;
-  const conversions = formats.map((format) => `strptime(${sqlName(name)}, ${quoted(format)})`).join(' or ');
+  const conversions = formats.map((format) => `strptime(${sql}, ${quoted(format)})`).join(' or ');
   const start = `${name} has dates such as ${JSON.stringify(example)}, and the query compares it, but`;
   const asText = `To compare its text, ${textTypeHint(name)}`;
-  if (dates.staysText) return `${start} it is text here. To compare dates, write ${conversions || 'strptime with their format'} for it`;
+  if (dates.staysText)
+    return `${start} it is text here. To compare dates, write ${conversions || 'strptime with their format'} for it. To compare its text, write ${sql} || ''`;
   if (hasValueCells) return `${start} only some of its cells are dates. Set the option "dateFormat", in read_xlsx dateformat. ${asText}`;
   if (formats.length === 0)
     return `${start} no format fits all of its values. Convert them with strptime, after nullif for words. ${asText}`;

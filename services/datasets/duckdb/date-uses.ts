@@ -2,10 +2,12 @@
  * Finds how a query uses a column of dates in a locale's format. Unlike regional numbers, many such columns have no certain reading, and the query is
  * then refused. So only the uses that show in the query count.
  */
-import type { RegionalDates } from '../contract.ts';
+import type { DuckDBConnection } from '@duckdb/node-api';
+import type { RegionalDates, TableColumn } from '../contract.ts';
 import { isMonth } from '../core/date-formats.ts';
+import { uncomparableDates } from '../core/regional-dates.ts';
 import { findUses, hasTextLiteral, isEquality, operandsOf, orders, textOf, type Use } from './regional-uses.ts';
-import { type Node, nodesIn } from './syntax-tree.ts';
+import { expressionSql, type Node, nodesIn } from './syntax-tree.ts';
 
 const SQL_DATE = /^\d{4}-\d\d?-\d\d?/;
 
@@ -27,6 +29,25 @@ export function dateUseOf(nodes: readonly Node[], name: string, { example }: Reg
 export function ordersText(nodes: readonly Node[], name: string, position?: number): boolean {
   const { isOrdered, isRedefined } = findUses(nodes, name, { equalsText, position });
   return (isOrdered || nodes.some(ordersAllColumns)) && !isRedefined;
+}
+
+/** @param isOnlyTable the query reads no other columns. @returns the refusal of a query that orders dates which stay text */
+export async function orderOfTextDates(
+  connection: DuckDBConnection,
+  nodes: readonly Node[],
+  columns: readonly TableColumn[],
+  isOnlyTable: boolean,
+): Promise<string | undefined> {
+  for (const [i, column] of columns.entries()) {
+    const { name, dates, nestedDates = [] } = column;
+    if (dates?.staysText && ordersText(nodes, name.toLowerCase(), isOnlyTable ? i : undefined)) return uncomparableDates(column, dates);
+    for (const key of nestedDates) {
+      const { isColumn, isOrdered, isRedefined } = findUses(nodes, key.name.toLowerCase(), { equalsText, position: -1, isNested: true });
+      const written = isOrdered && !isRedefined && nodes.find(isColumn);
+      if (written) return uncomparableDates(key, key, await expressionSql(connection, written));
+    }
+  }
+  return undefined;
 }
 
 /** As `max(columns(*))` does. */

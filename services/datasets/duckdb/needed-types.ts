@@ -14,7 +14,7 @@ import { textTypeHint } from '../core/reading-hints.ts';
 import { asDates, onlyFormatOf, uncomparableDates } from '../core/regional-dates.ts';
 import { queryProblem } from './check-query.ts';
 import { duckDbMessage } from './database.ts';
-import { dateUseOf, ordersText } from './date-uses.ts';
+import { dateUseOf, orderOfTextDates } from './date-uses.ts';
 import { hasNumbersInText } from './numbers-in-text.ts';
 import { nodesOfQueries, numberUseOf, OPAQUE_PIVOT, type Use } from './regional-uses.ts';
 import { explainUnsampledKey } from './unsampled-key.ts';
@@ -121,16 +121,12 @@ async function switchDateColumns(
   const nodes = await nodesOfQueries(connection, texts);
   const named = withDates.find(isNamed);
   if (named && nodes.includes(OPAQUE_PIVOT)) return datesInOpaquePivot(named);
-  const nested = columns.flatMap(({ nestedDates = [] }) => nestedDates).find(({ name }) => ordersText(nodes, name.toLowerCase(), -1));
-  if (nested) return uncomparableDates(nested, nested);
+  const refusal = await orderOfTextDates(connection, nodes, columns, tables.length === 1);
+  if (refusal) return refusal;
   for (const [i, column] of columns.entries()) {
-    if (!column.dates || column.isNeeded) continue;
+    if (!column.dates || column.dates.staysText || column.isNeeded) continue;
     const name = column.name.toLowerCase();
     const position = tables.length === 1 ? i : undefined;
-    if (column.dates.staysText) {
-      if (ordersText(nodes, name, position)) return uncomparableDates(column, column.dates);
-      continue;
-    }
     const use = dateUseOf(nodes, name, column.dates, position);
     if (use === 'text') continue;
     const format = onlyFormatOf(column.dates);

@@ -41,6 +41,8 @@ interface UseRules {
   equalsText(node: Node): boolean;
   /** The column's position in `select *`, if that is known. */
   position?: number | undefined;
+  /** The name is that of a key in JSON, or of a list. */
+  isNested?: boolean;
 }
 
 interface ColumnUses {
@@ -55,14 +57,18 @@ interface ColumnUses {
   isOnlySelected: boolean;
 }
 
-export function findUses(nodes: readonly Node[], name: string, { equalsText, position }: UseRules): ColumnUses {
-  const takesText = (node: Node): boolean => TEXT_FUNCTION.test(String(node.function_name)) || takesCharacters(node) || equalsText(node);
+export function findUses(nodes: readonly Node[], name: string, { equalsText, position, isNested }: UseRules): ColumnUses {
+  const takesText = (node: Node): boolean =>
+    TEXT_FUNCTION.test(String(node.function_name)) || (!isNested && takesCharacters(node)) || equalsText(node);
   const names = new Set([name]);
   /** Whether the node is the column, possibly wrapped in text-preserving functions. */
-  const isColumn = (node: Node): boolean =>
-    node.class === 'COLUMN_REF'
-      ? names.has((node.column_names as string[]).at(-1)!.toLowerCase())
-      : keepsText(node) && isColumn(operandsOf(node)[0]!);
+  const isColumn = (node: Node): boolean => {
+    if (node.class === 'COLUMN_REF') return names.has((node.column_names as string[]).at(-1)!.toLowerCase());
+    if (!isNested || !extracts(node)) return keepsText(node) && isColumn(operandsOf(node)[0]!);
+    const [container, selector] = operandsOf(node);
+    const key = selector && lastKeyOf(selector);
+    return key === undefined ? isColumn(container!) : key === name;
+  };
   for (const node of nodes) if (node.alias && node.class && isColumn(node)) names.add(String(node.alias).toLowerCase());
 
   const parents = nodes.filter((node) => node.class && operandsOf(node).some(isColumn));
@@ -136,8 +142,19 @@ const orderedOperandsOf = (node: Node): Node[] => operandsOf(node).slice(/^arg|_
 export const isEquality = (node: Node): boolean => /^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type));
 
 export const orders = (node: Node): boolean =>
-  /^(min|max|(arg_?(min|max)|(min|max)_by)|least|greatest)$/.test(String(node.function_name)) ||
+  /^(min|max|(arg_?(min|max)|(min|max)_by)|least|greatest|list_(min|max|(reverse_)?sort))$/.test(String(node.function_name)) ||
   /^COMPARE_((LESS|GREATER)THAN\w*|(NOT_)?BETWEEN)$/.test(String(node.type));
+
+/** As `o['d']`, `l[1].d`, `o->>'d'` and `unnest(l)` do. DuckDB parses `o->'d'` as a lambda. */
+const extracts = (node: Node): boolean =>
+  /^((ARRAY|STRUCT)_EXTRACT|LAMBDA)$/.test(String(node.type)) ||
+  /^(->>|(struct|list|array|json)_extract\w*|json_value|unnest)$/.test(String(node.function_name));
+
+/** The key in `'d'`, `'$.o.d[0]'` or `'/o/d'`, in lowercase. Undefined for an index. */
+const lastKeyOf = (selector: Node): string | undefined =>
+  textOf(selector)
+    ?.toLowerCase()
+    .replace(/^[$/].*?([^./"[]+)"?(\[[^\]]*\])*$/, '$1');
 
 const takesCharacters = (node: Node): boolean => /^ARRAY_(SLICE|EXTRACT)$/.test(String(node.type));
 

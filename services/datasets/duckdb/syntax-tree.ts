@@ -27,6 +27,16 @@ export async function parseSql(connection: DuckDBConnection, sql: string): Promi
   return parsable === undefined ? parsed : parseSql(connection, parsable);
 }
 
+/** Prints an expression without its alias. */
+export async function expressionSql(connection: DuckDBConnection, expression: Node): Promise<string> {
+  const tree = await parseSql(connection, 'select 1');
+  const statements = tree.statements?.map(({ node }) => ({ node: { ...node, select_list: [{ ...expression, alias: '' }] } }));
+  // The location of a node that has none is an integer that JavaScript rounds.
+  const json = JSON.stringify({ ...tree, statements }, (key, value) => (key === 'query_location' ? undefined : value));
+  const select = await deserializeSql(connection, json);
+  return select.slice('select '.length);
+}
+
 /** The option `table` of `read_xlsx` is a keyword to DuckDB. If the mistake at `position` is that one, this returns parsable SQL of the same length. */
 function withoutTableKeyword(sql: string, position: number): string | undefined {
   const at = [...sql].slice(0, position).join('').length;

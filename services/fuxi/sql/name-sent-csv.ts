@@ -3,7 +3,7 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted } from '../../base/sql-quote.ts';
 import { parseWithPivots } from '../../datasets/duckdb/pivot-tree.ts';
 import { textOf } from '../../datasets/duckdb/regional-uses.ts';
-import { deserializeSql, type Node, nodesIn, parseSql } from '../../datasets/duckdb/syntax-tree.ts';
+import { expressionSql, type Node, nodesIn } from '../../datasets/duckdb/syntax-tree.ts';
 
 export interface SentCsv {
   /** An SQL expression for a path, a pattern or a list of them. */
@@ -67,12 +67,3 @@ const qualifiedName = (table: Node): string => [table.catalog_name, table.schema
 /** `skip := 1` is parsed as an alias, and `skip = 1` as a comparison. */
 const optionName = ({ alias, left }: Node): string => String(alias || (left as Node | undefined)?.column_names).toLowerCase();
 const optionValue = (option: Node): Node => (option.alias ? option : (option.right as Node));
-
-async function expressionSql(connection: DuckDBConnection, expression: Node): Promise<string> {
-  const tree = await parseSql(connection, 'select 1');
-  const statements = tree.statements?.map(({ node }) => ({ node: { ...node, select_list: [expression] } }));
-  // The location of a node that has none is an integer that JavaScript rounds.
-  const json = JSON.stringify({ ...tree, statements }, (key, value) => (key === 'query_location' ? undefined : value));
-  const select = await deserializeSql(connection, json);
-  return select.slice('select '.length);
-}

@@ -117,10 +117,23 @@ describe('in a pivot', () => {
   });
 });
 
-test('dates in nested JSON are not ordered as text', async () => {
-  const run = (sql: string) => runSql(sql, { input: files('json', '{"o":{"d":"12/31/2025"}}\n{"o":{"d":"01/02/2026"}}') });
-  await expect(run('select max(o.d) from input')).rejects.toThrow("it is text here. To compare dates, write strptime(d, '%m/%d/%Y')");
-  expect(String((await run("select max(strptime(o.d, '%m/%d/%Y'))::date from input")).bytes)).toBe('2026-01-02\n');
+describe('dates in nested JSON', () => {
+  const text = ['12/31/2025', '01/02/2026'].map((d) => JSON.stringify({ o: { d, name: d[0] }, l: [{ d }], days: [d] })).join('\n');
+  const run = async (sql: string): Promise<string> => String((await runSql(sql, { input: files('json', text) })).bytes);
+
+  test.each(['o.d', "o['d']", 'l[1].d', "o->>'d'", "json_extract_string(l, '$[0].d')", 'days[1]'])(
+    'are not ordered as text, and the advice works: %s',
+    async (value) => {
+      await expect(run(`from input order by ${value}`)).rejects.toThrow('it is text here');
+      const message = await run(`select max(${value}) from input`).catch(String);
+      const [, asDates, asText] = /To compare dates, write (.*) for it. To compare its text, write (.*)/.exec(message)!;
+      expect(await run(`select max(${asDates})::date, max(${asText}) from input`)).toBe('2026-01-02\t12/31/2025\n');
+    },
+  );
+
+  test('leave other keys alone', async () => {
+    expect(await run("select max(o['name']), count(distinct o['d']) from input")).toBe('1\t2\n');
+  });
 });
 
 test('a query that needs both the text and the dates is refused', async () => {
