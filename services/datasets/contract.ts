@@ -29,6 +29,8 @@ export interface TableColumn {
   /** The CSV file's number format when the column is read as its `also` type, if that format differs from SQL's. */
   alsoWritten?: NumberSpelling;
   dates?: RegionalDates | undefined;
+  /** The text has ISO times, in JSON perhaps under a nested key. */
+  times?: IsoTimes | undefined;
   /** JSON: the nested keys with such dates. */
   nestedDates?: (RegionalDates & { name: string })[];
   /** JSON: the keys of its objects are known only from samples. */
@@ -62,6 +64,13 @@ export interface RegionalDates {
   formats: string[];
   /** The values can't be converted when they are read, as in the table of a task. So a query may not order them. */
   staysText?: true;
+}
+
+/** Times such as `2026-01-14T09:30:00Z`, in a column of text (core/iso-times.ts). */
+export interface IsoTimes {
+  shape: string;
+  /** Some of the known values have another shape. */
+  isMixed?: true;
 }
 
 /** A locale's number format (a "spelling"), as in `1.234,50`. `thousands` is empty if digits are not grouped. */

@@ -94,12 +94,6 @@ export class ColumnKinds {
       );
   }
 
-  /** Tracks the locale formats of dates. Call it until `dates.isSettled`. */
-  addToDates(text: string, kinds: number): void {
-    if (kinds === 0) this.dates.add(text);
-    else this.dates.addTyped((kinds & AS_TIMESTAMP) !== 0);
-  }
-
   /** Adds a value cell, with its `valueCellKinds`. It says nothing about the spelling of the column's text. */
   addValueCell(kinds: number): void {
     this.valueCells++;

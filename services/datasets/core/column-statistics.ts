@@ -1,11 +1,13 @@
 /** Summarises the statistics in a Parquet footer by top-level column. */
 
-import type { RegionalDates } from '../contract.ts';
+import type { IsoTimes, RegionalDates } from '../contract.ts';
 import { isPlaceholder } from './conversion-hints.ts';
 import { dateFormatsOf } from './date-formats.ts';
 import { DateSpellings } from './date-spellings.ts';
+import { isIsoTime, mergeTimes, shapeOf } from './iso-times.ts';
 import { type ColumnChunk, type ParquetFooter, readRowGroup } from './parquet-footer.ts';
 import type { IntegerEncoding, ValueType } from './parquet-schema.ts';
+import { kindsOfString } from './value-kinds.ts';
 
 export interface ColumnStatistics {
   /** No leaf of the column has a value. A list or struct may still be more than null. */
@@ -20,6 +22,8 @@ export interface ColumnStatistics {
   regionalNumber?: string | undefined;
   /** Set if the least and the greatest text are dates such as `1/14/2026`. */
   dates?: RegionalDates | undefined;
+  /** Set if the least or the greatest text is an ISO time. */
+  times?: IsoTimes | undefined;
   /** The largest absolute value of the column's integers, decimals and timestamps. Infinite if the writer did not record it. */
   magnitude: number;
 }
@@ -46,6 +50,7 @@ export function columnStatistics(footer: ParquetFooter): { rows: number; columns
       if (values?.type === 'VARCHAR' && bounds.every((bound) => /^-?\d[\d.,' ]*$/.test(String(bound))))
         column.regionalNumber ??= bounds.map(String).find((text) => /^[^,]*,\d+$/.test(text));
       if (values?.type === 'VARCHAR') column.dates ??= datesBetween(bounds.map(String));
+      if (values?.type === 'VARCHAR') column.times = bounds.map(String).map(timesOf).reduce(mergeTimes, column.times);
       if (integers) column.magnitude = Math.max(column.magnitude, magnitudeOf(chunk.min, integers), magnitudeOf(chunk.max, integers));
     }
   }
@@ -54,10 +59,12 @@ export function columnStatistics(footer: ParquetFooter): { rows: number; columns
 
 function datesBetween(bounds: readonly string[]): RegionalDates | undefined {
   const spellings = new DateSpellings();
-  for (const bound of bounds) spellings.add(bound);
+  for (const bound of bounds) spellings.add(bound, 0);
   const areDates = bounds.every((bound) => bound === '' || isPlaceholder(bound) || dateFormatsOf(bound).length > 0);
   return areDates && spellings.found ? { ...spellings.found, staysText: true } : undefined;
 }
+
+const timesOf = (text: string): IsoTimes | undefined => (isIsoTime(kindsOfString(text)) ? { shape: shapeOf(text) } : undefined);
 
 const hasOnlyNulls = ({ nulls = -1, min, max }: ColumnChunk, rows: number): boolean => nulls >= rows && !min && !max;
 

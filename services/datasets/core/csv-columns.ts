@@ -83,9 +83,9 @@ const asNumbers = ({ name, alsoWritten }: TableColumn): TableColumn => ({ name, 
 
 function plainColumn(name: string, kinds: ColumnKinds): TableColumn {
   const { type, isMixed, example } = kinds;
-  const dates = kinds.dates.found;
+  const { found: dates, times } = kinds.dates;
   const because = type.type === 'VARCHAR' && example ? textBecause(example, kinds) : {};
-  return { name, ...type, ...(isMixed ? { isMixed } : {}), ...because, ...(dates && { dates }) };
+  return { name, ...type, ...(isMixed ? { isMixed } : {}), ...because, ...(dates && { dates }), ...(times && { times }) };
 }
 
 const textBecause = (because: string, { valueCells }: ColumnKinds): Pick<TableColumn, 'because' | 'hasValueCells'> => ({

@@ -1,7 +1,9 @@
 /** Finds out whether a column of text has dates in a locale's format, such as `1/14/2026`, and which formats fit all of them. */
-import type { TableColumn } from '../contract.ts';
+import type { IsoTimes, TableColumn } from '../contract.ts';
 import { isPlaceholder } from './conversion-hints.ts';
 import { dateFormatsOf, isNumericMonth } from './date-formats.ts';
+import { isIsoTime, mergeTimes, shapeOf } from './iso-times.ts';
+import { AS_TIMESTAMP } from './value-kinds.ts';
 
 /** A column with this many more other values than dates is not examined further. */
 const OTHERS_LEAD_MAX = 20;
@@ -9,6 +11,8 @@ const OTHERS_LEAD_MAX = 20;
 const DATES_EXAMINED = 1_000;
 
 export class DateSpellings {
+  /** Set if the column has ISO times. */
+  times: IsoTimes | undefined;
   #dates = 0;
   #others = 0;
   #example: string | undefined;
@@ -19,10 +23,21 @@ export class DateSpellings {
 
   /** Whether further values can be skipped. */
   get isSettled(): boolean {
-    return this.#others > this.#dates + OTHERS_LEAD_MAX || (this.#dates > DATES_EXAMINED && this.#formats!.length <= 1);
+    if (this.#others > this.#dates + OTHERS_LEAD_MAX) return true;
+    // An offset changes only with the season.
+    if (this.times && !this.times.isMixed) return false;
+    return this.#dates > DATES_EXAMINED && this.#formats!.length <= 1;
   }
 
-  add(text: string): void {
+  /** @param kinds those of the text (value-kinds.ts) */
+  add(text: string, kinds: number): void {
+    const isTime = isIsoTime(kinds);
+    if (isTime) this.times = mergeTimes(this.times, { shape: shapeOf(text) });
+    if (kinds === 0) this.#addText(text);
+    else this.addTyped(isTime || (kinds & AS_TIMESTAMP) !== 0);
+  }
+
+  #addText(text: string): void {
     if (this.#seen?.has(text)) {
       this.#dates++;
       return;
@@ -52,6 +67,7 @@ export class DateSpellings {
     this.#dates += other.#dates;
     this.#others += other.#others;
     this.#example ??= other.#example;
+    this.times = mergeTimes(this.times, other.times);
     if (other.#formats) this.#keep(other.#formats);
   }
 
@@ -63,6 +79,7 @@ export class DateSpellings {
   }
 
   #keep(formats: readonly string[]): void {
+    if (this.#formats?.length === 0) return;
     this.#formats = this.#formats?.filter((format) => formats.includes(format)) ?? formats;
   }
 }

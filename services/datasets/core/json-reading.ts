@@ -11,7 +11,7 @@ export function jsonColumns(shape: JsonShape): TableColumn[] {
   return [...shape.fields].map(([key, field], i) => {
     const name = names[i]!;
     const [type, alternativeType] = [field.type(), field.type(true)];
-    const { dates } = field;
+    const { dates, times } = field;
     const nestedDates = dates ? [] : field.datesAt(name);
     const isMixed = type === 'VARCHAR' && field.hasNumbers;
     return {
@@ -19,6 +19,7 @@ export function jsonColumns(shape: JsonShape): TableColumn[] {
       type,
       ...(isMixed ? { isMixed } : {}),
       ...(dates && { dates }),
+      ...(times && { times }),
       ...(nestedDates.length > 0 && { nestedDates }),
       ...(alternativeType === type ? {} : { also: alternativeType }),
       ...(name === key ? {} : { key }),

@@ -2,14 +2,8 @@
 import { quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
 import { ColumnKinds } from './column-kinds.ts';
-import { DOUBLE, kindsOf } from './value-kinds.ts';
-
-/** A longer string can only be text. */
-const KIND_LENGTH_MAX = 64;
-const kindsOfText = (text: string): number => {
-  const bytes = Buffer.from(text.slice(0, KIND_LENGTH_MAX));
-  return bytes.length === 0 ? 0 : kindsOf(bytes, 0, bytes.length);
-};
+import { mergeTimes } from './iso-times.ts';
+import { DOUBLE, kindsOfString } from './value-kinds.ts';
 
 /** An object with more keys probably uses data as keys, such as dates, so it becomes a MAP. */
 export const KEYS_MAX = 200;
@@ -77,13 +71,15 @@ export class JsonShape {
   }
 
   #addText(text: string): void {
-    if (!this.#texts.dates.isSettled) this.#texts.addToDates(text, kindsOfText(text));
-    if (this.#texts.isText) this.#texts.values++;
-    else this.#texts.add(kindsOfText(text));
+    const { dates, isText } = this.#texts;
+    const kinds = isText && dates.isSettled ? 0 : kindsOfString(text);
+    if (!dates.isSettled) dates.add(text, kinds);
+    if (isText) this.#texts.values++;
+    else this.#texts.add(kinds);
   }
 
   #addNumber(digits: string): void {
-    const kinds = kindsOfText(digits);
+    const kinds = kindsOfString(digits);
     this.#numbers.add(kinds);
     if ((kinds & DOUBLE) === 0 && LONG_NUMBER.test(digits.replace('.', ''))) this.#isLong = true;
     if (/[.eE]/.test(digits)) this.#hasPoint = true;
@@ -136,6 +132,12 @@ export class JsonShape {
     const { dates } = this;
     if (dates) return [{ name, ...dates, staysText: true }];
     return this.#isMap ? [] : [...this.fields].flatMap(([key, field]) => field.datesAt(key));
+  }
+
+  /** The ISO times among the strings, at any depth. */
+  get times(): TableColumn['times'] {
+    const below = this.#item ? [this.#item] : [...this.fields.values()];
+    return below.map(({ times }) => times).reduce(mergeTimes, this.#texts.dates.times);
   }
 
   get hasNumbers(): boolean {

@@ -92,6 +92,11 @@ export function kindsOf(bytes: Uint8Array, start: number, end: number): number {
   return isShortest ? kinds | DOUBLE : kinds;
 }
 
+export function kindsOfString(text: string): number {
+  const bytes = Buffer.from(text.slice(0, LENGTH_MAX + 1));
+  return bytes.length === 0 ? 0 : kindsOf(bytes, 0, bytes.length);
+}
+
 /** For a value in a column that is already text: whether it is an integer, and whether it is written as 5 or as 5.0. */
 export function integerKinds(bytes: Uint8Array, start: number, end: number): number {
   const first = bytes[start] === MINUS ? start + 1 : start;

@@ -5,6 +5,7 @@ import { quotedName } from '../../base/sql-quote.ts';
 import type { QueryText, SqlView } from '../contract.ts';
 import { emptyTableViews } from './empty-tables.ts';
 import { asTypedTables, chooseColumnTypes, type QueryMismatch, type TypedTable } from './needed-types.ts';
+import { rewriteTimeOrders } from './order-as-times.ts';
 import { rewriteNumericSorts } from './sort-as-numbers.ts';
 
 export interface BoundQuery extends Required<QueryText> {
@@ -30,14 +31,20 @@ export async function bindQuery(
   const hasFinalTypes =
     empty.length === 0 &&
     tables.every(({ columns }) =>
-      columns.every(({ also, alsoWritten, dates, nestedDates }) => !(also || alsoWritten || dates || nestedDates)),
+      columns.every(({ also, alsoWritten, dates, nestedDates, times }) => !(also || alsoWritten || dates || nestedDates || times)),
     );
   if (hasFinalTypes && !explains) return { sql: query.sql, views: [...(query.views ?? [])] };
   const views = [...(await emptyTableViews(connection, query, tables, empty)), ...(query.views ?? [])];
   const mismatch = await chooseColumnTypes(connection, query.sql, [...tables, ...asTypedTables(views)], { feedsTask });
   if (mismatch) return { sql: query.sql, views, mismatch };
-  for (const [i, view] of views.entries()) views[i] = { ...view, query: await rewriteNumericSorts(connection, view.query, tables) };
-  return { sql: await rewriteNumericSorts(connection, query.sql, tables), views };
+  const written = [...views.map((view) => view.query), query.sql];
+  const texts: string[] = [];
+  for (const text of written) {
+    const { sql, problem } = await rewriteTimeOrders(connection, await rewriteNumericSorts(connection, text, tables), tables, written);
+    if (problem) return { sql: query.sql, views, mismatch: { problem, reasons: [] } };
+    texts.push(sql);
+  }
+  return { sql: texts.at(-1)!, views: views.map((view, i) => ({ ...view, query: texts[i]! })) };
 }
 
 /** Call this after the tables are filled, because DuckDB refuses a view whose tables have changed. */

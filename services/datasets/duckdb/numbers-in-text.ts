@@ -11,6 +11,9 @@ export interface NamedTable {
 /** Whether a text column has a numeric or date alternative type (`also`) that the query does not use yet. Locale formats: regional-uses.ts. */
 export const hasNumbersInText = ({ also, alsoWritten, isNeeded }: TableColumn): boolean => also !== undefined && !alsoWritten && !isNeeded;
 
+/** ISO times are sorted by order-as-times.ts. */
+const sortsByCast = (column: TableColumn): boolean => hasNumbersInText(column) && !column.times;
+
 /** @returns a function that resolves a reference such as `['a', 'price']` to its column, if that column certainly holds numbers as text */
 export function numericTextResolver(
   tree: unknown,
@@ -32,11 +35,11 @@ export function numericTextResolver(
     const tableRefs = nodes.filter((node) => 'sample' in node && String(node.alias || node.table_name).toLowerCase() === qualifier);
     const table = tableRefs.length === 1 ? tables.find((each) => each.name === tableRefs[0]!.table_name) : undefined;
     const column = table?.columns.find((each) => each.name.toLowerCase() === name);
-    return column ? (hasNumbersInText(column) ? column : undefined) : resolveName(name);
+    return column ? (sortsByCast(column) ? column : undefined) : resolveName(name);
   };
 
   const columns = tables.flatMap((table) => table.columns);
-  for (const column of columns) if (column.type === 'VARCHAR') add(column.name, hasNumbersInText(column) ? column : undefined);
+  for (const column of columns) if (column.type === 'VARCHAR') add(column.name, sortsByCast(column) ? column : undefined);
   // Subqueries come first, so an alias can propagate to the outer query.
   for (const { class: kind, alias, column_names: names } of nodes)
     if (kind === 'COLUMN_REF' && alias && meanings.has((names as string[]).at(-1)!.toLowerCase()))

@@ -77,11 +77,11 @@ export function findUses(nodes: readonly Node[], name: string, { equalsText, pos
   const hasStar = selected.some((item) => item.class === 'STAR');
   const isSorted = nodes.some((node) =>
     sortKeysOf(node).some((key) => {
-      const items = (node.select_list ?? []) as Node[];
+      const items = selectListOf(node);
       if (key.class === 'STAR') return hasStar || items.some(isColumn);
       if (key.class !== 'CONSTANT' || items.length === 0) return isColumn(key);
       const index = Number((key.value as Node).value) - 1;
-      if (position !== undefined && selectsWholeTable(node)) return index === position;
+      if (position !== undefined && node.select_list && selectsWholeTable(node)) return index === position;
       return items.some((item) => item.class === 'STAR') || isColumn(items[index] ?? {});
     }),
   );
@@ -95,6 +95,10 @@ export function findUses(nodes: readonly Node[], name: string, { equalsText, pos
     isOnlySelected: names.size === 1 && nodes.filter(isColumn).every((node) => selected.includes(node)),
   };
 }
+
+/** A union has the columns of its first query. */
+const selectListOf = (node: Node): Node[] =>
+  node.type === 'SET_OPERATION_NODE' ? selectListOf(node.left as Node) : ((node.select_list ?? []) as Node[]);
 
 /** Whether the query is a plain `select *` of one table, without a CTE. */
 function selectsWholeTable({ select_list, from_table, cte_map }: Node): boolean {
@@ -137,7 +141,7 @@ function keepsText(node: Node): boolean {
 }
 
 /** `arg_max(a, b)` orders only by `b`. */
-const orderedOperandsOf = (node: Node): Node[] => operandsOf(node).slice(/^arg|_by$/.test(String(node.function_name)) ? 1 : 0);
+export const orderedOperandsOf = (node: Node): Node[] => operandsOf(node).slice(/^arg|_by$/.test(String(node.function_name)) ? 1 : 0);
 
 export const isEquality = (node: Node): boolean => /^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type));
 

@@ -177,7 +177,7 @@ function addKinds({ cells }: CsvRows, bytes: Uint8Array, kinds: readonly ColumnK
     else {
       const found = wasText ? 0 : kindsOf(bytes, start, end);
       column.spellings.add(found, bytes, start, end);
-      if (!column.dates.isSettled) column.addToDates(String(bytes.subarray(start, end)), kindsOf(bytes, start, end));
+      if (!column.dates.isSettled) column.dates.add(String(bytes.subarray(start, end)), wasText ? kindsOf(bytes, start, end) : found);
       column.add(wasText && !column.isMixed ? integerKinds(bytes, start, end) : found);
     }
     if (column.isText && !wasText)

@@ -8,8 +8,9 @@ import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { asWarnings } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import { scalarName } from '../../base/stored-type.ts';
-import type { OriginalTypes, RegionalDates, TableColumn, TableReading } from '../../datasets/contract.ts';
+import type { IsoTimes, OriginalTypes, RegionalDates, TableColumn, TableReading } from '../../datasets/contract.ts';
 import { columnStatistics } from '../../datasets/core/column-statistics.ts';
+import { mergeTimes } from '../../datasets/core/iso-times.ts';
 import { PARQUET_MAGIC } from '../../datasets/core/parquet.ts';
 import { metadataValue, readFooter, schemaKey } from '../../datasets/core/parquet-footer.ts';
 import { readFooterBytes } from '../../datasets/parquet/infer-parquet-schema.ts';
@@ -54,20 +55,22 @@ interface MergedFooters {
   /** An example from each column of text such as `99,25`. */
   regional: Map<string, string>;
   dates: Map<string, RegionalDates>;
+  times: Map<string, IsoTimes | undefined>;
   originals: OriginalTypes | undefined;
 }
 
-function readingOf({ columns, hasRows, nonZero, regional, dates, originals }: MergedFooters): TableReading {
+function readingOf({ columns, hasRows, nonZero, regional, dates, times, originals }: MergedFooters): TableReading {
   const withZeros = (column: TableColumn): TableColumn =>
     column.hasOnlyNulls || nonZero.has(column.name) ? column : { ...column, hasOnlyZeros: true };
   const withDates = (column: TableColumn): TableColumn =>
     column.type === 'VARCHAR' && dates.has(column.name) ? { ...column, dates: dates.get(column.name) } : column;
+  const withTimes = (column: TableColumn): TableColumn => (times.has(column.name) ? { ...column, times: times.get(column.name) } : column);
   const warnings = [...regional].map(
     ([name, example]) =>
       `${name} is text here, such as "${example}", and sorts as text; for numbers, cast it to a decimal in the query that reads the files`,
   );
   return {
-    columns: columns.map(tableColumn).map(withZeros).map(withDates),
+    columns: columns.map(tableColumn).map(withZeros).map(withDates).map(withTimes),
     ...(!hasRows && { isEmpty: true }),
     ...(originals && { originals }),
     ...asWarnings(warnings),
@@ -81,6 +84,7 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
   const groups = new Map<string, FileGroup>();
   const [nonZero, regional] = [new Set<string>(), new Map<string, string>()];
   const dates = new Map<string, RegionalDates>();
+  const times: MergedFooters['times'] = new Map();
   const originals = new OriginalTypesFinder();
   const addFile = async ([index, file]: [number, TableFile]): Promise<void> => {
     const footerBytes = await readFooterBytes(file);
@@ -100,12 +104,14 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
         hasOnlyZeros,
         regionalNumber,
         dates: ownDates,
+        times: ownTimes,
         magnitude = Number.POSITIVE_INFINITY,
       } = statistics.columns.get(column.name) ?? {};
       const isNested = ['list', 'struct', 'map', 'union'].includes(column.type.kind);
       if (!hasOnlyZeros || isNested) nonZero.add(column.name);
       if (regionalNumber) regional.set(column.name, regionalNumber);
       if (ownDates) dates.set(column.name, ownDates);
+      if (ownTimes) times.set(column.name, mergeTimes(times.get(column.name), ownTimes));
       column.hasOnlyNulls &&= statistics.rows === 0 || column.type.kind === 'null' || (hasOnlyNulls && !isNested);
       column.filledLeaves = leavesOf(column.type).map((_, i) => column.filledLeaves?.[i] || (filledLeaves?.[i] ?? true));
       // A UHUGEINT is stored as text, whose statistics tell no magnitude.
@@ -128,6 +134,7 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
     nonZero,
     regional,
     dates,
+    times,
     originals: originals.result(),
   };
 }

@@ -27,8 +27,8 @@ export interface SqlRun {
 
 export interface SqlOptions {
   input?: OpenInput;
-  /** `shuffle`: the result goes to another task. `partitions`: it goes to a file for each hash of keys. @default lines */
-  to?: TableFormat | 'shuffle' | 'partitions' | 'none';
+  /** `shuffle`: the result goes to another task. `partitions`: it goes to a file for each hash of keys. `table`: it is a task's table. @default lines */
+  to?: TableFormat | 'table' | 'shuffle' | 'partitions' | 'none';
   memoryMiB?: number;
   workDirectory?: string;
   /** How the job reads the files. @default the instance finds it out from its own files */
@@ -60,7 +60,13 @@ export async function runSql(
     resources: { cpu: 1, memoryMiB, virtual: {} },
     instance: 0,
     input: plan && input.kind === 'files' ? { kind: 'files', format: input.format, splits: plan } : { kind: 'none' },
-    output: { kind, directory: '/out', ...format, ...(to === 'partitions' ? { asIs: true } : {}) },
+    output: {
+      kind,
+      directory: '/out',
+      ...format,
+      ...(to === 'table' && { format: 'parquet', isTable: true }),
+      ...(to === 'partitions' ? { asIs: true } : {}),
+    },
   } as unknown as AttemptAssignment;
   const counts = { bytesIn: 0, recordsIn: 0 };
   try {
