@@ -2,7 +2,7 @@
 
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quotedName } from '../../base/sql-quote.ts';
-import type { QueryText, SqlView } from '../contract.ts';
+import type { QueryText, SqlView, TableColumn } from '../contract.ts';
 import { emptyTableViews } from './empty-tables.ts';
 import { asTypedTables, chooseColumnTypes, type QueryMismatch, type TypedTable } from './needed-types.ts';
 import { rewriteTimeOrders } from './order-as-times.ts';
@@ -15,6 +15,8 @@ export interface BoundQuery extends Required<QueryText> {
 interface BindOptions {
   tables: readonly TypedTable[];
   empty: readonly TypedTable[];
+  /** Those of the files that DuckDB reads itself. */
+  otherColumns?: readonly TableColumn[];
   feedsTask?: boolean;
   explains?: boolean;
 }
@@ -26,10 +28,11 @@ interface BindOptions {
 export async function bindQuery(
   connection: DuckDBConnection,
   query: QueryText,
-  { tables, empty, feedsTask = false, explains = true }: BindOptions,
+  { tables, empty, otherColumns = [], feedsTask = false, explains = true }: BindOptions,
 ): Promise<BoundQuery> {
   const hasFinalTypes =
     empty.length === 0 &&
+    otherColumns.length === 0 &&
     tables.every(({ columns }) =>
       columns.every(({ also, alsoWritten, dates, nestedDates, times }) => !(also || alsoWritten || dates || nestedDates || times)),
     );
@@ -38,9 +41,10 @@ export async function bindQuery(
   const mismatch = await chooseColumnTypes(connection, query.sql, [...tables, ...asTypedTables(views)], { feedsTask });
   if (mismatch) return { sql: query.sql, views, mismatch };
   const written = [...views.map((view) => view.query), query.sql];
+  const allTables = otherColumns.length === 0 ? tables : [...tables, { columns: otherColumns }];
   const texts: string[] = [];
   for (const text of written) {
-    const { sql, problem } = await rewriteTimeOrders(connection, await rewriteNumericSorts(connection, text, tables), tables, written);
+    const { sql, problem } = await rewriteTimeOrders(connection, await rewriteNumericSorts(connection, text, tables), allTables, written);
     if (problem) return { sql: query.sql, views, mismatch: { problem, reasons: [] } };
     texts.push(sql);
   }

@@ -23,7 +23,8 @@ const VALUE_OPTION = /^(\w*format|\w*types|columns|all_varchar|auto_type_candida
 const SKIPS_ERRORS = /^(ignore_errors|store_rejects)$/;
 const QUOTED = /(['"])(.*?)\1/g;
 
-const isSentCsv = (path: string): boolean => /\.[ct]sv(\.gz|\.zst)?$/i.test(path) && !path.startsWith('/') && !path.includes('://');
+export const isSentPath = (path: string): boolean => !path.startsWith('/') && !path.includes('://');
+const isSentCsv = (path: string): boolean => /\.[ct]sv(\.gz|\.zst)?$/i.test(path) && isSentPath(path);
 const isCsvReader = ({ function_name: name }: Node): boolean => CSV_READERS.includes(String(name).toLowerCase());
 
 export async function nameSentCsv(connection: DuckDBConnection, sql: string): Promise<SentCsv[]> {
@@ -62,8 +63,8 @@ const amongNames = (names: readonly string[]): SentCsv[] =>
   [...new Set(names)].filter(isSentCsv).map((path) => ({ pathsSql: quoted(path), skipsRows: false, isGuessed: true }));
 
 /** DuckDB parses `sales.csv` without quotes as a schema and a table. */
-const qualifiedName = (table: Node): string => [table.catalog_name, table.schema_name, table.table_name].filter(Boolean).join('.');
+export const qualifiedName = (table: Node): string => [table.catalog_name, table.schema_name, table.table_name].filter(Boolean).join('.');
 
 /** `skip := 1` is parsed as an alias, and `skip = 1` as a comparison. */
-const optionName = ({ alias, left }: Node): string => String(alias || (left as Node | undefined)?.column_names).toLowerCase();
+export const optionName = ({ alias, left }: Node): string => String(alias || (left as Node | undefined)?.column_names).toLowerCase();
 const optionValue = (option: Node): Node => (option.alias ? option : (option.right as Node));

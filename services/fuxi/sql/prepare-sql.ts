@@ -26,6 +26,7 @@ import { nameSentTables } from './name-sent-tables.ts';
 import { openQueryDatabase } from './query-database.ts';
 import { openQueryTables } from './query-tables.ts';
 import { sentCsvWarnings } from './sent-csv-warnings.ts';
+import { checkSentDates } from './sent-dates.ts';
 import { openSentTables } from './sent-tables.ts';
 
 export async function prepareSql(
@@ -61,8 +62,9 @@ export async function prepareSql(
     tables.push(...own.tables);
     empty.push(...own.empty);
     report = joinNotes(own, await sentCsvWarnings(connection, sql, analysis, services));
+    const otherColumns = await checkSentDates(connection, sql, analysis);
     const bound = await functions.withoutCalls(() =>
-      bindQuery(connection, { ...program, sql }, { tables, empty, feedsTask: feedsShuffle, explains }),
+      bindQuery(connection, { ...program, sql }, { tables, empty, otherColumns, feedsTask: feedsShuffle, explains }),
     );
     assertQueryFitsInput(bound.mismatch);
     for (const table of tables) await table.fill(!main || table === main ? counts : { bytesIn: 0, recordsIn: 0 });

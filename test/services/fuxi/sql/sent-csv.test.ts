@@ -22,6 +22,13 @@ const FILES = {
   'units.csv': 't,temp\ns,°C\n1,20.5\n2,21\n',
   'polish.csv': Buffer.from('name,n\nNowak,1\nWa\xb3\xeacka,2\n', 'latin1'),
   'days.csv': 'day,n\n12/01/2025,1\n01/02/2026,2\n',
+  'de.csv': 'id,d\n1,14.01.2026 09:30\n2,31.12.2025 10:00\n',
+  'months.csv': 'id,d\n1,01/2026\n2,12/2025\n',
+  'oracle.csv': 'id,d\n1,14-JAN-26\n2,31-DEC-25\n',
+  'named.csv': 'id,d\n1,"Apr 14, 2026"\n2,"Dec 31, 2025"\n',
+  'known.csv': 'id,d\n1,14/01/2026\n2,31/12/2025\n',
+  'nested.json': '[{"id":1,"o":{"d":"14/01/2026"}},{"id":2,"o":{"d":"31/12/2025"}}]',
+  'git.csv': 'id,d\n1,2025-12-31 09:00:00 +0000\n2,2025-12-31 10:00:00 +0200\n',
   'ragged.csv': 'city,n\nUlm,10\nBern\nRome,5\n',
 };
 
@@ -99,6 +106,29 @@ test.each([
 
 test('dates with two readings are refused in a pivot', async () => {
   await expect(runSql("pivot 'days.csv' on n > 0 using max(day)", { workDirectory })).rejects.toThrow('whether the day or the month');
+});
+
+test.each([
+  ['d', "'de.csv'"],
+  ['d', "read_csv('months.csv', header = true)"],
+  ['d', 'oracle.csv'],
+  ['d', "'named.csv'"],
+  ['o.d', "'nested.json'"],
+])('%s of %s is not ordered as text, and the advice works', async (value, table) => {
+  const latest = (key: string) => runSql(`select arg_max(id, ${key}) from ${table}`, { workDirectory });
+  const message = String(await latest(value).catch(String));
+  const [, conversion] = /it is text here. To compare dates, write (.*) for it/.exec(message)!;
+  expect(String((await latest(conversion!)).bytes)).toBe('1\n');
+});
+
+test.each([
+  "select arg_max(id, d) from 'known.csv'",
+  "select arg_max(id, d) from 'git.csv'",
+  "select id from (from 'de.csv' order by 1 limit 1)",
+  "select min(id) from 'months.csv' group by d order by 1 limit 1",
+  "select arg_min(id, d) from read_csv('de.csv', types = {'d': 'text'})",
+])('%s is not refused', async (sql) => {
+  expect(String((await runSql(sql, { workDirectory })).bytes)).toBe('1\n');
 });
 
 test('a second header and units get warnings that name no option', async () => {
