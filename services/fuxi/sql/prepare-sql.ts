@@ -9,6 +9,7 @@ import { analyzeWithViews } from '../../datasets/duckdb/analyze-query.ts';
 import { bindQuery, createViews } from '../../datasets/duckdb/bind-query.ts';
 import { syntaxProblem } from '../../datasets/duckdb/check-query.ts';
 import type { QueryMismatch } from '../../datasets/duckdb/needed-types.ts';
+import { outOfMemory } from '../../datasets/duckdb/stored-files.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { FuxiError, type OneOutput, outputsOf } from '../contract.ts';
 import { inlineValues } from '../core/columns/sql-values.ts';
@@ -103,6 +104,8 @@ function assertNoProblem(problem: string | undefined): void {
 function assertQueryFitsInput(mismatch: QueryMismatch | undefined): void {
   if (!mismatch) return;
   const { problem, cause, reasons } = mismatch;
+  // DuckDB takes a buffer of 30 MiB for each CSV file that it reads itself, already to bind the query.
+  if (problem.startsWith('Out of Memory')) throw outOfMemory(problem, undefined);
   if (!cause && reasons.length === 0) assertNoProblem(problem);
   const lines = [...(cause ? [cause] : reasons), problem.split('\n', 1)[0]];
   throw new FuxiError('InvalidJob', `the SQL does not fit the input: ${lines.join('\n')}`);

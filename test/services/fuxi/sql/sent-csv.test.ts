@@ -131,6 +131,12 @@ test.each([
   expect(String((await runSql(sql, { workDirectory })).bytes)).toBe('1\n');
 });
 
+test('a join of many files asks for the memory that their buffers need', async () => {
+  const sql = `select count(*) from ${['de', 'months', 'oracle', 'named', 'known'].map((name) => `'${name}.csv'`).join(', ')}`;
+  await expect(runSql(sql, { workDirectory })).rejects.toMatchObject({ code: 'ProgramFailed', details: { isOutOfMemory: true } });
+  expect(String((await runSql(sql, { workDirectory, memoryMiB: 512 })).bytes)).toBe('32\n');
+});
+
 test('a second header and units get warnings that name no option', async () => {
   expect(await warningsOf("from 'twice.csv'")).toEqual([expect.stringMatching(/^row 3 of twice\.csv looks like a second header/)]);
   expect(await warningsOf("from 'units.csv'")).toEqual([expect.stringMatching(/^row 2 of units\.csv looks like units.*of one row$/)]);
