@@ -2,7 +2,7 @@
 import type { IsoTimes, TableColumn } from '../contract.ts';
 import { isPlaceholder } from './conversion-hints.ts';
 import { dateFormatsOf, isNumericMonth } from './date-formats.ts';
-import { isIsoTime, mergeTimes, shapeOf } from './iso-times.ts';
+import { isIsoTime, mergeTimes, patternOf, shapeOf } from './iso-times.ts';
 import { AS_TIMESTAMP } from './value-kinds.ts';
 
 /** A column with this many more other values than dates is not examined further. */
@@ -13,6 +13,7 @@ const DATES_EXAMINED = 1_000;
 export class DateSpellings {
   /** Set if the column has ISO times. */
   times: IsoTimes | undefined;
+  #firstTime: RegExp | undefined;
   #dates = 0;
   #others = 0;
   #example: string | undefined;
@@ -32,7 +33,10 @@ export class DateSpellings {
   /** @param kinds those of the text (value-kinds.ts) */
   add(text: string, kinds: number): void {
     const isTime = isIsoTime(kinds);
-    if (isTime) this.times = mergeTimes(this.times, { shape: shapeOf(text) });
+    if (isTime && !this.#firstTime?.test(text)) {
+      this.#firstTime ??= patternOf(text);
+      this.times = mergeTimes(this.times, { shape: shapeOf(text) });
+    }
     if (kinds === 0) this.#addText(text);
     else this.addTyped(isTime || (kinds & AS_TIMESTAMP) !== 0);
   }

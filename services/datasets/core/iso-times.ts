@@ -14,6 +14,15 @@ export function shapeOf(time: string): string {
   return (offset === 'Z' ? local : local.replace(/\.\d+$/, '')).replace(/\d/g, '0') + offset;
 }
 
+/** Matches the times that differ from this one only in the digits of their local time. It is much faster than `shapeOf`. */
+export function patternOf(time: string): RegExp {
+  const offset = OFFSET.exec(time)?.[0] ?? '';
+  const local = time.slice(0, time.length - offset.length);
+  return new RegExp(`^${escaped(local).replace(/\d/g, '\\d')}${escaped(offset)}$`);
+}
+
+const escaped = (text: string): string => text.replace(/[.+]/g, '\\$&');
+
 export function mergeTimes(a: IsoTimes | undefined, b: IsoTimes | undefined): IsoTimes | undefined {
   if (!a || !b) return a ?? b;
   return b.isMixed || a.shape !== b.shape ? { ...a, isMixed: true } : a;

@@ -13,7 +13,7 @@ import { aggregates } from './analyze-query.ts';
 import { ordersText } from './date-uses.ts';
 import type { NamedTable } from './numbers-in-text.ts';
 import { nodesOfQueries, operandsOf, orderedOperandsOf, orders, textOf } from './regional-uses.ts';
-import { deserializeSql, expressionSql, type Node, nodesIn, parseSql, serializeSql } from './syntax-tree.ts';
+import { deserializeSql, expressionSql, type Node, nodesIn, type ParsedSql, parseSql, serializeSql } from './syntax-tree.ts';
 import { columnNameOf, groupsOf } from './trace-columns.ts';
 
 /** The spellings that DuckDB does not cast. */
@@ -68,10 +68,12 @@ async function withKeys(
   const names = await defaultNames(connection, written, hasTimes);
   const wrap = await createWrap(connection);
   const aggregateNames = await aggregates(connection);
+  const resultColumns = await resultColumnsOf(connection, sql);
   const sitesIn = (tree: unknown): Node[] => {
+    const root = (tree as ParsedSql).statements![0]!.node;
     for (const [i, item] of selectedIn(tree).entries()) if (names.has(i)) Object.assign(item, { alias: names.get(i) });
     for (const select of nodesIn(tree).filter(({ type }) => type === 'SELECT_NODE')) {
-      resolveSortKeys(select, hasTimes);
+      resolveSortKeys(select, hasTimes, select === root ? resultColumns : []);
       resolveGroups(select, aggregateNames);
     }
     // Inner ones come first, so that wrapping a node moves none that is still to be changed.
@@ -148,15 +150,25 @@ function replaceNode(node: Node, replacement: Node): void {
   Object.assign(node, replacement);
 }
 
-/** Puts the selected expressions in place of `all`, and of their positions and aliases, which have another meaning inside a key. */
-function resolveSortKeys(select: Node, hasTimes: (node: Node) => boolean): void {
+async function resultColumnsOf(connection: DuckDBConnection, sql: string): Promise<Node[]> {
+  const query = await connection.prepare(sql);
+  const names = Array.from({ length: query.columnCount }, (_, i) => query.columnName(i));
+  query.destroySync();
+  return names.map((name) => ({ class: 'COLUMN_REF', type: 'COLUMN_REF', column_names: [name] }));
+}
+
+/**
+ * Puts the selected expressions in place of `all`, and of their positions and aliases, which have another meaning inside a key.
+ * @param resultColumns those of the select, if they are known
+ */
+function resolveSortKeys(select: Node, hasTimes: (node: Node) => boolean, resultColumns: readonly Node[]): void {
   const items = select.select_list as Node[];
   const modifier = (select.modifiers as Node[]).find(({ orders }) => orders);
   if (!modifier) return;
-  const hasPositions = !items.some(hasStar);
-  const selectedBy = (key: Node): Node[] => {
-    if (key.class === 'STAR') return hasPositions && !key.expr ? items : [];
-    if (key.class === 'CONSTANT') return items.filter((_, i) => hasPositions && i + 1 === (key.value as Node).value);
+  const byPosition = items.some(hasStar) ? resultColumns : items;
+  const selectedBy = (key: Node): readonly Node[] => {
+    if (key.class === 'STAR') return key.expr ? [] : byPosition;
+    if (key.class === 'CONSTANT') return byPosition.filter((_, i) => i + 1 === (key.value as Node).value);
     return items.filter(({ alias }) => String(alias).toLowerCase() === String(key.column_names).toLowerCase());
   };
   const resolved = (modifier.orders as Node[]).flatMap((order) => {

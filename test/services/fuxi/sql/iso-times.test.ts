@@ -51,6 +51,8 @@ test.each([
   ['select max(length(d)), arg_max(id, d) from input', '25|2'],
   ['select substr(d, 12, 5) from input order by d', '02:30 02:10'],
   ['select a.id, b.id from input a asof join input b on a.d > b.d', '2|1'],
+  ['from input order by 2 limit 1', `1|${SUMMER}`],
+  ['from input order by all limit 1', `1|${SUMMER}`],
   ['from input order by 1 desc limit 1', `2|${WINTER}`],
 ])('%s', async (sql, rows) => {
   expect(await ask(sql, [SUMMER, WINTER])).toBe(rows);
