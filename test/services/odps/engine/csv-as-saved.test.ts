@@ -330,3 +330,14 @@ test('a column that gets another name is named in a note', async () => {
       notes: expect.stringMatching(/^userID has become userID_1: /),
     });
 });
+
+test('times with two offsets are ordered by their time', async () => {
+  const table = await saved('id,d\n1,2025-10-26T02:30:00+02:00\n', 'id,d\n2,2025-10-26T02:10:00+01:00\n');
+  expect((await ask(`select arg_max(id, d), max(d) from ${table}`)).rows).toEqual(['2|2025-10-26T02:10:00+01:00']);
+  expect((await ask(`select id from ${table} where d > '2025-10-26 01:00:00+00'`)).rows).toEqual(['2']);
+});
+
+test('a column that is given the type text is ordered as text', async () => {
+  const table = await saved('id,d\n1,12/2025\n2,01/2026\n');
+  expect((await ask(`select d[4:] from read_csv(${table}, types = {'d': 'text'}) order by d`)).rows).toEqual(['2026', '2025']);
+});
