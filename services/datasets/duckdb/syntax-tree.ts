@@ -1,5 +1,6 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { GenerationCache } from '../../base/generation-cache.ts';
+import { newId } from '../../base/ids.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import type { Node, ParsedSql } from '../core/syntax-nodes.ts';
 
@@ -18,8 +19,18 @@ export async function serializeSql(connection: DuckDBConnection, sql: string): P
   return tree;
 }
 
-export const deserializeSql = async (connection: DuckDBConnection, json: string): Promise<string> =>
+const printSql = async (connection: DuckDBConnection, json: string): Promise<string> =>
   String((await connection.runAndReadAll(`select json_deserialize_sql(${quoted(json)}::json)`)).getRows()[0]![0]);
+
+const DOUBLE_CONSTANT = /\{"type":\{"id":"DOUBLE","type_info":null\},"is_null":false,"value":(-?\d[\d.eE+-]*)\}/g;
+
+/** DuckDB would print the DOUBLE 1e-2 as the DECIMAL 0.01. So such a number passes as a marked string, and gets its exponent afterwards. */
+export async function deserializeSql(connection: DuckDBConnection, json: string): Promise<string> {
+  const mark = newId('double');
+  const marked = json.replace(DOUBLE_CONSTANT, `{"type":{"id":"VARCHAR","type_info":null},"is_null":false,"value":"${mark} $1"}`);
+  const sql = await printSql(connection, marked);
+  return sql.replace(new RegExp(`'${mark} ([^']+)'`, 'g'), (_, number: string) => `(${/e/i.test(number) ? number : `${number}e0`})`);
+}
 
 export async function parseSql(connection: DuckDBConnection, sql: string): Promise<ParsedSql> {
   const parsed: ParsedSql = JSON.parse(await serializeSql(connection, sql));
@@ -33,7 +44,7 @@ export async function expressionSql(connection: DuckDBConnection, expression: No
   const statements = tree.statements?.map(({ node }) => ({ node: { ...node, select_list: [{ ...expression, alias: '' }] } }));
   // The location of a node that has none is an integer that JavaScript rounds.
   const json = JSON.stringify({ ...tree, statements }, (key, value) => (key === 'query_location' ? undefined : value));
-  const select = await deserializeSql(connection, json);
+  const select = await printSql(connection, json);
   return select.slice('select '.length);
 }
 

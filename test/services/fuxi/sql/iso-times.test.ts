@@ -40,6 +40,7 @@ test.each([
   ["select id from input where d between '2025-10-26 00:00' and '2025-10-26T00:30:00Z'", '1'],
   ['select greatest(a.d, b.d) from input a join input b on a.id < b.id', WINTER],
   ['select distinct max(d) over () from input', WINTER],
+  ['select typeof(1e-2), typeof(0.01), (250 * 1e-2)::int, 1 - -2e0, 1e30 from input order by d limit 1', 'DOUBLE|DECIMAL(3,2)|2|3.0|1e+30'],
   ['select id from input qualify row_number() over (order by d desc) = 1', '2'],
   ['select list(id order by d) from input', '[1, 2]'],
   ['select id, max(d) as d from input group by id order by d limit 1', `1|${SUMMER}`],
