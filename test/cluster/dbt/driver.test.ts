@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type Model, requestOf } from '../../../services/fuxi/duckdb/run-dbt.ts';
+import { USUAL_LAYOUT } from '../../../services/fuxi/duckdb-contract.ts';
 import { copyPackage, pythonMain } from '../../../services/fuxi/functions/own-package.ts';
 import { lacks } from '../../helpers/requirements.ts';
 import { dbtPackages, projectFile, table } from './dbt-jobs.ts';
@@ -28,7 +29,13 @@ async function sql(statements: string): Promise<unknown[]> {
   return result.getRowsJS();
 }
 
-async function build(files: Record<string, string>, { sources = [], select }: { sources?: string[]; select?: string }) {
+interface Given {
+  sources?: string[];
+  spellings?: Record<string, string>;
+  select?: string;
+}
+
+async function build(files: Record<string, string>, { sources = [], spellings = {}, select }: Given) {
   for (const [path, text] of Object.entries(files)) {
     await mkdir(dirname(join(directory, path)), { recursive: true });
     await writeFile(join(directory, path), text);
@@ -36,7 +43,7 @@ async function build(files: Record<string, string>, { sources = [], select }: { 
   copyPackage(DRIVER_SOURCE, join(directory, 'driver/driver'));
   const [program, ...args] = pythonMain('driver.main', join(directory, 'driver'));
   const env = { ...process.env, PYTHONPATH: packages, FEITIAN_DUCKDB: databaseFile(), DO_NOT_TRACK: '1' };
-  const needs = { schemas: ['public', 'raw', 'shop'], sources, own: [], unnamed: {} };
+  const needs = { schemas: ['public', 'raw', 'shop'], sources, own: [], unnamed: {}, layout: { ...USUAL_LAYOUT, spellings } };
   const duckdb = { schema: 'shop', dbt: { project: '.', target: 'prod', select } };
   const request = requestOf(
     duckdb,
@@ -81,7 +88,7 @@ describe.skipIf(lacks('python3'))('the driver of dbt', { timeout: 180_000 }, () 
       'models/called.sql': table('select * from through()'),
       'models/computed.sql': table("select * from query_table('ra' || 'w.a')"),
     };
-    const models = await build(files, { sources: ['c', 'raw.a', 'raw.b b'] });
+    const models = await build(files, { sources: ['c', 'raw.a', 'raw.b b'], spellings: { 'raw.b b': 'B b' } });
     const parents = Object.fromEntries(Object.entries(models).map(([name, model]) => [name, model.parents]));
     expect(parents).toEqual({
       'shop.a': ['c', 'raw.a', 'raw.b b'],

@@ -49,7 +49,7 @@ tool.uv.index = [{ url = "${index.url.replace('node:s3cret@', '')}", default = t
     });
     const [user, { signal }] = [sandbox.next(new Set()), new AbortController()];
     const installer = new ContainerInstaller({ env, sandbox: user, memoryMiB: 256, logFile, signal });
-    const request = { job: {}, libraries: { files: true } } as unknown as BatchRequest;
+    const request = { job: {}, program: { kind: 'command' }, libraries: { files: true } } as unknown as BatchRequest;
     const provided = await provideLibraries(request, { directory, libraries, installer, signal }).finally(() => installer.close());
 
     expect(readFileSync(logFile, 'utf8')).not.toContain('feitian:');

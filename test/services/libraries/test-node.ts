@@ -61,7 +61,11 @@ export function createTestNode(
       logFile,
       signal,
     });
-    const request = { job: { quotaGroup }, libraries: { ...asked, ...(given ? { files: true } : {}) } } as unknown as BatchRequest;
+    const request = {
+      job: { quotaGroup },
+      program: { kind: 'command' },
+      libraries: { ...asked, ...(given ? { files: true } : {}) },
+    } as unknown as BatchRequest;
     const provided = await provideLibraries(request, { directory, member: asked.member, libraries, installer, signal }).finally(() =>
       installer.close(),
     );
