@@ -9,8 +9,12 @@ const PARQUET_NAME = /\.(parquet|pq)$/i;
 const SENT_TABLE = /\.([ct]sv|zip|xls[xm])\b/i;
 
 /** Release 0.5 guessed encodings, read totals as data, compared dates as text, and dropped keys of JSON. So its outputs are not reused. */
-export const textReaderVersions = (task: Task, found: FoundFiles): Versions =>
-  readsTextTables(task, found) || decodesRecords(task) ? { [keyOf('reader', 'text')]: '2' } : {};
+export function textReaderVersions(task: Task, found: FoundFiles): Versions {
+  if (readsTextTables(task, found) || decodesRecords(task)) return { [keyOf('reader', 'text')]: '2' };
+  // The table of an earlier task may have dates as text. A format outdates no trial, but the task that has read that text does.
+  const queriesTask = task.program.kind === 'sql' && Object.values(tablesOf(task)).some(({ kind }) => kind === 'task');
+  return queriesTask ? { [keyOf('format', 'dates')]: '2' } : {};
+}
 
 function readsTextTables(task: Task, found: FoundFiles): boolean {
   const { program } = task;
@@ -18,8 +22,6 @@ function readsTextTables(task: Task, found: FoundFiles): boolean {
   const kinds = Object.values(tablesOf(task)).map(({ kind }) => kind);
   // The files of an earlier task are not listed yet.
   if (kinds.includes('tree-table')) return true;
-  // The table of an earlier task may have regional dates as text.
-  if (program.kind === 'sql' && kinds.includes('task')) return true;
   return textTablesOf(task, found).some((files) => files.some(({ path }) => !PARQUET_NAME.test(path)));
 }
 
