@@ -150,7 +150,8 @@ export const workbooksSuite = (cluster: () => TestCluster) =>
       for (const n of [4, 5]) await writeFile(join(directory, `more/${n}.zip`), zip({ 'a.csv': `n\n${n}\n` }));
       await writeFile(join(directory, 'job.json'), JSON.stringify({ name: 'sent-books', project: '.', tasks }));
 
-      for (const rate of [1, 7]) {
+      // With the rate 1, the column would count 1, 2, 3 like an id, and such a total is refused.
+      for (const rate of [3, 7]) {
         await saveRates(rate);
         const id = newId('sent');
         await pipelines(cluster).succeed('job', 'submit', join(directory, 'job.json'), '--id', id, '--wait');
