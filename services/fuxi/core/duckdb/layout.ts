@@ -1,6 +1,7 @@
 /** Where a program finds the cluster's tables: in which database and schema, and in which spelling. */
 
 import { ownValue } from '../../../base/own-value.ts';
+import { quotedName } from '../../../base/sql-quote.ts';
 import type {
   DatabaseState,
   GivenDatabase,
@@ -76,8 +77,7 @@ export function withDatabaseName(state: DatabaseState, database: string): Databa
   const { database: earlier = DATABASE_NAME } = state;
   if (earlier === database) return state;
   const isEarlier = (name: string): boolean => name.replace(/^"|"$/g, '').toLowerCase() === earlier.toLowerCase();
-  const quotedDatabase = `"${database.replaceAll('"', '""')}"`;
-  const rename = (sql: string): string => sql.replace(QUALIFIER, (name) => (isEarlier(name) ? quotedDatabase : name));
+  const rename = (sql: string): string => sql.replace(QUALIFIER, (name) => (isEarlier(name) ? quotedName(database) : name));
   const definitions = Object.entries(state.definitions).map(([name, each]) => [name, { ...each, statements: each.statements.map(rename) }]);
   return { ...state, database, setup: state.setup && rename(state.setup), definitions: Object.fromEntries(definitions) };
 }
