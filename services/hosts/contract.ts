@@ -9,6 +9,8 @@ export const REMOVED_PATH = '/dayu/hosts/removed';
 export const ALIVE_PATH = '/dayu/hosts/alive';
 /** The list of `ControlHost`s. */
 export const CONTROL_PATH = '/dayu/hosts/control';
+/** Only a caller that may revoke any token may change these. */
+export const MEMBERSHIP_PATHS = [MEMBERS_PATH, REMOVED_PATH, CONTROL_PATH] as const;
 
 export const hostNameSchema = z
   .string()

@@ -1,5 +1,8 @@
 import { afterEach, expect, test } from 'vitest';
 import { roleGrants } from '../../../../infra/roles/role-grants.ts';
+import { encode } from '../../../../services/hosts/client.ts';
+import { ALIVE_PATH, CONTROL_PATH, MEMBERS_PATH, REMOVED_PATH } from '../../../../services/hosts/contract.ts';
+import { addition, markLeaving, readMembership, removal } from '../../../../services/hosts/membership.ts';
 import type { Caller } from '../../../../services/kuafu/guard-contract.ts';
 import type { Operation } from '../../../../services/nuwa/contract.ts';
 import { revoke, revokeDelegated } from '../../../../services/zhongkui/client.ts';
@@ -61,6 +64,28 @@ test('a node changes and deletes no revocation, and makes none of a key or of a 
     await expect(node.transact([{ kind: 'create', path: '/free', value }, operation]), `${kind} ${path}`).rejects.toMatchObject(DENIED);
   }
   expect((await admin.list(REVOCATIONS_PATH)).children).toEqual(before);
+});
+
+test('a node changes no membership, by which control hosts would revoke a host', async () => {
+  const { admin, node, connectWith } = await start();
+  const member = { name: 'm2', id: 'two', address: '10.0.0.2', rack: 'a', joinedAtMs: 0 };
+  await admin.transact([addition(member), { kind: 'create', path: CONTROL_PATH, value: encode([]) }]);
+
+  const operations: Operation[] = [
+    ...removal(member),
+    addition({ ...member, name: 'm3' }),
+    { kind: 'create', path: REMOVED_PATH, value, ephemeral: true },
+    { kind: 'set', path: `${MEMBERS_PATH}/m2`, value: encode({ ...member, isLeaving: true }) },
+    { kind: 'set', path: CONTROL_PATH, value },
+    ...['/dayu', '/dayu/hosts', MEMBERS_PATH].map((path): Operation => ({ kind: 'delete', path, recursive: true })),
+  ];
+  for (const operation of operations)
+    await expect(node.transact([operation]), `${operation.kind} ${operation.path}`).rejects.toMatchObject(DENIED);
+
+  await node.present(`${ALIVE_PATH}/m2`, value);
+  expect(await readMembership(node)).toMatchObject({ members: [member], alive: new Set(['m2']), control: [] });
+  await markLeaving(await connectWith(roleGrants('worker', 'local')), 'm2');
+  expect((await readMembership(node)).members).toEqual([{ ...member, isLeaving: true }]);
 });
 
 test('a node cannot make the directory of revocations one that takes no entries', async () => {
