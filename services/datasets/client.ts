@@ -5,6 +5,7 @@ export { COMPRESSION_HEADER_BYTES, detectCompression, isArchiveName, isPackedNam
 export { rowProblem } from './core/csv-row-problem.ts';
 export { CsvRows } from './core/csv-rows.ts';
 export { CSV_START_BYTES, sniffCsv } from './core/csv-start.ts';
+export { addBounds, type DatesInText } from './core/dates-in-bounds.ts';
 export { emptyVector, markDeleted } from './core/deletion-vector.ts';
 export { parseExactly, parseRounded } from './core/duckdb-json.ts';
 export type { KnownRanges } from './core/known-ranges.ts';

@@ -31,8 +31,8 @@ export interface TableColumn {
   dates?: RegionalDates | undefined;
   /** The text has ISO times, in JSON perhaps under a nested key. */
   times?: IsoTimes | undefined;
-  /** JSON: the nested keys with such dates. */
-  nestedDates?: (RegionalDates & { name: string })[];
+  /** JSON: the nested keys with such dates, or with a list or map of them. */
+  nestedDates?: (RegionalDates & { name: string; isMap?: true })[];
   /** JSON: the keys of its objects are known only from samples. */
   mayLackKeys?: true;
   /** The column was switched to its `also` type, or to dates, because the query needs it. */
@@ -71,6 +71,8 @@ export interface IsoTimes {
   shape: string;
   /** Some of the known values have another shape. */
   isMixed?: true;
+  /** Only the least and the greatest values are known. */
+  isOfBounds?: true;
 }
 
 /** A locale's number format (a "spelling"), as in `1.234,50`. `thousands` is empty if digits are not grouped. */

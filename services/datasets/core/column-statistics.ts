@@ -1,13 +1,9 @@
 /** Summarises the statistics in a Parquet footer by top-level column. */
 
 import type { IsoTimes, RegionalDates } from '../contract.ts';
-import { isPlaceholder } from './conversion-hints.ts';
-import { dateFormatsOf } from './date-formats.ts';
-import { DateSpellings } from './date-spellings.ts';
-import { isIsoTime, mergeTimes, shapeOf } from './iso-times.ts';
+import { addBounds } from './dates-in-bounds.ts';
 import { type ColumnChunk, type ParquetFooter, readRowGroup } from './parquet-footer.ts';
 import type { IntegerEncoding, ValueType } from './parquet-schema.ts';
-import { kindsOfString } from './value-kinds.ts';
 
 export interface ColumnStatistics {
   /** No leaf of the column has a value. A list or struct may still be more than null. */
@@ -49,22 +45,12 @@ export function columnStatistics(footer: ParquetFooter): { rows: number; columns
         ['BIGINT', 'DECIMAL', 'DOUBLE'].includes(values?.type ?? '') && bounds.every((bound) => isZero(bound, values!));
       if (values?.type === 'VARCHAR' && bounds.every((bound) => /^-?\d[\d.,' ]*$/.test(String(bound))))
         column.regionalNumber ??= bounds.map(String).find((text) => /^[^,]*,\d+$/.test(text));
-      if (values?.type === 'VARCHAR') column.dates ??= datesBetween(bounds.map(String));
-      if (values?.type === 'VARCHAR') column.times = bounds.map(String).map(timesOf).reduce(mergeTimes, column.times);
+      if (values?.type === 'VARCHAR') Object.assign(column, addBounds(column, bounds.map(String)));
       if (integers) column.magnitude = Math.max(column.magnitude, magnitudeOf(chunk.min, integers), magnitudeOf(chunk.max, integers));
     }
   }
   return { rows, columns };
 }
-
-function datesBetween(bounds: readonly string[]): RegionalDates | undefined {
-  const spellings = new DateSpellings();
-  for (const bound of bounds) spellings.add(bound, 0);
-  const areDates = bounds.every((bound) => bound === '' || isPlaceholder(bound) || dateFormatsOf(bound).length > 0);
-  return areDates && spellings.found ? { ...spellings.found, staysText: true } : undefined;
-}
-
-const timesOf = (text: string): IsoTimes | undefined => (isIsoTime(kindsOfString(text)) ? { shape: shapeOf(text) } : undefined);
 
 const hasOnlyNulls = ({ nulls = -1, min, max }: ColumnChunk, rows: number): boolean => nulls >= rows && !min && !max;
 

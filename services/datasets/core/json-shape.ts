@@ -103,6 +103,12 @@ export class JsonShape {
     return [...this.fields.values()].filter((field) => field.#given === undefined).length > KEYS_MAX;
   }
 
+  get #mapValues(): JsonShape {
+    const all = new JsonShape();
+    for (const shape of this.fields.values()) all.merge(shape);
+    return all;
+  }
+
   merge(other: JsonShape): void {
     this.#given ??= other.#given;
     this.#values += other.#values;
@@ -126,12 +132,13 @@ export class JsonShape {
     return this.#values === this.#texts.values ? this.#texts.dates.found : undefined;
   }
 
-  /** The keys, at any depth, whose values are such dates or lists of them. @param name the key of these values */
+  /** The keys, at any depth, whose values are such dates, or lists or maps of them. @param name the key of these values */
   datesAt(name: string): NonNullable<TableColumn['nestedDates']> {
     if (this.#item) return this.#item.datesAt(name);
     const { dates } = this;
     if (dates) return [{ name, ...dates, staysText: true }];
-    return this.#isMap ? [] : [...this.fields].flatMap(([key, field]) => field.datesAt(key));
+    if (!this.#isMap) return [...this.fields].flatMap(([key, field]) => field.datesAt(key));
+    return this.#mapValues.datesAt(name).map((found) => (found.name === name ? { ...found, isMap: true } : found));
   }
 
   /** The ISO times among the strings, at any depth. */
@@ -177,11 +184,7 @@ export class JsonShape {
 
   #objectType(loose: boolean): string {
     if (this.fields.size === 0) return 'MAP(VARCHAR, JSON)';
-    if (this.#isMap) {
-      const all = new JsonShape();
-      for (const shape of this.fields.values()) all.merge(shape);
-      return `MAP(VARCHAR, ${all.type(loose)})`;
-    }
+    if (this.#isMap) return `MAP(VARCHAR, ${this.#mapValues.type(loose)})`;
     const names = new Set([...this.fields.keys()].map((key) => key.toLowerCase()));
     // DuckDB's structs can't have empty keys, or keys that differ only in case.
     if (names.size < this.fields.size || names.has('')) return 'JSON';

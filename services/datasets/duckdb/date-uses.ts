@@ -42,7 +42,8 @@ export async function orderOfTextDates(
     const { name, dates, nestedDates = [] } = column;
     if (dates?.staysText && ordersText(nodes, name.toLowerCase(), isOnlyTable ? i : undefined)) return uncomparableDates(column, dates);
     for (const key of nestedDates) {
-      const { isColumn, isOrdered, isRedefined } = findUses(nodes, key.name.toLowerCase(), { equalsText, position: -1, isNested: true });
+      const rules = { equalsText, position: -1, isNested: true, isMap: key.isMap };
+      const { isColumn, isOrdered, isRedefined } = findUses(nodes, key.name.toLowerCase(), rules);
       const written = isOrdered && !isRedefined && nodes.find(isColumn);
       if (written) return uncomparableDates(key, key, await expressionSql(connection, written));
     }

@@ -31,7 +31,7 @@ type Template = keyof typeof TEMPLATES;
 type Wrap = (node: Node, template: Template) => void;
 
 /**
- * Refuses a query that orders times of several shapes where no key can stand, as in the `order by` of a union.
+ * Refuses a query that orders times of several shapes where no key can stand, as in a pivot.
  * @param allTexts the query and its views, which may rename a column
  */
 export async function rewriteTimeOrders(
@@ -48,12 +48,15 @@ export async function rewriteTimeOrders(
   if (isComplete) return { sql: rewritten };
   const nodes = await nodesOfQueries(connection, [rewritten]);
   const positionOf = (column: TableColumn): number | undefined => (tables.length === 1 ? columns.indexOf(column) : undefined);
-  const ordered = withTimes.find((column) => column.times!.isMixed && ordersText(nodes, column.name.toLowerCase(), positionOf(column)));
+  const mayBeMixed = ({ times }: TableColumn): boolean => Boolean(times!.isMixed || (times!.isOfBounds && nodes.some(isPivot)));
+  const ordered = withTimes.find((column) => mayBeMixed(column) && ordersText(nodes, column.name.toLowerCase(), positionOf(column)));
   return { sql: rewritten, ...(ordered && { problem: orderedAsText(ordered) }) };
 }
 
+const isPivot = ({ type }: Node): boolean => type === 'PIVOT';
+
 const orderedAsText = ({ name }: TableColumn): string =>
-  `${name} has times with different offsets or lengths, and the query orders their text. Write ${sqlName(name)}::timestamptz where it first selects them`;
+  `${name} has times whose offsets or lengths may differ, and the query orders their text. Write ${sqlName(name)}::timestamptz where it first selects them`;
 
 async function withKeys(
   connection: DuckDBConnection,
@@ -69,9 +72,11 @@ async function withKeys(
   const wrap = await createWrap(connection);
   const aggregateNames = await aggregates(connection);
   const resultColumns = await resultColumnsOf(connection, sql);
+  const selectAll = (await parseSql(connection, 'from (select 1)')).statements![0]!.node;
   const sitesIn = (tree: unknown): Node[] => {
     const root = (tree as ParsedSql).statements![0]!.node;
     for (const [i, item] of selectedIn(tree).entries()) if (names.has(i)) Object.assign(item, { alias: names.get(i) });
+    for (const node of nodesIn(tree)) if (isUnionSortedBy(node, hasTimes)) sortOutside(node, selectAll);
     for (const select of nodesIn(tree).filter(({ type }) => type === 'SELECT_NODE')) {
       resolveSortKeys(select, hasTimes, select === root ? resultColumns : []);
       resolveGroups(select, aggregateNames);
@@ -179,6 +184,20 @@ function resolveSortKeys(select: Node, hasTimes: (node: Node) => boolean, result
     return varying.map((item) => ({ ...order, expression: { ...structuredClone(item), alias: '' } }));
   });
   Object.assign(modifier, { orders: resolved });
+}
+
+function isUnionSortedBy({ type, modifiers }: Node, hasTimes: (node: Node) => boolean): boolean {
+  if (type !== 'SET_OPERATION_NODE') return false;
+  const keys = (modifiers as Node[]).flatMap(({ orders = [] }) => orders as Node[]);
+  return keys.some((key) => hasTimes(key) || ordersUnnamedColumns(key));
+}
+
+/** Moves the `order by` of a union, which takes only plain columns, to a select around it. */
+function sortOutside(union: Node, selectAll: Node): void {
+  const { modifiers } = union;
+  const select = structuredClone(selectAll);
+  Object.assign((select.from_table as Node).subquery as Node, { node: { ...union, modifiers: [] } });
+  replaceNode(union, { ...select, modifiers });
 }
 
 /** Lists the groups of `group by all`, which DuckDB does not let an expression sort. */

@@ -43,6 +43,8 @@ interface UseRules {
   position?: number | undefined;
   /** The name is that of a key in JSON, or of a list. */
   isNested?: boolean;
+  /** The name is that of a map, so the values of all its keys count. */
+  isMap?: boolean | undefined;
 }
 
 interface ColumnUses {
@@ -57,17 +59,18 @@ interface ColumnUses {
   isOnlySelected: boolean;
 }
 
-export function findUses(nodes: readonly Node[], name: string, { equalsText, position, isNested }: UseRules): ColumnUses {
+export function findUses(nodes: readonly Node[], name: string, { equalsText, position, isNested, isMap }: UseRules): ColumnUses {
   const takesText = (node: Node): boolean =>
     TEXT_FUNCTION.test(String(node.function_name)) || (!isNested && takesCharacters(node)) || equalsText(node);
   const names = new Set([name]);
   /** Whether the node is the column, possibly wrapped in text-preserving functions. */
   const isColumn = (node: Node): boolean => {
-    if (node.class === 'COLUMN_REF') return names.has((node.column_names as string[]).at(-1)!.toLowerCase());
+    if (node.class === 'COLUMN_REF')
+      return (node.column_names as string[]).slice(isMap ? -2 : -1).some((each) => names.has(each.toLowerCase()));
     if (!isNested || !extracts(node)) return keepsText(node) && isColumn(operandsOf(node)[0]!);
     const [container, selector] = operandsOf(node);
     const key = selector && lastKeyOf(selector);
-    return key === undefined ? isColumn(container!) : key === name;
+    return key === name || ((key === undefined || isMap === true) && isColumn(container!));
   };
   for (const node of nodes) if (node.alias && node.class && isColumn(node)) names.add(String(node.alias).toLowerCase());
 
@@ -152,7 +155,9 @@ export const orders = (node: Node): boolean =>
 /** As `o['d']`, `l[1].d`, `o->>'d'` and `unnest(l)` do. DuckDB parses `o->'d'` as a lambda. */
 const extracts = (node: Node): boolean =>
   /^((ARRAY|STRUCT)_EXTRACT|LAMBDA)$/.test(String(node.type)) ||
-  /^(->>|(struct|list|array|json)_extract\w*|json_value|unnest)$/.test(String(node.function_name));
+  /^(->>|(struct|list|array|json)_extract\w*|json_value|unnest|map_(values|entries|extract\w*)|element_at)$/.test(
+    String(node.function_name),
+  );
 
 /** The key in `'d'`, `'$.o.d[0]'` or `'/o/d'`, in lowercase. Undefined for an index. */
 const lastKeyOf = (selector: Node): string | undefined =>

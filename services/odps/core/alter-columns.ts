@@ -10,7 +10,7 @@ import { findColumn, nameInFiles, type TableColumn } from './table-columns.ts';
 export type Alteration = (columns: readonly TableColumn[], past: readonly TableColumn[]) => TableColumn[];
 
 export const addColumn =
-  ({ name, key: _, ...added }: Omit<TableColumn, 'id'>): Alteration =>
+  ({ name, key: _, hadDates: __, ...added }: Omit<TableColumn, 'id'>): Alteration =>
   (columns, past) => {
     if (findColumn(columns, name))
       throw new SqlError('InvalidSql', `there is a column ${name} already`, { details: { sqlState: DUPLICATE_COLUMN } });

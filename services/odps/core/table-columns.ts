@@ -15,6 +15,8 @@ export interface TableColumn {
   isRetyped?: true;
   /** The type is provisional while the table has this version (provisional-columns.ts). */
   provisionalAt?: number;
+  /** The type is text that was inferred from dates (store/text-dates.ts). */
+  hadDates?: true;
   /** A SQL expression. */
   default?: string;
   comment?: string;

@@ -21,6 +21,7 @@ import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
 import type { FileFormat } from '../core/format-of-name.ts';
 import type { FileOptions } from '../core/read-file-options.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
+import { datesOfColumn } from '../store/text-dates.ts';
 import type { FileServices, FoundFile } from './find-files.ts';
 import type { QueryServices } from './open-query.ts';
 import { findPartitions, knownRanges, type PartitionedFiles } from './partitions.ts';
@@ -125,7 +126,7 @@ export async function openSource(
     return { ...file, version: columns ? 'table' : isFixed ? `${version} ${size}` : undefined };
   });
   const expectedNames = new Set([...analysis.columns, ...(from.named ?? [])]);
-  const knownReading = from.reading ?? (columns && { columns });
+  const knownReading = from.reading ?? (columns && { columns: columns.map((column) => ({ ...column, ...datesOfColumn(column, found) })) });
   const table: TableReading = knownReading
     ? structuredClone(knownReading)
     : await planReading(connection, from, { format: format as FileFormat, files: parquet, named: expectedNames, types, directory, used });

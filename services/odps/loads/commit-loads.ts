@@ -23,6 +23,7 @@ import { createSchema } from '../store/schema-store.ts';
 import { withTablePaths } from '../store/store-files.ts';
 import type { TableFile, TableRow } from '../store/stored-table.ts';
 import { readPrograms, setPrograms } from '../store/table-programs.ts';
+import { markDates } from '../store/text-dates.ts';
 import { commitMirror } from './commit-mirror.ts';
 import { commitRelations } from './commit-relations.ts';
 import { type LoadChange, manifestPath, overlap, pathsHashOf, type StagedLoad } from './manifest.ts';
@@ -84,16 +85,16 @@ async function commitTable({ tx, moveFiles }: PublishTransaction, name: string, 
     if (change !== 'overwrite' && add.length + remove.length === 0 && !changesLayout) return;
     // The types that a changed program infers are as open as those of a new table.
     const startsOver = follows && !program?.isTyped;
-    const provisional = withoutValues.filter((each) => startsOver || !hasColumn(table, each) || provisionalIds(table).includes(each));
-    if (startsOver || changesLayout || provisionalIds(table).length > 0) await setNextLayout(tx, table, layout, provisional);
+    const isOpen = (id: number): boolean => startsOver || !hasColumn(table, id) || provisionalIds(table).includes(id);
+    const next = { ...layout, columns: markDates(layout.columns, add, isOpen) };
+    if (startsOver || changesLayout || provisionalIds(table).length > 0) await setNextLayout(tx, table, next, withoutValues.filter(isOpen));
     if (hasProgram && program && (changesLayout || change === 'overwrite')) await setPrograms(tx, { name, programs: [program.hash] });
     return publish(tx, id, { change, add, remove, key: comparedColumns(loads[0]!) });
   }
-  await createTable(tx, { id, name, owner, ...layout, columns: markProvisional(layout.columns, withoutValues, 1), files: add }).catch(
-    (error) => {
-      throw hasCode(error, 'TableExists') ? new TransactionConflict(`${name} was created meanwhile`) : error;
-    },
-  );
+  const columns = markProvisional(markDates(layout.columns, add), withoutValues, 1);
+  await createTable(tx, { id, name, owner, ...layout, columns, files: add }).catch((error) => {
+    throw hasCode(error, 'TableExists') ? new TransactionConflict(`${name} was created meanwhile`) : error;
+  });
   await setPrograms(tx, { name, programs: program ? [program.hash] : [] });
 }
 

@@ -12,6 +12,7 @@ import { readTableRowAt } from '../store/read-table-at.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { TAGS_SQL, versionedFile } from '../store/same-rows.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
+import { datesOfColumn } from '../store/text-dates.ts';
 
 /** A table as jobs see it. */
 export const tableRows = (table: TableLayout, files: readonly Omit<TableFile, 'rows'>[]): PartitionedRows => ({
@@ -22,7 +23,10 @@ export const tableRows = (table: TableLayout, files: readonly Omit<TableFile, 'r
     ...(ranges?.batch && { batch: batchOfFile({ ranges }) }),
   })),
   partitionedBy: partitionColumns(table).map(({ name }) => name),
-  columns: table.columns.map(({ name, type, key }) => ({ name, type, ...(key === undefined ? {} : { key }) })),
+  columns: table.columns.map((column) => {
+    const { name, type, key } = column;
+    return { name, type, ...(key === undefined ? {} : { key }), ...datesOfColumn(column, files) };
+  }),
 });
 
 export const storedRows = (table: StoredTable): StoredRows => ({

@@ -86,7 +86,8 @@ export async function setNextLayout(
   // A comment may be newer than the layout, and so may the labels of an enum.
   const columns = layout.columns.map((column) => {
     const present = table.columns.find(({ id }) => id === column.id);
-    return present ? withLabelsOf(present, column.type) : column;
+    if (!present) return column;
+    return { ...withLabelsOf(present, column.type), ...(column.hadDates && { hadDates: column.hadDates }) };
   });
   const past = isSameLayout(layout, table) ? [] : [{ until, columns: table.columns, isByJob: true }];
   await updateLayout(tx, {

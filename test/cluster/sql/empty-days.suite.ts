@@ -32,6 +32,18 @@ export function emptyDaysSuite(cluster: () => TestCluster): void {
       expect(records).toMatchObject(Array(4).fill({ freshness: 'fresh' }));
     });
 
+    it.each([
+      ['dates_at_once', []],
+      ['dates_later', ['paid\n']],
+    ])('does not hide that later rows have dates as text, which nobody may order: %s', async (table, earlier) => {
+      for (const [i, text] of [...earlier, 'paid\n12/31/2025\n01/02/2026\n'].entries()) await load(table, i + 1, text);
+      const latest = `select max(paid) from ${table}`;
+      await expect(sql(latest)).rejects.toThrow('it is text here');
+      await expect(run({ t: query(latest, { result: true }) })).rejects.toThrow();
+      const { values } = await run({ t: query(`select max(strptime(paid, '%m/%d/%Y'))::date as day from ${table}`, { result: true }) });
+      expect(values!.t).toEqual([{ day: '2026-01-02' }]);
+    });
+
     it('may be loaded beside full ones: by the same job, and by other jobs at the same time', async () => {
       await run({ empty: await loadOf('together', 1, 'city,amount\n'), full: await loadOf('together', 2, FULL) });
       await load('racing', 1, '');

@@ -24,6 +24,8 @@ async function ask(sql: string, times: readonly string[], format: Format = 'csv'
 
 const SUMMER = '2025-10-26T02:30:00+02:00';
 const WINTER = '2025-10-26T02:10:00+01:00';
+const EARLIER = '2025-01-01T00:00:00+01:00';
+const LATER = '2025-12-31T00:00:00+01:00';
 
 describe.each<Format>(['csv', 'json', 'task'])('in %s', (format) => {
   test.each([
@@ -80,14 +82,22 @@ test('times with one offset are compared with a day in their own time, and with 
   expect(await ask("from input where d > '2025-12-31 22:00:00+00'", times)).toBe(`2|${times[1]}`);
 });
 
-test.each(['select D from input union select D from input order by 1', 'pivot input on id > 0 using max(D)'])(
-  'only mixed times are refused where no key can stand: %s',
-  async (sql) => {
-    await expect(ask(sql.replaceAll('D', 'd'), [SUMMER, WINTER])).rejects.toThrow('Write d::timestamptz');
-    expect(await ask(sql.replaceAll('D', 'd::timestamptz'), [SUMMER, WINTER])).toMatch(/2025-10-26 01:10:00\+00$/);
-    expect(await ask(sql.replaceAll('D', 'd'), [WINTER, WINTER])).toBe(WINTER);
-  },
-);
+test('a pivot, where no key can stand, is refused if the times may be mixed', async () => {
+  const sql = 'pivot input on id > 0 using max(d)';
+  await expect(ask(sql, [SUMMER, WINTER])).rejects.toThrow('Write d::timestamptz');
+  await expect(ask(sql, [EARLIER, SUMMER, LATER], 'task')).rejects.toThrow('Write d::timestamptz');
+  expect(await ask(sql.replace('(d)', '(d::timestamptz)'), [SUMMER, WINTER])).toBe('2025-10-26 01:10:00+00');
+  expect(await ask(sql, [WINTER, WINTER])).toBe(WINTER);
+});
+
+test.each([
+  'select d from input union select d from input order by 1',
+  'select d from input union select d from input order by all',
+  'with t as (from input) select d from t except select d from t where id > 9 order by d limit 4',
+  'from (select d from input where id = 2 union all select d from input where id != 2 order by d)',
+])("a union is sorted by time, also if another offset hides between the bounds of a task's table: %s", async (sql) => {
+  expect(await ask(sql, [LATER, WINTER, SUMMER, EARLIER], 'task')).toBe([EARLIER, SUMMER, WINTER, LATER].join(' '));
+});
 
 test('generated times are ranked like their instants', async () => {
   const random = seededRandom(RUN_SEED);

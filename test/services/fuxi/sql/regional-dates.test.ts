@@ -136,6 +136,29 @@ describe('dates in nested JSON', () => {
   });
 });
 
+describe('dates in a JSON map', () => {
+  const entries = Array.from({ length: 201 }, (_, i) => [`k${i}`, i === 0 ? '12/31/2025' : '01/02/2026'] as const);
+  const row = { m: Object.fromEntries(entries), o: Object.fromEntries(entries.map(([key, d]) => [key, { d, n: 1 }])) };
+  const run = async (sql: string): Promise<string> => String((await runSql(sql, { input: files('json', JSON.stringify(row)) })).bytes);
+
+  test.each([
+    "select greatest(m['k0'], m['k1']) from input",
+    'from input order by m.k0',
+    'select list_max(map_values(m)) from input',
+    'select max(v) from (select unnest(map_values(m)) as v from input)',
+    'select max(e.value) from (select unnest(map_entries(m)) as e from input)',
+    "select max(o['k0'].d) from input",
+  ])('are not ordered as text: %s', async (sql) => {
+    await expect(run(sql)).rejects.toThrow('it is text here');
+  });
+
+  test('can be selected, converted, and left alone', async () => {
+    const sql =
+      "select any_value(m['k0']), max(strptime(m['k1'], '%m/%d/%Y'))::date, max(o['k0'].n), max(list_max(map_keys(m))) from input";
+    expect(await run(sql)).toBe('12/31/2025\t2026-01-02\t1\tk99\n');
+  });
+});
+
 test('a query that needs both the text and the dates is refused', async () => {
   await expect(ask("from input where day like '1/%' order by day", AMERICAN)).rejects.toThrow(/also uses it as text.*'%m\/%d\/%Y'/);
 });

@@ -341,3 +341,38 @@ test('a column that is given the type text is ordered as text', async () => {
   const table = await saved('id,d\n1,12/2025\n2,01/2026\n');
   expect((await ask(`select d[4:] from read_csv(${table}, types = {'d': 'text'}) order by d`)).rows).toEqual(['2026', '2025']);
 });
+
+describe('dates that a new table has taken as text', () => {
+  async function tableOf(...days: string[]): Promise<string> {
+    const table = newId('t').replace(/\W/g, '_');
+    await ask(`create table ${table} as from ${await saved(['id,day', ...days.map((day, i) => `${i + 1},${day}`)].join('\n'))}`);
+    return table;
+  }
+
+  test('are not ordered, until the column is converted', async () => {
+    const table = await tableOf('12/31/2025', '01/02/2026');
+    await expect(ask(`select max(day) from ${table}`)).rejects.toThrow(/it is text here.*strptime\(day, '%m\/%d\/%Y'\)/);
+    await expect(ask(`delete from ${table} where day < '06/01/2026'`)).rejects.toThrow('it is text here');
+    expect((await ask(`from ${table} order by 1`)).rows).toEqual(['1|12/31/2025', '2|01/02/2026']);
+    await ask(`alter table ${table} alter day type date using strptime(day, '%m/%d/%Y')`);
+    expect((await ask(`select max(day) from ${table}`)).rows).toEqual(['2026-01-02']);
+  });
+
+  test('are ordered once the column has other text', async () => {
+    const table = await tableOf('12/31/2025', '01/02/2026');
+    await ask(`update ${table} set day = strftime(strptime(day, '%m/%d/%Y'), '%Y-%m-%d')`);
+    expect((await ask(`select max(day) from ${table}`)).rows).toEqual(['2026-01-02']);
+  });
+
+  test('are ordered by their time if they are ISO times with offsets', async () => {
+    const table = await tableOf('2025-10-26T02:30:00+02:00');
+    await ask(`insert into ${table} values (2, '2025-10-26T02:10:00+01:00')`);
+    expect((await ask(`select id from ${table} order by day desc`)).rows).toEqual(['2', '1']);
+  });
+
+  test('differ from a column that is declared as text', async () => {
+    await ask('create table declared (day text)');
+    await ask("insert into declared values ('12/31/2025'), ('01/02/2026')");
+    expect((await ask('select max(day) from declared')).rows).toEqual(['12/31/2025']);
+  });
+});
