@@ -2,7 +2,7 @@ import { recordLineage } from '../../services/lineage/participant.ts';
 import type { UndoStorage } from '../../services/lineage/storage-contract.ts';
 import { withJournal } from '../../services/lineage/undo/journal.ts';
 import { undoPublications } from '../../services/lineage/undo/participant.ts';
-import { commitLoads } from '../../services/odps/loads/commit-loads.ts';
+import { commitManifests } from '../../services/odps/loads/commit-changes.ts';
 import { moveCursors, replacedCursors } from '../../services/odps/store/cursors.ts';
 import { replacedRows } from '../../services/odps/store/replaced-rows.ts';
 import { TABLES_DIRECTORY } from '../../services/odps/store/store-files.ts';
@@ -31,7 +31,7 @@ export const start = (config: RoleConfig, options: MasterOptions = {}): ReturnTy
     ...options,
     participants: {
       objects: { commit: publishObjects },
-      tables: { commit: commitLoads },
+      tables: { commit: commitManifests },
       cursors: moveCursors,
       lineage: withJournal(recordLineage(lineageStorage), undoStorage),
       undo: undoPublications(lineageStorage, undoStorage),

@@ -1,6 +1,6 @@
 /**
  * A *copy* is a SQL table that a mirror keeps equal to a table of an outside database. Containers find what has changed and write the new files
- * (tasks/update-copy.ts), the worker lists these in a manifest (loads/mirrors.ts), and the job's publication commits that (loads/commit-mirror.ts).
+ * (tasks/update-copy.ts), the worker lists these in a manifest (loads/mirrors.ts), and the job's publication commits that (loads/commit-changes.ts).
  */
 import type { FileRanges, TableColumn } from './core/table-columns.ts';
 import { catalogueName, isSystemSchema, jobTableName, splitTableName } from './core/table-name.ts';

@@ -1,6 +1,6 @@
 /**
  * A *relation* is a table or a view. A task whose run shows which ones it writes replaces each of them whole. Its container writes the new files
- * (tasks/write-relations.ts), the worker lists them in a manifest (loads/relations.ts), and the job's publication commits that (loads/commit-relations.ts).
+ * (tasks/write-relations.ts), the worker lists them in a manifest (loads/relations.ts), and the job's publication commits that (loads/commit-changes.ts).
  *
  * Such a view has versions like a table, without files. So a table can become a view and back, and an undo restores either.
  */

@@ -8,9 +8,10 @@ import { isEdited, readOddStates, readSchemaTables, stampOf } from '../store/cop
 import { readTables } from '../store/read-tables.ts';
 import type { TableFile } from '../store/stored-table.ts';
 import type { FormatGate, VectorGate } from '../store/table-format.ts';
-import { isBaseOf } from './commit-mirror.ts';
 import type { MirrorManifest } from './manifest.ts';
 import { readSchemaManifest, withoutStatistics, writeManifest } from './pending-tables.ts';
+import { changeOfCopy } from './staged-changes.ts';
+import { applyChange } from './table-change.ts';
 
 export function createMirrors(
   catalogue: () => Database,
@@ -23,22 +24,22 @@ export function createMirrors(
       async (tx) => {
         const tables = await readSchemaTables(tx, schema);
         const names = [...tables.values()].flatMap(({ name, state }) => (state ? name : []));
-        return { tables, files: new Map((await readTables(tx, names)).map(({ name, files }) => [name, files])) };
+        return { tables, stored: new Map((await readTables(tx, names)).map((table) => [table.name, table])) };
       },
       { isolationLevel: 'repeatable read' },
     );
 
   return {
     async readSchema(schema) {
-      const { tables, files } = await readWithFiles(schema);
+      const { tables, stored } = await readWithFiles(schema);
       const copies = [...tables.values()].flatMap((table): Copy[] => {
         const { name, state, columns } = table;
         const pastColumns = table.pastColumns.flatMap((past) => past.columns);
-        const own = withoutStatistics(files.get(name) ?? []);
+        const own = withoutStatistics(stored.get(name)?.files ?? []);
         return state ? [{ state, isEdited: isEdited(table), stamp: stampOf(table), columns, pastColumns, files: own }] : [];
       });
       const markable = await vectors!.markable(copies.flatMap((copy) => copy.files));
-      const others = [...tables.keys()].filter((name) => !files.has(name));
+      const others = [...tables.keys()].filter((name) => !stored.has(name));
       return { copies, others, mayWriteVectors: Object.keys(markable).length > 0, allowsPortable: await portable!.allows() };
     },
 
@@ -53,22 +54,17 @@ export function createMirrors(
     readOddStates: (tables) => readOddStates(catalogue(), tables),
 
     async stage(mirror, directory) {
-      const { tables, files } = await readWithFiles(mirror.schema);
+      const { tables, stored } = await readWithFiles(mirror.schema);
       const manifest: MirrorManifest = { mirror: { ...mirror, changes: [] }, pending: [] };
       for (const change of mirror.changes) {
-        const { state, columns, comment, remove } = change;
-        const [table, before] = [tables.get(state.name), files.get(state.name) ?? []];
-        const removed = new Set(remove === 'all' ? before.map(({ path }) => path) : remove);
-        const kept = before.filter(({ path }) => !removed.has(path));
-        if (!isBaseOf(change, table) || kept.length + removed.size > before.length || !(await vectors!.admits(change.add)))
-          return state.name;
-        if (columns.some(({ isPortable }) => isPortable) && !(await portable!.record())) return state.name;
-        manifest.mirror.changes.push({ ...change, add: withStatistics(change, before) });
-        manifest.pending.push({
-          ...{ id: table?.id ?? '', name: state.name, owner: mirror.owner, version: table?.version ?? 0, changedBy: state.changedBy },
-          spelling: state.source.name,
-          ...{ columns, comment, partitionedBy: [], query: null, files: withoutStatistics([...kept, ...change.add]) },
-        });
+        const { name, changedBy, source } = change.state;
+        const table = tables.get(name);
+        const before = stored.get(name);
+        const after = applyChange(before, changeOfCopy(mirror.owner, change));
+        if (change.base !== (table && stampOf(table)) || !after || !(await vectors!.admits(change.add))) return name;
+        if (change.columns.some(({ isPortable }) => isPortable) && !(await portable!.record())) return name;
+        manifest.mirror.changes.push({ ...change, add: withStatistics(change, before?.files ?? []) });
+        manifest.pending.push({ ...after, files: withoutStatistics(after.files), spelling: source.name, changedBy });
       }
       await writeManifest(pangu, directory, manifest);
       return undefined;

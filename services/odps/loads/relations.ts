@@ -7,9 +7,10 @@ import { readTables } from '../store/read-tables.ts';
 import { readRelations, readRelationsIn, readTablesInOrder, stampOf } from '../store/relation-rows.ts';
 import { listSchemas } from '../store/schema-store.ts';
 import type { FormatGate } from '../store/table-format.ts';
-import { newFilesOf, removedPathsOf } from './commit-relations.ts';
 import type { RelationsManifest } from './manifest.ts';
 import { type PendingTables, withoutStatistics, writeManifest } from './pending-tables.ts';
+import { changeOfRelation } from './staged-changes.ts';
+import { applyChange } from './table-change.ts';
 
 const SNAPSHOT = { isolationLevel: 'repeatable read' } as const;
 
@@ -55,33 +56,14 @@ export const createRelations = (
     const manifest: RelationsManifest = { relations: { owner, changes: [] }, pending: [] };
     const next: NextVersions = {};
     for (const { changedBy, ...change } of changes) {
-      const { name, base, columns, comment, content } = change;
+      const { name, base, spelling, content } = change;
       const row = present.get(name);
-      if (base !== row?.stamp) return { outdated: name };
-      const id = row?.id ?? randomUUID();
-      const version = row?.version ?? 0;
-      const query = content.kind === 'view' ? content.query : null;
-      const kept = content.kind === 'unchanged' ? stored.get(name)! : undefined;
-      const removed = kept ? [] : removedPathsOf(change);
-      const staying = removed ? stored.get(name)!.files.filter(({ path }) => !removed.includes(path)) : [];
-      // A compaction has replaced a file from which rows are removed.
-      if (removed && staying.length + removed.length !== stored.get(name)!.files.length) return { outdated: name };
-      const files = withoutStatistics([...staying, ...newFilesOf(change)]);
-      manifest.relations.changes.push({ ...change, id });
-      manifest.pending.push({
-        id,
-        name,
-        spelling: change.spelling,
-        owner,
-        version,
-        columns,
-        comment,
-        partitionedBy: [],
-        query: kept?.query ?? query,
-        files,
-        changedBy,
-      });
-      next[name] = { stamp: kept ? base! : stampOf({ id, version: version + 1, query }), changedBy };
+      const staged = { ...change, id: row?.id ?? randomUUID() };
+      const after = applyChange(stored.get(name), changeOfRelation(owner, staged));
+      if (base !== row?.stamp || !after) return { outdated: name };
+      manifest.relations.changes.push(staged);
+      manifest.pending.push({ ...after, files: withoutStatistics(after.files), spelling, changedBy });
+      next[name] = { stamp: content.kind === 'unchanged' ? base! : stampOf({ ...after, version: after.version + 1 }), changedBy };
     }
     await writeManifest(pangu, directory, manifest);
     return { next };

@@ -1,6 +1,6 @@
 /**
  * SQL tables for jobs, in the worker. A load writes the table's new files into the job's private directory, and the job's publication moves them
- * into the table (commit-loads.ts). So the files of a load that is never committed go away with the job's other private files.
+ * into the table (commit-changes.ts). So the files of a load that is never committed go away with the job's other private files.
  */
 
 import { randomUUID } from 'node:crypto';

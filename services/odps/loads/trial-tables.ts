@@ -8,10 +8,10 @@ import { readDefinition, readTables } from '../store/read-tables.ts';
 import { isOfTrial } from '../store/read-trial-table.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { trialTables } from '../tables.ts';
-import { commitLoads } from './commit-loads.ts';
+import { commitManifests } from './commit-changes.ts';
 import type { LoadChange } from './manifest.ts';
 
-/** @param names all tables of the job, also those that it leaves unchanged. Idempotent. Errors: those of `commitLoads`. */
+/** @param names all tables of the job, also those that it leaves unchanged. Idempotent. Errors: those of `commitManifests`. */
 export function storeTrialTables(
   db: Database,
   runId: string,
@@ -27,7 +27,7 @@ export function storeTrialTables(
       return [];
     };
     await tx.execute(sql`savepoint trial`);
-    await commitLoads({ tx, moveFiles }, changes, undefined);
+    await commitManifests({ tx, moveFiles }, changes, undefined);
     const committed = await readTables(tx, names);
     await tx.execute(sql`rollback to savepoint trial`);
 

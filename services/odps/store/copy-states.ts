@@ -3,20 +3,23 @@
 import { type SQL, sql } from 'drizzle-orm';
 import { combinedSelect } from '../../base/combined.ts';
 import { type Queryable, rows } from '../../base/database.ts';
-import type { CopyChange, CopyState } from '../copies-contract.ts';
+import type { CopyState } from '../copies-contract.ts';
 import { DEFAULT_SCHEMA } from '../core/table-name.ts';
 import { TABLE_ROW_SQL } from './read-tables.ts';
 import type { TableRow } from './stored-table.ts';
 import { textRowsSql } from './text-list.ts';
 
 export type TableWithState = TableRow & { state: CopyState | null };
+type CopyVersion = Pick<TableWithState, 'id' | 'version' | 'state'>;
+
+const STATE_SQL = sql`case when mirror ->> 'name' = name then mirror end as state`;
 
 /** The tables and views of a schema, by name. */
 export async function readSchemaTables(db: Queryable, schema: string): Promise<Map<string, TableWithState>> {
   const isInSchema = schema === DEFAULT_SCHEMA ? sql`strpos(name, '.') = 0` : sql`starts_with(name, ${`${schema}.`})`;
   const found = await rows<TableWithState>(
     db,
-    sql`select ${TABLE_ROW_SQL}, case when mirror ->> 'name' = name then mirror end as state from odps.tables where ${isInSchema} order by name`,
+    sql`select ${TABLE_ROW_SQL}, ${STATE_SQL} from odps.tables where ${isInSchema} order by name`,
   );
   return new Map(found.map((table) => [table.name, table]));
 }
@@ -43,18 +46,18 @@ export async function readSnapshotTime(db: Queryable, name: string): Promise<num
   return found?.state.snapshotAtMs;
 }
 
-export const isEdited = ({ state, version }: TableWithState): boolean => state?.version !== version;
+export const isEdited = ({ state, version }: CopyVersion): boolean => state?.version !== version;
 
-export const stampOf = (table: TableWithState): string => `${table.id} ${isEdited(table) ? table.version : table.state!.runId}`;
+export const stampOf = (table: CopyVersion): string => `${table.id} ${isEdited(table) ? table.version : table.state!.runId}`;
 
-/** Says that the current versions of these tables equal their sources. Comments need no version of their own. */
-export async function writeStates(tx: Queryable, changes: readonly CopyChange[]): Promise<void> {
-  const given = changes.map(({ state, columns, comment }) => ({ name: state.name, state, columns, comment }));
-  await tx.execute(
-    sql`update odps.tables t set mirror = given.state || jsonb_build_object('version', t.version), columns = given.columns, comment = given.comment
-      from jsonb_to_recordset(${JSON.stringify(given)}::jsonb) as given (name text, state jsonb, columns jsonb, comment text) where t.name = given.name`,
-  );
-}
+const copyOf = combinedSelect<{ name: string }, CopyVersion>(
+  'name text',
+  sql`select id, version, ${STATE_SQL} from odps.tables where name = given.name`,
+);
+
+/** Undefined if there is no such table. */
+export const readCopyStamp = async (db: Queryable, name: string): Promise<string | undefined> =>
+  (await copyOf(db, { name })).map(stampOf)[0];
 
 /** The state for a table's next version, if that has the rows of the present one. */
 export const MOVED_STATE_SQL: SQL = sql`case when mirror -> 'version' = to_jsonb(version)

@@ -1,6 +1,6 @@
 /** The catalogue's rows of the relations that tasks replace whole (relations-contract.ts). */
 import { type SQL, sql } from 'drizzle-orm';
-import { combinedStatement } from '../../base/combined.ts';
+import { combined, combinedStatement } from '../../base/combined.ts';
 import { type Queryable, rows } from '../../base/database.ts';
 import { jsonHash } from '../../base/json-hash.ts';
 import { DEFAULT_SCHEMA } from '../core/table-name.ts';
@@ -35,6 +35,12 @@ async function readStamped(db: Queryable, which: SQL): Promise<Map<string, Stamp
 
 export const readRelations = (db: Queryable, names: readonly string[]): Promise<Map<string, StampedRow>> =>
   readStamped(db, sql`name in (${textRowsSql(names)})`);
+
+/** Undefined if there is no such relation. */
+export const readRelationStamp = combined<string, string | undefined>(async (db, names) => {
+  const found = await readRelations(db, names);
+  return names.map((name) => found.get(name)?.stamp);
+});
 
 export const readRelationsIn = (db: Queryable, schemas: readonly string[]): Promise<Map<string, StampedRow>> =>
   readStamped(
