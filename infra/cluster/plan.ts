@@ -104,7 +104,7 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
       ...(anyRoleNeeds(roles, 'temporal') ? input.temporalEnv : {}),
       ...(roles.includes('worker') && shape.requireSubmitter ? { FEITIAN_REQUIRE_SUBMITTER: 'on' } : {}),
       ...(roles.includes('worker') && pagesPort ? { FEITIAN_PAGES_URL: `http://127.0.0.1:${pagesPort}${PAGES_ROUTE}` } : {}),
-      ...(roles.includes('tubo') && shape.fence ? { FEITIAN_FENCE: 'on' } : {}),
+      ...(roles.includes('tubo') && shape.fence ? { FEITIAN_SANDBOX: 'on' } : {}),
       ...(shape.sharedDirectories?.length ? { FEITIAN_SHARED_DIRECTORIES: shape.sharedDirectories.join(',') } : {}),
       ...(input.closedAddresses
         ? { FEITIAN_CLOSED_ADDRESSES: input.closedAddresses, FEITIAN_GATE_ADDRESS: `localhost:${ports.get(endpointPortKey('gate'))}` }

@@ -99,7 +99,7 @@ function nodeEnv({ layout, member, variables }: Host): Environment {
   return {
     // A process with several roles gives each a directory below this one.
     FEITIAN_DATA: member.isCompute ? layout.dataOf('tubo', member.name) : layout.nodeDirectory(member.name),
-    FEITIAN_FENCE: 'on',
+    FEITIAN_SANDBOX: 'on',
     FEITIAN_CLOSED_ADDRESSES: [CLOSED_TO_PROGRAMS, variables.FEITIAN_CLOSED_ADDRESSES || []].flat().join(','),
   };
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { COMMANDS } from '../cli/groups.ts';
 import { createProgram } from '../cli/program.ts';
 import { ROLES } from '../roles/all.ts';
-import { ALL_SETTINGS, spellingsOf } from '../roles/settings.ts';
+import { ALL_SETTINGS, variableUsageOf } from '../roles/settings.ts';
 import type { RoleSummary, Setting } from './settings.ts';
 
 /** Builds the `feitian` command with all its subcommands. Like the rest of this file, it is input for the generated parts of the manual. */
@@ -18,12 +18,11 @@ const HOST_DEPENDENT_DEFAULTS: Readonly<Record<string, string>> = {
 };
 
 export const SETTINGS: readonly Setting[] = ALL_SETTINGS.map((setting) => {
-  const { variable, about, schema, repeats } = setting;
-  const { flags, variables } = spellingsOf(setting);
+  const { flag, variable, about, schema, repeats } = setting;
   const defaults = [schema.safeParse(undefined).data].flat().filter((value) => typeof value === 'string');
   return {
-    flag: flags.split(' <')[0]!,
-    variable: variables.join(', '),
+    flag: flag.split(' <')[0]!,
+    variable: variableUsageOf(setting),
     default: HOST_DEPENDENT_DEFAULTS[variable] ?? defaults.join(','),
     description: repeats ? `${about}; repeat for each, or separate them by commas in the variable` : about,
   };

@@ -49,9 +49,9 @@ export const COMMON_SETTINGS = {
     name.optional(),
   ),
   rack: setting('--rack <name>', 'FEITIAN_RACK', 'rack of this node', name.default('rack-a')),
-  machine: setting(
-    '--machine <name>',
-    'FEITIAN_MACHINE',
+  host: setting(
+    '--host <name>',
+    'FEITIAN_HOST',
     'physical host, if several nodes share one: replicas on them count as one location',
     name.optional(),
   ),
@@ -187,9 +187,9 @@ export const COMMON_SETTINGS = {
   ),
   labels: setting('--label <name=value,…>', 'FEITIAN_LABELS', 'facts about the node that tasks can ask for, such as disk=ssd', pairs),
   compute: setting('--compute', 'FEITIAN_COMPUTE', 'the node runs only jobs, and may vanish at any time without an alert', flag),
-  fence: setting(
-    '--fence',
-    'FEITIAN_FENCE',
+  sandbox: setting(
+    '--sandbox',
+    'FEITIAN_SANDBOX',
     'for Tubo as root: run programs in a sandbox, as separate users, and end those that use more than their grant',
     flag,
   ),
@@ -217,21 +217,8 @@ export function endpointSettings({ flag, name, clients, tls }: Endpoint) {
   };
 }
 
-/**
- * Preferred names of settings, by their original variable. Launchers and systemd units pass on the original names, which older versions understand
- * too, so that a rollback keeps these settings.
- */
-export const ALIASES: Readonly<Record<string, { flag: string; variable?: string }>> = {
-  FEITIAN_FENCE: { flag: '--sandbox', variable: 'FEITIAN_SANDBOX' },
-  FEITIAN_MACHINE: { flag: '--host' },
-};
-
-/** All spellings of a setting, the preferred one first. Commander stores the value under the last flag. */
-export function spellingsOf({ flag, variable }: Setting): { flags: string; variables: string[] } {
-  const alias = ALIASES[variable];
-  const variables = [alias?.variable ?? [], variable].flat().map((each) => (flag.includes('<') ? each : `${each}=on`));
-  return { flags: alias ? `${alias.flag}, ${flag}` : flag, variables };
-}
+/** A setting's variable as the manual writes it: that of a flag without a value is set to `on`. */
+export const variableUsageOf = ({ flag, variable }: Setting): string => (flag.includes('<') ? variable : `${variable}=on`);
 
 /** All flags and variables of `feitian run`. */
 export const ALL_SETTINGS: readonly Setting[] = [

@@ -77,8 +77,7 @@ export async function planScheduleChange(
   return { ...change, leftOut, kept: [...skippedBefore, ...leftOut.map((date) => ({ date, atMs: nowMs }))].slice(0, KEPT_MAX) };
 }
 
-export const backfillCommand = (name: string, from: string, to: string): string =>
-  `job schedules backfill ${name} --from ${from} --to ${to}`;
+export const backfillCommand = (name: string, from: string, to: string): string => `job backfill ${name} --from ${from} --to ${to}`;
 
 const makeUpFor = (name: string, dates: readonly string[]): string =>
   `to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}`;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { worseThanBefore } from '../../infra/cli/cluster/service-recovery.ts';
 import { type AgentReport, differenceOf } from '../../infra/cli/dayu/missing-services.ts';
-import { worseThanBefore } from '../../infra/cli/dayu/service-recovery.ts';
 import type { Instance } from '../../services/dayu/agent-contract.ts';
 import type { Application } from '../../services/dayu/contract.ts';
 

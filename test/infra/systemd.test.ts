@@ -68,17 +68,23 @@ test('no unit is made of settings with which the process would not start', async
   expect(await feitian(['up', '--install'])).toMatchObject({ code: 2, stderr: expect.stringContaining('--install needs --systemd') });
 });
 
+const tubo = (): string[] => ['run', 'tubo', '--node', 'm1', '--data', root, '--insecure', '--systemd'];
+
 test.each([
   [['--sandbox', '--host=box'], {}],
-  [['--fence', '--machine', 'box'], {}],
-  [[], { FEITIAN_SANDBOX: 'on', FEITIAN_MACHINE: 'box' }],
-  [[], { FEITIAN_FENCE: 'on', FEITIAN_MACHINE: 'box' }],
-])('%j %j: a unit has the original names of settings, which older versions read too', async (flags, variables) => {
-  const tubo = ['run', 'tubo', '--node', 'm1', '--data', root, '--insecure', '--systemd'];
-  const { stdout } = await feitian([...tubo, ...flags], { ...SETTINGS, ...variables });
-  expect(stdout.split('\n')).toEqual(expect.arrayContaining(['FEITIAN_FENCE="on"', 'FEITIAN_MACHINE="box"']));
+  [[], { FEITIAN_SANDBOX: 'on', FEITIAN_HOST: 'box' }],
+  [[], { FEITIAN_SANDBOX: 'on', FEITIAN_HOST: 'box', FEITIAN_FENCE: 'on', FEITIAN_MACHINE: 'box' }],
+])('%j %j: a unit keeps the sandbox and the host', async (flags, variables) => {
+  const { stdout } = await feitian([...tubo(), ...flags], { ...SETTINGS, ...variables });
+  expect(stdout.split('\n')).toEqual(expect.arrayContaining(['FEITIAN_SANDBOX="on"', 'FEITIAN_HOST="box"']));
 });
 
-test.each(['--sandbox', '--fence'])('up %s: so has the unit of a local cluster', async (flag) => {
-  expect((await feitian(['up', flag, '--dir', root, '--systemd'])).stdout).toContain(' up --fence --dir ');
+test('a role with the variables of an earlier unit does not start without them', async () => {
+  const { code, stderr } = await feitian(tubo(), { ...SETTINGS, FEITIAN_FENCE: 'on', FEITIAN_MACHINE: 'box' });
+  expect(code).not.toBe(0);
+  expect(stderr).toMatch(/set FEITIAN_SANDBOX instead.*set FEITIAN_HOST instead/s);
+});
+
+test('the unit of a local cluster keeps the sandbox', async () => {
+  expect((await feitian(['up', '--sandbox', '--dir', root, '--systemd'])).stdout).toContain(' up --sandbox --dir ');
 });

@@ -92,7 +92,7 @@ export async function run({ minutes, say }: { minutes: number; say: (line: strin
 
     step('a backup, and an upgrade');
     await must('backup', backups);
-    const upgraded = await next.feitian('dayu', 'upgrade', '--dir', dir);
+    const upgraded = await next.feitian('upgrade', '--dir', dir);
     assert.equal(upgraded.code, 0, upgraded.stderr);
 
     step('a restore beside it');

@@ -13,7 +13,7 @@ import { type PausedWork, pausedWork } from '../../temporal/paused-work.ts';
 export const EXPIRY = 'expiry';
 
 export const SKIPPED_RUNS_NOTICE =
-  'scheduled times since the backup are left out. For those that the original has not run, see: feitian job schedules backfill --help';
+  'scheduled times since the backup are left out. For those that the original has not run, see: feitian job backfill --help';
 
 /** Timeout for Temporal, so that `status` answers even while Temporal hangs. */
 const TEMPORAL_MS_MAX = 10_000;

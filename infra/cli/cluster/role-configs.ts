@@ -27,10 +27,14 @@ type Scheme = 'tcp' | 'tls';
 const STATELESS_ROLES: readonly RoleName[] = ['balancer', 'router', 'kuafu-proxy', 'tubo'];
 /** The roles that find and read files outside Pangu. */
 const ROLES_WITH_SHARED_DIRECTORIES: readonly RoleName[] = ['worker', 'tubo', 'odps'];
+/** Units of 0.5 have these. Ignoring them would turn off the sandbox, or let replicas share a host. */
+const RENAMED_VARIABLES = { FEITIAN_FENCE: COMMON_SETTINGS.sandbox, FEITIAN_MACHINE: COMMON_SETTINGS.host };
 
 /** One configuration for each role, in their order. With several roles in one process, each role has its own directory below `data`. */
 export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, env: Environment): Promise<RoleConfig[]> {
   const problems: string[] = [];
+  for (const [old, { variable }] of Object.entries(RENAMED_VARIABLES))
+    if (env[old] && env[old] !== env[variable]) problems.push(`${old} is no longer read; set ${variable} instead`);
   const read = <Declared extends Readonly<Record<string, Setting>>>(declared: Declared): SettingsOf<Declared> =>
     Object.fromEntries(Object.entries(declared).map(([key, setting]) => [key, readSetting(setting, flags, env, problems)])) as never;
   const common = read(COMMON_SETTINGS);
@@ -38,7 +42,7 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
   const own = new Map(roles.map((role) => [role, read(roleOf(role).settings ?? {})]));
   if (problems.length > 0) throw badConfig(problems);
 
-  const { cluster, node, rack, machine, database, metrics, httpToken, proxy, cpu, memory, virtual, labels, insecure } = common;
+  const { cluster, node, rack, host, database, metrics, httpToken, proxy, cpu, memory, virtual, labels, insecure } = common;
   // With --insecure, roles do not use a certificate either.
   const scheme = common.tlsCertificate !== undefined && !insecure ? 'tls' : 'tcp';
   const withScheme = (address: string): string => (address.includes('://') ? address : `${scheme}://${address}`);
@@ -97,13 +101,13 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
     metrics,
     resources: { cpu, memoryMiB: memory, ...(Object.keys(virtual).length > 0 ? { virtual } : {}) },
     ...(common.compute ? { isCompute: true } : {}),
-    ...(role === 'tubo' && common.fence ? { useSandbox: true } : {}),
+    ...(role === 'tubo' && common.sandbox ? { useSandbox: true } : {}),
     ...(role === 'tubo' && Object.keys(labels).length > 0 ? { labels } : {}),
     ...(role === 'dayu-master' && restored ? { restoredAtMs: Date.parse(restored.at) } : {}),
     ...(role === 'nuwa' && nuwaServer ? { nuwaServer } : {}),
     ...(roleOf(role).endpoint ? { endpoint: endpoints.get(role)! } : {}),
     ...(roleOf(role).settings ? { settings: own.get(role)! } : {}),
-    ...(node ? { node: { id: node, rack, ...(machine ? { machine } : {}) } } : {}),
+    ...(node ? { node: { id: node, rack, ...(host ? { machine: host } : {}) } } : {}),
     ...(role === 'pangu-chunk' && common.disks.length > 0 ? { disks: paths(common.disks) } : {}),
     ...(security ? { security } : {}),
     ...(common.secure ? { isSecure: true } : {}),

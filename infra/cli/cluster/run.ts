@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { createLogger } from '../../../services/base/log.ts';
 import type { RoleConfig } from '../../../services/roles/config-contract.ts';
 import { isRoleName, ROLE_NAMES, type RoleName } from '../../roles/all.ts';
-import { ALIASES, ALL_SETTINGS, spellingsOf } from '../../roles/settings.ts';
+import { ALL_SETTINGS, variableUsageOf } from '../../roles/settings.ts';
 import { roleUnit, type Unit } from '../../systemd/units.ts';
 import { action, UsageError } from '../../terminal/action.ts';
 import { startRole } from './load-role.ts';
@@ -25,17 +25,15 @@ export function register(program: Command): void {
     .addHelpText('after', '\nTemporal: TEMPORAL_ADDRESS, TEMPORAL_NAMESPACE, TEMPORAL_API_KEY and the TLS settings of every Temporal SDK.')
     .action(action(run));
   for (const setting of ALL_SETTINGS) {
-    const { flags, variables } = spellingsOf(setting);
-    const named = variables.join(' or ');
-    if (setting.repeats) command.option(flags, `${setting.about}; repeat for each (${named}, separated by commas)`, appendWithComma);
-    else command.option(flags, `${setting.about} (${named})`);
+    const { flag, about, repeats } = setting;
+    const variable = variableUsageOf(setting);
+    if (repeats) command.option(flag, `${about}; repeat for each (${variable}, separated by commas)`, appendWithComma);
+    else command.option(flag, `${about} (${variable})`);
   }
   withSystemdOptions(command);
 }
 
 async function run(names: string[], flags: RoleFlags & SystemdFlags): Promise<void> {
-  for (const [original, { variable }] of Object.entries(ALIASES))
-    if (variable && process.env[variable]) process.env[original] = process.env[variable];
   const unknown = names.filter((name) => !isRoleName(name));
   if (unknown.length > 0) throw new UsageError(`no such role: ${unknown.join(', ')}; there are ${ROLE_NAMES.join(', ')}`);
   const roles = [...new Set(names)] as RoleName[];

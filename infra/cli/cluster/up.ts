@@ -48,7 +48,7 @@ interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, numbe
   certificateKey?: string;
   tls?: true;
   requireSubmitter?: true;
-  fence?: true;
+  sandbox?: true;
   ecsBridge?: true;
   sharedDirectory?: string[];
   together?: true;
@@ -125,7 +125,7 @@ export function register(program: Command): void {
       'jobs must name their submitter, and may only use inputs and outputs that this user may access (programs are not sandboxed); needed at each start',
     )
     .option(
-      '--sandbox, --fence',
+      '--sandbox',
       'sandbox the programs of jobs: run them as users of their own, which cannot read the keys; needs root, at each start',
     )
     .option('--ecs-bridge', 'give this host a route to the addresses of ECS guests, 10.99.0.0/16; needs root, at each start')
@@ -218,7 +218,7 @@ async function up(flags: Flags): Promise<void> {
     certificate,
     tls: flags.tls,
     requireSubmitter: flags.requireSubmitter,
-    fence: flags.fence,
+    fence: flags.sandbox,
     ecsBridge: flags.ecsBridge,
     sharedDirectories: flags.sharedDirectory,
     together: flags.together,
@@ -248,7 +248,7 @@ async function up(flags: Flags): Promise<void> {
       throw new UsageError(`the cluster in ${cluster.dir} runs without TLS, which cannot be changed; make a new one with --dir`);
     if (flags.requireSubmitter && !info.requireSubmitter && !info.secure)
       throw new UsageError(`the cluster in ${cluster.dir} runs without --require-submitter; stop it first with: feitian down`);
-    if (flags.fence && !info.fence)
+    if (flags.sandbox && !info.fence)
       throw new UsageError(`the cluster in ${cluster.dir} runs without --sandbox; stop it first with: feitian down`);
     if (flags.ecsBridge && !info.ecsBridge)
       throw new UsageError(`the cluster in ${cluster.dir} runs without --ecs-bridge; stop it first with: feitian down`);

@@ -7,13 +7,11 @@ import { UsageError } from '../../terminal/action.ts';
 import { NODES_WORK } from '../shared/long-work.ts';
 import { type StartOptions, shortId, startAndFollow, startWorkflow, withWaitOptions } from '../shared/start-workflow.ts';
 import { type Verb, verb } from '../shared/verb.ts';
-import { registerUpgrade } from './dayu-upgrade.ts';
 
 type NodesOptions = StartOptions & { user: string };
 
-/** `feitian dayu expand`, `shrink` and `upgrade`: add nodes, remove nodes, and upgrade Feitian itself. */
+/** `feitian dayu expand` and `shrink`: add and remove nodes. */
 export function registerNodeVerbs(dayu: Command): void {
-  registerUpgrade(dayu);
   const expand = verb(
     dayu,
     'expand',

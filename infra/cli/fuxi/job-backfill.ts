@@ -47,16 +47,14 @@ interface BackfillOptions extends StartOptions, Omit<Backfill, 'job' | 'dates'> 
 
 type RepairedState = (typeof REPAIRED_STATES)[number];
 
-/** Both `job` and `job schedules` have this verb. */
 export function registerBackfill(parent: Command): void {
-  const command = parent.name() === 'job' ? 'feitian job backfill' : 'feitian job schedules backfill';
   withWaitOptions(
     verb(
       parent,
       'backfill <job>',
       'run a job for each time of its schedule on past days, the oldest first, or repair some of them; `job cancel` ends it',
-      `${command} report --from 2026-01-01 --to 2026-01-30 --at-once 3 --watch`,
-      `${command} report --only failed,missing,stale --downstream`,
+      'feitian job backfill report --from 2026-01-01 --to 2026-01-30 --at-once 3 --watch',
+      'feitian job backfill report --only failed,missing,stale --downstream',
     ),
   )
     .option('--from <date>', 'the first day, or a time such as 2026-01-31T02:15 (default with --only: that of its first run)', date)

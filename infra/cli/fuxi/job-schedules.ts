@@ -17,7 +17,6 @@ import { type StartOptions, startAndFollow, withWaitOptions } from '../shared/st
 import { verb } from '../shared/verb.ts';
 import { followJob } from './follow-job.ts';
 import { applyFiles, reportSkippedRuns } from './job-apply.ts';
-import { registerBackfill } from './job-backfill.ts';
 import type { DocumentTransform } from './job-document.ts';
 import { type JsonObject, type ValueOptions, withSetOption } from './job-values.ts';
 import { controllableSchedule } from './may-control.ts';
@@ -102,8 +101,6 @@ export function registerSchedules(job: Command): void {
   withWaitOptions(verb(schedules, 'run <job>', 'run it now, also while it is paused', 'feitian job schedules run report --watch')).answer(
     (job: string, options: StartOptions) => startAndFollow(options, (client, cluster) => runNow({ client, cluster }, job), followJob),
   );
-
-  registerBackfill(schedules);
 
   verb(schedules, 'remove <job>', 'remove a schedule; a run under way goes on', 'feitian job schedules remove report').run(
     onTemporal,

@@ -12,7 +12,7 @@ import { sendUpdate } from '../../temporal/follow-workflow.ts';
 import { hasEnded, runStatus, workflowInputOf } from '../../temporal/running-workflows.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../../terminal/answer.ts';
-import { upgradeLocalCluster } from '../dayu/dayu-upgrade.ts';
+import { upgradeLocalCluster } from '../cluster/upgrade-local.ts';
 import { durationOption, waitForAttemptsOption } from '../shared/arguments.ts';
 import { startAndFollow, startWorkflow } from '../shared/start-workflow.ts';
 import { verb } from '../shared/verb.ts';

@@ -21,7 +21,7 @@ import { formatMs } from '../../terminal/units.ts';
 import { collect, durationOption } from '../shared/arguments.ts';
 import { clusterCreatingVerb, verb } from '../shared/verb.ts';
 
-/** `feitian key join-token` and `join`: a one-time token, made on the certificate authority's host, gets a new host (`machine`) its certificate. */
+/** `feitian key join-token` and `join`: a one-time token, made on the certificate authority's host, gets a new host its certificate. */
 export function registerJoin(key: Command): void {
   verb(
     key,
@@ -30,7 +30,7 @@ export function registerJoin(key: Command): void {
     'feitian key join-token --host node-7 --address 10.77.0.7',
     'feitian key join-token --ttl 10m --json',
   )
-    .option('--host, --machine <name>', 'only this host can use the token; required when a known host joins again (default: any new host)')
+    .option('--host <name>', 'only this host can use the token; required when a known host joins again (default: any new host)')
     .option(
       '--address <ip>',
       'the addresses that the host may have; repeat the option for several (default: any that no other host has)',
@@ -54,7 +54,7 @@ export function registerJoin(key: Command): void {
       'on the host that has the authority, instead of --server: its directory; a new authority is made if it is empty',
     )
     .option('--cluster <name>', 'cluster name for a new authority', 'local')
-    .requiredOption('--host, --machine <name>', 'name of this host: lower-case letters, digits and dashes')
+    .requiredOption('--host <name>', 'name of this host: lower-case letters, digits and dashes')
     .option(
       '--address <ip>',
       'address at which others reach this host; repeat the option for several; 127.0.0.1 and ::1 are always included',
@@ -73,13 +73,13 @@ is needed, and running it again changes nothing until the last hours of the cert
 }
 
 interface TokenFlags extends VerbOptions {
-  machine?: string;
+  host?: string;
   address?: string[];
   ttl: number;
   authority?: string;
 }
 
-async function makeToken({ dir, json, machine, address, ttl, authority: given }: TokenFlags): Promise<void> {
+async function makeToken({ dir, json, host: machine, address, ttl, authority: given }: TokenFlags): Promise<void> {
   const files = authorityFiles(given ?? clusterLayoutOf(dir).dataOf('zhongkui'));
   const authority = await openAuthority({ directory: files.authority });
   const store = await openJoinStore(files.joins);
@@ -93,7 +93,7 @@ async function makeToken({ dir, json, machine, address, ttl, authority: given }:
   print(made.token);
   const server = (given === undefined ? await zhongkuiOf(dir) : undefined) ?? 'tls://<host of role zhongkui>:<port>';
   process.stderr.write(`for ${machine ?? 'one new host'}, valid once, within ${formatMs(ttl)}; it is not shown again. On the host, run:
-  feitian key join --server ${server} --machine ${machine ?? '<name>'}${(address ?? ['<ip>']).map((each) => ` --address ${each}`).join('')}\n`);
+  feitian key join --server ${server} --host ${machine ?? '<name>'}${(address ?? ['<ip>']).map((each) => ` --address ${each}`).join('')}\n`);
 }
 
 /** The address of the certificate authority (the role `zhongkui`), if a local cluster is running. */
@@ -111,13 +111,23 @@ interface JoinFlags extends VerbOptions {
   server?: string;
   authority?: string;
   cluster: string;
-  machine: string;
+  host: string;
   address?: string[];
   tokenFile?: string;
   out?: string;
 }
 
-async function joinCluster({ dir, json, server, authority, machine, address = [], tokenFile, out, ...flags }: JoinFlags): Promise<void> {
+async function joinCluster({
+  dir,
+  json,
+  server,
+  authority,
+  host: machine,
+  address = [],
+  tokenFile,
+  out,
+  ...flags
+}: JoinFlags): Promise<void> {
   if ((server === undefined) === (authority === undefined)) throw new UsageError('name either --server or --authority');
   const directory = out ?? join(clusterLayoutOf(dir).dir, 'machine');
   const files = { certificateFile: join(directory, 'machine.crt'), keyFile: join(directory, 'machine.key') };

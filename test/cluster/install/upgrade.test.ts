@@ -43,10 +43,10 @@ afterAll(async () => {
   for (const version of versions) await version.remove();
 });
 
-async function upgradeTo(verb: 'upgrade' | 'dayu upgrade', ...version: Parameters<typeof anotherVersion>) {
+async function upgradeTo(...version: Parameters<typeof anotherVersion>) {
   const other = await anotherVersion(...version);
   versions.push(other);
-  return await other.feitian(...verb.split(' '), '--dir', cluster.dir);
+  return await other.feitian('upgrade', '--dir', cluster.dir);
 }
 
 async function pids(): Promise<Record<string, number | undefined>> {
@@ -74,7 +74,7 @@ test('an upgrade changes nothing if its workflows cannot continue those that run
   const job = await cluster.submit(waitingJob(gate));
   await eventually(async () => expect((await job.describe()).raw.pendingActivities).not.toEqual([]));
   const before = await pids();
-  const { code, stderr } = await upgradeTo('upgrade', '98.0.0', {
+  const { code, stderr } = await upgradeTo('98.0.0', {
     'workflows/fuxi/fuxi-job.ts': [
       'import { beginCountingJob',
       "import { sleep } from '@temporalio/workflow';\nimport { beginCountingJob",
@@ -94,7 +94,7 @@ test('an upgrade changes nothing if its workflows cannot continue those that run
 test('an upgrade goes back if a process of the new version does not start', UPGRADE, async () => {
   const before = await pids();
   const { version } = await cluster.cluster.status();
-  const { code, stderr } = await upgradeTo('dayu upgrade', '99.0.0', {
+  const { code, stderr } = await upgradeTo('99.0.0', {
     // Not in a service: then the workflows would be compiled again.
     'infra/cli/cluster/load-role.ts': [
       '  const start = await loadRole(name);',
@@ -150,7 +150,7 @@ test('an upgrade is noticed neither by jobs and pipelines, nor by clients of Pan
   // The waiting run could not replay with this library.
   const library = ['  job.isOpen = false;', '  job.isOpen = false; await sleep(1);'];
   const changes = { 'infra/roles/all.ts': roles, 'services/fuxi/pipeline/jobs.cjs': library };
-  const { code, stdout, stderr } = await upgradeTo('upgrade', '100.0.0', changes, await shownFiles());
+  const { code, stdout, stderr } = await upgradeTo('100.0.0', changes, await shownFiles());
   working.on = false;
   expect([code, stderr]).toEqual([0, 'feitian: preparing the first start of this version …\n']);
   expect(stdout).toMatch(/upgraded from \S+ to 100\.0\.0/);

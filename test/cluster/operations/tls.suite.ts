@@ -114,11 +114,11 @@ export const tlsSuite = (shared: () => TestCluster) =>
     });
 
     test('lets a host in by the two commands that it prints', async () => {
-      const token = await feitian(['key', 'join-token', '--machine', 'm9', '--address', '127.0.0.9', '--dir', cluster.dir]);
-      const [, server] = /--server (tls:\/\/\S+) --machine m9/.exec(token.stderr) ?? [];
+      const token = await feitian(['key', 'join-token', '--host', 'm9', '--address', '127.0.0.9', '--dir', cluster.dir]);
+      const [, server] = /--server (tls:\/\/\S+) --host m9/.exec(token.stderr) ?? [];
       const out = join(cluster.dir, 'm9');
       const env = { FEITIAN_JOIN_TOKEN: token.stdout.trim() };
-      const asked = ['key', 'join', '--machine', 'm9', '--address', '127.0.0.9', '--out', out, '--server'];
+      const asked = ['key', 'join', '--host', 'm9', '--address', '127.0.0.9', '--out', out, '--server'];
       // Nobody is there, and nothing stays.
       const lost = await feitian([...asked, 'tls://127.0.0.1:1'], env);
       expect(lost).toMatchObject({ code: 1, stderr: expect.stringMatching(/no connection to tls:\/\/127\.0\.0\.1:1/) });

@@ -119,19 +119,7 @@ describe('a schedule', () => {
 
   it('is filled back for 30 days in order, three at a time, past a day that fails', async () => {
     await ran('job', 'schedule', await saved(shell('fill', 'test {date} != 2026-01-07 || { echo no data >&2; exit 1; }')), '15 2 1-30 1 *');
-    const ended = await run(
-      'job',
-      'schedules',
-      'backfill',
-      'fill',
-      '--from',
-      '2026-01-01',
-      '--to',
-      '2026-01-30',
-      '--at-once',
-      '3',
-      '--wait',
-    );
+    const ended = await run('job', 'backfill', 'fill', '--from', '2026-01-01', '--to', '2026-01-30', '--at-once', '3', '--wait');
     expect(ended).toMatchObject({ code: 1, stderr: expect.stringContaining('1 of 30 jobs did not succeed: fill-2026-01-07T02:15') });
     const { events } = await test.temporal.workflow.getHandle(ended.stdout.split('\n')[0]!).fetchHistory();
     const started = [];
@@ -175,7 +163,7 @@ it('a mistake in the query of a later task fails the job of a Temporal client be
 
 it('a job has one backfill at a time, which can be cancelled', async () => {
   await ran('job', 'schedule', await saved(shell('held', 'true', { after: { files: ['/never'] } })), '0 0 1 1 *');
-  const backfill = ['job', 'schedules', 'backfill', 'held', '--from', '2025-01-01', '--to', '2026-01-01'];
+  const backfill = ['job', 'backfill', 'held', '--from', '2025-01-01', '--to', '2026-01-01'];
   await ran(...backfill);
   expect(await run(...backfill)).toMatchObject({ code: 1, stderr: expect.stringContaining('feitian job watch backfill-held') });
   await ran('job', 'cancel', 'backfill-held', '--wait');

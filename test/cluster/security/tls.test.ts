@@ -109,7 +109,7 @@ test('a new launcher takes over, and all servers and their clients follow a rota
 test('another version takes it over', async () => {
   const other = await anotherVersion('99.0.0');
   cleanUp = other.remove;
-  const { code, stdout, stderr } = await other.feitian('dayu', 'upgrade', '--dir', dir);
+  const { code, stdout, stderr } = await other.feitian('upgrade', '--dir', dir);
   expect(code, stdout + stderr).toBe(0);
   expect(await client('aws', 's3', 'ls')).toContain('photos');
 });

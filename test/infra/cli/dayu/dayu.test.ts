@@ -368,7 +368,7 @@ describe('feitian dayu', () => {
   });
 
   test('upgrade says what it does before the check begins, which can take a while', async () => {
-    const { code, stdout, stderr } = await feitian(['dayu', 'upgrade', '--check', '--dir', dir]);
+    const { code, stdout, stderr } = await feitian(['upgrade', '--check', '--dir', dir]);
     // On a busy host, Temporal may answer late.
     expect([code, stderr.replace(/^feitian: waiting for Temporal .*\n/, '')]).toEqual([0, '']);
     expect(stdout).toMatch(/^(compiling .*\n)?checking whether \S+ can continue the running workflows\n\S+ can continue all \d+ running/);

@@ -53,23 +53,23 @@ async function key(...args: string[]): Promise<{ stdout: string; stderr: string;
 
 describe('feitian key', () => {
   test('join-token and join make a host one of the cluster, which then renews its certificate', async () => {
-    const made = await key('join-token', '--machine', 'node-7', '--address', '10.77.0.7', '--ttl', '10m');
+    const made = await key('join-token', '--host', 'node-7', '--address', '10.77.0.7', '--ttl', '10m');
     expect(made).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('for node-7, valid once, within 10 min') });
     expect(made.stdout).toMatch(/^feitian-join\.local\.\S+\n$/);
     await writeFile(join(dir, 'token'), made.stdout, { mode: 0o600 });
 
     const asked = ['join', '--server', role.address!, '--token-file', join(dir, 'token'), '--json'];
-    const refused = await key(...asked, '--machine', 'node-8');
+    const refused = await key(...asked, '--host', 'node-8');
     expect(refused).toMatchObject({ exitCode: 1, stdout: '' });
     expect(refused.stderr).toMatch(/^feitian: JoinRefused: the token is for node-7, not for node-8: create a new one/);
     await expect(stat(join(dir, 'machine'))).rejects.toMatchObject({ code: 'ENOENT' });
 
-    const joined = await key(...asked, '--machine', 'node-7', '--address', '10.77.0.7');
+    const joined = await key(...asked, '--host', 'node-7', '--address', '10.77.0.7');
     expect(joined.stderr).toBe('');
     const told = JSON.parse(joined.stdout);
     expect(told).toMatchObject({ machine: 'node-7', cluster: 'local', addresses: ['10.77.0.7', '127.0.0.1', '::1'] });
 
-    const twice = await key(...asked, '--machine', 'node-7', '--address', '10.77.0.7');
+    const twice = await key(...asked, '--host', 'node-7', '--address', '10.77.0.7');
     expect(twice).toMatchObject({ exitCode: 1, stdout: '' });
     expect(twice.stderr).toMatch(
       /JoinRefused: node-7 has already joined local: its certificate in \S+machine\.crt is valid until .* the token was used/,
@@ -101,7 +101,7 @@ describe('feitian key', () => {
     const { stdout } = await key('join-token', '--json');
     await writeFile(join(dir, 'token'), JSON.parse(stdout).token);
     const { certificateFile } = JSON.parse(
-      (await key('join', '--server', role.address!, '--machine', 'node-1', '--token-file', join(dir, 'token'), '--json')).stdout,
+      (await key('join', '--server', role.address!, '--host', 'node-1', '--token-file', join(dir, 'token'), '--json')).stdout,
     );
     const [, ...roots] = (await readFile(certificateFile, 'utf8')).split(/(?=-----BEGIN)/);
     await writeFile(join(dir, 'roots.pem'), roots.join(''));

@@ -1,5 +1,4 @@
 import { fileURLToPath } from 'node:url';
-import type { Command } from 'commander';
 import { markUpgradePreparation, whileUpgrading } from '../../../services/dayu/client.ts';
 import { outlivesUpgrade } from '../../../services/keepers/contract.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
@@ -17,9 +16,7 @@ import type { VerbOptions } from '../../terminal/answer.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { VERSION } from '../../version.ts';
-import { waitForAttemptsOption } from '../shared/arguments.ts';
 import { stepLine } from '../shared/step-line.ts';
-import { verb } from '../shared/verb.ts';
 import { waitForServiceRecovery } from './service-recovery.ts';
 
 const THIS_PROGRAM = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
@@ -29,21 +26,6 @@ const SERVICE_RECOVERY_MS_MAX = 120_000;
 interface UpgradeOptions extends VerbOptions {
   check?: true;
   waitForJobs: number;
-}
-
-/** `feitian dayu upgrade`: a released name of `feitian upgrade`. */
-export function registerUpgrade(dayu: Command): void {
-  verb(
-    dayu,
-    'upgrade',
-    'upgrade a local cluster; use "feitian upgrade", which does the same and also upgrades hosts',
-    'feitian dayu upgrade --dir ../feitian-old/.feitian',
-    'feitian dayu upgrade --check',
-  )
-    .option('--check', 'change nothing: only check that this version can continue the workflows that are running; works with every cluster')
-    .addOption(waitForAttemptsOption())
-    .addHelpText('after', '\nIf a process of this version does not become ready, the cluster goes back to the version that it ran before.')
-    .answer(upgradeLocalCluster);
 }
 
 /** Checks that this version can replay the running workflows, then restarts a local cluster's processes with it. */

@@ -6,7 +6,7 @@ import type { Application } from '../../../services/dayu/contract.ts';
 import { countInstances } from '../../../services/dayu/core/instances.ts';
 import type { ClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf, instancesOf } from '../../connect/dayu.ts';
-import { describeDifference, findMissingServices } from './missing-services.ts';
+import { describeDifference, findMissingServices } from '../dayu/missing-services.ts';
 
 const CHECK_EVERY_MS = 1_000;
 
