@@ -195,7 +195,7 @@ function isUnionSortedBy({ type, modifiers }: Node, hasTimes: (node: Node) => bo
 /** Moves the `order by` of a union, which takes only plain columns, to a select around it. */
 function sortOutside(union: Node, selectAll: Node): void {
   const { modifiers } = union;
-  const select = structuredClone(selectAll);
+  const select: Node = JSON.parse(JSON.stringify(selectAll), (key, value) => (key === 'query_location' ? undefined : value));
   Object.assign((select.from_table as Node).subquery as Node, { node: { ...union, modifiers: [] } });
   replaceNode(union, { ...select, modifiers });
 }
