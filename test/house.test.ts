@@ -353,6 +353,11 @@ describe('whether something has changed', () => {
   });
 });
 
+test('the writes of jobs reach their tables through one commit', () => {
+  const publishers = having(/\b(publish|createTable)\(tx\b/).filter((path) => path.startsWith('services/odps/loads/'));
+  expect(publishers).toEqual(['services/odps/loads/commit-changes.ts']);
+});
+
 test('commands that messages advise quote workflow ids and directories for the shell', () => {
   const unquoted = /(feitian (job|work|restored) [a-z-]+|--dir) \$\{[\w.]*\b(id|workflowId|dir|directory)\}/;
   expect(sources.filter((path) => !path.startsWith('test/') && unquoted.test(readSource(ROOT, path)))).toEqual([]);
