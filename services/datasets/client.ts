@@ -17,7 +17,7 @@ export { pathValue } from './core/path-columns.ts';
 export { FILE_PATH_FIELD_ID, positionDeletes, positionDeletesBytes } from './core/position-deletes.ts';
 export { withSqlHints } from './core/reading-hints.ts';
 export { isSharedDirectoryPath, pathOnNode } from './core/shared-path.ts';
-export { keywordHint } from './core/sql-name.ts';
+export { keywordHint, sqlName } from './core/sql-name.ts';
 export { type SuggestedTypes, suggestionOf, withSuggestedTypes } from './core/type-mismatch.ts';
 export { webAdvice } from './core/web-path.ts';
 export { analyzeQuery, analyzeWithViews, type QueryAnalysis } from './duckdb/analyze-query.ts';

@@ -4,7 +4,7 @@
  */
 
 import { ignoreCodes } from '../../../services/base/errors.ts';
-import { quotedName } from '../../../services/base/sql-quote.ts';
+import { sqlName } from '../../../services/datasets/client.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
 import { type FailedTests, type RelationChange, splitTableName } from '../../../services/fuxi/duckdb-contract.ts';
 import { TRIAL_DAYS } from '../../../services/fuxi/trials-contract.ts';
@@ -52,5 +52,5 @@ async function withMovedFiles(pangu: PanguClient, change: RelationChange, prefix
 
 function nameSql(name: string): string {
   const { schema, table } = splitTableName(name);
-  return [schema, table].map((part) => (/^[a-z_]\w*$/.test(part) ? part : quotedName(part))).join('.');
+  return [schema, table].map(sqlName).join('.');
 }

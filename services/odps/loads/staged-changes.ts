@@ -66,11 +66,8 @@ export function changeOfRelation(owner: string, change: StagedRelations['changes
 
 function changeOfLoads(loads: readonly StagedLoad[]): TableChange {
   const first = loads[0]!;
-  const { table, owner, layout, newId, rewritten, merged, batch, writer, program, follows } = first;
+  const { table, owner, layout, newId, batch, writer, program, follows } = first;
   refuseOverlap(table, loads);
-  const scope = scopeOf(loads);
-  const again = rewritten?.add ?? [];
-  const replaced = new Set(filesInScope(table, again, scope));
   const withoutValues = layout.columns.map(({ id }) => id).filter((id) => loads.every((load) => load.withoutValues?.includes(id)));
   const loaded = loads.flatMap(({ files }) => files);
   return {
@@ -79,9 +76,8 @@ function changeOfLoads(loads: readonly StagedLoad[]): TableChange {
     expects: { kind: 'load', columns: loads.map(expectedColumns), rows: expectedRows(first) },
     kind: isMerge(first) ? 'merge' : isAppend(first) ? 'insert' : 'overwrite',
     layout,
-    remove: { paths: [...(merged?.remove ?? []), ...(rewritten?.remove ?? [])], scope },
+    ...replacedFiles(first, scopeOf(loads)),
     add: inBatch(loaded, batch),
-    carry: [...again.filter((file) => !replaced.has(file)), ...(merged?.add ?? [])],
     newId,
     schema: loads.some(({ createsSchema }) => createsSchema) ? {} : undefined,
     // The types that a changed program infers are as open as those of a new table.
@@ -90,6 +86,15 @@ function changeOfLoads(loads: readonly StagedLoad[]): TableChange {
     writer,
     key: comparedColumns(first),
   };
+}
+
+/** Files that were written again for new types are no part of the table yet. If the load replaces them too, they are left out. */
+function replacedFiles({ table, rewritten, merged }: StagedLoad, scope: Scope | undefined): Pick<TableChange, 'remove' | 'carry'> {
+  const again = rewritten?.add ?? [];
+  const replaced = new Set([...(merged?.remove ?? []), ...filesInScope(table, again, scope).map(({ path }) => path)]);
+  const staged = new Set(again.map(({ path }) => path));
+  const paths = [...(rewritten?.remove ?? []), ...replaced].filter((path) => !staged.has(path));
+  return { remove: { paths, scope }, carry: [...again.filter(({ path }) => !replaced.has(path)), ...(merged?.add ?? [])] };
 }
 
 function scopeOf(loads: readonly StagedLoad[]): Scope | undefined {
