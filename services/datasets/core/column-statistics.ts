@@ -1,9 +1,9 @@
 /** Summarises the statistics in a Parquet footer by top-level column. */
 
-import type { IsoTimes, RegionalDates } from '../contract.ts';
+import type { IsoTimes, RegionalDates, TableColumn } from '../contract.ts';
 import { addBounds } from './dates-in-bounds.ts';
 import { type ColumnChunk, type ParquetFooter, readRowGroup } from './parquet-footer.ts';
-import type { IntegerEncoding, ValueType } from './parquet-schema.ts';
+import type { IntegerEncoding, ParquetColumn, ValueType } from './parquet-schema.ts';
 
 export interface ColumnStatistics {
   /** No leaf of the column has a value. A list or struct may still be more than null. */
@@ -18,6 +18,7 @@ export interface ColumnStatistics {
   regionalNumber?: string | undefined;
   /** Set if the least and the greatest text are dates such as `1/14/2026`. */
   dates?: RegionalDates | undefined;
+  nestedDates?: TableColumn['nestedDates'];
   /** Set if the least or the greatest text is an ISO time. */
   times?: IsoTimes | undefined;
   /** The largest absolute value of the column's integers, decimals and timestamps. Infinite if the writer did not record it. */
@@ -33,7 +34,7 @@ export function columnStatistics(footer: ParquetFooter): { rows: number; columns
   for (const span of footer.groups) {
     const group = readRowGroup(footer.description, span);
     rows += group.rows;
-    for (const [i, { name, integers, values }] of footer.columns.entries()) {
+    for (const [i, { name, integers, values, textKey }] of footer.columns.entries()) {
       const chunk = group.chunks[i]!;
       const column = columns.get(name)!;
       column.hasNoNulls &&= group.rows === 0 || chunk.nulls === 0;
@@ -46,10 +47,18 @@ export function columnStatistics(footer: ParquetFooter): { rows: number; columns
       if (values?.type === 'VARCHAR' && bounds.every((bound) => /^-?\d[\d.,' ]*$/.test(String(bound))))
         column.regionalNumber ??= bounds.map(String).find((text) => /^[^,]*,\d+$/.test(text));
       if (values?.type === 'VARCHAR') Object.assign(column, addBounds(column, bounds.map(String)));
+      if (textKey) addNestedBounds(column, textKey, bounds.map(String));
       if (integers) column.magnitude = Math.max(column.magnitude, magnitudeOf(chunk.min, integers), magnitudeOf(chunk.max, integers));
     }
   }
   return { rows, columns };
+}
+
+function addNestedBounds(column: ColumnStatistics, key: NonNullable<ParquetColumn['textKey']>, bounds: readonly string[]): void {
+  const { dates, times } = addBounds({ times: column.times }, bounds);
+  const { nestedDates = [] } = column;
+  column.times = times;
+  if (dates && !nestedDates.some(({ name }) => name === key.name)) column.nestedDates = [...nestedDates, { ...key, ...dates }];
 }
 
 const hasOnlyNulls = ({ nulls = -1, min, max }: ColumnChunk, rows: number): boolean => nulls >= rows && !min && !max;

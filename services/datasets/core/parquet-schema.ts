@@ -9,6 +9,8 @@ export interface ParquetColumn {
   values?: ValueType;
   /** Set for a leaf at any depth that stores integers, which includes decimals and timestamps. */
   integers?: IntegerEncoding;
+  /** Set for nested text: the key that has it, or a list or map of it. */
+  textKey?: { name: string; isMap?: true };
 }
 
 export interface IntegerEncoding {
@@ -61,13 +63,26 @@ interface Element {
 export function columnsOf(description: Buffer, elements: readonly Span[]): ParquetColumn[] {
   const columns: ParquetColumn[] = [];
   let at = 1;
-  const addLeaves = (name: string, isNested: boolean): void => {
-    const { children, values, integers } = readElement(description, elements[at++]!);
-    if (children === 0) columns.push({ name, ...(values && !isNested ? { values } : {}), ...(integers ? { integers } : {}) });
-    for (let i = 0; i < children; i++) addLeaves(name, true);
+  const addLeaves = (above: readonly string[]): void => {
+    const { name: own, children, values, integers } = readElement(description, elements[at++]!);
+    const path = [...above, own];
+    const isNested = above.length > 0;
+    const textKey = isNested && values?.type === 'VARCHAR' && textKeyOf(path);
+    if (children === 0)
+      columns.push({ name: path[0]!, ...(values && !isNested && { values }), ...(integers && { integers }), ...(textKey && { textKey }) });
+    for (let i = 0; i < children; i++) addLeaves(path);
   };
-  while (at < elements.length) addLeaves(readElement(description, elements[at]!).name, false);
+  while (at < elements.length) addLeaves([]);
   return columns;
+}
+
+/** Parquet puts a list's values in `list.element`, and a map's in `key_value.value`. Undefined for a map's keys. */
+function textKeyOf(path: readonly string[]): ParquetColumn['textKey'] {
+  const ending = path.slice(-2).join('.');
+  if (ending === 'key_value.key') return undefined;
+  if (path.length < 3 || !['list.element', 'key_value.value'].includes(ending)) return { name: path.at(-1)! };
+  const key = textKeyOf(path.slice(0, -2));
+  return key && ending === 'key_value.value' ? { ...key, isMap: true } : key;
 }
 
 function readElement(description: Buffer, { start }: Span): Element {

@@ -40,3 +40,10 @@ export function uncomparableDates(
   const doubt = formats[0]!.includes('%Y') ? 'whether the day or the month comes first' : 'the century';
   return `${start} no value shows ${doubt}. To compare dates, write ${conversions}. ${asText}`;
 }
+
+/** The same for a list of dates that stay text. */
+export function uncomparableList({ name, example, formats }: Dates & { name: string }, sql: string): string {
+  const conversions = formats.map((format) => `[strptime(x, ${quoted(format)}) for x in ${sql}]`).join(' or ');
+  const start = `${name} has dates such as ${JSON.stringify(example)}, and the query compares them, but it is text here`;
+  return `${start}. To compare dates, write ${conversions || 'strptime with their format'} for it. To compare its text, write [x for x in ${sql}]`;
+}

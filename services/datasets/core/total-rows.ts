@@ -72,7 +72,9 @@ class Sum {
   }
 
   equals(value: number, tolerance: number): boolean {
-    return value !== 0 && Math.abs(value - this.total) <= tolerance * Math.abs(value);
+    // Values that cancel, as those of a ledger do, have the sum 0.
+    if (value === 0) return this.addends > 1 && Math.abs(this.total) <= EXACT * this.largest;
+    return Math.abs(value - this.total) <= tolerance * Math.abs(value);
   }
 }
 

@@ -5,7 +5,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { RegionalDates, TableColumn } from '../contract.ts';
 import { isMonth } from '../core/date-formats.ts';
-import { uncomparableDates } from '../core/regional-dates.ts';
+import { uncomparableDates, uncomparableList } from '../core/regional-dates.ts';
 import { findUses, hasTextLiteral, isEquality, operandsOf, orders, textOf, type Use } from './regional-uses.ts';
 import { expressionSql, type Node, nodesIn } from './syntax-tree.ts';
 
@@ -15,11 +15,20 @@ const SQL_DATE = /^\d{4}-\d\d?-\d\d?/;
 const equalsText = (node: Node): boolean =>
   isEquality(node) && hasTextLiteral(node) && !operandsOf(node).some((operand) => SQL_DATE.test(textOf(operand) ?? ''));
 
-/** @param position the column's, if the query reads only one table */
-export function dateUseOf(nodes: readonly Node[], name: string, { example }: RegionalDates, position: number | undefined): Use {
+interface DateContext {
+  /** The column's position, if the query reads only one table. */
+  position: number | undefined;
+  /** Another column of the query has such dates that stay text. */
+  hasTextPeer: boolean;
+}
+
+export function dateUseOf(nodes: readonly Node[], name: string, { example }: RegionalDates, { position, hasTextPeer }: DateContext): Use {
   // Months such as 12/2025 may be codes, which only an order would get wrong.
   if (isMonth(example) && !ordersText(nodes, name, position)) return 'text';
   const { isColumn, hasTextUses, isRedefined, ...uses } = findUses(nodes, name, { equalsText, position });
+  // Only its text can equal that of the peer.
+  const onlyMatches = nodes.every((node) => !node.class || !operandsOf(node).some(isColumn) || matchesColumns(node));
+  if (hasTextPeer && onlyMatches && !ordersText(nodes, name, position)) return 'text';
   const isCompared = uses.isCompared || nodes.some(ordersAllColumns);
   if (hasTextUses) return isCompared && !isRedefined ? 'both' : 'text';
   return isCompared || nodes.some((node) => groupsBy(node, isColumn, name)) ? 'values' : 'text';
@@ -27,7 +36,7 @@ export function dateUseOf(nodes: readonly Node[], name: string, { example }: Reg
 
 /** For dates that stay text. Equal text is an equal date, so only their order is wrong. */
 export function ordersText(nodes: readonly Node[], name: string, position?: number): boolean {
-  const { isOrdered, isRedefined } = findUses(nodes, name, { equalsText, position });
+  const { isOrdered, isRedefined } = findUses(nodes, name, { equalsText, position, followsValues: true });
   return (isOrdered || nodes.some(ordersAllColumns)) && !isRedefined;
 }
 
@@ -42,14 +51,20 @@ export async function orderOfTextDates(
     const { name, dates, nestedDates = [] } = column;
     if (dates?.staysText && ordersText(nodes, name.toLowerCase(), isOnlyTable ? i : undefined)) return uncomparableDates(column, dates);
     for (const key of nestedDates) {
-      const rules = { equalsText, position: -1, isNested: true, isMap: key.isMap };
+      const rules = { equalsText, position: -1, isNested: true, isMap: key.isMap, followsValues: true };
       const { isColumn, isOrdered, isRedefined } = findUses(nodes, key.name.toLowerCase(), rules);
       const written = isOrdered && !isRedefined && nodes.find(isColumn);
-      if (written) return uncomparableDates(key, key, await expressionSql(connection, written));
+      if (!written) continue;
+      const sql = await expressionSql(connection, written);
+      const isList = nodes.some((node) => /^(list|array)_/.test(String(node.function_name)) && operandsOf(node).includes(written));
+      return isList ? uncomparableList(key, sql) : uncomparableDates(key, key, sql);
     }
   }
   return undefined;
 }
+
+const matchesColumns = (node: Node): boolean =>
+  node.class === 'SUBQUERY' || (isEquality(node) && operandsOf(node).every((operand) => operand.class === 'COLUMN_REF'));
 
 /** As `max(columns(*))` does. */
 const ordersAllColumns = (node: Node): boolean => orders(node) && operandsOf(node).some((operand) => operand.class === 'STAR');

@@ -12,7 +12,7 @@ import { sqlName } from '../core/sql-name.ts';
 import { aggregates } from './analyze-query.ts';
 import { ordersText } from './date-uses.ts';
 import type { NamedTable } from './numbers-in-text.ts';
-import { nodesOfQueries, operandsOf, orderedOperandsOf, orders, textOf } from './regional-uses.ts';
+import { nodesOfQueries, operandsOf, orderedOperandsOf, orders, ordersList, textOf } from './regional-uses.ts';
 import { deserializeSql, expressionSql, type Node, nodesIn, type ParsedSql, parseSql, serializeSql } from './syntax-tree.ts';
 import { columnNameOf, groupsOf } from './trace-columns.ts';
 
@@ -94,7 +94,7 @@ async function withKeys(
 
   const accepted: number[] = [];
   let rewritten = sql;
-  let isComplete = !nodes.some(ordersUnnamedColumns);
+  let isComplete = !nodes.some((node) => ordersUnnamedColumns(node) || ordersList(node));
   for (const i of sitesIn(JSON.parse(written)).keys()) {
     try {
       const candidate = await deserializeSql(connection, withKeysAt([...accepted, i]));
@@ -218,7 +218,7 @@ const isSortKey = (node: Node): boolean => 'null_order' in node;
 /** The expressions that a sort key, a comparison or a function such as `max` orders. */
 function orderedBy(node: Node): Node[] {
   if (isSortKey(node)) return [node.expression as Node];
-  if (!orders(node)) return [];
+  if (!orders(node) || ordersList(node)) return [];
   if (!node.function_name) return operandsOf(node);
   // Further operands are a count or a filter.
   return orderedOperandsOf(node).slice(0, /^(least|greatest)$/.test(String(node.function_name)) ? undefined : 1);

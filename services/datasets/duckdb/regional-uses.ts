@@ -45,6 +45,8 @@ interface UseRules {
   isNested?: boolean;
   /** The name is that of a map, so the values of all its keys count. */
   isMap?: boolean | undefined;
+  /** An expression that passes the column's values on, such as `lag`, counts as the column. */
+  followsValues?: boolean;
 }
 
 interface ColumnUses {
@@ -59,7 +61,11 @@ interface ColumnUses {
   isOnlySelected: boolean;
 }
 
-export function findUses(nodes: readonly Node[], name: string, { equalsText, position, isNested, isMap }: UseRules): ColumnUses {
+export function findUses(
+  nodes: readonly Node[],
+  name: string,
+  { equalsText, position, isNested, isMap, followsValues }: UseRules,
+): ColumnUses {
   const takesText = (node: Node): boolean =>
     TEXT_FUNCTION.test(String(node.function_name)) || (!isNested && takesCharacters(node)) || equalsText(node);
   const names = new Set([name]);
@@ -67,12 +73,18 @@ export function findUses(nodes: readonly Node[], name: string, { equalsText, pos
   const isColumn = (node: Node): boolean => {
     if (node.class === 'COLUMN_REF')
       return (node.column_names as string[]).slice(isMap ? -2 : -1).some((each) => names.has(each.toLowerCase()));
+    if (followsValues && passedOn(node).some(isColumn)) return true;
     if (!isNested || !extracts(node)) return keepsText(node) && isColumn(operandsOf(node)[0]!);
     const [container, selector] = operandsOf(node);
     const key = selector && lastKeyOf(selector);
     return key === name || ((key === undefined || isMap === true) && isColumn(container!));
   };
-  for (const node of nodes) if (node.alias && node.class && isColumn(node)) names.add(String(node.alias).toLowerCase());
+  const addNames = (node: Node): void => {
+    if (node.alias && node.class && isColumn(node)) names.add(String(node.alias).toLowerCase());
+    for (const value of unpivotedAs(node, names)) names.add(value.toLowerCase());
+  };
+  // Inner queries come last, and name what the outer ones use.
+  for (const node of [...nodes.toReversed(), ...nodes]) addNames(node);
 
   const parents = nodes.filter((node) => node.class && operandsOf(node).some(isColumn));
   const textUses = parents.filter((node) => keepsText(node) || takesText(node));
@@ -97,6 +109,24 @@ export function findUses(nodes: readonly Node[], name: string, { equalsText, pos
     isRedefined: selected.some((item) => names.has(String(item.alias).toLowerCase()) && converts(item)),
     isOnlySelected: names.size === 1 && nodes.filter(isColumn).every((node) => selected.includes(node)),
   };
+}
+
+const PASSES_ON =
+  /^(list|array_agg|any_value|arbitrary|(first|last)(_value)?|nth_value|lag|lead|mode|arg_?(min|max)|(min|max)_by|list_distinct|unnest|nullif)$/;
+
+/** The operands whose values an expression returns unchanged, perhaps in a list. */
+function passedOn(node: Node): Node[] {
+  if (node.class === 'CASE' || node.type === 'OPERATOR_COALESCE') return operandsOf(node);
+  return PASSES_ON.test(String(node.function_name)) ? ((node.children ?? []) as Node[]).slice(0, 1) : [];
+}
+
+/** The columns in which an unpivot returns the values of one of these. */
+function unpivotedAs(node: Node, names: ReadonlySet<string>): string[] {
+  if (node.type !== 'PIVOT' || (node.aggregates as Node[]).length > 0) return [];
+  const isNamed = (name: unknown): boolean => names.has(String(name).toLowerCase());
+  const selectsIt = ({ class: kind, expr, exclude_list, value }: Node): boolean =>
+    kind === 'STAR' ? !expr && !(exclude_list as string[]).some(isNamed) : isNamed(value);
+  return nodesIn(node.pivots).some(selectsIt) ? (node.unpivot_names as string[]) : [];
 }
 
 /** A union has the columns of its first query. */
@@ -148,8 +178,13 @@ export const orderedOperandsOf = (node: Node): Node[] => operandsOf(node).slice(
 
 export const isEquality = (node: Node): boolean => /^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type));
 
+/** These order values that have no expression of their own, so no sort key can take their place. */
+export const ordersList = (node: Node): boolean =>
+  /^((list|array)_(min|max|median|(reverse_)?sort)|median|quantile(_disc)?)$/.test(String(node.function_name));
+
 export const orders = (node: Node): boolean =>
-  /^(min|max|(arg_?(min|max)|(min|max)_by)|least|greatest|list_(min|max|(reverse_)?sort))$/.test(String(node.function_name)) ||
+  /^(min|max|(arg_?(min|max)|(min|max)_by)|least|greatest)$/.test(String(node.function_name)) ||
+  ordersList(node) ||
   /^COMPARE_((LESS|GREATER)THAN\w*|(NOT_)?BETWEEN)$/.test(String(node.type));
 
 /** As `o['d']`, `l[1].d`, `o->>'d'` and `unnest(l)` do. DuckDB parses `o->'d'` as a lambda. */

@@ -55,22 +55,25 @@ interface MergedFooters {
   /** An example from each column of text such as `99,25`. */
   regional: Map<string, string>;
   dates: Map<string, RegionalDates>;
+  nestedDates: Map<string, NonNullable<TableColumn['nestedDates']>>;
   times: Map<string, IsoTimes | undefined>;
   originals: OriginalTypes | undefined;
 }
 
-function readingOf({ columns, hasRows, nonZero, regional, dates, times, originals }: MergedFooters): TableReading {
+function readingOf({ columns, hasRows, nonZero, regional, dates, nestedDates, times, originals }: MergedFooters): TableReading {
   const withZeros = (column: TableColumn): TableColumn =>
     column.hasOnlyNulls || nonZero.has(column.name) ? column : { ...column, hasOnlyZeros: true };
   const withDates = (column: TableColumn): TableColumn =>
     column.type === 'VARCHAR' && dates.has(column.name) ? { ...column, dates: dates.get(column.name) } : column;
+  const withNested = (column: TableColumn): TableColumn =>
+    nestedDates.has(column.name) ? { ...column, nestedDates: nestedDates.get(column.name)! } : column;
   const withTimes = (column: TableColumn): TableColumn => (times.has(column.name) ? { ...column, times: times.get(column.name) } : column);
   const warnings = [...regional].map(
     ([name, example]) =>
       `${name} is text here, such as "${example}", and sorts as text; for numbers, cast it to a decimal in the query that reads the files`,
   );
   return {
-    columns: columns.map(tableColumn).map(withZeros).map(withDates).map(withTimes),
+    columns: columns.map(tableColumn).map(withZeros).map(withDates).map(withNested).map(withTimes),
     ...(!hasRows && { isEmpty: true }),
     ...(originals && { originals }),
     ...asWarnings(warnings),
@@ -84,6 +87,7 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
   const groups = new Map<string, FileGroup>();
   const [nonZero, regional] = [new Set<string>(), new Map<string, string>()];
   const dates = new Map<string, RegionalDates>();
+  const nestedDates: MergedFooters['nestedDates'] = new Map();
   const times: MergedFooters['times'] = new Map();
   const originals = new OriginalTypesFinder();
   const addFile = async ([index, file]: [number, TableFile]): Promise<void> => {
@@ -104,6 +108,7 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
         hasOnlyZeros,
         regionalNumber,
         dates: ownDates,
+        nestedDates: ownNested = [],
         times: ownTimes,
         magnitude = Number.POSITIVE_INFINITY,
       } = statistics.columns.get(column.name) ?? {};
@@ -111,6 +116,9 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
       if (!hasOnlyZeros || isNested) nonZero.add(column.name);
       if (regionalNumber) regional.set(column.name, regionalNumber);
       if (ownDates) dates.set(column.name, ownDates);
+      const known = nestedDates.get(column.name) ?? [];
+      const added = ownNested.filter((key) => !known.some(({ name }) => name === key.name));
+      if (added.length > 0) nestedDates.set(column.name, [...known, ...added]);
       if (ownTimes) times.set(column.name, mergeTimes(times.get(column.name), ownTimes));
       column.hasOnlyNulls &&= statistics.rows === 0 || column.type.kind === 'null' || (hasOnlyNulls && !isNested);
       column.filledLeaves = leavesOf(column.type).map((_, i) => column.filledLeaves?.[i] || (filledLeaves?.[i] ?? true));
@@ -134,6 +142,7 @@ async function mergeFooters(files: readonly TableFile[], describe: DescribeFoote
     nonZero,
     regional,
     dates,
+    nestedDates,
     times,
     originals: originals.result(),
   };

@@ -7,7 +7,6 @@ import { DUCKDB_ENCODINGS } from '../../base/duckdb-encodings.ts';
 import type { Notes } from '../../base/notes.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import { DatasetError } from '../../datasets/contract.ts';
-import type { CsvInspection } from '../../datasets/core/csv-reading.ts';
 import { type Finding, notesOfFindings } from '../../datasets/core/findings.ts';
 import { withSqlHints } from '../../datasets/core/reading-hints.ts';
 import { describeTotal, rowFindings } from '../../datasets/core/row-findings.ts';
@@ -19,13 +18,14 @@ import { inspectCsv } from '../../datasets/schema/inspect-csv.ts';
 import { samplesOf, type TableFile } from '../../datasets/schema/samples.ts';
 import { FuxiError } from '../contract.ts';
 import type { RunnerServices } from '../runner/runner-services.ts';
+import { refuseGuessedDates } from './guessed-dates.ts';
 import { nameSentCsv, type SentCsv } from './name-sent-csv.ts';
 import { runQuery } from './run-query.ts';
 import { openUnobserved, sentStorage } from './sent-storage.ts';
 
 /**
  * Skips the files that the detection refuses, since DuckDB may read them.
- * Errors: InputCorrupt, for text that DuckDB can't decode, a labelled total, or dates with two readings; InvalidJob.
+ * Errors: InputCorrupt, for text that DuckDB can't decode, a labelled total, or dates that it would guess; InvalidJob.
  */
 export async function sentCsvWarnings(
   connection: DuckDBConnection,
@@ -46,7 +46,7 @@ export async function sentCsvWarnings(
       if (!named.mayAcceptAnyText) await refuseIgnoredMark(file.path, encoding, services);
       if (!inspection) continue;
       if (inspection.total?.label !== undefined) throw refuseTotal(file.path, inspection.total);
-      if (named.isGuessed) refuseGuessedDates(inspection, analysis);
+      if (named.isGuessed) await refuseGuessedDates(connection, inspection, analysis);
       const found = rowFindings(inspection, true);
       // The skipped rows may be the units, or all rows above the second header.
       findings.push(...found.filter(({ cause }) => !named.skipsRows || cause === 'total'));
@@ -75,21 +75,6 @@ async function refuseIgnoredMark(path: string, encoding: string | undefined, { w
     'InputCorrupt',
     `${path} is ${mark.encoding.toUpperCase()} text, which a file of the project must declare; write ${call}`,
   );
-}
-
-/** DuckDB would take one of the readings. */
-function refuseGuessedDates({ path, start, kinds }: CsvInspection, { isStar, columns }: QueryAnalysis): void {
-  for (const [i, { dates }] of kinds.entries()) {
-    const { example, formats = [] } = dates.found ?? {};
-    const isUsed = isStar || columns.has(start.rows[0]![i]?.trim().toLowerCase() ?? '');
-    if (!isUsed || formats.length < 2 || !formats[0]!.includes('%m')) continue;
-    const option = formats[0]!.includes('%M') ? 'timestampformat' : 'dateformat';
-    const calls = formats.map((format) => `read_csv(${quoted(path)}, ${option} = ${quoted(format)})`).join(' or ');
-    throw new FuxiError(
-      'InputCorrupt',
-      `no date of ${path}, such as "${example}", shows whether the day or the month comes first; write ${calls}`,
-    );
-  }
 }
 
 function refuseTotal(path: string, total: TotalRow): FuxiError {

@@ -10,7 +10,7 @@ import { findColumn, nameInFiles, type TableColumn } from './table-columns.ts';
 export type Alteration = (columns: readonly TableColumn[], past: readonly TableColumn[]) => TableColumn[];
 
 export const addColumn =
-  ({ name, key: _, hadDates: __, ...added }: Omit<TableColumn, 'id'>): Alteration =>
+  ({ name, key: _, ...added }: Omit<TableColumn, 'id'>): Alteration =>
   (columns, past) => {
     if (findColumn(columns, name))
       throw new SqlError('InvalidSql', `there is a column ${name} already`, { details: { sqlState: DUPLICATE_COLUMN } });
@@ -29,11 +29,17 @@ export const changeColumn =
     return columns.map((column) => (column === changed ? change(column) : column));
   };
 
+/** The column without the marks of a type that was inferred. */
+export const asDeclared = ({ hadDates: _, nested: __, ...column }: TableColumn): TableColumn => column;
+
 /** The column gets a new id, because an id has one stored type in all files and versions. The caller must rewrite the rows. */
 export const retypeColumn =
   (name: string, form: ColumnForm): Alteration =>
   (columns, past) =>
-    changeColumn(name, (old) => addColumn({ ...withFormOf(old, form), isRetyped: true })([], [...past, ...columns])[0]!)(columns, past);
+    changeColumn(name, (old) => addColumn({ ...withFormOf(asDeclared(old), form), isRetyped: true })([], [...past, ...columns])[0]!)(
+      columns,
+      past,
+    );
 
 export const dropColumn =
   (name: string): Alteration =>

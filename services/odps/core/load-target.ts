@@ -2,7 +2,7 @@
 
 import { quotedName } from '../../base/sql-quote.ts';
 import { SqlError } from '../contract.ts';
-import { canPartition, findColumn, nameInFiles, type TableColumn } from './table-columns.ts';
+import { canPartition, findColumn, type NestedDates, nameInFiles, nestedMarkOf, type TableColumn } from './table-columns.ts';
 import { isSystemSchema, splitTableName } from './table-name.ts';
 
 /** What a table's files depend on. */
@@ -38,12 +38,13 @@ export function checkNewTableName(name: string): void {
 export const UNKNOWN_COLUMN = { name: 'column0', type: 'VARCHAR' };
 
 /** The layout of a new table: the columns of the rows, and then the partition columns that they lack. Errors: InvalidSql. */
-export function newLayout(partition: Partition, given: readonly RowColumn[]): TableLayout {
+export function newLayout(partition: Partition, given: readonly (RowColumn & NestedDates)[]): TableLayout {
   const added = Object.keys(partition).flatMap((name) => (findColumn(given, name) ? [] : [{ name, type: 'VARCHAR' }]));
-  const columns = [...(given.length > 0 ? given : [UNKNOWN_COLUMN]), ...added].map(({ name, type }, i) => {
+  const columns = [...(given.length > 0 ? given : [UNKNOWN_COLUMN]), ...added].map((column, i) => {
+    const { name, type } = column;
     const isText = type === 'VARCHAR' || isNullType(type);
     const isDate = /^\d{4}-\d\d-\d\d$/.test(partitionValue(partition, name) ?? '');
-    return { id: i + 1, name, type: isText ? (isDate ? 'DATE' : 'VARCHAR') : type };
+    return { id: i + 1, name, type: isText ? (isDate ? 'DATE' : 'VARCHAR') : type, ...nestedMarkOf(column) };
   });
   const partitionedBy = Object.keys(partition).map((name) => {
     const { id, type } = findColumn(columns, name)!;

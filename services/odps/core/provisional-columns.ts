@@ -7,7 +7,7 @@
 import { addColumn } from './alter-columns.ts';
 import { withFormOf } from './column-form.ts';
 import { partitionColumns, type RowColumn, type TableLayout, UNKNOWN_COLUMN } from './load-target.ts';
-import { findColumn, type TableColumn } from './table-columns.ts';
+import { type FileRanges, findColumn, type TableColumn } from './table-columns.ts';
 
 export interface ExistingLayout extends TableLayout {
   /** The ids of the provisional columns. */
@@ -15,6 +15,8 @@ export interface ExistingLayout extends TableLayout {
   /** The columns that the table had before, whose ids and keys are not reused. */
   past: TableColumn[];
   isUnfilled: boolean;
+  /** One of its files, if it has any. */
+  firstFiles?: { ranges: FileRanges | null }[];
   /** Set if the table follows its program (follow-program.ts). */
   programs?: string[] | undefined;
   /** Its enums take the labels of a load (enum-labels.ts). */

@@ -1,3 +1,5 @@
+import type { TableColumn as ReadColumn } from '../../datasets/contract.ts';
+
 /** A column of a table in the catalogue. */
 export interface TableColumn {
   /** Stable across renames, and never reused. Also written to the files as the field id, for other engines. */
@@ -17,10 +19,18 @@ export interface TableColumn {
   provisionalAt?: number;
   /** The type is text that was inferred from dates (store/text-dates.ts). */
   hadDates?: true;
+  /** The same for nested text, of which the catalogue has no statistics: what the first rows had. */
+  nested?: NestedDates;
   /** A SQL expression. */
   default?: string;
   comment?: string;
 }
+
+export type NestedDates = Pick<ReadColumn, 'nestedDates' | 'times'>;
+
+/** The mark for a column that takes its type from this one. */
+export const nestedMarkOf = ({ type, nestedDates, times }: Pick<ReadColumn, 'type'> & NestedDates): Pick<TableColumn, 'nested'> =>
+  type !== 'VARCHAR' && (nestedDates || times) ? { nested: { ...(nestedDates && { nestedDates }), ...(times && { times }) } } : {};
 
 export const nameInFiles = ({ key, name }: Pick<TableColumn, 'key' | 'name'>): string => key ?? name;
 

@@ -4,10 +4,14 @@ import { NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { defaultSql } from '../core/values-query.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
+import { refuseOtherSpelling } from '../store/text-dates.ts';
 import { type AssignedColumn, checkValues } from './check-values.ts';
 import type { OpenQuery } from './open-query.ts';
 import { RESULT_TABLE } from './run-query.ts';
 import { writeFiles } from './write-files.ts';
+
+/** A table that is being created has no `files`. */
+type TargetTable = Pick<StoredTable, 'name' | 'columns' | 'partitionedBy'> & Partial<Pick<StoredTable, 'files'>>;
 
 /**
  * Writes a query's result to local Parquet files, which the caller adds to a table. Errors: InvalidSql if a value does not fit.
@@ -16,7 +20,7 @@ import { writeFiles } from './write-files.ts';
  */
 export async function saveResult(
   query: OpenQuery,
-  table: Pick<StoredTable, 'columns' | 'partitionedBy'>,
+  table: TargetTable,
   targets: readonly TableColumn[] = table.columns,
   constants: ReadonlyMap<number, string | null> = new Map(),
 ): Promise<TableFile[]> {
@@ -34,10 +38,11 @@ export async function saveResult(
 export async function saveRows(
   { connection, directory }: Pick<OpenQuery, 'connection' | 'directory'>,
   rows: string,
-  table: Pick<StoredTable, 'columns' | 'partitionedBy'>,
+  table: TargetTable,
   assigned: readonly AssignedColumn[],
   constants: ReadonlyMap<number, string | null> = new Map(),
 ): Promise<TableFile[]> {
+  for (const { to, type } of assigned) refuseOtherSpelling(table.name, to, type, table.files ?? []);
   await checkValues(connection, rows, assigned);
   const selected = table.columns.map((column) => {
     const [given, value] = [assigned.find(({ to }) => to === column), constants.get(column.id)];

@@ -7,7 +7,7 @@ import type { Queryable } from '../../base/database.ts';
 import { isAppend, isMerge } from '../../base/output-mode.ts';
 import { quoted } from '../../datasets/client.ts';
 import type { TableColumn } from '../../datasets/contract.ts';
-import type { TableDestination, TableRows } from '../../fuxi/tables-contract.ts';
+import { replacesAll, type TableDestination, type TableRows } from '../../fuxi/tables-contract.ts';
 import { SqlError } from '../contract.ts';
 import { addColumn } from '../core/alter-columns.ts';
 import { withLoadedLabels } from '../core/enum-labels.ts';
@@ -31,7 +31,9 @@ import { checkValues } from '../engine/check-values.ts';
 import { type AllowsPortable, storableColumns } from '../engine/new-columns.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { hasSchema } from '../store/schema-store.ts';
+import type { TableFile } from '../store/stored-table.ts';
 import { isMadeByJob, readPrograms } from '../store/table-programs.ts';
+import { refuseOtherSpelling } from '../store/text-dates.ts';
 import { followColumns, followsLoad, showsColumns } from './follow-program.ts';
 import type { StagedLoad } from './manifest.ts';
 
@@ -65,7 +67,10 @@ export type LoadPlan = Pick<
   | 'clearedAtMs'
 >;
 
-const firstFileOf = combinedSelect<{ name: string }>('name text', sql`select from odps.table_files where "table" = given.name limit 1`);
+const firstFileOf = combinedSelect<{ name: string }, Pick<TableFile, 'ranges'>>(
+  'name text',
+  sql`select ranges from odps.table_files where "table" = given.name limit 1`,
+);
 
 /** The layout of the destination; undefined if a load would create the table. Errors: InvalidSql if no load can go there. */
 export async function findLayout(db: Queryable, destination: TableDestination): Promise<ExistingLayout | undefined> {
@@ -82,6 +87,7 @@ export async function findLayout(db: Queryable, destination: TableDestination): 
       columns,
       partitionedBy,
       past,
+      firstFiles: files,
       provisional: provisionalIds(found),
       isUnfilled: isUnfilled({ ...found, files }),
       programs: await readPrograms(db, name),
@@ -128,6 +134,8 @@ async function planLoad(
     );
     if (existing.provisional.length > 0) layout = settleLayout(existing, await layoutOf(columns), contentOf);
     if (existing.followsLabels) layout.columns = withLoadedLabels(layout.columns, columns);
+    for (const to of replacesAll(destination) ? [] : layout.columns)
+      refuseOtherSpelling(table, to, findColumn(columns, to.name)?.type ?? '', existing.firstFiles ?? []);
     if (isMerge(destination)) checkKeyTypes(table, layout, destination.key, columns);
     if (needsAllColumns) checkNoColumnIsMissing(table, layout, partition, columns);
     const added = addsColumns ? columns.filter(({ name }) => !findColumn(layout.columns, name)) : [];

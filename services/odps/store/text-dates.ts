@@ -3,8 +3,12 @@
  * marked, and queries then treat it like that of a task's table. The dates are found anew in the current files, so the mark has no effect once
  * the column has other text. A column that somebody has declared as text is never marked.
  */
-import { addBounds, type DatesInText } from '../../datasets/client.ts';
-import type { FileRanges, TableColumn } from '../core/table-columns.ts';
+import { addBounds, type DatesInText, quoted, quotedName } from '../../datasets/client.ts';
+import type { TableColumn as ReadColumn } from '../../datasets/contract.ts';
+import { SqlError } from '../contract.ts';
+import { asDeclared } from '../core/alter-columns.ts';
+import { alterSql } from '../core/load-target.ts';
+import { type FileRanges, findColumn, type NestedDates, nestedMarkOf, type TableColumn } from '../core/table-columns.ts';
 
 type Files = readonly { ranges?: FileRanges | null | undefined }[];
 
@@ -20,7 +24,35 @@ export function markDates(columns: readonly TableColumn[], files: Files, isInfer
 }
 
 /** What a query must know about the text of a column. */
-export const datesOfColumn = (column: TableColumn, files: Files): DatesInText => (column.hadDates ? datesIn(column, files) : {});
+export const datesOfColumn = (column: TableColumn, files: Files): DatesInText & NestedDates =>
+  column.hadDates ? datesIn(column, files) : { ...column.nested };
+
+/** Marks the columns of `create table … as`. Text that the query makes itself, or that is declared as text, has no mark. */
+export function markDatesOfQuery(columns: readonly TableColumn[], files: Files, read: readonly ReadColumn[]): TableColumn[] {
+  if (!read.some(({ dates, nestedDates, times }) => dates || nestedDates || times)) return [...columns];
+  return markDates(columns, files).map((column) => {
+    const source = findColumn(read, column.name);
+    if (!source) return column;
+    if (column.type !== 'VARCHAR') return /VARCHAR|JSON/.test(column.type) ? { ...column, ...nestedMarkOf(source) } : column;
+    if (source.isGiven) return asDeclared(column);
+    // The table may begin without rows.
+    return source.dates ? { ...column, hadDates: true } : column;
+  });
+}
+
+/** A query that compares a file's dates returns them as dates. Errors: InvalidSql if these would join text that spells them otherwise. */
+export function refuseOtherSpelling(table: string, column: TableColumn, givenType: string, files: Files): void {
+  if (!/^(DATE|TIMESTAMP[\w ]*)$/.test(givenType)) return;
+  const { example, formats = [] } = datesIn(column, files.slice(0, 1)).dates ?? {};
+  if (example === undefined) return;
+  const name = quotedName(column.name);
+  const conversions = formats.map((format) => `strptime(${name}, ${quoted(format)})`).join(' or ') || 'strptime with their format';
+  throw new SqlError(
+    'InvalidSql',
+    `the column ${column.name} of the table ${table} has dates as text, such as ${JSON.stringify(example)}, and the new rows would spell them in another way. ` +
+      `To keep their text, let the query compare ${conversions} instead of ${name}. To store dates, run: ${alterSql(table, [`alter ${name} type ${givenType} using ${conversions}`])}`,
+  );
+}
 
 function datesIn({ id, type }: TableColumn, files: Files): DatesInText {
   if (type !== 'VARCHAR') return {};

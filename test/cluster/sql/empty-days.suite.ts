@@ -42,6 +42,8 @@ export function emptyDaysSuite(cluster: () => TestCluster): void {
       await expect(run({ t: query(latest, { result: true }) })).rejects.toThrow();
       const { values } = await run({ t: query(`select max(strptime(paid, '%m/%d/%Y'))::date as day from ${table}`, { result: true }) });
       expect(values!.t).toEqual([{ day: '2026-01-02' }]);
+      await expect(load(table, 3, 'paid\n1/14/2026\n', 'max(paid) as paid')).rejects.toThrow();
+      expect(String(await sql(`select count(*) from ${table}`))).toBe('2');
     });
 
     it('may be loaded beside full ones: by the same job, and by other jobs at the same time', async () => {

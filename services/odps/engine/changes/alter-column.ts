@@ -2,7 +2,7 @@
 
 import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
-import { type Alteration, addColumn, changeColumn, knownColumn, retypeColumn } from '../../core/alter-columns.ts';
+import { type Alteration, addColumn, asDeclared, changeColumn, knownColumn, retypeColumn } from '../../core/alter-columns.ts';
 import type { ChangeOf, SqlSpan } from '../../core/change.ts';
 import { type ColumnForm, isSameForm, withFormOf } from '../../core/column-form.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
@@ -43,10 +43,13 @@ export async function addTableColumn(context: ChangeContext, change: ChangeOf<'a
 
 export async function alterType(context: ChangeContext, change: ChangeOf<'alter type'>, signal: AbortSignal): Promise<ChangeAnswer> {
   const { table, using } = change;
-  const { columns, partitionedBy } = await findWritableTable(context, table);
+  const { id, columns, partitionedBy } = await findWritableTable(context, table);
   const old = knownColumn(columns, change.column);
   const { form, notes } = await storableForm(context, table, old.name, change.type, signal);
-  if (isSameForm(form, old) && !using) return { ...ALTERED, notes };
+  if (isSameForm(form, old) && !using) {
+    if (old.hadDates || old.nested) await context.services.store.alter(id, changeColumn(old.name, asDeclared));
+    return { ...ALTERED, notes };
+  }
   if (partitionedBy.includes(old.id)) throw new SqlError('InvalidSql', `the table ${table} is partitioned by ${old.name}`);
   if (old.default) await checkedDefault(context, old.default, withFormOf(old, form), signal);
   const selected = using ? ['* replace ((', using, `\n) as ${quotedName(old.name)})`] : ['*'];

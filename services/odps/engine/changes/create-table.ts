@@ -6,7 +6,7 @@ import { ComposedSql } from '../../core/composed-sql.ts';
 import { canPartition, findColumn, type TableColumn } from '../../core/table-columns.ts';
 import { splitTableName } from '../../core/table-name.ts';
 import { tableExists } from '../../store/create-table.ts';
-import { markDates } from '../../store/text-dates.ts';
+import { markDatesOfQuery } from '../../store/text-dates.ts';
 import { checkTableRight } from '../check-rights.ts';
 import { earlierTypeNotes, storableColumns } from '../new-columns.ts';
 import type { OpenQuery } from '../open-query.ts';
@@ -54,7 +54,8 @@ async function createFromResult(context: ChangeContext, change: Create, query: O
   const table = { id: randomUUID(), name, spelling, owner: context.user.name, columns, partitionedBy: partitionIds(columns, change) };
   const files = await store.store(table.id, await saveResult(query, table), signal);
   if (change.replaces) await store.drop(name);
-  await store.create({ ...table, columns: markDates(columns, files), files });
+  const read = query.tables.flatMap((source) => source.columns);
+  await store.create({ ...table, columns: markDatesOfQuery(columns, files, read), files });
   const notes = defined.some(({ isKey }) => isKey) ? [KEYS_NOTE] : notesOf(query);
   return { command: 'CREATE TABLE', changed: countRows(files), notes: [...notes, ...earlierTypeNotes(found, columns)] };
 }

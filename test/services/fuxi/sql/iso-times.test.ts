@@ -82,6 +82,11 @@ test('times with one offset are compared with a day in their own time, and with 
   expect(await ask("from input where d > '2025-12-31 22:00:00+00'", times)).toBe(`2|${times[1]}`);
 });
 
+test('a list of mixed times, where no key can stand, is not sorted as text', async () => {
+  await expect(ask('select list(d order by d) from input', [SUMMER, WINTER])).rejects.toThrow('Write d::timestamptz');
+  expect(await ask('select median(d) from input', [WINTER, WINTER])).toBe(WINTER);
+});
+
 test('a pivot, where no key can stand, is refused if the times may be mixed', async () => {
   const sql = 'pivot input on id > 0 using max(d)';
   await expect(ask(sql, [SUMMER, WINTER])).rejects.toThrow('Write d::timestamptz');

@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import type { SplitsFile } from '../../../../services/datasets/contract.ts';
+import { readDeclaredSchema } from '../../../../services/fuxi/functions/read-schema.ts';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
 import { files, runSql } from './run-sql.ts';
@@ -157,6 +159,46 @@ describe('dates in a JSON map', () => {
       "select any_value(m['k0']), max(strptime(m['k1'], '%m/%d/%Y'))::date, max(o['k0'].n), max(list_max(map_keys(m))) from input";
     expect(await run(sql)).toBe('12/31/2025\t2026-01-02\t1\tk99\n');
   });
+});
+
+describe("dates in an earlier task's table", () => {
+  const rows = ['12/31/2025', '01/02/2026'].map((d) => ({ day: d, o: { d, n: 'x' }, days: [d], l: [{ e: d }] }));
+  async function run(sql: string): Promise<string> {
+    const { bytes } = await runSql('from input', { input: files('json', rows.map((row) => JSON.stringify(row)).join('\n')), to: 'table' });
+    const table = await readDeclaredSchema('/in/0.parquet', bytes);
+    const plan = { files: ['/in/0.parquet'], table, instances: [[[0, 0, 1]]] } as SplitsFile;
+    return String((await runSql(sql, { input: files('parquet', bytes), plan })).bytes);
+  }
+
+  test.each([
+    'select max(o.d) from input',
+    'select max(l[1].e) from input',
+    'select max(days[1]) from input',
+    'select list(day order by day) from input',
+    'select median(day) from input',
+    'select max(a) from (select any_value(day) as a from input group by o)',
+    'select max(b) from (select coalesce(a, day) as b from (select day, lag(day) over () as a from input))',
+    'select max(val) from (unpivot (select day from input) on day into name k value val)',
+  ])('are not ordered as text: %s', async (sql) => {
+    await expect(run(sql)).rejects.toThrow('it is text here');
+  });
+
+  test('leave other keys and counts alone', async () => {
+    expect(await run('select max(o.n), max(len(days)), len(list(day)), max(case when day is null then 0 else 1 end) from input')).toBe(
+      'x\t1\t2\t1\n',
+    );
+  });
+
+  test('get advice that fits a list', async () => {
+    const message = await run('select list_max(days) from input').catch(String);
+    const [, asDates, asText] = /To compare dates, write (.*?)(?: or .*)? for it. To compare its text, write (.*)/.exec(message)!;
+    expect(await run(`select list_max(${asDates})::date, list_max(${asText}) from input limit 1`)).toBe('2025-12-31\t12/31/2025\n');
+  });
+});
+
+test('dates are compared as dates after an unpivot', async () => {
+  expect(await ask('select min(val) from (unpivot input on day into name k value val)', AMERICAN)).toBe('2025-12-25');
+  expect(await ask('select max(value) from (unpivot input on columns(* exclude day))', AMBIGUOUS)).toBe('3');
 });
 
 test('a query that needs both the text and the dates is refused', async () => {

@@ -22,6 +22,8 @@ const FILES = {
   'units.csv': 't,temp\ns,°C\n1,20.5\n2,21\n',
   'polish.csv': Buffer.from('name,n\nNowak,1\nWa\xb3\xeacka,2\n', 'latin1'),
   'days.csv': 'day,n\n12/01/2025,1\n01/02/2026,2\n',
+  'versions.csv': 'v,n\n1.2.10,1\n1.10.11,2\n2.1.13,3\n',
+  'short.csv': 'day,n\n14/01/26,1\n15/01/26,2\n',
   'de.csv': 'id,d\n1,14.01.2026 09:30\n2,31.12.2025 10:00\n',
   'months.csv': 'id,d\n1,01/2026\n2,12/2025\n',
   'oracle.csv': 'id,d\n1,14-JAN-26\n2,31-DEC-25\n',
@@ -77,6 +79,8 @@ test.each([
   ['name', 'little.csv', "write read_csv('little.csv', encoding = 'utf-16le')", "encoding = 'utf-16le'", 'Wałęcka'],
   ['name', 'big.csv', "write read_csv('big.csv', encoding = 'utf-16be')", "encoding = 'utf-16be'", 'Wałęcka'],
   ['name', 'unmarked.csv', /unmarked\.csv, line 1 has a zero byte.*write read_csv/, "encoding = 'utf-16le'", 'Wałęcka'],
+  ['v', 'versions.csv', /as a date.*types = \{'v': 'text'\}/, "types = {'v': 'text'}", '2.1.13'],
+  ['day', 'short.csv', /its century/, "dateformat = '%d/%m/%y'", '2026-01-15'],
   ['day', 'days.csv', /whether the day or the month comes first/, "dateformat = '%m/%d/%Y'", '2026-01-02'],
 ])('the column %s of %s is refused, until the call has an option', async (column, path, message, option, value) => {
   await expect(runSql(`select max(${column}) from '${path}'`, { workDirectory })).rejects.toThrow(message);

@@ -23,6 +23,12 @@ test('the sum of generated files is that of their rows, with a total at either e
   }
 });
 
+test('a total of values that cancel is left out, and another row with 0 is not', async () => {
+  const count = async (last: string): Promise<string> =>
+    String((await runSql('select count(*) from input', { input: files('csv', `name,n\na,10\nb,-25\nc,15\n${last},0\n`) })).bytes);
+  expect([await count('Total'), await count('d')]).toEqual(['3\n', '4\n']);
+});
+
 test('a total that no sample of a compressed file had is refused when the file is read', async () => {
   const count = async (last: string, keepTotals = false): Promise<string> => {
     const text = `city,n\n${'Ulm,2\n'.repeat(50_000)}${last}\n`;

@@ -370,6 +370,39 @@ describe('dates that a new table has taken as text', () => {
     expect((await ask(`select id from ${table} order by day desc`)).rows).toEqual(['2', '1']);
   });
 
+  test('are not ordered below a key, or in a table that began without rows', async () => {
+    const rows = [1, 2].map((id) => ({ id, o: { d: `1/${12 + id}/2026`, ts: `2025-10-26T02:${id === 1 ? '30:00+02' : '10:00+01'}:00` } }));
+    await odps.pangu.writeFile('/nested.json', rows.map((row) => JSON.stringify(row)).join('\n'));
+    await ask("create table nested as from 'pangu://test/nested.json'");
+    await expect(ask('select max(o.d) from nested')).rejects.toThrow('it is text here');
+    expect((await ask('select id from nested order by o.ts')).rows).toEqual(['1', '2']);
+
+    const path = await saved('id,day\n1,12/31/2025\n');
+    await ask(`create table later as from ${path} limit 0`);
+    await ask(`insert into later from ${path}`);
+    await expect(ask('select max(day) from later')).rejects.toThrow('it is text here');
+  });
+
+  test('match the text of their file, and get no second spelling from it', async () => {
+    const table = await tableOf('12/31/2025', '1/2/2026');
+    const path = await saved('id,day\n3,12/31/2025\n4,1/3/2026\n');
+    expect((await ask(`select b.id from ${table} a join ${path} b on a.day = b.day`)).rows).toEqual(['3']);
+    expect((await ask(`select id from ${table} where day in (select day from ${path})`)).rows).toEqual(['1']);
+    const insert = `insert into ${table} from ${path} where day >= '2026-01-01'`;
+    const message = await ask(insert).then(String, String);
+    expect(message).toContain('would spell them in another way');
+    await ask(/run: (.*)/.exec(message)![1]!);
+    await ask(insert);
+    expect((await ask(`select day from ${table} order by day`)).rows).toEqual(['2025-12-31', '2026-01-02', '2026-01-03']);
+  });
+
+  test('sort as text once that is their declared type', async () => {
+    const table = await tableOf('12/31/2025', '01/02/2026');
+    await ask(`alter table ${table} alter day type text`);
+    await ask(`create table typed as from read_csv(${await saved('id,day\n1,12/31/2025\n2,01/02/2026\n')}, types = {'day': 'text'})`);
+    for (const name of [table, 'typed']) expect((await ask(`select max(day) from ${name}`)).rows).toEqual(['12/31/2025']);
+  });
+
   test('differ from a column that is declared as text', async () => {
     await ask('create table declared (day text)');
     await ask("insert into declared values ('12/31/2025'), ('01/02/2026')");
