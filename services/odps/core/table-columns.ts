@@ -1,5 +1,3 @@
-import type { TableColumn as ReadColumn } from '../../datasets/contract.ts';
-
 /** A column of a table in the catalogue. */
 export interface TableColumn {
   /** Stable across renames, and never reused. Also written to the files as the field id, for other engines. */
@@ -26,10 +24,14 @@ export interface TableColumn {
   comment?: string;
 }
 
-export type NestedDates = Pick<ReadColumn, 'nestedDates' | 'times'>;
+/** As `datasets` has found them. The catalogue only keeps them. */
+export interface NestedDates {
+  nestedDates?: object[] | undefined;
+  times?: object | undefined;
+}
 
 /** The mark for a column that takes its type from this one. */
-export const nestedMarkOf = ({ type, nestedDates, times }: Pick<ReadColumn, 'type'> & NestedDates): Pick<TableColumn, 'nested'> =>
+export const nestedMarkOf = ({ type, nestedDates, times }: Pick<TableColumn, 'type'> & NestedDates): Pick<TableColumn, 'nested'> =>
   type !== 'VARCHAR' && (nestedDates || times) ? { nested: { ...(nestedDates && { nestedDates }), ...(times && { times }) } } : {};
 
 export const nameInFiles = ({ key, name }: Pick<TableColumn, 'key' | 'name'>): string => key ?? name;

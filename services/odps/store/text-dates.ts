@@ -8,9 +8,10 @@ import type { TableColumn as ReadColumn } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
 import { asDeclared } from '../core/alter-columns.ts';
 import { alterSql } from '../core/load-target.ts';
-import { type FileRanges, findColumn, type NestedDates, nestedMarkOf, type TableColumn } from '../core/table-columns.ts';
+import { type FileRanges, findColumn, nestedMarkOf, type TableColumn } from '../core/table-columns.ts';
 
 type Files = readonly { ranges?: FileRanges | null | undefined }[];
+type KnownDates = Pick<ReadColumn, 'dates' | 'nestedDates' | 'times'>;
 
 /** @param isInferred whether the column gets its type from these files */
 export function markDates(columns: readonly TableColumn[], files: Files, isInferred: (id: number) => boolean = () => true): TableColumn[] {
@@ -24,8 +25,8 @@ export function markDates(columns: readonly TableColumn[], files: Files, isInfer
 }
 
 /** What a query must know about the text of a column. */
-export const datesOfColumn = (column: TableColumn, files: Files): DatesInText & NestedDates =>
-  column.hadDates ? datesIn(column, files) : { ...column.nested };
+export const datesOfColumn = (column: TableColumn, files: Files): KnownDates =>
+  column.hadDates ? datesIn(column, files) : { ...(column.nested as KnownDates | undefined) };
 
 /** Marks the columns of `create table … as`. Text that the query makes itself, or that is declared as text, has no mark. */
 export function markDatesOfQuery(columns: readonly TableColumn[], files: Files, read: readonly ReadColumn[]): TableColumn[] {
