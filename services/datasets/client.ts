@@ -1,6 +1,7 @@
 /** The API for finding files and reading them as tables. Fuxi's runner imports single files instead, so that it starts fast. */
 
 export { quoted, quotedName } from '../base/sql-quote.ts';
+export { columnStatistics } from './core/column-statistics.ts';
 export { COMPRESSION_HEADER_BYTES, detectCompression, isArchiveName, isPackedName } from './core/compression.ts';
 export { rowProblem } from './core/csv-row-problem.ts';
 export { CsvRows } from './core/csv-rows.ts';

@@ -3,9 +3,10 @@
  * then refused. So only the uses that show in the query count.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import type { RegionalDates, TableColumn } from '../contract.ts';
+import type { RegionalDates } from '../contract.ts';
 import { isMonth } from '../core/date-formats.ts';
 import { uncomparableDates, uncomparableList } from '../core/regional-dates.ts';
+import { otherReferences, type TableOfColumns } from './other-references.ts';
 import { findUses, hasTextLiteral, isEquality, operandsOf, orders, textOf, type Use } from './regional-uses.ts';
 import { expressionSql, type Node, nodesIn } from './syntax-tree.ts';
 
@@ -35,21 +36,23 @@ export function dateUseOf(nodes: readonly Node[], name: string, { example }: Reg
 }
 
 /** For dates that stay text. Equal text is an equal date, so only their order is wrong. */
-export function ordersText(nodes: readonly Node[], name: string, position?: number): boolean {
-  const { isOrdered, isRedefined } = findUses(nodes, name, { equalsText, position, followsValues: true });
+export function ordersText(nodes: readonly Node[], name: string, position?: number, others?: ReadonlySet<Node>): boolean {
+  const { isOrdered, isRedefined } = findUses(nodes, name, { equalsText, position, others, followsValues: true });
   return (isOrdered || nodes.some(ordersAllColumns)) && !isRedefined;
 }
 
-/** @param isOnlyTable the query reads no other columns. @returns the refusal of a query that orders dates which stay text */
+/** @returns the refusal of a query that orders dates which stay text */
 export async function orderOfTextDates(
   connection: DuckDBConnection,
   nodes: readonly Node[],
-  columns: readonly TableColumn[],
-  isOnlyTable: boolean,
+  tables: readonly TableOfColumns[],
 ): Promise<string | undefined> {
+  const columns = tables.flatMap((table) => table.columns);
   for (const [i, column] of columns.entries()) {
     const { name, dates, nestedDates = [] } = column;
-    if (dates?.staysText && ordersText(nodes, name.toLowerCase(), isOnlyTable ? i : undefined)) return uncomparableDates(column, dates);
+    const position = tables.length === 1 ? i : undefined;
+    const isOrdered = (others?: ReadonlySet<Node>): boolean => ordersText(nodes, name.toLowerCase(), position, others);
+    if (dates?.staysText && isOrdered() && isOrdered(otherReferences(nodes, tables, column))) return uncomparableDates(column, dates);
     for (const key of nestedDates) {
       const rules = { equalsText, position: -1, isNested: true, isMap: key.isMap, followsValues: true };
       const { isColumn, isOrdered, isRedefined } = findUses(nodes, key.name.toLowerCase(), rules);
@@ -64,7 +67,9 @@ export async function orderOfTextDates(
 }
 
 const matchesColumns = (node: Node): boolean =>
-  node.class === 'SUBQUERY' || (isEquality(node) && operandsOf(node).every((operand) => operand.class === 'COLUMN_REF'));
+  node.class === 'SUBQUERY' ||
+  /^(row|(try_)?strptime)$/.test(String(node.function_name)) ||
+  ((isEquality(node) || /DISTINCT_FROM$/.test(String(node.type))) && operandsOf(node).every((operand) => operand.class === 'COLUMN_REF'));
 
 /** As `max(columns(*))` does. */
 const ordersAllColumns = (node: Node): boolean => orders(node) && operandsOf(node).some((operand) => operand.class === 'STAR');

@@ -121,7 +121,7 @@ async function switchDateColumns(
   const nodes = await nodesOfQueries(connection, texts);
   const named = withDates.find(isNamed);
   if (named && nodes.includes(OPAQUE_PIVOT)) return datesInOpaquePivot(named);
-  const refusal = await orderOfTextDates(connection, nodes, columns, tables.length === 1);
+  const refusal = await orderOfTextDates(connection, nodes, tables);
   if (refusal) return refusal;
   const hasTextPeer = columns.some((column) => column.dates?.staysText && isNamed(column));
   for (const [i, column] of columns.entries()) {

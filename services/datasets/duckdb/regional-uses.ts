@@ -47,6 +47,8 @@ interface UseRules {
   isMap?: boolean | undefined;
   /** An expression that passes the column's values on, such as `lag`, counts as the column. */
   followsValues?: boolean;
+  /** References with the column's name that mean something else. */
+  others?: ReadonlySet<Node> | undefined;
 }
 
 interface ColumnUses {
@@ -64,13 +66,14 @@ interface ColumnUses {
 export function findUses(
   nodes: readonly Node[],
   name: string,
-  { equalsText, position, isNested, isMap, followsValues }: UseRules,
+  { equalsText, position, isNested, isMap, followsValues, others }: UseRules,
 ): ColumnUses {
   const takesText = (node: Node): boolean =>
     TEXT_FUNCTION.test(String(node.function_name)) || (!isNested && takesCharacters(node)) || equalsText(node);
   const names = new Set([name]);
   /** Whether the node is the column, possibly wrapped in text-preserving functions. */
   const isColumn = (node: Node): boolean => {
+    if (others?.has(node)) return false;
     if (node.class === 'COLUMN_REF')
       return (node.column_names as string[]).slice(isMap ? -2 : -1).some((each) => names.has(each.toLowerCase()));
     if (followsValues && passedOn(node).some(isColumn)) return true;
@@ -81,6 +84,8 @@ export function findUses(
   };
   const addNames = (node: Node): void => {
     if (node.alias && node.class && isColumn(node)) names.add(String(node.alias).toLowerCase());
+    const isUnnested = node.type === 'TABLE_FUNCTION' && isColumn(node.function as Node);
+    if (isUnnested) names.add(((node.column_name_alias as string[])[0] ?? 'unnest').toLowerCase());
     for (const value of unpivotedAs(node, names)) names.add(value.toLowerCase());
   };
   // Inner queries come last, and name what the outer ones use.

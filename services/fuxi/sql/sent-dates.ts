@@ -6,33 +6,35 @@ import { jsonColumns } from '../../datasets/core/json-reading.ts';
 import { JsonShape, parseKeepingDigits } from '../../datasets/core/json-shape.ts';
 import type { QueryAnalysis } from '../../datasets/duckdb/analyze-query.ts';
 import { orderOfTextDates } from '../../datasets/duckdb/date-uses.ts';
+import type { TableOfColumns } from '../../datasets/duckdb/other-references.ts';
 import { nodesOfQueries, orders } from '../../datasets/duckdb/regional-uses.ts';
 import { expressionSql, type Node } from '../../datasets/duckdb/syntax-tree.ts';
 import { FuxiError } from '../contract.ts';
+import { refuseGuessedJsonDates, SAMPLED_ROWS } from './guessed-dates.ts';
 import { isSentPath, optionName, qualifiedName } from './name-sent-csv.ts';
 import { runQuery } from './run-query.ts';
 
-/** As many as DuckDB infers types from. */
-const SAMPLED_ROWS = 20_480;
 const TEXT_FILE = /\.([ct]sv|(nd)?json|jsonl)(\.gz|\.zst)?$/i;
 const TEXT_READER = /^read_(csv|(nd)?json)(_auto)?$/i;
 const TYPE_OPTION = /^(\w*types|columns|all_varchar)$/;
 
-/** @returns the columns of these files that have ISO times as text. Errors: InvalidJob, if the query orders other dates as text. */
+/** @returns the columns of these files that have ISO times as text. Errors: InvalidJob, if the query orders other dates as text; InputCorrupt. */
 export async function checkSentDates(connection: DuckDBConnection, sql: string, analysis: QueryAnalysis): Promise<TableColumn[]> {
   if (!/[ct]sv|json/i.test(sql)) return [];
   const nodes = await nodesOfQueries(connection, [sql]);
-  if (!nodes.some((node) => orders(node) || 'null_order' in node)) return [];
-  const tables = nodes.filter(({ type }) => type === 'BASE_TABLE' || type === 'TABLE_FUNCTION');
-  const columns: TableColumn[] = [];
-  for (const table of tables) {
+  const isOrdered = nodes.some((node) => orders(node) || 'null_order' in node);
+  const tables: TableOfColumns[] = [];
+  for (const table of nodes.filter(({ type }) => type === 'BASE_TABLE' || type === 'TABLE_FUNCTION')) {
     const from = await sentTableSql(connection, table);
+    const json = from && jsonCallOf(table, from);
+    if (json) await refuseGuessedJsonDates(connection, json, analysis);
     // The query itself reports a file that can't be read.
-    if (from) columns.push(...(await sampleColumns(connection, from, analysis).catch(() => [])));
+    const columns = from && isOrdered ? await sampleColumns(connection, from, analysis).catch(() => []) : [];
+    tables.push({ name: String(table.table_name), columns });
   }
-  const refusal = await orderOfTextDates(connection, nodes, columns, tables.length === 1);
+  const refusal = await orderOfTextDates(connection, nodes, tables);
   if (refusal) throw new FuxiError('InvalidJob', `the SQL does not fit the input: ${refusal}`);
-  return columns.filter(({ times }) => times);
+  return tables.flatMap(({ columns }) => columns.filter(({ times }) => times));
 }
 
 /** Undefined for other tables, and for a call that sets types. */
@@ -45,6 +47,14 @@ async function sentTableSql(connection: DuckDBConnection, table: Node): Promise<
   if (!TEXT_READER.test(String(call.function_name))) return undefined;
   const setsTypes = (call.children as Node[]).some((option) => TYPE_OPTION.test(optionName(option)));
   return setsTypes ? undefined : expressionSql(connection, call);
+}
+
+/** The call that reads a JSON table. Undefined for CSV, and for a call that says how dates are written. */
+function jsonCallOf(table: Node, from: string): string | undefined {
+  const call = table.function as Node | undefined;
+  if (!call) return /json/i.test(TEXT_FILE.exec(qualifiedName(table))![1]!) ? `read_json(${from})` : undefined;
+  const setsFormat = (call.children as Node[]).some((option) => /^((date|timestamp)_?format|maximum_depth)$/.test(optionName(option)));
+  return /json/i.test(String(call.function_name)) && !setsFormat ? from : undefined;
 }
 
 const asText = (column: TableColumn): TableColumn => (column.dates ? { ...column, dates: { ...column.dates, staysText: true } } : column);

@@ -98,7 +98,9 @@ export function checkKeyTypes(table: string, layout: TableLayout, key: readonly 
   for (const name of key) {
     const [from, to] = [findColumn(given, name)?.type, findColumn(layout.columns, name)];
     if (!from || !to || from === to.type || !/VARCHAR|JSON/.test(from)) continue;
-    const advice = layout.partitionedBy.includes(to.id) ? '' : `, or run: ${alterSql(table, [`alter ${quotedName(name)} type ${from}`])}`;
+    const asText = layout.partitionedBy.includes(to.id) ? '' : `, or run: ${alterSql(table, [`alter ${quotedName(name)} type ${from}`])}`;
+    // As text, the stored dates would be spelled otherwise than the new ones, and so be other keys.
+    const advice = /^(DATE|TIMESTAMP)/.test(to.type) ? ', with strptime or the option "dateFormat"' : asText;
     refuse(`the key ${name} is ${from} in the rows, but ${to.type} in the table ${table}; let the task give it that type${advice}`);
   }
 }

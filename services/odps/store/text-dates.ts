@@ -3,12 +3,14 @@
  * marked, and queries then treat it like that of a task's table. The dates are found anew in the current files, so the mark has no effect once
  * the column has other text. A column that somebody has declared as text is never marked.
  */
-import { addBounds, type DatesInText, quoted, quotedName } from '../../datasets/client.ts';
+import { createReadStream } from 'node:fs';
+import { addBounds, columnStatistics, type DatesInText, quoted, quotedName, readFooter, readFooterBytes } from '../../datasets/client.ts';
 import type { TableColumn as ReadColumn } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
 import { asDeclared } from '../core/alter-columns.ts';
 import { alterSql } from '../core/load-target.ts';
 import { type FileRanges, findColumn, nestedMarkOf, type TableColumn } from '../core/table-columns.ts';
+import type { TableFile } from './stored-table.ts';
 
 type Files = readonly { ranges?: FileRanges | null | undefined }[];
 type KnownDates = Pick<ReadColumn, 'dates' | 'nestedDates' | 'times'>;
@@ -28,17 +30,29 @@ export function markDates(columns: readonly TableColumn[], files: Files, isInfer
 export const datesOfColumn = (column: TableColumn, files: Files): KnownDates =>
   column.hadDates ? datesIn(column, files) : { ...(column.nested as KnownDates | undefined) };
 
-/** Marks the columns of `create table … as`. Text that the query makes itself, or that is declared as text, has no mark. */
-export function markDatesOfQuery(columns: readonly TableColumn[], files: Files, read: readonly ReadColumn[]): TableColumn[] {
+/**
+ * Marks the columns of `create table … as`. Text that the query makes itself, or that is declared as text, has no mark.
+ * @param local the table's files, on this disk. @param read the columns that the query reads
+ */
+export async function markDatesOfQuery(
+  columns: readonly TableColumn[],
+  local: readonly TableFile[],
+  read: readonly ReadColumn[],
+): Promise<TableColumn[]> {
   if (!read.some(({ dates, nestedDates, times }) => dates || nestedDates || times)) return [...columns];
-  return markDates(columns, files).map((column) => {
+  const statistics = local[0] && (await statisticsOf(local[0]));
+  return markDates(columns, local).map((column) => {
     const source = findColumn(read, column.name);
-    if (!source) return column;
-    if (column.type !== 'VARCHAR') return /VARCHAR|JSON/.test(column.type) ? { ...column, ...nestedMarkOf(source) } : column;
-    if (source.isGiven) return asDeclared(column);
+    if (column.type !== 'VARCHAR') return { ...column, ...nestedMarkOf({ type: column.type, ...statistics?.get(column.name) }) };
+    if (source?.isGiven) return asDeclared(column);
     // The table may begin without rows.
-    return source.dates ? { ...column, hadDates: true } : column;
+    return source?.dates ? { ...column, hadDates: true } : column;
   });
+}
+
+async function statisticsOf({ path, size }: TableFile): Promise<ReturnType<typeof columnStatistics>['columns']> {
+  const read = (start: number, length: number): AsyncIterable<Uint8Array> => createReadStream(path, { start, end: start + length - 1 });
+  return columnStatistics(readFooter(await readFooterBytes({ path, size, isCompressed: false, read }))).columns;
 }
 
 /** A query that compares a file's dates returns them as dates. Errors: InvalidSql if these would join text that spells them otherwise. */

@@ -34,15 +34,15 @@ export function emptyDaysSuite(cluster: () => TestCluster): void {
 
     it.each([
       ['dates_at_once', []],
-      ['dates_later', ['paid\n']],
+      ['dates_later', ['id,paid\n']],
     ])('does not hide that later rows have dates as text, which nobody may order: %s', async (table, earlier) => {
-      for (const [i, text] of [...earlier, 'paid\n12/31/2025\n01/02/2026\n'].entries()) await load(table, i + 1, text);
+      for (const [i, text] of [...earlier, 'id,paid\n1,12/31/2025\n2,01/02/2026\n'].entries()) await load(table, i + 1, text);
       const latest = `select max(paid) from ${table}`;
       await expect(sql(latest)).rejects.toThrow('it is text here');
-      await expect(run({ t: query(latest, { result: true }) })).rejects.toThrow();
+      await expect(run({ t: query(latest, { result: true }) })).rejects.toThrow('it is text here');
       const { values } = await run({ t: query(`select max(strptime(paid, '%m/%d/%Y'))::date as day from ${table}`, { result: true }) });
       expect(values!.t).toEqual([{ day: '2026-01-02' }]);
-      await expect(load(table, 3, 'paid\n1/14/2026\n', 'max(paid) as paid')).rejects.toThrow();
+      await expect(load(table, 3, 'id,paid\n3,1/14/2026\n', 'max(paid) as paid')).rejects.toThrow('spell them in another way');
       expect(String(await sql(`select count(*) from ${table}`))).toBe('2');
     });
 

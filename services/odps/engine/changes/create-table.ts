@@ -52,10 +52,12 @@ async function createFromResult(context: ChangeContext, change: Create, query: O
   for (const [i, { default: value }] of defined.entries())
     if (value) columns[i]!.default = await checkedDefault(context, value, columns[i]!, signal);
   const table = { id: randomUUID(), name, spelling, owner: context.user.name, columns, partitionedBy: partitionIds(columns, change) };
-  const files = await store.store(table.id, await saveResult(query, table), signal);
-  if (change.replaces) await store.drop(name);
+  const local = await saveResult(query, table);
   const read = query.tables.flatMap((source) => source.columns);
-  await store.create({ ...table, columns: markDatesOfQuery(columns, files, read), files });
+  const marked = await markDatesOfQuery(columns, local, read);
+  const files = await store.store(table.id, local, signal);
+  if (change.replaces) await store.drop(name);
+  await store.create({ ...table, columns: marked, files });
   const notes = defined.some(({ isKey }) => isKey) ? [KEYS_NOTE] : notesOf(query);
   return { command: 'CREATE TABLE', changed: countRows(files), notes: [...notes, ...earlierTypeNotes(found, columns)] };
 }

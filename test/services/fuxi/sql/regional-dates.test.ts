@@ -176,6 +176,7 @@ describe("dates in an earlier task's table", () => {
     'select max(days[1]) from input',
     'select list(day order by day) from input',
     'select median(day) from input',
+    'select min(x) from input, unnest(days) t(x)',
     'select max(a) from (select any_value(day) as a from input group by o)',
     'select max(b) from (select coalesce(a, day) as b from (select day, lag(day) over () as a from input))',
     'select max(val) from (unpivot (select day from input) on day into name k value val)',

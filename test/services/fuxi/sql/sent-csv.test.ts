@@ -24,6 +24,8 @@ const FILES = {
   'days.csv': 'day,n\n12/01/2025,1\n01/02/2026,2\n',
   'versions.csv': 'v,n\n1.2.10,1\n1.10.11,2\n2.1.13,3\n',
   'short.csv': 'day,n\n14/01/26,1\n15/01/26,2\n',
+  'short.json': '{"id":1,"d":"14-01-26"}',
+  'sure.json': '{"id":1,"d":"14-01-2026","iso":"2026-01-14T10:00:00Z"}',
   'de.csv': 'id,d\n1,14.01.2026 09:30\n2,31.12.2025 10:00\n',
   'months.csv': 'id,d\n1,01/2026\n2,12/2025\n',
   'oracle.csv': 'id,d\n1,14-JAN-26\n2,31-DEC-25\n',
@@ -106,6 +108,15 @@ test.each([
   ["read_csv('polish.csv', ignore_errors = true)", 'Nowak'],
 ])('DuckDB reads %s', async (table, name) => {
   expect(String((await runSql(`select max(name) from ${table}`, { workDirectory })).bytes)).toBe(`${name}\n`);
+});
+
+test('DuckDB guesses no dates in JSON', async () => {
+  const ask = async (sql: string): Promise<string> => String((await runSql(sql, { workDirectory })).bytes);
+  const message = await ask("from 'short.json'").catch(String);
+  expect(message).toContain('would guess which date "14-01-26"');
+  expect(await ask(`select d from ${/read_json\([^)]*%d-%m-%y'\)/.exec(message)}`)).toBe('2026-01-14\n');
+  expect(await ask("select id from 'short.json'")).toBe('1\n');
+  expect(await ask("select d, iso::date from 'sure.json'")).toBe('2026-01-14\t2026-01-14\n');
 });
 
 test('dates with two readings are refused in a pivot', async () => {

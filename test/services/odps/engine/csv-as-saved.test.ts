@@ -373,9 +373,9 @@ describe('dates that a new table has taken as text', () => {
   test('are not ordered below a key, or in a table that began without rows', async () => {
     const rows = [1, 2].map((id) => ({ id, o: { d: `1/${12 + id}/2026`, ts: `2025-10-26T02:${id === 1 ? '30:00+02' : '10:00+01'}:00` } }));
     await odps.pangu.writeFile('/nested.json', rows.map((row) => JSON.stringify(row)).join('\n'));
-    await ask("create table nested as from 'pangu://test/nested.json'");
-    await expect(ask('select max(o.d) from nested')).rejects.toThrow('it is text here');
-    expect((await ask('select id from nested order by o.ts')).rows).toEqual(['1', '2']);
+    await ask("create table nested as select id, o as p from 'pangu://test/nested.json'");
+    await expect(ask('select max(p.d) from nested')).rejects.toThrow('it is text here');
+    expect((await ask('select id from nested order by p.ts')).rows).toEqual(['1', '2']);
 
     const path = await saved('id,day\n1,12/31/2025\n');
     await ask(`create table later as from ${path} limit 0`);
@@ -394,6 +394,23 @@ describe('dates that a new table has taken as text', () => {
     await ask(/run: (.*)/.exec(message)![1]!);
     await ask(insert);
     expect((await ask(`select day from ${table} order by day`)).rows).toEqual(['2025-12-31', '2026-01-02', '2026-01-03']);
+  });
+
+  test('do not keep another column of the same name from being ordered', async () => {
+    const table = await tableOf('12/31/2025', '01/02/2026');
+    await ask(`create table converted as select id, strptime(day, '%m/%d/%Y')::date as day from ${table}`);
+    for (const sql of [
+      `select id from converted where id in (select id from ${table}) order by day desc`,
+      `select a.id from ${table} a join converted c on a.id = c.id order by c.day desc`,
+      `select id as day from ${table} order by day desc`,
+    ])
+      expect((await ask(sql)).rows, sql).toEqual(['2', '1']);
+    for (const sql of [
+      `select a.id from ${table} a join converted c on a.id = c.id order by a.day`,
+      `with converted as (from ${table}) select max(day) from converted`,
+      `select (select max(id) from range(3) r(id) where day > '1') from ${table}`,
+    ])
+      await expect(ask(sql), sql).rejects.toThrow('it is text here');
   });
 
   test('sort as text once that is their declared type', async () => {
