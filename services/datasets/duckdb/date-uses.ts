@@ -19,7 +19,7 @@ const equalsText = (node: Node): boolean =>
 interface DateContext {
   /** The column's position, if the query reads only one table. */
   position: number | undefined;
-  /** Another column of the query has such dates that stay text. */
+  /** Another column of the query has dates of the same format that stay text. */
   hasTextPeer: boolean;
 }
 
@@ -67,7 +67,7 @@ export async function orderOfTextDates(
 }
 
 const matchesColumns = (node: Node): boolean =>
-  node.class === 'SUBQUERY' ||
+  (node.class === 'SUBQUERY' && node.comparison_type === 'COMPARE_EQUAL') ||
   /^(row|(try_)?strptime)$/.test(String(node.function_name)) ||
   ((isEquality(node) || /DISTINCT_FROM$/.test(String(node.type))) && operandsOf(node).every((operand) => operand.class === 'COLUMN_REF'));
 

@@ -123,11 +123,12 @@ async function switchDateColumns(
   if (named && nodes.includes(OPAQUE_PIVOT)) return datesInOpaquePivot(named);
   const refusal = await orderOfTextDates(connection, nodes, tables);
   if (refusal) return refusal;
-  const hasTextPeer = columns.some((column) => column.dates?.staysText && isNamed(column));
+  const textFormats = columns.flatMap((column) => (column.dates?.staysText && isNamed(column) ? column.dates.formats : []));
   for (const [i, column] of columns.entries()) {
     if (!column.dates || column.dates.staysText || column.isNeeded) continue;
     const name = column.name.toLowerCase();
     const position = tables.length === 1 ? i : undefined;
+    const hasTextPeer = column.dates.formats.some((format) => textFormats.includes(format));
     const use = dateUseOf(nodes, name, column.dates, { position, hasTextPeer });
     if (use === 'text') continue;
     const format = onlyFormatOf(column.dates);

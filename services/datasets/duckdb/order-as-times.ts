@@ -22,8 +22,8 @@ const OTHER_FORMATS = ['T', ' ']
   .join(', ');
 const TIME = `coalesce(try_cast(x as timestamptz), try_strptime(x, [${OTHER_FORMATS}]))`;
 const UTC = `coalesce(case when regexp_matches(x, '^ *[0-9]{4}[-/]') then make_timestamp(epoch_us(${TIME}))::varchar end, x)`;
-/** Expressions of `x`. A sort key ends with the text, which breaks ties, and which `max` takes out again. */
-const TEMPLATES = { utc: UTC, sortKey: `${UTC} || chr(1) || x`, textOfKey: 'string_split(x, chr(1))[-1]' };
+/** Expressions of `x`. A sort key ends with the text, which breaks ties, and which `max` takes out again. `||` hides a key from `ordersText`. */
+const TEMPLATES = { utc: `${UTC} || ''`, sortKey: `${UTC} || chr(1) || x`, textOfKey: 'string_split(x, chr(1))[-1]' };
 const NOT_TEXT = /No function matches the given name and argument types '(regexp_matches|try_strptime)\(/;
 
 type Template = keyof typeof TEMPLATES;

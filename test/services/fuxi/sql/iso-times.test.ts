@@ -41,6 +41,7 @@ test.each([
   ['select a.id from input a join input b on a.d > b.d', '2'],
   ["select id from input where d between '2025-10-26 00:00' and '2025-10-26T00:30:00Z'", '1'],
   ['select greatest(a.d, b.d) from input a join input b on a.id < b.id', WINTER],
+  ["select median(id) from input where d > '2025-10-26 01:00:00+00' order by 1", '2.0'],
   ['select distinct max(d) over () from input', WINTER],
   ['select typeof(1e-2), typeof(0.01), (250 * 1e-2)::int, 1 - -2e0, 1e30 from input order by d limit 1', 'DOUBLE|DECIMAL(3,2)|2|3.0|1e+30'],
   ['select id from input qualify row_number() over (order by d desc) = 1', '2'],
