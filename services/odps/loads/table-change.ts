@@ -25,8 +25,13 @@ export interface TableChange {
   schema?: { spelling?: string | undefined } | undefined;
   /** Set if the table becomes a view. `reads`: the relations that its query names. */
   view?: { query: string; reads: string[] } | undefined;
-  /** Set if the types come from the rows. `startsOver`: the earlier rows no longer count. `withoutValues`: the ids of the columns that show no type. */
-  inferred?: { startsOver: boolean; withoutValues: number[] };
+  /** Set if the types come from the rows. */
+  inferred?: {
+    /** The rows decide the types of all columns, as for a new table. */
+    startsOver: boolean;
+    /** The ids of the columns that show no type. */
+    withoutValues: number[];
+  };
   /** The programs that give the table its columns (follow-program.ts). */
   programs?: string[];
   /** The writer of a cursor's rows, and the columns that a merge has compared (core/writers.ts). */

@@ -1,7 +1,7 @@
 /**
  * A table that takes its types from its first rows may get dates such as `1/14/2026` as text, which sorts in the wrong order. Such a column is
  * marked, and queries then treat it like that of a task's table. The dates are found anew in the current files, so the mark has no effect once
- * the column has other text. A column that somebody has declared as text is never marked.
+ * the column has other text. A column that SQL declares as text has no mark. A job's output does not tell whether its text was declared.
  */
 import { createReadStream } from 'node:fs';
 import { addBounds, columnStatistics, type DatesInText, quoted, quotedName, readFooter, readFooterBytes } from '../../datasets/client.ts';
